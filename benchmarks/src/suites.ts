@@ -49,14 +49,6 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     isPart: () => true,
     load: () => import('./suites/compare.ts')
   },
-  counts: {
-    what: 'the bytes, buffers, promises and function calls of one call, by layer',
-    takes: '2 min',
-    input: 'rows, of one,many,many3; a choice is not kept',
-    isPart: (input) => input !== undefined,
-    heading: 'What a call allocates',
-    load: () => import('./suites/counts.ts')
-  },
   peers: {
     what: 'latencies and rates beside kad-dht, hyperdht, bittorrent-dht, and OpenDHT and Redis if they are installed',
     takes: '21 min',

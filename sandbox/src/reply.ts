@@ -1,6 +1,6 @@
 // Decodes the result of a handler run (machine/outcome.ts) into the outcome that the sandbox's caller gets (contract.ts), and enforces the
 // size limits. The counterpart of request.ts.
-import { decodeValue, ModelError, type Mutable, NO_ITEMS, WARNING_PREFIX } from '@halley/model'
+import { decodeValue, ModelError, type Mutable, WARNING_PREFIX } from '@halley/model'
 import type { Action, Batch, Call, Failed, Finished, Invocation } from './contract.ts'
 import { type Limits, MAXIMAL_LIMITS } from './limits.ts'
 import { MAX_TEXT } from './machine/bootstrap.ts'
@@ -65,7 +65,7 @@ export function effectsOf(done: Done, invocation: Asked, limits: Limits, isStore
     local: (invocation.local ?? NO_LOCAL) as PlainObject,
     localChanged,
     reply: undefined,
-    actions: NO_ITEMS,
+    actions: [],
     repeatable,
     handlers,
     usage

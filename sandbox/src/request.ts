@@ -95,7 +95,7 @@ export function requestOf(
   const messages = encode(writeInvocation, { invocation, stateMessage, maxBytes, storedBytes })
   // A caller that is passed to the handler has been encoded by now, so reading it cannot run a getter.
   const place = ARGUMENTS[type].includes(CALLER) ? event.caller?.coordinates : undefined
-  const coordinates = encodeCoordinates.bind(undefined, place, node?.coordinates, seed, maxBytes)
+  const coordinates = () => encodeCoordinates(place, node?.coordinates, seed, maxBytes)
   const isLazy = attemptBytes !== undefined && hasStandardShape(place) && hasStandardShape(node?.coordinates)
   return {
     code,

@@ -60,7 +60,7 @@ const SLOWEST: readonly string[] = [
 ]
 
 /** Files of the release tier whose results depend on how much CPU they get. */
-const QUIET: readonly string[] = ['benchmarks/test/counts.test.ts']
+const QUIET: readonly string[] = []
 
 /** Shows that a file has tests for the release tier (support/release.ts), which it runs besides those of its own tier. */
 const TAGGED = /\[release\]['"`]|\bforReleaseIf\(/

@@ -31,12 +31,10 @@ export function afterDisconnects(then: () => void): void {
   setImmediate(() => {
     const round = waiting
     waiting = []
-    setImmediate(() => round.forEach(run))
+    setImmediate(() => {
+      for (const next of round) next()
+    })
   })
-}
-
-function run(next: () => void): void {
-  next()
 }
 
 let waiting: (() => void)[] = []

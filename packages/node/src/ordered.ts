@@ -211,7 +211,7 @@ export class Ordered {
         return true
       case 'commit': {
         const written = event.commit(effect.commit)
-        if ('until' in written) written.until(this.serves.bind(this, effect))
+        if ('until' in written) written.until(() => this.serves(effect))
         else if ('code' in written) objects.uncommitted(turn, written)
         else {
           if (event.request.op === 'tick') this.#uncommittedTicks.delete(turn)
@@ -223,7 +223,7 @@ export class Ordered {
         this.#readInstance(effect)
         return true
       case 'reply':
-        event.afterwards(reply.bind(undefined, effect))
+        event.afterwards(() => reply(effect))
         return true
       case 'respond':
       case 'ended':

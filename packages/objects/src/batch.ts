@@ -71,7 +71,7 @@ export class Batch implements TurnBatch {
       caller: turn.caller,
       payload: (turn.request as GetOrCall).payload,
       time: this.#time,
-      seed: seeds.of.bind(seeds, turn.id)
+      seed: () => seeds.of(turn.id)
     }))
   }
 

@@ -48,14 +48,8 @@ export function ownEdit(ctx: EventContext, sibling: Sibling, outcome: Succeeded)
   return { supersedes, content }
 }
 
-/** A copy of the version without its dot and its timers. A rest element would say the same, but V8 has no fast path for it. */
-function contentOf(version: Sibling): Mutable<Content> {
-  const { kind, born, writtenAt, state } = version
-  // The literal reserves room for the properties that every version has.
-  const content: Record<string, unknown> = { kind, born, writtenAt, state }
-  for (const name in version)
-    if (name !== 'dot' && name !== 'timers') content[name] = version[name as keyof Sibling]
-  return content as unknown as Content
+function contentOf({ dot: _dot, timers: _timers, ...content }: Sibling): Mutable<Content> {
+  return content
 }
 
 /** The edit that stores a version which onMerge made. Undefined for other versions. */

@@ -13,7 +13,6 @@ import {
   type Key,
   type Mail,
   type Millis,
-  NO_ITEMS,
   type NodeId,
   type RemovedFields,
   type RowUsage,
@@ -225,7 +224,7 @@ type Parts = { readonly [Name in 'replies' | 'attached' | 'sends']: NonNullable<
 
 /** The replies to earlier callers, the changes of attachments, or the sends of all successful invocations. */
 export function allOf<Name extends keyof Parts>(outcomes: readonly Outcome[], name: Name): Parts[Name] {
-  let all: readonly unknown[] = NO_ITEMS
+  let all: readonly unknown[] = []
   for (const outcome of outcomes) {
     const parts = outcome.ok ? outcome[name] : undefined
     if (parts !== undefined) all = all.length === 0 ? parts : all.concat(parts)

@@ -27,11 +27,9 @@ import {
   isOrdered,
   isRead,
   type Key,
-  listWithRoom,
   type Millis,
   type Mutable,
   mergeToFit,
-  NO_ITEMS,
   type NodeId,
   type ObjectRecord,
   OUT_OF_TURN,
@@ -175,7 +173,7 @@ export class Objects {
       successors: request.op === 'call' && isOrdered(request.key) ? undefined : [],
       phase: 'reading',
       askedEveryone: false,
-      outcomes: listWithRoom(1),
+      outcomes: [],
       measured: 0,
       readAt: now,
       batch: undefined,
@@ -249,7 +247,7 @@ export class Objects {
   }
 
   #enterSuccessors(turn: Turn): void {
-    const { successors = NO_ITEMS } = turn
+    const { successors = [] } = turn
     turn.successors = undefined
     for (const successor of successors) this.#enter(successor)
   }
@@ -286,7 +284,7 @@ export class Objects {
    */
   behind(id: number): readonly LaterInvocation[] | undefined {
     const first = this.#turns.get(id)
-    const queue = first === undefined ? NO_ITEMS : this.#mailboxes.queue(first.request.key)
+    const queue = first === undefined ? [] : this.#mailboxes.queue(first.request.key)
     return first?.phase === 'deciding' && queue.length > 0 ? this.#batchBehind(first, queue) : undefined
   }
 
@@ -296,12 +294,7 @@ export class Objects {
   }
 
   /** A handler's outcome: answers `invoke` and `resume`. @param behind the outcomes of the later invocations that have run */
-  finished(
-    id: number,
-    result: Outcome | Waiting,
-    now: Millis,
-    behind: readonly LaterOutcome[] = NO_ITEMS
-  ): void {
+  finished(id: number, result: Outcome | Waiting, now: Millis, behind: readonly LaterOutcome[] = []): void {
     const turn = this.#turns.get(id)
     if (turn?.phase !== 'deciding') return
     this.#now = now
@@ -660,7 +653,7 @@ export class Objects {
     const broadcasts = broadcastsBy(turn.ctx as EventContext, step)
     if (edits.length === 0 && (local ?? sending ?? broadcasts) === undefined) {
       this.#cacheStamps.read(turn)
-      this.#end(turn, responseOf(turn, answer(record, NO_ITEMS), record, this.#init.self), false)
+      this.#end(turn, responseOf(turn, answer(record, []), record, this.#init.self), false)
       return
     }
     turn.answer = answer

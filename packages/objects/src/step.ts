@@ -151,7 +151,7 @@ export function invoke(
     event,
     caller: isForWatcher(request) ? { ...caller, watching: true } : caller,
     time: now,
-    seed: outcomes.length === 0 ? seed : laterSeed.bind(undefined, seed, outcomes.length)
+    seed: seedOf(seed, outcomes.length)
   }
   if (signature !== undefined) invocation.signature = signature
   if (isDeployed) invocation.isDeployed = true
@@ -164,8 +164,8 @@ export function invoke(
 }
 
 /** The first invocation has the seed of its event. */
-function laterSeed(ofEvent: () => string, invocationNumber: number): string {
-  return `${ofEvent()}/${invocationNumber}`
+function seedOf(ofEvent: () => string, invocationNumber: number): () => string {
+  return invocationNumber === 0 ? ofEvent : () => `${ofEvent()}/${invocationNumber}`
 }
 
 /**
@@ -202,10 +202,8 @@ export function localChange(ctx: EventContext): { local?: EncodedValue } {
   const local = localAfter(ctx)
   for (const outcome of ctx.outcomes)
     if (outcome.ok && outcome.localChanged && local !== null) return { local }
-  return NO_CHANGE
+  return {}
 }
-
-const NO_CHANGE = Object.freeze({})
 
 /** The step that fails a request because the handler has refused it. */
 export function refused(handler: string, details: Failure['details'] = {}): Step {

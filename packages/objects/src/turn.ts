@@ -15,7 +15,6 @@ import {
   liveSiblings,
   type Millis,
   mergeTimers,
-  NO_ITEMS,
   NO_USAGE,
   type NodeId,
   type ObjectRecord,
@@ -151,7 +150,7 @@ export function eventContextOf(
   const { request, caller, options, outcomes, target, isWritingCall } = turn
   const alive = correctForClockRollback(liveSiblings(record, now), now)
   const live = alive.length < 2 ? alive : distinctVersions(alive)
-  const incarnations = local === null ? NO_ITEMS : live.map(({ born }) => born)
+  const incarnations = local === null ? [] : live.map(({ born }) => born)
   return {
     request,
     key: request.key,
@@ -169,7 +168,7 @@ export function eventContextOf(
     // The object's own quorum may have been unknown when the read began.
     quorum: ownQuorum(record) ?? quorum,
     now,
-    seed: seeds.of.bind(seeds, turn.id),
+    seed: () => seeds.of(turn.id),
     outcomes
   }
 }
@@ -189,7 +188,7 @@ function withTimersOfEquals(sibling: Sibling, alive: readonly Sibling[]): Siblin
 /** Who pays for a handler: the object, and the caller that put the code of its latest version. */
 export function spenderOf(ctx: EventContext, invocation: Invocation): Spender {
   const { live, caller, request } = ctx
-  return { key: request.key, owner: ownerOf(bringsCode(invocation) ? NO_ITEMS : live) ?? caller.id }
+  return { key: request.key, owner: ownerOf(bringsCode(invocation) ? [] : live) ?? caller.id }
 }
 
 /** The object of a request, and the caller that put the code of its latest version. Without code the current caller pays. */
@@ -229,7 +228,7 @@ function isOwnerWrite(ctx: EventContext): boolean {
 /** The client's response; undefined for an event without a client. */
 export function responseOf(
   { request, outcomes, ctx }: Turn,
-  { context, replies = NO_ITEMS, dots = NO_ITEMS, signed, value }: AnswerParts,
+  { context, replies = [], dots = [], signed, value }: AnswerParts,
   record: ObjectRecord,
   coordinator: NodeId
 ): ClientResponse | undefined {

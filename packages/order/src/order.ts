@@ -426,7 +426,7 @@ export class Order {
   #asked(from: NodeId, message: GroupMessageOf<'ask'>): void {
     const { self, prove } = this.#init
     const { group: index, epoch, origin, id, query } = message
-    const reply = this.#reply.bind(this, from, message)
+    const reply = (result: Result): void => this.#reply(from, message, result)
     const group = this.#members?.groupAt(index, epoch)
     group?.raft.unquiesce()
     const leader = group?.raft.leaderId
@@ -438,7 +438,7 @@ export class Order {
     if (declarationOf(query.kind).isExport && !this.#mayList(from, origin, index))
       return reply({ kind: 'response', response: { ok: false, failure: NOT_A_MEMBER }, isRecorded: false })
     if (query.kind === 'index')
-      return this.#indexServer.ask(from, query, this.#mayList.bind(this, from, origin), reply)
+      return this.#indexServer.ask(from, query, (other) => this.#mayList(from, origin, other), reply)
     // A gateway speaks only for its own connections.
     if (
       'gateway' in query &&

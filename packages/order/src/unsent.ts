@@ -1,6 +1,6 @@
 // The messages of all groups that wait for the end of the step, so that those for one node share a packet. Answers to idle heartbeats may
 // wait longer: for the next urgent message to their node.
-import { empty, type NodeId } from '@halley/model'
+import type { NodeId } from '@halley/model'
 import type { GroupMessage } from './group-messages.ts'
 
 /** Answers to heartbeats that may wait for one node: those of all groups, twice. */
@@ -38,10 +38,10 @@ export class Unsent {
   takeUrgent(send: (to: NodeId, messages: readonly GroupMessage[]) => void): void {
     for (const queue of this.#urgent) {
       send(queue.to, queue.messages)
-      empty(queue.messages)
+      queue.messages.length = 0
       queue.isUrgent = false
     }
-    empty(this.#urgent)
+    this.#urgent.length = 0
   }
 
   #urge(queue: Queue): void {

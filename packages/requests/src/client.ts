@@ -4,7 +4,6 @@ import { randomBytes } from 'node:crypto'
 import {
   type Attempt,
   type Caller,
-  type CallRequest,
   type ClientRequest,
   type ClientResponse,
   CONDITION_CONTEXTS,
@@ -61,7 +60,7 @@ import { callerOf, NO_PROVIDER } from './callers.ts'
 import type { CallOptions, CallResult } from './calls/options.ts'
 import { isOutOfTurn, type MethodCall, resultOf } from './calls/request.ts'
 import type { Counters } from './counters.ts'
-import { checked, errorOf, HalleyError, publicError } from './errors.ts'
+import { checked, errorOf, HalleyError } from './errors.ts'
 import { type ExportedVersion, recordOf } from './export-format.ts'
 import { checkGuards } from './guards.ts'
 import type {
@@ -147,16 +146,8 @@ interface InstanceReads {
 
 export let readsThrough: (client: Client) => InstanceReads
 
-/** `Client.call` in two halves, for a caller that waits for the response anyway. A promise in between would allocate 300 bytes. */
-export let callInHalves: {
-  begin(client: Client, key: string, call: MethodCall, options: CallOptions): Promise<ClientResponse>
-  /** Counts the failure. */
-  errorOf(client: Client, key: string, options: CallOptions, response: FailedResponse): HalleyError
-  /** Counts a call that has failed before `begin`. */
-  unsent(client: Client): void
-  /** @throws HalleyError if the call has failed */
-  end(client: Client, key: string, options: CallOptions, response: ClientResponse): CallResult
-}
+/** Counts a call that has failed before it reached `Client.call`. */
+export let countUnsentCall: (client: Client) => void
 
 export class Client {
   readonly #node: Asked
@@ -166,7 +157,6 @@ export class Client {
   readonly #instanceLimits: ((key: Key) => ObjectLimits | undefined) | undefined
   /** Checks a key, and marks it if it is that of an ordered object. */
   readonly #key: (key: string) => Key
-  readonly #isOrdered: boolean
   readonly #counters: Pick<Counters, 'add'>
   readonly #signIn: SignIn
 
@@ -188,7 +178,6 @@ export class Client {
     this.#instanceLimits = instanceLimits
     this.#signIn = signIn
     this.#key = (key) => inSpace(parseKey(key))
-    this.#isOrdered = isOrdered(inSpace(''))
     this.#limits = limits
     this.#node = node
     this.#self = self
@@ -234,30 +223,23 @@ export class Client {
   }
 
   /** Calls a method of an instance. calls/calls.ts finds the class for it. */
-  async call(key: string, call: MethodCall, options: CallOptions = {}): Promise<CallResult> {
-    return this.#endCall(key, options, await this.#beginCall(key, call, options))
-  }
-
-  #beginCall(
+  async call(
     key: string,
     { payload, instance, connection }: MethodCall,
-    options: CallOptions
-  ): Promise<ClientResponse> {
+    options: CallOptions = {}
+  ): Promise<CallResult> {
     this.#counters.add('methodCalls')
-    try {
+    const { request, waitMs } = checked(() => {
       checkGuards(options)
-      const request = { op: 'call' as const, key: this.#key(key), payload, instance }
-      const waitMs = options.wait === undefined ? undefined : checkedWaitMs(options.wait)
-      return this.#ask(request, options, waitMs, connection)
-    } catch (error) {
-      return Promise.reject(publicError(error))
-    }
-  }
-
-  #endCall(key: string, options: CallOptions, response: ClientResponse): CallResult {
-    if (!response.ok) throw callInHalves.errorOf(this, key, options, response)
+      return {
+        request: { op: 'call' as const, key: this.#key(key), payload, instance },
+        waitMs: options.wait === undefined ? undefined : checkedWaitMs(options.wait)
+      }
+    })
+    const response = await this.#ask(request, options, waitMs, connection)
+    if (!response.ok) throw this.#errorOf(request, options, response)
     if (response.op !== 'get') throw wrongResponse(response)
-    return resultOf(response, this.#isOrdered, decoderOf(options))
+    return resultOf(response, isOrdered(request.key), decoderOf(options))
   }
 
   /** @param instance has the get upgrade or remove an instance of a class. It is not among the options, so that only classes/ can pass it */
@@ -357,15 +339,8 @@ export class Client {
   }
 
   static {
-    callInHalves = {
-      begin: (client, key, call, options) => client.#beginCall(key, call, options),
-      errorOf: (client, key, options, response) =>
-        client.#errorOf({ op: 'call', key: client.#key(key) }, options, response),
-      unsent(client) {
-        for (const name of ['methodCalls', 'failedMethodCalls', 'failures'] as const)
-          client.#counters.add(name)
-      },
-      end: (client, key, options, response) => client.#endCall(key, options, response)
+    countUnsentCall = (client) => {
+      for (const name of ['methodCalls', 'failedMethodCalls', 'failures'] as const) client.#counters.add(name)
     }
     readsThrough = (client) => ({
       read: (request, object) => client.#node.request(request, { id: client.#self, object }),
@@ -504,7 +479,7 @@ export class Client {
   }
 
   #errorOf(
-    request: ClientRequest | Pick<CallRequest, 'op' | 'key'>,
+    request: ClientRequest,
     { after, idempotencyKey }: SendOptions,
     { failure }: FailedResponse
   ): HalleyError {
@@ -513,9 +488,7 @@ export class Client {
     if (!isOwnRead) this.#counters.add('failures')
     if (request.op === 'call' && !isOutOfTurn(failure, after)) this.#counters.add('failedMethodCalls')
     // Clients retry a TIMEOUT unless it has an `outcome`: with the request's id, or without one for a get that they know to be harmless.
-    const isChange =
-      request.op === 'call' ||
-      (request.op === 'get' ? request.instance !== undefined : mayTakeEffect(request))
+    const isChange = request.op === 'get' ? request.instance !== undefined : mayTakeEffect(request)
     if (failure.code === 'TIMEOUT' && isOrdered(request.key) && isChange && idempotencyKey === undefined)
       return errorOf(withUnknownOutcome(failure))
     return errorOf(failure)

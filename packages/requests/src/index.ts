@@ -8,7 +8,7 @@ export { encodeCall, isOutOfTurn, type MethodCall, methodError } from './calls/r
 export {
   type Asked,
   Client,
-  callInHalves,
+  countUnsentCall,
   type MethodChange,
   type RequestName,
   readsThrough,

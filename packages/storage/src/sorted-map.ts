@@ -60,13 +60,9 @@ export class SortedMap<V> {
       ? sorted.slice(Math.max(from, to - count), to)
       : sorted.slice(from, Math.min(to, from + count))
     const inOrder = found.length
-    const unsorted = this.#added
-    this.#searched += unsorted.length
-    // A scan may be too rare for V8 to optimize it, and `for … of` would then allocate for each key.
-    for (let at = 0; at < unsorted.length; at++) {
-      const key = unsorted[at]!
+    this.#searched += this.#added.length
+    for (const key of this.#added)
       if ((low === undefined || key > low) && (high === undefined || key < high)) found.push(key)
-    }
     if (found.length > inOrder) this.#searched += SORTING_COST * found.sort().length
     if (this.#deleted.size > 0) {
       this.#searched += found.length

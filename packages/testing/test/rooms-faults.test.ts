@@ -26,7 +26,7 @@ const PLANTED = [
   {
     what: 'broadcasts before the commit',
     file: 'order/src/objects/service.ts',
-    find: 'run.afterwards(this.rooms.committed.bind(this.rooms, room))',
+    find: 'run.afterwards(() => this.rooms.committed(room))',
     replace: 'this.rooms.committed(room)',
     caught: /a discarded run was broadcast|out of order/,
     seed: 3

@@ -3,7 +3,7 @@
 //
 // The interpreter serialises them natively, and the host checks the bytes in one pass. None of the object's code runs: neither collecting
 // nor serialising calls anything that the object could have replaced.
-import { type Mutable, NO_ITEMS } from '@halley/model'
+import type { Mutable } from '@halley/model'
 import { toCbor } from '../translation/to-cbor.ts'
 import { openMessage, ValueReader } from '../values/decode.ts'
 import { TAG } from '../values/format.ts'
@@ -71,7 +71,7 @@ export function partOf(
     repeatable: false,
     hasReadClock: undefined,
     rows: undefined,
-    handlers: NO_ITEMS,
+    handlers: [],
     usage: NO_USAGE
   }
 }

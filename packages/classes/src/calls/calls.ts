@@ -4,7 +4,6 @@
 // reads (reads.ts).
 import {
   type ClassVersion,
-  type ClientResponse,
   CodedError,
   type ConnectionTerms,
   DECODER,
@@ -18,7 +17,6 @@ import {
   instanceKey,
   LruMap,
   markUndefined,
-  NO_ITEMS,
   type Rate,
   type Source,
   sourceOf,
@@ -28,8 +26,8 @@ import {
 import {
   abortable,
   type Client,
-  callInHalves,
   checked,
+  countUnsentCall,
   encodeCall,
   HalleyError,
   isOutOfTurn,
@@ -57,14 +55,6 @@ const NO_RESULT = encodeValue(null)
 
 type WatchOptions = NonNullable<Parameters<Classes['watch']>[4]>
 
-/** A call whose class has yet to be found. */
-interface Asked extends Omit<MethodCall, 'instance'> {
-  readonly name: string
-  readonly method: string
-  readonly key: string
-  readonly options: CallOptions
-}
-
 type Seen = Partial<Pick<MethodChange, 'value' | 'revision' | 'error' | 'reads' | 'usage'>>
 
 export class Calls {
@@ -79,56 +69,45 @@ export class Calls {
     this.reads = new InstanceReads(parts, catalog, (key) => receiverOf(catalog, key))
   }
 
-  /** Not `async`, which would allocate three times as much. @param connection only ../rooms passes it */
-  readonly call = (
+  /** @param connection only ../rooms passes it */
+  readonly call = async (
     name: string,
     id: string,
     method: string,
-    args: readonly (Value | undefined)[] = NO_ITEMS,
+    args: readonly (Value | undefined)[] = [],
     options: CallOptions = {},
     connection?: ConnectionTerms
   ): Promise<CallResult> => {
+    const { steady, tally, clients } = this.#parts
+    const since = steady()
+    const count = (record: ClassRecord | undefined, hasFailed: boolean): void => {
+      if (takesCalls(record)) tally?.called(name, record.methods, method, steady() - since, hasFailed)
+    }
+    let record: ClassRecord | undefined
     try {
       // The caller may change the arguments while the call waits for the catalog.
       const payload = this.#payloadOf(method, args)
-      const call = { name, method, key: instanceKey(name, id), payload, options, connection }
+      const key = instanceKey(name, id)
       const found = this.#catalog.find(name)
-      return found instanceof Promise ? this.#sendWhenFound(call, found) : this.#send(call, found)
+      record = usable(name, found instanceof Promise ? await found : found, this.#catalog.records)
+      const { version, hash } = targetOf(record, key)
+      const mode = options.isVisitor ? 'call-existing' : 'call'
+      const call: MethodCall = { payload, instance: { version, hash, mode }, connection }
+      const result = await (options.isVisitor
+        ? this.#visit(record, key, call, options)
+        : clientOf(this.#parts, record).call(key, call, options))
+      count(record, false)
+      return result
     } catch (error) {
-      this.#countUnsent(name, method, 0)
-      return Promise.reject(publicError(error))
+      if (record === undefined) {
+        countUnsentCall(clients.ordered)
+        count(this.#catalog.records.get(name), true)
+        throw publicError(error)
+      }
+      const isOwn = error instanceof HalleyError
+      if (!(isOwn && isOutOfTurn(error, options.after))) count(record, true)
+      throw isOwn ? methodError(error, method) : error
     }
-  }
-
-  async #sendWhenFound(asked: Asked, found: Promise<ClassRecord | undefined>): Promise<CallResult> {
-    const since = this.#parts.steady()
-    try {
-      // Without `await`, since a call that was sent counts itself.
-      return this.#send(asked, await found)
-    } catch (error) {
-      this.#countUnsent(asked.name, asked.method, this.#parts.steady() - since)
-      throw error
-    }
-  }
-
-  #countUnsent(name: string, method: string, ms: number): void {
-    const record = this.#catalog.records.get(name)
-    callInHalves.unsent(this.#parts.clients.ordered)
-    if (takesCalls(record)) this.#parts.tally?.called(name, record.methods, method, ms, true)
-  }
-
-  #send(asked: Asked, found: ClassRecord | undefined): Promise<CallResult> {
-    const { name, key, payload, options, connection } = asked
-    const record = usable(name, found, this.#catalog.records)
-    const { version, hash } = targetOf(record, key)
-    const sent = new Sent(this.#parts, asked, record)
-    const mode = options.isVisitor ? 'call-existing' : 'call'
-    const call: MethodCall = { payload, instance: { version, hash, mode }, connection }
-    const response = options.isVisitor
-      ? this.#visit(record, key, call, options)
-      : callInHalves.begin(clientOf(this.#parts, record), key, call, options)
-    // Binding allocates half as much as two closures.
-    return response.then(sent.answered.bind(sent), sent.fail.bind(sent))
   }
 
   /** Only the instance knows whether a visitor's call would create it. So the call is first made without the right to. */
@@ -137,16 +116,18 @@ export class Calls {
     key: string,
     call: MethodCall,
     options: CallOptions
-  ): Promise<ClientResponse> {
+  ): Promise<CallResult> {
     const client = clientOf(this.#parts, record)
-    const response = await callInHalves.begin(client, key, call, options)
-    if (response.ok || response.failure.code !== 'TOO_MANY_INSTANCES') return response
-    // A user with a key of its own counts as its address, because keys cost nothing.
-    const { jwt, address } = options
-    const refusal = callInHalves.errorOf(client, key, options, response)
-    this.#chargeCreation(refusal, jwt === undefined ? sourceOf(address) : `user ${await client.userOf(jwt)}`)
-    const mode = record.isWorkflow ? 'visit' : 'call'
-    return callInHalves.begin(client, key, { ...call, instance: { ...call.instance, mode } }, options)
+    try {
+      return await client.call(key, call, options)
+    } catch (error) {
+      if (!(error instanceof HalleyError) || error.code !== 'TOO_MANY_INSTANCES') throw error
+      // A user with a key of its own counts as its address, because keys cost nothing.
+      const { jwt, address } = options
+      this.#chargeCreation(error, jwt === undefined ? sourceOf(address) : `user ${await client.userOf(jwt)}`)
+      const mode = record.isWorkflow ? 'visit' : 'call'
+      return client.call(key, { ...call, instance: { ...call.instance, mode } }, options)
+    }
   }
 
   readonly watch: Classes['watch'] = (name, id, method, args = [], options = {}) => {
@@ -283,45 +264,6 @@ export class Calls {
     const bucket = this.#creations.get(source) ?? new TokenBucket(CREATIONS, now)
     this.#creations.set(source, bucket)
     if (!bucket.take(now)) throw new HalleyError(code, message, { retryAfterMs: CREATIONS.everyMs })
-  }
-}
-
-/** A call that waits for its response, and is counted when it has one. */
-class Sent {
-  readonly #parts: ClassParts
-  readonly #asked: Asked
-  readonly #record: ClassRecord
-  readonly #since: number
-
-  constructor(parts: ClassParts, asked: Asked, record: ClassRecord) {
-    this.#parts = parts
-    this.#asked = asked
-    this.#record = record
-    this.#since = parts.steady()
-  }
-
-  answered(response: ClientResponse): CallResult {
-    const { key, options } = this.#asked
-    try {
-      const result = callInHalves.end(clientOf(this.#parts, this.#record), key, options, response)
-      this.#count(false)
-      return result
-    } catch (error) {
-      return this.fail(error)
-    }
-  }
-
-  fail(error: unknown): never {
-    const { options, method } = this.#asked
-    const isOwn = error instanceof HalleyError
-    if (!(isOwn && isOutOfTurn(error, options.after))) this.#count(true)
-    throw isOwn ? methodError(error, method) : error
-  }
-
-  #count(hasFailed: boolean): void {
-    const { name, method } = this.#asked
-    const { steady, tally } = this.#parts
-    tally?.called(name, this.#record.methods, method, steady() - this.#since, hasFailed)
   }
 }
 

@@ -121,14 +121,11 @@ export function unlessRemoved(record: ClassRecord | undefined): ClassRecord | un
 
 /** The version that an instance should have at least. */
 export function targetOf(record: ClassRecord, key: string): ClassVersion {
-  const { percent, isPaused } = record
+  const { versions, percent, stable, isPaused } = record
   const getsLatest = !isPaused && isInShare(key, percent)
-  const { version, hash } = (getsLatest ? undefined : stableOf(record)) ?? latestOf(record)
+  const { version, hash } =
+    (getsLatest ? undefined : versions.find((one) => one.version === stable)) ?? latestOf(record)
   return { version, hash }
-}
-
-function stableOf({ versions, stable }: ClassRecord): ClassVersion | undefined {
-  return versions.find(({ version }) => version === stable)
 }
 
 /** Returns a function that finds an instance's version from the hashes of its stubs, or undefined if the object is not an instance. */

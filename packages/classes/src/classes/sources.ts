@@ -48,12 +48,7 @@ export class Sources {
     if (stub === undefined) return invocation
     const { hash } = stub
     const found = this.#catalog.isBehind(invocation.key, stub) ? this.#getAhead(hash) : this.get(hash)
-    return typeof found === 'string'
-      ? this.#withSource(invocation, hash, found)
-      : this.#whenFound(invocation, hash, found)
-  }
-
-  #whenFound(invocation: Invocation, hash: string, found: Promise<string>): Promise<Invocation | Failed> {
+    if (typeof found === 'string') return this.#withSource(invocation, hash, found)
     return found
       .then(
         (source) => this.#withSource(invocation, hash, source),

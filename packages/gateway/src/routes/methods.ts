@@ -9,7 +9,7 @@ import {
   type Value,
   WAIT_MS
 } from '@halley/model'
-import { type CallOptions, type CallResult, type Classes, HalleyError, type QueryOptions } from 'halley'
+import { type CallOptions, type Classes, HalleyError, type QueryOptions } from 'halley'
 import type { Answer, Call, JoinedRooms, Route, State } from '../call.ts'
 import { stringify } from '../json-text.ts'
 import { BODY_LIMITS } from '../limits.ts'
@@ -99,7 +99,6 @@ export const WATCH_METHOD: RouteDescription = {
 /** @param stopping ends all watches */
 export function methodRoutes(classes: Classes, stopping: AbortSignal): Route[] {
   const path = METHOD_PATH
-  const answerOf = answering(classes)
   return [
     {
       method: 'POST',
@@ -108,7 +107,7 @@ export function methodRoutes(classes: Classes, stopping: AbortSignal): Route[] {
       bodyLimit: BODY_LIMITS.call,
       isOnSockets: true,
       isFast: true,
-      answer: (call) => callMethod(classes, call, answerOf)
+      answer: (call) => callMethod(classes, call)
     },
     {
       method: 'GET',
@@ -150,36 +149,24 @@ export function runRights(call: Call, method: string): { readonly authorizeRun?:
 /** Tells the client that it may number its calls of this class (model/src/sessions.ts). */
 const SESSIONS = { 'halley-sessions': '1' }
 
-// Not `async`: V8 allocates the whole frame of such a function, which takes three times as much as `then`.
-function callMethod(classes: Classes, call: Call, answerOf: Answering): Promise<Answer> {
+async function callMethod(classes: Classes, call: Call): Promise<Answer> {
   const [name = '', id = '', method = ''] = call.params
   checkCallable(method)
   const query = readQuery(call)
   const options = resultsAsJson(call, readCall(call, query))
   const args = argumentsOf(call.body === undefined ? [] : jsonOf(call.body), query)
   const joined = call.headers['halley-connection']
-  const result =
-    joined === undefined
+  try {
+    const { value, revision, usage, coordinator } = await (joined === undefined
       ? classes.call(name, id, method, args, options)
-      : roomsOf(call).find(`${name}/${id}`, String(joined)).call(method, args, options)
-  // Binding allocates half as much as two closures.
-  return result.then(answerOf.bind(call), refuse.bind(call))
-}
-
-type Answering = (this: Call, result: CallResult) => Answer
-
-function answering(classes: Classes): Answering {
-  return function ({ value, revision, usage, coordinator }) {
-    const body = { value: jsonWriterFor(this)(value), revision, usage, coordinator }
-    const hasId = typeof this.headers['idempotency-key'] === 'string'
-    return hasId && revision !== undefined && classes.hasSessions?.()
-      ? { status: 200, headers: SESSIONS, body }
-      : { status: 200, body }
+      : roomsOf(call).find(`${name}/${id}`, String(joined)).call(method, args, options))
+    const body = { value: jsonWriterFor(call)(value), revision, usage, coordinator }
+    const mayNumber =
+      options.idempotencyKey !== undefined && revision !== undefined && classes.hasSessions?.()
+    return mayNumber ? { status: 200, headers: SESSIONS, body } : { status: 200, body }
+  } catch (error) {
+    throw shown(error, call)
   }
-}
-
-function refuse(this: Call, error: unknown): never {
-  throw shown(error, this)
 }
 
 function roomsOf({ socket }: Call): JoinedRooms {

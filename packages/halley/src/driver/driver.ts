@@ -389,6 +389,7 @@ export class Driver {
 
   /** @param request the traced request that the effect belongs to */
   #execute(effect: Effect, network: Network, request: string | undefined): void {
+    const { storage, sandbox } = this.#init
     switch (effect.type) {
       case 'client.respond':
         return this.#respond(effect.id, effect.response)
@@ -401,20 +402,7 @@ export class Driver {
       case 'sandbox.taken':
         return taken(this.#init, effect, network.self)
       case 'order.write':
-        return void writeOrder(this.#init.storage, effect).then(this.#gather)
-      default:
-        return this.#executeOther(effect, network, request)
-    }
-  }
-
-  // A function with closures allocates their context at each call, so the effects of every request are kept out of this one.
-  #executeOther(
-    effect: Exclude<Effect, { type: UsualEffect }>,
-    network: Network,
-    request: string | undefined
-  ): void {
-    const { storage, sandbox } = this.#init
-    switch (effect.type) {
+        return void writeOrder(storage, effect).then(this.#gather)
       case 'client.waits':
         // The program's function must not run, or throw, in the middle of the node's step.
         return queueMicrotask(() => this.#clients.get(effect.id)?.onWaiting?.())
@@ -490,7 +478,7 @@ export class Driver {
     const client = this.#clients.get(id)
     this.#clients.delete(id)
     if (client === undefined) return
-    if (this.#alarm.isLate) setImmediate(this.#answer.bind(this, client, response))
+    if (this.#alarm.isLate) setImmediate(() => this.#answer(client, response))
     else this.#answer(client, response)
   }
 
@@ -556,14 +544,6 @@ export class Driver {
     else this.feed(substitute)
   }
 }
-
-type UsualEffect =
-  | 'client.respond'
-  | 'message.send'
-  | 'sandbox.invoke'
-  | 'sandbox.resume'
-  | 'sandbox.taken'
-  | 'order.write'
 
 type RunEffect = Extract<Effect, { readonly type: 'sandbox.invoke' | 'sandbox.resume' }>
 

@@ -1,10 +1,10 @@
 // A map from the ids that this node counts up, such as those of its requests in flight. Like a TransitMap, it is for entries that live only
-// briefly, but it allocates nothing while they come and go. A Map rebuilds its table in the old generation, which causes full collections.
+// briefly, but it never rebuilds its table while they come and go. A Map does that in the old generation, which causes full collections.
 //
 // An id is its own hash. So keys that a peer may choose do not belong here: it could make them all collide.
 
 interface Entry<V> {
-  id: number
+  readonly id: number
   value: V | undefined
   next: Entry<V> | undefined
 }
@@ -13,8 +13,6 @@ export class IdMap<V> {
   /** Their number is a power of two, and at least that of the entries. */
   #buckets = bucketsOf<V>(16)
   #size = 0
-  /** Deleted entries, which are used again. */
-  #spare: Entry<V> | undefined
 
   get size(): number {
     return this.#size
@@ -39,11 +37,7 @@ export class IdMap<V> {
       this.#buckets = bucketsOf(2 * this.#buckets.length)
       for (const entry of entries) this.#link(entry)
     }
-    const entry = this.#spare ?? { id, value, next: undefined }
-    this.#spare = entry.next
-    entry.id = id
-    entry.value = value
-    this.#link(entry)
+    this.#link({ id, value, next: undefined })
   }
 
   /** Returns whether there was such an id. */
@@ -55,9 +49,8 @@ export class IdMap<V> {
     if (entry === undefined) return false
     if (before === undefined) this.#buckets[at] = entry.next
     else before.next = entry.next
-    entry.value = undefined
-    entry.next = this.#spare
-    this.#spare = entry
+    // A dead entry in the old generation would keep these alive.
+    entry.value = entry.next = undefined
     this.#size--
     return true
   }
@@ -92,8 +85,8 @@ export class IdMap<V> {
 
   #entries(): Entry<V>[] {
     const entries: Entry<V>[] = []
-    for (let at = 0; at < this.#buckets.length; at++)
-      for (let entry = this.#buckets[at]; entry !== undefined; entry = entry.next) entries.push(entry)
+    for (const first of this.#buckets)
+      for (let entry = first; entry !== undefined; entry = entry.next) entries.push(entry)
     return entries
   }
 }

@@ -40,12 +40,8 @@ const MAX_CLOCK_SKEW_MS = 60_000
  * exception is a timer whose first tick was already that far away when the version was written.
  */
 export function correctForClockRollback(versions: readonly Sibling[], now: Millis): readonly Sibling[] {
-  for (const { writtenAt, timers } of versions)
-    if (timers !== undefined && writtenAt > now + MAX_CLOCK_SKEW_MS) return withTimersDue(versions, now)
-  return versions
-}
-
-function withTimersDue(versions: readonly Sibling[], now: Millis): readonly Sibling[] {
+  if (!versions.some(({ writtenAt, timers }) => timers !== undefined && writtenAt > now + MAX_CLOCK_SKEW_MS))
+    return versions
   return versions.map((version) => {
     const { writtenAt, timers } = version
     if (timers === undefined || writtenAt <= now + MAX_CLOCK_SKEW_MS) return version

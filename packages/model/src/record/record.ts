@@ -3,7 +3,6 @@
 //
 // `merge` joins the knowledge of two records. It is associative, commutative and idempotent. So replicas may receive versions in any order
 // and any number of times, and still converge on the same record.
-import { keeping } from '../collections/lists.ts'
 import { VALUE_BYTES, VECTOR_LATEST } from '../limits.ts'
 import { isLargeObject } from '../object-limits.ts'
 import type { Quorum } from '../quorum.ts'
@@ -119,9 +118,7 @@ function subsumes(a: ObjectRecord, b: ObjectRecord): boolean {
 }
 
 function withTimes(times: EntryTimes): { times?: EntryTimes } {
-  // The loop tests for emptiness without allocating an array of keys.
-  for (const _ in times) return { times }
-  return {}
+  return Object.keys(times).length > 0 ? { times } : {}
 }
 
 /** Whether `a` knows all that `b` knows, so that merging `b` into `a` would change nothing. */
@@ -185,11 +182,9 @@ export function ownQuorum({ siblings }: ObjectRecord): Quorum | undefined {
 
 /** The versions that a reader sees at `now`: without tombstones and expired versions. */
 export function liveSiblings(record: ObjectRecord, now: number): readonly Sibling[] {
-  return keeping(record.siblings, isLiveAt, now)
-}
-
-function isLiveAt({ kind, expiresAt }: Sibling, now: number): boolean {
-  return kind === 'value' && !(expiresAt !== undefined && expiresAt <= now)
+  return record.siblings.filter(
+    ({ kind, expiresAt }) => kind === 'value' && !(expiresAt !== undefined && expiresAt <= now)
+  )
 }
 
 /**
@@ -220,15 +215,7 @@ export function distinctSiblings(siblings: readonly Sibling[]): readonly Sibling
 
 /** The dots of all siblings with the same content as `sibling`, its own dot included. */
 export function dotsOfEquals(siblings: readonly Sibling[], sibling: Sibling): readonly Dot[] {
-  return keeping(siblings, isEqualTo, sibling).map(dotOf)
-}
-
-function isEqualTo(other: Sibling, sibling: Sibling): boolean {
-  return other === sibling || sameContent(sibling, other)
-}
-
-function dotOf({ dot }: Sibling): Dot {
-  return dot
+  return siblings.filter((other) => other === sibling || sameContent(sibling, other)).map(({ dot }) => dot)
 }
 
 /**

@@ -4,7 +4,6 @@
 //
 // The encoded bytes are the same as those of the general encoder (CBOR, RFC 8949). Invalid values, and forms of CBOR that nodes do not
 // write, are left to the general encoder and decoder (value.ts), which also explain what is wrong with a value.
-import { listWithRoom } from '../collections/lists.ts'
 import { VALUE_DEPTH } from '../limits.ts'
 import { transientCopyOf } from '../wire/bytes.ts'
 import { plainCollection, unboxed, type Value } from './collections.ts'
@@ -424,7 +423,7 @@ function textFrom(start: number, encoding: BufferEncoding): string {
 }
 
 function readItems(count: number, level: number): Value[] | typeof UNSUPPORTED {
-  const items = listWithRoom<Value>(count)
+  const items: Value[] = []
   for (let index = 0; index < count; index++) {
     const item = read(level)
     if (item === UNSUPPORTED) return UNSUPPORTED

@@ -13,7 +13,7 @@ import type { ObjectRecord } from '../record/record.ts'
 import type { VersionVector } from '../record/version.ts'
 import { MEMBERSHIP } from './members.ts'
 import { readMessage, writeMessage } from './message.ts'
-import { readVector, writeSortedVector } from './parts.ts'
+import { readVector, writeVector } from './parts.ts'
 import { Reader } from './reader.ts'
 import { readRecord, writeRecord } from './record.ts'
 import { writer } from './writer.ts'
@@ -128,7 +128,7 @@ export function decodeMembership(bytes: Uint8Array): Membership {
  */
 export function encodeContext(key: Key, vector: VersionVector): string {
   // The order of entries differs between nodes. They are sorted so that equal contexts have equal texts, which gateways compare.
-  writeSortedVector(writer.begin(), vector)
+  writeVector(writer.begin(), vector, Object.keys(vector).sort())
   const body = writer.shared().toString('base64url')
   return `${body}.${checksum(key, body)}`
 }

@@ -57,24 +57,17 @@ export const DOT: Codec<Dot> = { write: writeDot, read: readDot }
 /** The dots of an object's versions. */
 export const DOTS = list(DOT, RECORD_SIBLINGS)
 
-/** number of entries · for each: actor (8 bytes), counter */
-export function writeVector(to: Writer, vector: VersionVector): void {
-  let count = 0
-  for (const _ in vector) count++
-  to.varint(count)
-  for (const actor in vector) writeEntry(to, actor, vector)
-}
-
-/** The same in the order of the actors, so that equal vectors have equal bytes. */
-export function writeSortedVector(to: Writer, vector: VersionVector): void {
-  const actors = Object.keys(vector).sort()
+/**
+ * number of entries · for each: actor (8 bytes), counter
+ *
+ * @param actors of all entries, in the order in which to write them
+ */
+export function writeVector(to: Writer, vector: VersionVector, actors = Object.keys(vector)): void {
   to.varint(actors.length)
-  for (const actor of actors) writeEntry(to, actor, vector)
-}
-
-function writeEntry(to: Writer, actor: Actor, vector: VersionVector): void {
-  to.hex(actor, ACTOR_DIGITS)
-  to.varint(vector[actor] as number)
+  for (const actor of actors) {
+    to.hex(actor, ACTOR_DIGITS)
+    to.varint(vector[actor] as number)
+  }
 }
 
 export function readVector(from: Reader): VersionVector {
@@ -145,9 +138,9 @@ export function writeCoordinate(to: Writer, { vector, height, error }: Coordinat
 }
 
 export function readCoordinate(from: Reader): Coordinate {
-  const vector = new Array<number>(COORDINATE_DIMENSIONS)
-  for (let axis = 0; axis < vector.length; axis++)
-    vector[axis] = within(from.float32(), 'a number of the vector', -COORDINATE_MS, COORDINATE_MS)
+  const vector: number[] = []
+  for (let left = COORDINATE_DIMENSIONS; left > 0; left--)
+    vector.push(within(from.float32(), 'a number of the vector', -COORDINATE_MS, COORDINATE_MS))
   return {
     vector,
     height: within(from.float32(), 'the height', 0, COORDINATE_MS),

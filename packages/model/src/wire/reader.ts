@@ -1,6 +1,5 @@
 // Reads the primitives of the wire format: numbers, texts and bytes (docs/internals/wire.md). The input is untrusted, so each length
 // is compared with its limit, and with the number of bytes that are left, before memory is allocated.
-import { listWithRoom } from '../collections/lists.ts'
 import { copyOf, transientCopyOf } from './bytes.ts'
 import { cachedActor, decoded, TextCache } from './text-cache.ts'
 
@@ -140,7 +139,7 @@ export class Reader {
   /** A list, prefixed with the number of its items. */
   list<T>(name: string, max: number, item: (from: Reader) => T): T[] {
     const count = this.varint(name, 0, max)
-    const items = listWithRoom<T>(count)
+    const items: T[] = []
     while (items.length < count) items.push(item(this))
     return items
   }

@@ -8,7 +8,7 @@
 //
 // The bytes stay the same.
 import { Socket } from 'node:net'
-import { listWithRoom, transientBytes } from '@halley/model'
+import { transientBytes } from '@halley/model'
 import type { ConnectionEncrypter, MessageStream } from '@libp2p/interface'
 import type { SendResult } from '@libp2p/utils'
 import type { Uint8ArrayList } from 'uint8arraylist'
@@ -99,7 +99,7 @@ function withWholeMessages<Connection extends MessageStream>(connection: Connect
   const messages = new FrameDecoder(MESSAGE_BYTES, LENGTH_BYTES)
   messages.push(decoder.buffer.subarray(), [])
   decoder.decode = (chunk) => {
-    const complete = listWithRoom<Uint8Array>(1)
+    const complete: Uint8Array[] = []
     if (chunk instanceof Uint8Array) messages.push(chunk, complete)
     else for (const part of chunk) messages.push(part, complete)
     return complete

@@ -4,7 +4,6 @@
 //
 // The decoder does not trust an announced length. One above the limit is refused as soon as its four bytes are there. Memory is taken only
 // for bytes that have arrived, so a silent peer that announced a megabyte costs nothing.
-import { listWithRoom } from '@halley/model'
 import type { Stream, StreamCloseEvent, StreamMessageEvent } from '@libp2p/interface'
 import { pipe } from 'it-pipe'
 import { Uint8ArrayList } from 'uint8arraylist'
@@ -84,7 +83,7 @@ function chunksOf(stream: Stream): AsyncIterable<Uint8Array[]> {
     answer()
   }
   const onMessage = ({ data }: StreamMessageEvent): void => {
-    arrived ??= listWithRoom(1)
+    arrived ??= []
     if (data instanceof Uint8Array) arrived.push(data)
     else for (const chunk of data) arrived.push(chunk)
     answer()

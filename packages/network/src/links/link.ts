@@ -14,7 +14,6 @@
 // that does not end within `settleTimeoutMs` is aborted.
 //
 // A link may also leave its stream for one on a better connection (`leave`). The old stream then is the loser, whoever opens the new one.
-import { listWithRoom } from '@halley/model'
 import type { Stream } from '@libp2p/interface'
 import { Uint8ArrayList } from 'uint8arraylist'
 import { messageOf, NetworkError } from '../errors.ts'
@@ -308,7 +307,7 @@ export class Link {
     this.#queuedBytes -= bytes + count * OVERHEAD_BYTES
     if (count < this.#queue.length) return this.#queue.splice(0, count)
     const all = this.#queue
-    this.#queue = listWithRoom(2)
+    this.#queue = []
     return all
   }
 }

@@ -6,7 +6,7 @@
 // The prices are rounded from `usage.microseconds` (best of 25 runs, Node 24). Loops, arithmetic, properties and calls took 4 to 7 ns per
 // instruction, and regular expressions 1.3 ns per step. So computation is charged about twice its real cost, and backtracking three times.
 // Splitting a text until the memory is full is charged two thirds.
-import { type EncodedValue, NO_ITEMS, NO_USAGE, type RowUsage } from '@halley/model'
+import { type EncodedValue, NO_USAGE, type RowUsage } from '@halley/model'
 import type { Call } from '../calls.ts'
 import type { Invocation, Outcome } from '../invocation.ts'
 
@@ -100,7 +100,7 @@ const FREE: Price = { micros: 0, bytes: 0, shareMicros: 0 }
 /** Failures of invocations that never ran. */
 const NEVER_RAN: ReadonlySet<string> = new Set(['BUSY', 'CLOSED', 'CLASS_UNAVAILABLE'])
 
-function bytesIn({ state, local, payload, incoming, siblings = NO_ITEMS }: Invocation): number {
+function bytesIn({ state, local, payload, incoming, siblings = [] }: Invocation): number {
   let bytes = lengthOf(state) + lengthOf(local) + lengthOf(payload) + lengthOf(incoming)
   for (const version of siblings) bytes += version.state.length
   return bytes
@@ -109,8 +109,8 @@ function bytesIn({ state, local, payload, incoming, siblings = NO_ITEMS }: Invoc
 function repliedBytes(outcome: Outcome): number {
   if (!outcome.ok) return 0
   let bytes = lengthOf(outcome.reply)
-  for (const { data } of outcome.replies ?? NO_ITEMS) bytes += data.length
-  for (const { content, context } of outcome.sends ?? NO_ITEMS) bytes += content.length + lengthOf(context)
+  for (const { data } of outcome.replies ?? []) bytes += data.length
+  for (const { content, context } of outcome.sends ?? []) bytes += content.length + lengthOf(context)
   return bytes
 }
 

@@ -27,7 +27,7 @@ export function hasDeployedLimits(ctx: Origin, source: string): boolean {
 /** Whether the code that the event runs is an operator's. */
 export function isTrusted({ options, live }: Origin, source: string | undefined): boolean {
   if (options.isPrivate !== true) return false
-  if (parseStub(source) !== undefined) return true
-  for (const { code } of live) if (code?.isDeployed && code.source === source) return true
-  return false
+  return (
+    parseStub(source) !== undefined || live.some(({ code }) => code?.isDeployed && code.source === source)
+  )
 }

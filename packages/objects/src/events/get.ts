@@ -4,7 +4,6 @@
 // If onGet changed the state, or onMerge merged several versions, the result is written through the write quorum before the reply is sent.
 // A get that asks one replica alone changes only that replica's private state (`local`). A get for a watcher changes nothing.
 import {
-  type Dot,
   type Edit,
   encodeValue,
   type FailedResponse,
@@ -12,24 +11,18 @@ import {
   type GetOrCall,
   type GetRequest,
   HEDGE_DECLINED,
-  keeping,
   LARGE_RECORD_BYTES,
-  listWithRoom,
   type Mutable,
-  NO_ITEMS,
-  type ObjectRecord,
   PLAIN_VALUE_BYTES,
   RECORD_BYTES,
   type Reply,
   type Sibling,
-  VALUE_BYTES,
-  type VersionVector
+  VALUE_BYTES
 } from '@halley/model'
 import { contextAfter, mergeEdit, ownEdit } from '../edits.ts'
 import { siblingsFull } from '../size-limits.ts'
 import {
   type Answer,
-  type AnswerParts,
   type EventContext,
   handles,
   invoke,
@@ -46,7 +39,7 @@ export function getStep(ctx: EventContext<GetOrCall>): Step {
   // A message from another object, or the answer to one, runs as a get.
   if (request.op === 'get' && request.mail !== undefined) return mailStep(ctx, request.mail)
   for (const outcome of outcomes) if (!outcome.ok) return { do: 'fail', failure: outcome.failure }
-  const withOnGet = keeping(live, handles, 'onGet')
+  const withOnGet = live.filter((sibling) => handles(sibling, 'onGet'))
   const next = withOnGet[outcomes.length]
   if (next?.code !== undefined) {
     const { state } = next
@@ -62,9 +55,9 @@ export function getStep(ctx: EventContext<GetOrCall>): Step {
 function answerStep(ctx: EventContext<GetOrCall>, withOnGet: readonly Sibling[]): Step {
   const { request, live, outcomes } = ctx
   // If the get changed several versions, only the latest one is rewritten, as in put.ts.
-  let edits: readonly Edit[] = NO_ITEMS
-  let rewritten = -1
-  const replies = listWithRoom<Mutable<Reply>>(live.length)
+  let edits: readonly Edit[] = []
+  let rewritten: Mutable<Reply> | undefined
+  const replies: Mutable<Reply>[] = []
   for (const sibling of live) {
     const outcome = outcomes[withOnGet.indexOf(sibling)]
     const ran = outcome?.ok === true ? outcome : undefined
@@ -76,29 +69,20 @@ function answerStep(ctx: EventContext<GetOrCall>, withOnGet: readonly Sibling[])
     const edit = ran === undefined ? mergeEdit(ctx, sibling) : ownEdit(ctx, sibling, ran)
     if (edit !== undefined && !request.alone && !isForWatcher(request)) {
       edits = [edit]
-      rewritten = replies.length - 1
+      rewritten = replies.at(-1)
     }
   }
   const full = siblingsFull(ctx.record, edits)
   const failure = full ?? repliesTooLarge(replies)
   if (failure !== undefined) return { do: 'fail', failure }
-  const answer: Answer = answerParts.bind(undefined, ctx.record.context, replies, rewritten)
+  const answer: Answer = (record, dots) => {
+    const [dot] = dots
+    if (rewritten !== undefined && dot !== undefined) rewritten.dot = dot
+    return { context: contextAfter(ctx.record.context, record, dots), replies }
+  }
   const local = isForWatcher(request) ? undefined : localChange(ctx).local
   const step = { do: 'commit', edits, quorum: ctx.quorum, answer } as const
   return local === undefined ? step : { ...step, local }
-}
-
-/** @param rewritten the index of the reply whose version the event has replaced */
-function answerParts(
-  known: VersionVector,
-  replies: readonly Mutable<Reply>[],
-  rewritten: number,
-  record: ObjectRecord,
-  dots: readonly Dot[]
-): AnswerParts {
-  const dot = dots[0]
-  if (rewritten >= 0 && dot !== undefined) (replies[rewritten] as Mutable<Reply>).dot = dot
-  return { context: contextAfter(known, record, dots), replies }
 }
 
 // The replies of all versions have to fit into one message. As for a record, more is allowed if one of the values is large.

@@ -7,7 +7,7 @@
 //   versions make equal ones, which count as one.
 // - If onMerge fails, the versions stay as they were. An error in it must not make the object unreadable.
 // - If replication finds concurrent versions without any request, the merge is an event of its own (storeMergedStep).
-import { mergeGroups, mergeTimers, NO_ITEMS, type Sibling, showDot } from '@halley/model'
+import { mergeGroups, mergeTimers, type Sibling, showDot } from '@halley/model'
 import { dotsOf, mergeEdit } from '../edits.ts'
 import type { MergedVersion, Outcome } from '../invocation.ts'
 import { siblingsFull } from '../size-limits.ts'
@@ -68,7 +68,7 @@ export function mergedBy({ request, live, outcomes }: EventContext): readonly Ou
 }
 
 function groupsOf(live: readonly Sibling[], handler: string | undefined): readonly Group[] {
-  if (live.length < 2) return NO_ITEMS
+  if (live.length < 2) return []
   return mergeGroups(handler === undefined ? live : live.filter((version) => handles(version, handler)))
 }
 

@@ -1,7 +1,7 @@
 // The extra rules for events of an ordered object. It has one version, and every member of its Raft group must be able to continue from the
 // log alone. So this file refuses whatever would create siblings, keep state at one node (`local`), or make a network call from an event
 // that may still be discarded. Each error names an alternative.
-import { covers, type Edit, type Failure, hasSeenObject, isOrdered, NO_ITEMS } from '@halley/model'
+import { covers, type Edit, type Failure, hasSeenObject, isOrdered } from '@halley/model'
 import { LOCAL_WITHHELD, type Outcome } from '../invocation.ts'
 import { type EventContext, handles, type Step } from '../step.ts'
 import type { TurnRequest } from '../turn-request.ts'
@@ -42,7 +42,7 @@ function conflict(what: string): Failure {
 
 function editRefusal({ content }: Edit): Failure | undefined {
   if (content?.quorum !== undefined) return OWN_QUORUM
-  return content && replicaRefusal(content.code?.handlers ?? NO_ITEMS, content.timers ?? NO_ITEMS)
+  return content && replicaRefusal(content.code?.handlers ?? [], content.timers ?? [])
 }
 
 /** The reason why an ordered object cannot have these handlers and timers, or undefined. */

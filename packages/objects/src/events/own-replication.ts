@@ -36,10 +36,7 @@ export function withOwnReplication(
   step: Commit,
   ctx: EventContext
 ): Commit | { do: 'fail'; failure: Failure } {
-  return ctx.request.op === 'put' || step.edits.some(mayChoose) ? withChoices(step, ctx) : step
-}
-
-function withChoices(step: Commit, ctx: EventContext): ReturnType<typeof withOwnReplication> {
+  if (ctx.request.op !== 'put' && !step.edits.some(mayChoose)) return step
   try {
     const edits = step.edits.map((edit) => editWithReplication(edit, ctx))
     if (edits.every((edit, at) => edit === step.edits[at])) return step

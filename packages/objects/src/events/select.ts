@@ -4,7 +4,7 @@
 //   put, tick of `replicas` ──► select ──► [refreshing] ──► selectReplicas(neighbors) ──► place: leases and copies
 //
 // The handler sees this node's own copy. Its changes to the object are dropped, because a choice makes no version.
-import { decodeValue, NO_ITEMS, type NodeId, REPLICAS, type Value } from '@halley/model'
+import { decodeValue, type NodeId, REPLICAS, type Value } from '@halley/model'
 import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
 import { type EventContext, handles, invoke, localChange, type Step } from '../step.ts'
 import type { SelectRequest } from '../turn-request.ts'
@@ -26,7 +26,7 @@ export function selectStep(ctx: EventContext<SelectRequest>): Step {
 }
 
 /** A failure if the handler returned anything but neighbors that it was given, each as it was given or by its id. */
-export function checkSelection({ event, neighbors = NO_ITEMS }: Invocation, outcome: Outcome): Outcome {
+export function checkSelection({ event, neighbors = [] }: Invocation, outcome: Outcome): Outcome {
   if (event !== 'select' || !outcome.ok) return outcome
   const fault = faultOf(returned(outcome), neighbors)
   if (fault === undefined) return outcome

@@ -9,7 +9,7 @@
 //   less than all of it is free   the disk `isFull`: leaders refuse what grows the data, and followers tell their leaders
 //   less than half                followers take only small entries
 //   the rest                      votes, deletions, sweeps and checkpoints
-import { listWithRoom, type Span } from '@halley/model'
+import type { Span } from '@halley/model'
 
 /**
  * Sets a key, or removes it with `null`. Keys are bytes, written as Latin-1 text so that they can be compared and used in maps. `new`
@@ -158,8 +158,7 @@ export class Journal {
     this.#durable = this.#taken
     this.#owedBytes -= this.#takenBytes
     const waiting = this.#waiting
-    this.#waiting = listWithRoom(waiting.length)
-    for (const one of waiting) if (!this.isDurable(one.ticket)) this.#waiting.push(one)
+    this.#waiting = waiting.filter(({ ticket }) => !this.isDurable(ticket))
     for (const { ticket, then } of waiting) if (this.isDurable(ticket)) then()
   }
 }

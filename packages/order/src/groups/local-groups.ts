@@ -51,11 +51,6 @@ type Place =
   /** The disk is creating or removing it. */
   | { readonly is: 'changing'; readonly epoch: number }
 
-type MemberMessage = Exclude<
-  GroupMessage,
-  { readonly type: 'ask' | 'answer' | 'claim' | 'pledge' | 'release' | 'confirm' | 'confirmed' }
->
-
 /** Keys that one write removes. */
 const PURGE_BATCH = 2_000
 
@@ -252,24 +247,19 @@ export class LocalGroups {
     for (const index of this.#places.keys()) this.groupOf(index)?.raft.stepDown()
   }
 
-  receive(from: NodeId, message: MemberMessage): void {
+  receive(
+    from: NodeId,
+    message: Exclude<
+      GroupMessage,
+      { readonly type: 'ask' | 'answer' | 'claim' | 'pledge' | 'release' | 'confirm' | 'confirmed' }
+    >
+  ): void {
     const { group: index, epoch } = message
     if (message.type === 'recover') return this.#recover(from, index, epoch)
     const joined = this.groupAt(index, epoch)
-    const group = epoch === this.epochOf(index) ? joined : undefined
-    if (message.type === 'raft' && message.to === group?.raft.id) this.#deliver(from, group, message)
-    else this.#receiveOther(from, message, joined)
-  }
-
-  /** @param joined the node's member, in whichever epoch */
-  #receiveOther(
-    from: NodeId,
-    message: Exclude<MemberMessage, { readonly type: 'recover' }>,
-    joined: Group | undefined
-  ): void {
-    const { group: index, epoch } = message
     const place = this.#places.get(index)
     const group = epoch === place?.epoch ? joined : undefined
+    if (message.type === 'raft' && message.to === group?.raft.id) return this.#deliver(from, group, message)
     const answer = (body: GroupMessageBody, inEpoch = epoch): void =>
       this.#init.send(from, { ...body, group: index, epoch: inEpoch })
     const reportStatus = (): void => answer({ type: 'found', status: statusOf(place) }, place?.epoch ?? 0)

@@ -9,7 +9,7 @@
 // An import has only the step `importing`, which is a pause: a message must not reach a receiver that is about to be replaced.
 // Before it, the step `paused` without a lease raises the group's revisions: its id is a revision in hex.
 // All of this is in the log, so it survives a change of the leader, and a copy of the disk has it too.
-import { type Millis, NO_ITEMS, type Span, under } from '@halley/model'
+import { type Millis, type Span, under } from '@halley/model'
 import { type Change, changeBytes, type Pair } from '../disk/journal.ts'
 import { isLocalDamage, LOST, stored, unlessDamaged } from '../disk/layout.ts'
 import { OUTBOX_KEYS } from '../outbox/format.ts'
@@ -100,7 +100,7 @@ export class ConsistentSnapshots {
 
   /** What an entry with these changes has to save. A snapshot for which the entry has no room is given up. */
   preserve(changes: readonly Change[]): readonly Change[] {
-    if (this.#leases.size === 0) return NO_ITEMS
+    if (this.#leases.size === 0) return []
     const { view } = this.#store
     const all: Change[] = []
     let size: EntrySize | undefined

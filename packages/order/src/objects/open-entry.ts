@@ -9,7 +9,7 @@
 //   calls      A    A    A B C
 //
 // All answers wait for the last entry. If only empty ones are committed, nothing has happened, and some revisions stay unused.
-import { type Key, listWithRoom, type Sibling } from '@halley/model'
+import type { Key, Sibling } from '@halley/model'
 import { type Change, changeBytes } from '../disk/journal.ts'
 import type { EntrySize } from '../raft/entry-size.ts'
 
@@ -25,13 +25,13 @@ export interface Changed {
 
 export class OpenEntry {
   /** Few enough to be searched, since their calls are limited. */
-  readonly instances = listWithRoom<Changed>(4)
+  readonly instances: Changed[] = []
   /** The indexes of the log that it takes. */
   length = 1
   /** Of other keys than the instances. */
   changes: Map<string, Uint8Array | null> | undefined
   /** What releases the answers, once the entry is committed. */
-  readonly held = listWithRoom<() => void>(4)
+  readonly held: (() => void)[] = []
   #bytes = 0
   #changes = 0
 

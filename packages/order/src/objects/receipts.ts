@@ -18,7 +18,6 @@ import {
   type Failure,
   idReused,
   isTemporary,
-  listWithRoom,
   type Millis,
   type Mutable,
   memoize,
@@ -51,9 +50,6 @@ export interface IdentifiedRequest {
   /** Its place in a session. `session` includes the user and the scope. */
   readonly numbered: Numbered | undefined
 }
-
-/** An entry with a few calls has about this many. */
-const USUAL_CHANGES = 8
 
 /** Receipts that one entry removes. */
 const SWEEP_BATCH = 1_000
@@ -212,8 +208,8 @@ export class Receipts {
 
   /** The changes that store what was recorded since the last call. They have to be appended at once. */
   changes(): Change[] {
-    const changes: Change[] = this.#recorded.size === 0 ? listWithRoom(USUAL_CHANGES) : [...this.#recorded]
-    if (changes.length > 0) this.#recorded.clear()
+    const changes: Change[] = [...this.#recorded]
+    this.#recorded.clear()
     this.#sessions.close(changes)
     if (changes.length > 0) changes.push(...this.#room.changes())
     return changes

@@ -11,7 +11,6 @@ import type {
   ReadObject,
   Sending
 } from '@halley/model'
-import { NO_ITEMS } from '@halley/model'
 import type { Damaged } from '../disk/layout.ts'
 import type { Claim } from '../indexes/claims.ts'
 import type { OutboxEvent } from '../outbox/parts.ts'
@@ -72,9 +71,9 @@ export class Run implements OrderedEvent, Reading {
   outboxEvent: OutboxEvent | undefined
   /** For the event of a connection that leaves. It gets no response if the event is discarded. */
   ended: ((response?: ClientResponse) => void) | undefined
-  actions: readonly (() => void)[] = NO_ITEMS
+  actions: readonly (() => void)[] = []
   /** Later attempts at the same request, and its successors. */
-  waiting: readonly (() => void)[] = NO_ITEMS
+  waiting: readonly (() => void)[] = []
   /** An earlier attempt was answered without an effect, so this one must have none. */
   isRerun = false
   /** It is in its object's mailbox, or beyond. */

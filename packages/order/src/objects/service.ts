@@ -23,7 +23,6 @@ import {
   type Key,
   type Millis,
   mayTakeEffect,
-  NO_ITEMS,
   type NodeId,
   type ObjectRecord,
   OUT_OF_TURN,
@@ -346,7 +345,7 @@ export class Service {
       return this.#answer(requester, failed(REPEATED))
     for (const name of identified.names) this.#byName.set(name, run)
     if (predecessor === undefined || isAheadOf(predecessor, request)) this.#beginIdentified(run, identified)
-    else predecessor.whenEnded(this.#beginIdentified.bind(this, run, identified))
+    else predecessor.whenEnded(() => this.#beginIdentified(run, identified))
   }
 
   /** An earlier attempt at the request is in progress. */
@@ -505,7 +504,7 @@ export class Service {
     const room = eventRoom(this.#init.leader.members)
     if (isWithin(size, room)) return undefined
     run.draft = run.sent = run.room = undefined
-    run.actions = NO_ITEMS
+    run.actions = []
     const unit = size.bytes > room.bytes ? 'bytes' : 'changes'
     const [used, allowed] = [size[unit], room[unit]]
     const message = `the state, the rows, the sends and the result of the event take ${used} ${unit} together; ${allowed} are allowed. Nothing was changed`
@@ -581,7 +580,7 @@ export class Service {
     if (this.#isOver) return
     const { request, requester, identified, draft, waiting } = run
     if (!this.#mayJoin(run)) this.#store.seal()
-    for (const name of identified?.names ?? NO_ITEMS) this.#byName.delete(name)
+    for (const name of identified?.names ?? []) this.#byName.delete(name)
     const isDiscarded = response?.ok === false && response.failure === ELSEWHERE
     const failure = isDiscarded
       ? ELSEWHERE
@@ -616,7 +615,7 @@ export class Service {
     }
     const { leader, counts, log } = this.#init
     const { room } = run
-    if (room !== undefined) run.afterwards(this.rooms.committed.bind(this.rooms, room))
+    if (room !== undefined) run.afterwards(() => this.rooms.committed(room))
     const hasEffect = draft !== undefined || sent !== undefined || run.actions.length > 0
     if (isRerun && hasEffect) return this.#fail(requester, OUTCOME_UNKNOWN)
     const isRecorded =
@@ -627,7 +626,7 @@ export class Service {
     }
     const added = sent && this.#outbox.add(sent.key, sent.born, sent.sending, log.last.index + 1)
     if (added !== undefined) run.afterwards(added.committed)
-    const release = this.#release.bind(this, run, response, isRerun || isRecorded)
+    const release = () => this.#release(run, response, isRerun || isRecorded)
     if (this.#mayJoin(run) && (draft !== undefined || this.#store.isOpen)) {
       if (requester !== undefined) requester.isLogged = draft !== undefined || isRecorded
       return this.#store.join(draft, release, isRecorded ? bytesOf(response) : 0, run.indexed)

@@ -11,7 +11,7 @@
 // belong to a generation, and expire with it like receipts.
 //
 // A session that outgrows its slots continues with ordinary receipts. A page without answers records that, and is never replaced.
-import { type Caller, empty, LruMap, listWithRoom, type Numbered, type Source, sourceOf } from '@halley/model'
+import { type Caller, LruMap, type Numbered, type Source, sourceOf } from '@halley/model'
 import { type Change, numberKey } from '../disk/journal.ts'
 import { Damaged } from '../disk/layout.ts'
 import { hashedName, KEYS, PAGE } from './format.ts'
@@ -111,7 +111,7 @@ class Session {
       else room.release((this.#free.pop() as Page).bytes, replaced.charges)
       this.#open = replaced ?? newPage(key, true, 0)
       this.#open.highest = this.#open.bytes = 0
-      empty(this.#open.charges)
+      this.#open.charges.length = 0
     }
     const page = this.#open
     const source = sourceOf(address)
@@ -138,7 +138,7 @@ class Session {
     const page = this.#open
     if (page === undefined) return undefined
     const bytes = PAGE.encode({ mark: this.mark, answers: this.#answers })
-    empty(this.#answers)
+    this.#answers.length = 0
     this.#open = undefined
     this.#needed.push(page)
     return [page.key, bytes]
@@ -149,7 +149,7 @@ class Session {
     while ((this.#needed[0]?.highest ?? Number.POSITIVE_INFINITY) < this.mark) {
       const page = this.#needed.shift() as Page
       for (const number of page.numbers) this.#pageOf.delete(number)
-      empty(page.numbers)
+      page.numbers.length = 0
       if (page.isReusable) this.#free.push(page)
     }
   }
@@ -258,7 +258,7 @@ export class Sessions {
       cached.items = cached.session.items
       cached.isChanging = false
     }
-    empty(this.#changing)
+    this.#changing.length = 0
     this.#evict()
   }
 
@@ -269,7 +269,7 @@ export class Sessions {
 }
 
 function newPage(key: string, isReusable: boolean, bytes: number): Page {
-  return { key, isReusable, numbers: listWithRoom(4), highest: 0, bytes, charges: listWithRoom(1) }
+  return { key, isReusable, numbers: [], highest: 0, bytes, charges: [] }
 }
 
 function slotKey(slot: number): string {

@@ -19,7 +19,6 @@ import {
   keyText,
   type Millis,
   NO_ATTACHMENTS,
-  NO_ITEMS,
   type ObjectRecord,
   orderedKey,
   revisionAt,
@@ -215,7 +214,7 @@ export class Store {
   /** Appends an entry with these changes, and those of the draft. */
   append(changes: readonly Change[], draft?: Draft): void {
     this.seal()
-    if (draft === undefined) return this.#append([...changes], NO_ITEMS)
+    if (draft === undefined) return this.#append([...changes], [])
     const all = [...changes, this.#objectChange(draft.key, draft.after), ...this.#changes(draft)]
     if (draft.staged) this.#cache.delete(draft.staged.key)
     this.#append(all, [draft], draft)
@@ -293,17 +292,13 @@ export class Store {
     const { leader, recorded } = this.#init
     const { held } = open
     this.#open = undefined
-    for (let empty = 1; empty < open.length; empty++) leader.append(NO_ITEMS)
+    for (let empty = 1; empty < open.length; empty++) leader.append([])
     const changes = recorded()
     if (open.changes !== undefined) for (const change of open.changes) changes.push(change)
     const { instances } = open
-    // V8 seldom optimizes this well enough for `for … of` to allocate nothing.
-    for (let at = 0; at < instances.length; at++) {
-      const { key, after } = instances[at] as Draft
-      changes.push(this.#objectChange(key, after))
-    }
+    for (const { key, after } of instances) changes.push(this.#objectChange(key, after))
     this.#append(changes, instances)
-    for (let at = 0; at < held.length; at++) leader.afterCommit(held[at] as () => void)
+    for (const release of held) leader.afterCommit(release)
   }
 
   /**
@@ -454,7 +449,7 @@ export class Store {
   /** What the draft changes besides the object itself. */
   #changes(draft: Draft): readonly Change[] {
     const { key, before, after, staged } = draft
-    if (this.#growthOf(draft) === NO_GROWTH && before?.expiresAt === after?.expiresAt) return NO_ITEMS
+    if (this.#growthOf(draft) === NO_GROWTH && before?.expiresAt === after?.expiresAt) return []
     const changes = [...this.#attachingOf(draft).changes]
     const joins = draft.attached?.some(([name, value]) => value !== null && name[0] === CONNECTIONS_TABLE)
     const isHidden = joins && bareKey(key).startsWith(HIDDEN)

@@ -13,7 +13,6 @@ import {
   type Key,
   type Millis,
   mayTakeEffect,
-  NO_ITEMS,
   type NodeId,
   OUTCOME_UNKNOWN,
   withUnknownOutcome
@@ -140,10 +139,11 @@ export class Router {
 
   /** Returns a function that cancels the query. `done` is not called then. */
   ask(query: Query, where: Pending['where'], done: Asker['answered']): () => void {
-    return this.cancel.bind(this, this.begin(query, where, { answered: done }))
+    const pending = this.begin(query, where, { answered: done })
+    return () => this.cancel(pending)
   }
 
-  /** Like `ask`, but it allocates no function. */
+  /** Like `ask`, for an asker that keeps the query to cancel it. */
   begin(query: Query, where: Pending['where'], asker: Asker): Pending {
     const { groupSet, now } = this.#init
     // Until the group set is known, all queries wait at the first group.
@@ -155,7 +155,7 @@ export class Router {
       since: now(),
       asker,
       route,
-      ids: NO_ITEMS,
+      ids: [],
       inDoubt: 0,
       sentTo: undefined,
       sentAt: 0

@@ -1,5 +1,5 @@
 // The entries of a Raft log, and their bytes. Every write takes this way, so the writer and the reader of an entry are written by hand.
-import { KEY_BYTES, LARGE_RECORD_BYTES, NO_ITEMS, Reader, WireError, Writer } from '@halley/model'
+import { KEY_BYTES, LARGE_RECORD_BYTES, Reader, WireError, Writer } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
 import { type Codec, checked, latin1, orUndefined, whole } from '../wire/codec.ts'
 import { READ_CHANGES } from './entry-size.ts'
@@ -71,11 +71,11 @@ export function entryOf(term: number, changes: readonly Change[], members?: Memb
   return changes.length === 0 ? emptyEntry(term) : new EncodedEntry(term, encode(term, changes), changes)
 }
 
-let lastEmpty = new EncodedEntry(-1, NO_BYTES, NO_ITEMS)
+let lastEmpty = new EncodedEntry(-1, NO_BYTES, [])
 
 /** Entries without changes come in long runs, which share one object. */
 function emptyEntry(term: number): Entry {
-  if (lastEmpty.term !== term) lastEmpty = new EncodedEntry(term, encode(term, NO_ITEMS).slice(), NO_ITEMS)
+  if (lastEmpty.term !== term) lastEmpty = new EncodedEntry(term, encode(term, []).slice(), [])
   return lastEmpty
 }
 

@@ -14,7 +14,7 @@
 //
 // A group in which nothing has happened for `restMs` quiesces: its heartbeats are that far apart, and its followers wait that much longer
 // (as in CockroachDB). It quiesces once all followers have answered a heartbeat that says so. Any request unquiesces it.
-import { listWithRoom, type Millis } from '@halley/model'
+import type { Millis } from '@halley/model'
 import type { Change, Journal, Pair } from '../disk/journal.ts'
 import { type Entry, entryOf } from './entries.ts'
 import type { Log } from './log.ts'
@@ -350,7 +350,7 @@ export class Leader {
     }
     if (index > this.#awaited) {
       this.#awaited = index
-      journal.after(this.#log.ticket, this.#stored.bind(this, index))
+      journal.after(this.#log.ticket, () => this.#stored(index))
     }
     if (isNewRound) this.#release()
   }
@@ -578,8 +578,7 @@ export class Leader {
     // The indexes rise along the list.
     if (held.length === 0 || (held[0] as Held).index > this.#commit) return
     const [commit, confirmed] = [this.#commit, this.#confirmed]
-    this.#held = listWithRoom(4)
-    for (const one of held) if (!isDue(one, commit, confirmed)) this.#held.push(one)
+    this.#held = held.filter((one) => !isDue(one, commit, confirmed))
     for (const one of held) if (isDue(one, commit, confirmed)) one.release()
   }
 

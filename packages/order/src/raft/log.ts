@@ -10,7 +10,7 @@
 // The state is fuzzy, as in ZooKeeper: each key has the value of some committed index at or after the checkpoint. Entries only set and remove
 // keys, so replaying the log from the checkpoint makes the state exact, and every leader has all committed entries. Therefore a checkpoint
 // need not be atomic, and a snapshot can be read from a state that keeps changing and be written in place.
-import { listWithRoom, type Span, under } from '@halley/model'
+import { type Span, under } from '@halley/model'
 import { changeBytes, type Journal, keyNumber, numberKey, type Pair, type Ticket } from '../disk/journal.ts'
 import { Damaged, ENTRY, type GroupKeys, LOG_START, unlessDamaged } from '../disk/layout.ts'
 import { type Entry, entryBytes, LastValues } from './entries.ts'
@@ -152,7 +152,7 @@ export class Log {
   piece(from: number): Entry[] | undefined {
     if (from <= this.#base.index) return undefined
     const last = Math.min(this.last.index, from + PIECE_KEYS - 1)
-    const entries = listWithRoom<Entry>(last - from + 1)
+    const entries: Entry[] = []
     for (let index = from; index <= last; index++) {
       if (index > from && this.bytesBetween(from - 1, index) > this.#limits.pieceBytes) break
       const entry = this.#item(index)?.entry ?? this.#storedEntry(index)

@@ -1,6 +1,6 @@
 // The messages between the members of one group. They are the RPCs of Ongaro's dissertation, "Consensus: Bridging Theory and Practice"
 // (2014), each split into a request and an answer.
-import { LARGE_RECORD_BYTES, type Reader } from '@halley/model'
+import { LARGE_RECORD_BYTES } from '@halley/model'
 import {
   BOOLEAN,
   bytes,
@@ -76,15 +76,11 @@ const APPEND: Codec<Append> = {
     term: COUNTER.read(from, 'term'),
     round: COUNTER.read(from, 'round'),
     previous: { index: COUNTER.read(from, 'index'), term: COUNTER.read(from, 'term') },
-    entries: from.list('entries', ITEMS, readEntry),
+    entries: from.list('entries', ITEMS, () => LOG_ENTRY.read(from, 'entry')),
     commit: COUNTER.read(from, 'commit'),
     shared: COUNTER.read(from, 'shared'),
     pace: from.oneOf('pace', PACES)
   })
-}
-
-function readEntry(from: Reader): Entry {
-  return LOG_ENTRY.read(from, 'entry')
 }
 
 const APPENDED: Codec<Pick<Append, 'term' | 'round'> & { readonly index: number }> = {

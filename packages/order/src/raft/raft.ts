@@ -72,7 +72,6 @@ export class Raft {
   #heardAt = Number.NEGATIVE_INFINITY
   #leader: Leader | undefined
   #election: { readonly ballot: Ballot; readonly granted: Set<MemberId> } | undefined
-  /** A whole number, since V8 would allocate a fraction each time that the deadline is looked up. */
   #electionAt: Millis = 0
   #shared = 0
   /** The snapshot that is being received. */
@@ -415,7 +414,7 @@ export class Raft {
   }
 
   #answer(to: MemberId, answer: Answer, mayWait = false): void {
-    this.whenDurable(this.#init.send.bind(undefined, to, answer, mayWait))
+    this.whenDurable(() => this.#init.send(to, answer, mayWait))
   }
 
   // ── applying ──

@@ -3,7 +3,6 @@
 // ../order.ts defines member, group set and epoch.
 import {
   LARGE_RECORD_BYTES,
-  listWithRoom,
   ModelError,
   PAYLOAD_BYTES,
   Reader,
@@ -42,7 +41,7 @@ const writer = new Writer()
 export function encodePackets({ groupSet, messages: given }: Packet, isLegacy = false): Uint8Array[] {
   const messages = isLegacy ? given.map(toLegacyMessage) : given
   const flags = (groupSet ? HAS_GROUP_SET : 0) | (!isLegacy && messages.some(carriesValues) ? UNCONVERTED : 0)
-  const packets = listWithRoom<Uint8Array>(1)
+  const packets: Uint8Array[] = []
   for (let at = 0; at < messages.length; ) {
     writer.begin(isLegacy).byte(flags)
     if (groupSet) GROUP_SET.write(writer, groupSet)

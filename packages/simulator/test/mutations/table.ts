@@ -83,7 +83,7 @@ const BATCHES: readonly Mutation[] = [
     what: 'answers the calls of a batch before their entry is committed',
     caughtBy: 93,
     file: 'order/src/objects/store.ts',
-    find: 'for (let at = 0; at < held.length; at++) leader.afterCommit(held[at] as () => void)',
+    find: 'for (const release of held) leader.afterCommit(release)',
     replace: 'for (const release of held) release()'
   },
   {
@@ -878,7 +878,7 @@ export const RAFT: readonly Mutation[] = [
     what: 'acknowledges entries before they are durable',
     caughtBy: 35,
     file: 'order/src/raft/raft.ts',
-    find: 'this.whenDurable(this.#init.send.bind(undefined, to, answer, mayWait))',
+    find: 'this.whenDurable(() => this.#init.send(to, answer, mayWait))',
     replace: 'this.#init.send(to, answer, mayWait)'
   },
   {

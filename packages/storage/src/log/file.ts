@@ -112,10 +112,7 @@ function writeHead(salt: Uint8Array): Buffer {
   return head
 }
 
-/**
- * Writes all bytes. On a full disk the first write may store a part of them; the next one then fails and gives the reason. The handle's own
- * method would allocate three times as much.
- */
+/** Writes all bytes. On a full disk the first write may store a part of them; the next one then fails and gives the reason. */
 function writeFully({ fd }: FileHandle, bytes: Uint8Array, at: number, written = 0): Promise<void> {
   return new Promise((resolve, reject) => {
     let done = written

@@ -20,12 +20,10 @@ import {
   isOrdered,
   isPlainObject,
   isWorkflow,
-  listWithRoom,
   loweredSandboxLimits,
   type Mutable,
   markUndefined,
   memoize,
-  NO_ITEMS,
   NO_USAGE,
   PLAIN_VALUE_BYTES,
   RowTransaction,
@@ -147,7 +145,7 @@ export class Job {
     const later = effect.type === 'sandbox.invoke' ? effect.behind : undefined
     const found = evaluateJob(this.#parts.sandbox, asked, later, this.#facts)
     return found instanceof Promise
-      ? found.then(this.#finished.bind(this, effect, invocation, since))
+      ? found.then((outcomes) => this.#finished(effect, invocation, since, outcomes))
       : this.#finished(effect, invocation, since, found)
   }
 
@@ -251,7 +249,7 @@ export function evaluateBatch(
   invocations: readonly Invocation[],
   node: NodeFacts
 ): (Outcome | Waiting)[] | Promise<(Outcome | Waiting)[]> {
-  const outcomes = listWithRoom<Outcome | Waiting>(invocations.length)
+  const outcomes: (Outcome | Waiting)[] = []
   for (const invocation of invocations) {
     const cached = node.recollections?.of(invocation, node)
     if (cached === undefined) break
@@ -296,24 +294,19 @@ class Evaluation {
 
   run(): (Outcome | Waiting)[] | Promise<(Outcome | Waiting)[]> {
     const first = this.#first
-    const events = listWithRoom<Batch['events'][number]>(this.#invocations.length)
+    const events: Batch['events'][number][] = []
     let batch: Batch | undefined
     try {
-      batch = batchFor(first, this.#node, events, this.#take.bind(this))
-      for (const invocation of this.#invocations) {
-        const rows = first.attachments && this.#openRows.bind(this, events.length)
+      batch = batchFor(first, this.#node, events, (found, index) => this.#take(found, index))
+      for (const [index, invocation] of this.#invocations.entries()) {
+        const rows = first.attachments && (() => this.#openRows(index))
         events.push({ event: eventOf(invocation, this.#node), rows })
       }
     } catch (error) {
       // The batch ends before an event that cannot be decoded, which then fails as the first of the next.
       if (events.length === 0) return [logRefusal(first, this.#node, refused(error, NO_USAGE))]
     }
-    const running = this.#sandbox.run(batch as Batch)
-    return running === undefined ? this.#outcomes : this.#after(running)
-  }
-
-  #after(running: Promise<void>): Promise<(Outcome | Waiting)[]> {
-    return running.then(() => this.#outcomes)
+    return this.#sandbox.run(batch as Batch)?.then(() => this.#outcomes) ?? this.#outcomes
   }
 
   #openRows(index: number): RowTransaction {
@@ -338,7 +331,7 @@ class Evaluation {
     if (!outcome.ok || 'chain' in outcome) return false
     this.#state = outcome.state
     if (outcome.localChanged) this.#local = outcome.local
-    for (const [name, value] of outcome.attached ?? NO_ITEMS) {
+    for (const [name, value] of outcome.attached ?? []) {
       this.#changed ??= new ChangedAttachments(attachments as Attachments)
       this.#changed.set(name, value)
     }
