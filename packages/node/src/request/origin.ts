@@ -27,7 +27,6 @@ import {
   HEDGE_DECLINED,
   IdMap,
   type Millis,
-  NO_ITEMS,
   type NodeId,
   OUTCOME_UNKNOWN,
   withUnknownOutcome
@@ -180,7 +179,7 @@ export class Origin {
       tried: new Set(),
       wasRedirected: false,
       refusal: undefined,
-      refusers: NO_ITEMS,
+      refusers: [],
       declines: 0,
       mark: undefined,
       mayHaveRun: false,
