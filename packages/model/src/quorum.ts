@@ -26,6 +26,12 @@ export function parseQuorum(
   return { n, r, w }
 }
 
+/** The higher of each number, or undefined if none of `wanted` is higher. */
+export function raisedQuorum({ n, r, w }: Quorum, wanted: Quorum | undefined): Quorum | undefined {
+  if (wanted === undefined || (wanted.n <= n && wanted.r <= r && wanted.w <= w)) return undefined
+  return { n: Math.max(n, wanted.n), r: Math.max(r, wanted.r), w: Math.max(w, wanted.w) }
+}
+
 function checkCount(name: string, value: unknown, max: number): number {
   if (typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= max) return value
   throw new ModelError(

@@ -48,6 +48,8 @@ export interface Caller extends Extensible {
   readonly request?: string
   /** Names the request, so that its coordinator recognizes a retry (packages/node/src/request/receipts.ts). Handlers do not see it. */
   readonly attempt?: Attempt
+  /** The (N, R, W) of the node `id`, for objects without their own. A coordinator never goes below them. */
+  readonly quorum?: Quorum
   /** The handler runs for a watcher, so its changes are discarded. In requests this is GetRequest.watching. */
   readonly watching?: true
   /** The call comes from a connection of the instance's room, or makes one join or leave. */

@@ -1,10 +1,22 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { outvotedBy, type QuorumSettings } from '../src/quorum-vote.ts'
+import { type QuorumSettings, QuorumVote } from '../src/quorum-vote.ts'
 
 const quorumOf = (text: string): QuorumSettings => [Number(text[0]), Number(text[1]), Number(text[2])]
 
-// A vote is the node's id, its N, R and W, and `!` if it is trusted. The first vote is this node's own.
+/** A vote is the node's id, its N, R and W unless it abstains, and `!` if it is trusted. The first vote is this node's own. */
+function count(votes: string, isOpen: boolean, told?: string): QuorumVote {
+  const [own, ...others] = votes.split(' ').map((vote) => ({
+    node: vote.slice(0, 1),
+    quorum: vote.length < 4 ? undefined : quorumOf(vote.slice(1)),
+    isTrusted: vote.endsWith('!')
+  }))
+  const vote = new QuorumVote(own!.node, own!.quorum!, isOpen)
+  if (told !== undefined) vote.joined(quorumOf(told))
+  vote.count(others, true)
+  return vote
+}
+
 for (const [what, votes, expected] of [
   ['a node on its own has no majority against it', 'a533', undefined],
   ['the majority decides', 'a322 b333 c333', '333'],
@@ -16,11 +28,25 @@ for (const [what, votes, expected] of [
   ['but to a majority with a trusted node', 'a111 b322 c322!', '322'],
   ['which a trusted minority is not', 'a111 b322 c322 d222!', undefined]
 ] as const)
-  it(what, () => {
-    const [own, ...others] = votes.split(' ').map((vote) => ({
-      node: vote.slice(0, 1),
-      quorum: quorumOf(vote.slice(1)),
-      isTrusted: vote.endsWith('!')
-    }))
-    assert.equal(outvotedBy(own!, others, others.length + 1)?.join(''), expected)
+  it(what, () => assert.equal(count(votes, false).outvotedBy?.join(''), expected))
+
+for (const [what, votes, told, outvotedBy, agreed] of [
+  ['one home makes no agreement', 'a322 b111', undefined, undefined, undefined],
+  ['strangers outvote nobody', 'a322 b322 c111 d111 e111', undefined, undefined, '322'],
+  ['former homes do', 'a322 b533! c533!', undefined, '533', '533'],
+  ['unless they abstain', 'a322 b322 c! d! e!', undefined, undefined, '322'],
+  [
+    'two strangers agree on nothing against their bootstrap node',
+    'a111 b111 c322!',
+    undefined,
+    undefined,
+    undefined
+  ],
+  ['a newcomer follows what it was told against any majority', 'a111 b111! c111 d322', '322', '322', '322'],
+  ['until no home has that quorum', 'a111 b111!', '322', undefined, '111']
+] as const)
+  it(`in an open network, ${what}`, () => {
+    const vote = count(votes, true, told)
+    assert.deepEqual([vote.outvotedBy?.join(''), vote.agreed?.join('')], [outvotedBy, agreed])
+    assert.equal(vote.abstains, told !== undefined && outvotedBy !== undefined)
   })

@@ -228,7 +228,7 @@ class Libp2pNetwork implements Network {
         if (clash.clash !== 'quorum') this.#firstJoin?.()
         events.onMismatch?.(clash)
       },
-      onExcluded: (reason) => events.onExcluded?.(reason),
+      onExcluded: (...why) => events.onExcluded?.(...why),
       onRole: (connection) => this.#presence.roleChanged(connection)
     }
     this.#gate = new Gate(host, tuning, gateEvents, this.#role, cluster)

@@ -7,6 +7,7 @@
 //     const network = await createLibp2pNetwork({ privateKey, listen: ['/ip4/0.0.0.0/tcp/0'], events })
 //     const [nearest] = await network.closest('greeting', 3)
 //     network.send(nearest, frame)          // returns at once; the answer arrives in events.onFrame
+import type { QuorumSettings } from '@halley/model'
 import type { MismatchKind, MismatchText } from './cluster/greeting.ts'
 import type { NetworkError } from './errors.ts'
 
@@ -156,5 +157,5 @@ export interface NetworkEvents {
   /** A peer's cluster settings do not match. Called once for each peer and reason, and again if the mismatch recurs after ten minutes. */
   onMismatch?(clash: ClusterClash): void
   /** Called with a reason when other nodes would no longer see this node's writes, and with undefined when they would again. */
-  onExcluded?(reason: string | undefined): void
+  onExcluded?(reason: string | undefined, outvotedBy?: QuorumSettings): void
 }

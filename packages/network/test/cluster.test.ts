@@ -104,6 +104,47 @@ describe('a cluster', () => {
     await connected(a, await start([a], { isEmpty, kept: alone.kept() }))
   })
 
+  for (const [what, more, rejoins] of [
+    ['takes back a bootstrap node that has lost its folder, with its newcomers', {}, true],
+    ['but not once they have Raft groups', { canMerge: () => false }, false],
+    ['nor if their cluster has another name', { name: 'new' }, false]
+  ] as const)
+    it(what, async () => {
+      const listen = [`/ip4/127.0.0.1/tcp/${await freePort()}`]
+      const [options, joining] = [{ canMerge: () => true }, { bootstrap: listen }]
+      const first = await start([], options, { listen })
+      const before = await start([], options, joining)
+      await connected(first, before)
+      await Promise.all([first.network.stop(), before.network.stop()])
+      const again = await start([], { ...options, ...more }, { listen })
+      const newcomer = await start([], { ...options, ...more }, joining)
+      await connected(again, newcomer)
+
+      const old = await start([], { ...options, kept: before.kept() }, joining)
+      if (rejoins) await connected(again, newcomer, old)
+      else await old.recorder.until('the refusal', () => old.recorder.clashes.length > 0)
+      assert.deepEqual(
+        [again, newcomer, old].map((node) => idOf(node) === idOf(first)),
+        [rejoins, rejoins, true]
+      )
+    })
+
+  it('does not take back a bootstrap node that was moved to another cluster', async () => {
+    const listen = [`/ip4/127.0.0.1/tcp/${await freePort()}`]
+    const options = { canMerge: () => true }
+    const [first, other] = [await start([], options, { listen }), await start([], options)]
+    const before = await start([], options, { bootstrap: listen })
+    await connected(first, before)
+    await Promise.all([first.network.stop(), before.network.stop()])
+    const moved = await start([other], options, { listen })
+    await connected(moved, other)
+    await refused(
+      'cluster',
+      await start([], { ...options, kept: before.kept() }, { bootstrap: listen }),
+      moved
+    )
+  })
+
   it('does not dial a refused node behind a relay again and again', async () => {
     const relay = await start([], { secrets: ['old', 'new'] })
     const hidden = { listen: [] }

@@ -11,6 +11,7 @@ import type {
   Millis,
   NodeId,
   PeerVersion,
+  QuorumSettings,
   TimerEntry
 } from '@halley/model'
 import type { Debt, LaterOutcome, Outcome, Waiting } from '@halley/objects'
@@ -62,7 +63,11 @@ export type Input =
   /** A large message is being transferred to or from the peer, so the peer's answers will be late. */
   | { readonly type: 'peer.transferring'; readonly peer: NodeId }
   /** Cluster mismatch: for this reason, other nodes would not see this node's writes. Undefined if the mismatch is over. */
-  | { readonly type: 'cluster.misfit'; readonly reason: string | undefined }
+  | {
+      readonly type: 'cluster.misfit'
+      readonly reason: string | undefined
+      readonly outvotedBy?: QuorumSettings | undefined
+    }
   /** Answers `placement.find`: the nodes nearest to the key, nearest first. This node is one of them if it is near enough. */
   | { readonly type: 'placement.found'; readonly key: Key; readonly list: PreferenceList }
   /** Nodes joined or left the overlay, so cached preference lists may be outdated. With `lost`, nodes only left. */

@@ -477,7 +477,7 @@ export class Node {
         return replication.transferring(input.peer, now)
       case 'cluster.misfit':
         this.#clusterMismatch = input.reason
-        return
+        return this.standing?.outvoted(input.outvotedBy)
       case 'placement.found':
         return replication.located(input.key, input.list, now)
       case 'placement.changed':

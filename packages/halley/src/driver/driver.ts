@@ -154,7 +154,7 @@ export class Driver {
         remedy: 'Check the address, and that a node runs there. This node keeps trying',
         details: { address }
       }),
-    onExcluded: (reason) => this.feed({ type: 'cluster.misfit', reason }),
+    onExcluded: (reason, outvotedBy) => this.feed({ type: 'cluster.misfit', reason, outvotedBy }),
     onFault: (fault) => {
       this.#init.counters.add('protocolFaults')
       this.#logFault(fault)

@@ -292,6 +292,7 @@ async function connect(
     self: identity.id,
     options,
     chosen: settings,
+    isOpen: trust.guardsCopies,
     storage,
     book: addressBook,
     known: storedRing,

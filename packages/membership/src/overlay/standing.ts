@@ -6,6 +6,7 @@
 //   visitor
 //
 //   probation   A newcomer to an established network is a visitor for `probationMs`, or until the network runs short of homes.
+//               One with another quorum would keep the wrong copies, so it waits until the network cannot do without it.
 //   leaving     A visitor again, while it hands over what it holds.
 //   visitor     Its operator has said so.
 //
@@ -19,7 +20,9 @@ import {
   type Millis,
   type NodeId,
   type PeerRules,
-  type Quorum
+  type Quorum,
+  type QuorumSettings,
+  sha256
 } from '@halley/model'
 
 export interface StandingOptions {
@@ -109,6 +112,7 @@ export class Standing {
   #probationEndsAt: Millis = 0
   #shortSince: Millis | undefined
   #homesNeeded = 0
+  #outvotedBy: QuorumSettings | undefined
   #exploreAt: Millis = 0
   #handover: Handover | undefined
 
@@ -151,6 +155,8 @@ export class Standing {
 
   /** Whether the node is likely to stay. In a private cluster an operator vouches for that. */
   hasProved(node: NodeId): boolean {
+    // An outvoted home cannot tell which copies the others expect of it, so it relies on nobody, and keeps them all.
+    if (this.#outvotedBy !== undefined && this.#role === 'home') return false
     return !this.#isOpen || !this.isNew(node)
   }
 
@@ -206,12 +212,22 @@ export class Standing {
     this.#leaving.delete(node)
   }
 
+  /** The network has another quorum than this node. Undefined if that is over. */
+  outvoted(usual: QuorumSettings | undefined): void {
+    this.#outvotedBy = usual
+    this.countHomes()
+  }
+
   /** To be called when a node goes down or comes up. */
   countHomes(): void {
     const { options, now } = this.#init
     if (!this.#isWaiting) return
     const [homes, { n }] = [this.#homesUp.length, options.quorum]
-    this.#homesNeeded = Math.max(n, this.#homesNeeded, Math.min(homes, RESERVE * n))
+    const usual = this.#outvotedBy
+    this.#homesNeeded =
+      usual === undefined
+        ? Math.max(n, this.#homesNeeded, Math.min(homes, RESERVE * n))
+        : Math.max(usual[1], usual[2], Math.min(usual[0], n))
     if (homes >= this.#homesNeeded) this.#shortSince = undefined
     else if (this.#shortSince === undefined) this.#shortSince = this.#exploreAt = now()
   }
@@ -271,8 +287,13 @@ export class Standing {
 
   get #homeAt(): Millis {
     const [endsAt, shortSince] = [this.#probationEndsAt, this.#shortSince]
-    if (shortSince === undefined) return endsAt
     const { least, most } = this.#leaving.size > 0 ? SUCCESSION_MS : SHORTAGE_MS
+    // After all others that wait, and in the order of their hashes, so that no more step in than are needed.
+    if (this.#outvotedBy !== undefined) {
+      const share = Number.parseInt(sha256(this.#init.self).slice(0, 4), 16) / 0x10000
+      return Math.ceil((shortSince ?? Number.POSITIVE_INFINITY) + most + share * (most - least))
+    }
+    if (shortSince === undefined) return endsAt
     const remaining = (endsAt - shortSince) / this.#init.options.probationMs
     return Math.min(endsAt, Math.ceil(shortSince + least + remaining * (most - least)))
   }

@@ -12,7 +12,7 @@ import type { Mutable } from '../mutable.ts'
 import type { Attempt, Caller } from '../request.ts'
 import { PRESENCE, text } from './codecs.ts'
 import { TaggedFields } from './fields.ts'
-import { readCoordinate, readKey, readNode, writeCoordinate } from './parts.ts'
+import { readCoordinate, readKey, readNode, readQuorum, writeCoordinate, writeQuorum } from './parts.ts'
 import type { Reader } from './reader.ts'
 import type { Writer } from './writer.ts'
 
@@ -33,7 +33,8 @@ const CALLER = {
 export const CALLER_FIELDS = new TaggedFields<Caller>({
   login: { tag: 1, codec: LOGIN, isRequired: true },
   declined: { tag: 2, codec: text(16) },
-  isInDoubt: { tag: 3, codec: PRESENCE }
+  isInDoubt: { tag: 3, codec: PRESENCE },
+  quorum: { tag: 4, codec: { write: writeQuorum, read: readQuorum } }
 })
 
 /**

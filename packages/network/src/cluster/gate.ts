@@ -22,7 +22,7 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
-import { outvotedBy, type Vote } from '@halley/model'
+import { type QuorumSettings, QuorumVote, quorumsDiffer, type Vote } from '@halley/model'
 import type { Connection, PeerId, Stream } from '@libp2p/interface'
 import { hangUp } from '../faults.ts'
 import type { Host } from '../libp2p/host.ts'
@@ -72,6 +72,8 @@ const ANY_CLUSTER: ClusterOptions = {
 
 /** Earlier ids that a node remembers. */
 const MAX_FORMER = 8
+/** Bootstrap addresses that a node remembers. */
+const MAX_MET_AT = 16
 /** A cluster mismatch is reported again if it recurs after this long. */
 const REPORT_AGAIN_MS = 600_000
 /** The maximum number of mismatches that are remembered. Further ones are not reported. */
@@ -112,12 +114,16 @@ export class Gate {
   readonly #events: GateEvents
   readonly #role: OwnRole
   readonly #keys: readonly Uint8Array[]
+  /** Undefined if the node has no quorum. */
+  readonly #vote: QuorumVote | undefined
   readonly #peerStates = new WeakMap<Connection, PeerState>()
   /** The recent mismatches by peer and kind, and when each last occurred. */
   readonly #mismatches = new Map<string, ClusterClash & { readonly at: number }>()
   /** The peers that were found at bootstrap addresses, by address. */
   readonly #bootstrapPeers = new Map<string, NodeId>()
   #stored: StoredCluster
+  /** Is kept with `#stored`, but its changes concern no handshake in progress. */
+  #metAt: readonly string[]
   #founding: NodeJS.Timeout | undefined
   /** While this node has no cluster id: the node that will generate it, and when a peer last reported that it is waiting too. */
   #founder: NodeId
@@ -144,6 +150,8 @@ export class Gate {
     this.#options = options
     this.#events = events
     this.#stored = options.kept
+    this.#metAt = options.kept.metAt ?? []
+    this.#vote = options.quorum && new QuorumVote(this.#self, options.quorum, options.isOpen === true)
     this.#keys = (options.secrets ?? []).map(keyOf)
   }
 
@@ -216,6 +224,8 @@ export class Gate {
   /** Records that the peer answered at a bootstrap address, which the operator configured. */
   named(address: string, peer: NodeId): void {
     this.#bootstrapPeers.set(address, peer)
+    for (const [{ remotePeer }, { isParticipant }] of this.#connections())
+      if (isParticipant && remotePeer.toString() === peer) this.#rememberAddressesOf(peer)
     this.#checkExclusion()
   }
 
@@ -228,6 +238,7 @@ export class Gate {
     this.#mismatches.delete(`${connection.remotePeer} version`)
     const { greeting } = peerState
     if (greeting !== undefined) this.#agreeOnId(connection, greeting)
+    this.#rememberAddressesOf(connection.remotePeer.toString())
     this.#checkExclusion()
   }
 
@@ -320,7 +331,7 @@ export class Gate {
       const [otherText, other] = await exchange.receive((text) => [text, readGreeting(text)] as const)
       const comparison = compareGreetings(own, other)
       peerState.seesVisitor = isVisitorBy(own, other)
-      this.#noteRole(connection, isVisitorBy(other, own))
+      this.#noteRole(connection, isVisitorBy(other, own) || this.#isUnfitAsHome(peer, other))
       if (comparison.is === 'refused') return this.#refuse(connection, side, comparison.clash, own, other)
       const inOrder = (mine: string, its: string): [string, string] =>
         side === 0 ? [mine, its] : [its, mine]
@@ -339,6 +350,11 @@ export class Gate {
       peerState.knowsSecret = knowsSecret
       if (comparison.is === 'waiting') return this.#wait(other.founder)
       peerState.decide(true)
+      if (!this.#role.isDecided && own.role === 'newcomer') {
+        // Before the role changes, so that even the shortest probation does not end.
+        this.#vote?.joined(other.agreed)
+        this.#checkExclusion()
+      }
       this.#role.greeted(own, other)
       if (peerState.seesVisitor !== this.#role.isVisitor) this.#repeatHandshakes((one) => one === peerState)
       // A joining node cannot wait for the probe: until it has an id, it would admit nodes of two different clusters.
@@ -354,6 +370,11 @@ export class Gate {
     }
   }
 
+  /** A stranger that runs 0.4.0 or earlier would coordinate with its own quorum, and does not step back by itself. */
+  #isUnfitAsHome(peer: NodeId, { quorum, abstains }: Greeting): boolean {
+    return abstains === undefined && quorumsDiffer(quorum, this.#vote?.agreed) && !this.#isTrusted(peer)
+  }
+
   #noteRole(connection: Connection, isVisitor: boolean): void {
     if (this.#stateOf(connection).isVisitor === isVisitor) return
     // Two nodes that dial each other at the same moment have two connections.
@@ -363,8 +384,10 @@ export class Gate {
   }
 
   #greeting({ direction, remotePeer }: Connection): Greeting {
-    const { name, placement, quorum, secretOptional, known, isEmpty } = this.#options
-    const { id, former, isShared, maker } = this.#stored
+    const { name, placement, quorum, secretOptional, known, isEmpty, canMerge } = this.#options
+    const { id, former, isShared, maker, isFounder } = this.#stored
+    const { agreed, abstains = false } = this.#vote ?? {}
+    const reclaims = this.#addressesOf(remotePeer.toString()).some((address) => this.#metAt.includes(address))
     // A node that has always been alone joins another cluster only if it dialled that cluster, or has no objects. Otherwise a wrong address
     // configured on some other node would be enough to merge this node's objects into that cluster.
     const isJoining = id === undefined || direction === 'outbound' || isEmpty()
@@ -374,9 +397,12 @@ export class Gate {
       ...(id === undefined ? {} : { id }),
       former,
       isFree: isShared ? isFollowing : isJoining,
+      ...(isFounder && canMerge?.() ? { isReclaimable: true } : {}),
+      ...(reclaims ? { reclaims } : {}),
       ...(name === undefined ? {} : { name }),
       placement,
-      ...(quorum === undefined ? {} : { quorum }),
+      ...(quorum === undefined ? {} : { quorum, abstains }),
+      ...(agreed === undefined ? {} : { agreed }),
       ...(id === undefined ? { founder: this.#founder } : {}),
       ...(maker === undefined ? {} : { maker }),
       ...(this.#keys.length === 0 ? {} : { secret: secretOptional === true ? 'optional' : 'required' }),
@@ -457,7 +483,7 @@ export class Gate {
   #foundCluster(): void {
     clearInterval(this.#founding)
     if (this.#stored.id !== undefined || this.#stopped) return
-    this.#store({ ...this.#stored, id: randomBytes(8).toString('hex'), maker: this.#self })
+    this.#store({ ...this.#stored, id: randomBytes(8).toString('hex'), maker: this.#self, isFounder: true })
   }
 
   /**
@@ -490,7 +516,15 @@ export class Gate {
     const { id: before, former } = this.#stored
     const earlier = before === undefined ? former : [before, ...former]
     const others = earlier.filter((one) => one !== id && one !== FIRST_RELEASE_CLUSTER_ID)
-    this.#store({ id, former: others.slice(0, MAX_FORMER), isShared: true, ...this.#makerIn(other) })
+    const hasWaitedWithMaker =
+      before === undefined && this.#founder !== this.#self && other.maker === this.#founder
+    this.#store({
+      id,
+      former: others.slice(0, MAX_FORMER),
+      isShared: true,
+      ...this.#makerIn(other),
+      ...(hasWaitedWithMaker && { isFounder: true })
+    })
     this.#repeatHandshakes((peer) => peer === from)
   }
 
@@ -498,10 +532,27 @@ export class Gate {
   #store(kept: StoredCluster): void {
     const isNewId = kept.id !== this.#stored.id
     this.#stored = kept
-    this.#options.keep(kept)
+    this.#keep()
     this.#repeatHandshakes(
       ({ verdict, greeting }) => verdict === undefined || (isNewId && verdict && greeting?.id !== kept.id)
     )
+  }
+
+  #keep(): void {
+    this.#options.keep({ ...this.#stored, ...(this.#metAt.length > 0 && { metAt: this.#metAt }) })
+  }
+
+  /** The bootstrap addresses at which the peer has answered. */
+  #addressesOf(peer: NodeId): string[] {
+    return [...this.#bootstrapPeers].flatMap(([address, found]) => (found === peer ? address : []))
+  }
+
+  /** The peer is a node of this cluster. If another node founds a cluster at its address, this one reclaims it (greeting.ts). */
+  #rememberAddressesOf(peer: NodeId): void {
+    const added = this.#addressesOf(peer).filter((address) => !this.#metAt.includes(address))
+    if (added.length === 0) return
+    this.#metAt = [...this.#metAt, ...added].slice(-MAX_MET_AT)
+    this.#keep()
   }
 
   #repeatHandshakes(isWanted: (peer: PeerState) => boolean): void {
@@ -535,28 +586,32 @@ export class Gate {
    * quorum.
    */
   #checkExclusion(): void {
-    const misfit = this.#refusal?.reason ?? this.#minorityQuorum()
+    const usual = this.#countVotes()
+    const outvoted =
+      usual &&
+      `its quorum is ${showQuorum(this.#options.quorum)}, and that of most nodes ${showQuorum(usual)}`
+    const misfit = this.#refusal?.reason ?? outvoted
     if (misfit === this.#exclusionReason || this.#stopped) return
     this.#exclusionReason = misfit
-    this.#events.onExcluded(misfit)
+    this.#events.onExcluded(misfit, usual)
   }
 
-  #minorityQuorum(): string | undefined {
-    const { quorum: own } = this.#options
-    if (own === undefined) return undefined
-    const nodes = new Set([this.#self])
+  /** Returns the quorum that this node has to yield to, if any. */
+  #countVotes(): QuorumSettings | undefined {
+    const vote = this.#vote
+    if (vote === undefined) return undefined
     const votes = new Map<NodeId, Vote>()
     for (const [{ remotePeer }, peerState] of this.#connections()) {
       const { verdict, isParticipant, isVisitor, greeting, knowsSecret } = peerState
       if (verdict !== true || !isParticipant || isVisitor) continue
-      const node = remotePeer.toString()
-      nodes.add(node)
-      if (greeting?.quorum !== undefined)
-        votes.set(node, { node, quorum: greeting.quorum, isTrusted: knowsSecret || this.#isTrusted(node) })
+      const [node, quorum] = [remotePeer.toString(), greeting?.abstains ? undefined : greeting?.quorum]
+      votes.set(node, { node, quorum, isTrusted: knowsSecret || this.#isTrusted(node) })
     }
-    const usual = outvotedBy({ node: this.#self, quorum: own }, [...votes.values()], nodes.size)
-    if (usual === undefined) return undefined
-    return `its quorum is ${showQuorum(own)}, and that of most nodes ${showQuorum(usual)}`
+    const hasAbstained = vote.abstains
+    vote.count([...votes.values()], !this.#role.isVisitor)
+    if (hasAbstained && !vote.abstains && !this.#stopped)
+      this.#repeatHandshakes(({ verdict }) => verdict === true)
+    return vote.outvotedBy
   }
 
   #isTrusted(peer: NodeId): boolean {

@@ -5,6 +5,8 @@
 //   their ids                                              result
 //   equal, or one is an earlier id of the other's          one cluster
 //   one node has none, or was always alone with its id     that node adopts the other's id, if it wants to join
+//   one has founded its cluster at a bootstrap address     the founder has lost its folder. It adopts the other's id, and its
+//   where the other used to meet its own cluster           cluster follows
 //   neither has one                                        both wait until another node, or one of them, has one
 //   otherwise                                              refused: these are two clusters
 //
@@ -24,6 +26,10 @@ export interface StoredCluster {
   readonly isShared: boolean
   /** The node that generated the id. Undefined if that was a version which did not record it. */
   readonly maker?: string
+  /** Whether this node was there when the id was generated. */
+  readonly isFounder?: true
+  /** The bootstrap addresses at which this node has met nodes of its cluster. */
+  readonly metAt?: readonly string[]
 }
 
 /** See peers/probe.ts. */
@@ -46,6 +52,8 @@ export interface ClusterOptions {
   readonly placement: string
   /** N, R and W for objects without their own. */
   readonly quorum?: QuorumSettings
+  /** Whether strangers may join the overlay. Default: false. */
+  readonly isOpen?: boolean
   /** What a peer has to answer before it counts as a node. Default: it is enough to speak the protocol. */
   readonly probe?: ProbeFrames
   /** Why a node with this agent string is too old to be admitted, or undefined. Default: none is. */
@@ -54,6 +62,8 @@ export interface ClusterOptions {
   readonly known: ReadonlySet<string>
   /** Whether the node has no objects. */
   readonly isEmpty: () => boolean
+  /** Whether the cluster could still become part of another. Two sets of Raft groups cannot be merged, nor can two rings. Default: no. */
+  readonly canMerge?: () => boolean
   /** Stores what the node has to remember. */
   readonly keep: (kept: StoredCluster) => void
 }
@@ -64,10 +74,18 @@ export interface Greeting {
   readonly former: readonly string[]
   /** Whether the node is willing to adopt the peer's id. */
   readonly isFree: boolean
+  /** Whether it is willing if the peer `reclaims` it: it has founded its cluster, perhaps only because it has lost its folder. */
+  readonly isReclaimable?: true
+  /** Whether the node used to meet its own cluster at the bootstrap address where it has now found the peer. */
+  readonly reclaims?: true
   readonly name?: string
   /** How keys are assigned to nodes, such as `xor` or `ring 4096`. */
   readonly placement: string
   readonly quorum?: QuorumSettings
+  /** In an open network: the quorum that the homes have agreed on, if any (model/src/quorum-vote.ts). */
+  readonly agreed?: QuorumSettings
+  /** Whether `quorum` is no vote. Absent up to 0.4.0, whose nodes heed neither `agreed` nor the quorum of a caller. */
+  readonly abstains?: boolean
   /** Whether the node knows a secret, and what it expects of others. */
   readonly secret?: 'optional' | 'required'
   /** For a node without a cluster id: the smallest peer id among the nodes that are waiting for one, as far as it knows. */
@@ -96,7 +114,7 @@ export type Comparison =
 
 export function compareGreetings(own: Greeting, other: Greeting): Comparison {
   const isOne = isSameCluster(own, other)
-  const isEitherFree = own.isFree || other.isFree
+  const isEitherFree = isFreeFor(own, other) || isFreeFor(other, own)
   if (!isOne && !isEitherFree) return { is: 'refused', clash: 'cluster' }
   // While a cluster is being given a name, some of its nodes have none yet. A joining node must have the same name as the others.
   const isNameKnown = own.name !== undefined && other.name !== undefined
@@ -126,7 +144,11 @@ export function hasOutdatedId(own: Greeting, other: Greeting): boolean {
 
 function shouldAdoptId(own: Greeting, other: Greeting): boolean {
   if (own.id === undefined || other.id === undefined) return own.id === undefined
-  return own.isFree && (!other.isFree || other.id < own.id)
+  return isFreeFor(own, other) && (!isFreeFor(other, own) || other.id < own.id)
+}
+
+function isFreeFor(node: Greeting, peer: Greeting): boolean {
+  return node.isFree || (node.isReclaimable === true && peer.reclaims === true)
 }
 
 function lacksSecret(node: Greeting, other: Greeting): boolean {
@@ -181,7 +203,7 @@ export function explainMismatch(
     case 'quorum':
       return explained(
         `the node ${peer} has the quorum ${showQuorum(other.quorum)}, and this node ${showQuorum(own.quorum)}`,
-        'Start all nodes of a cluster with the same --n, --r, --w and --strict. Until then, the nodes with the rarer quorum leave requests to the others'
+        'Start all nodes of a cluster with the same --n, --r, --w and --strict. Until then, the nodes with the rarer quorum leave requests to the others. In an open network, a newcomer with another quorum also stores nothing'
       )
   }
 }
@@ -217,7 +239,7 @@ const MAX_FORMER = 16
 /** Parses and validates a peer's greeting. @throws Error if it is invalid */
 export function readGreeting(text: string): Greeting {
   const parsed = (JSON.parse(text) ?? {}) as Partial<Record<keyof Greeting, unknown>>
-  const { former, quorum, secret, role } = parsed
+  const { former, quorum, agreed, abstains, secret, role } = parsed
   if (!Array.isArray(former) || former.length > MAX_FORMER)
     throw new Error('the greeting has no list of former ids')
   const id = readName(parsed.id)
@@ -231,8 +253,12 @@ export function readGreeting(text: string): Greeting {
     ...(maker === undefined ? {} : { maker }),
     former: former.map((word) => readName(word) ?? ''),
     isFree: parsed.isFree === true,
+    ...(parsed.isReclaimable === true ? { isReclaimable: true } : {}),
+    ...(parsed.reclaims === true ? { reclaims: true } : {}),
     placement: readName(parsed.placement) ?? '',
     ...(isQuorum(quorum) ? { quorum } : {}),
+    ...(isQuorum(agreed) ? { agreed } : {}),
+    ...(typeof abstains === 'boolean' ? { abstains } : {}),
     ...(secret === 'optional' || secret === 'required' ? { secret } : {}),
     ...(role === 'visitor' || role === 'newcomer' ? { role } : {}),
     ...(parsed.isEstablished === true ? { isEstablished: true } : {}),

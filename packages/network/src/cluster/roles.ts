@@ -1,10 +1,11 @@
 // Tells which nodes are visitors: they take part in the network, but are the home of no key. All nodes have to agree on the homes, so no
 // node judges another. Each declares its own role in its greeting, and greets again when that changes.
 //
-// A node that holds nothing greets as a newcomer, until the first answer decides: beside an established network it is a visitor, and
-// otherwise a home. Both ends read that from the same two greetings, so a visitor is never a home for a moment.
+// A node that holds nothing greets as a newcomer, until the first answer decides: it is a visitor if the network is established or has
+// agreed on another quorum, and otherwise a home. Both ends read that from the same two greetings, so a visitor is never a home for a moment.
 //
 // Version 0.3.0 ignores roles. But a visitor also advertises no address, and no version makes such a node a home.
+import { quorumsDiffer } from '@halley/model'
 import type { NodeId } from '../port.ts'
 import type { Greeting } from './greeting.ts'
 
@@ -18,13 +19,14 @@ export interface RoleOptions {
 }
 
 /** The parts of a greeting that concern roles. */
-export type RoleClaim = Pick<Greeting, 'role' | 'isEstablished'>
+export type RoleClaim = Pick<Greeting, 'role' | 'isEstablished' | 'quorum' | 'agreed'>
 
 export const ALWAYS_HOME: RoleOptions = { stores: true, isNewcomer: () => false, isEstablished: () => false }
 
 /** Whether the node that sent `claim` counts as a visitor, after the other one has sent `answer`. */
 export function isVisitorBy(claim: RoleClaim, answer: RoleClaim): boolean {
-  return claim.role === 'visitor' || (claim.role === 'newcomer' && answer.isEstablished === true)
+  const mustWait = answer.isEstablished === true || quorumsDiffer(claim.quorum, answer.agreed)
+  return claim.role === 'visitor' || (claim.role === 'newcomer' && mustWait)
 }
 
 /** The role of this node. */
@@ -48,6 +50,11 @@ export class OwnRole {
 
   get isVisitor(): boolean {
     return this.#isVisitor
+  }
+
+  /** Whether the first node of the cluster has answered, or the role was clear from the start. */
+  get isDecided(): boolean {
+    return this.#isDecided
   }
 
   /** A home that has merely restarted does not wait again. */

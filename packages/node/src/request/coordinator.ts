@@ -26,6 +26,7 @@ import {
   OUT_OF_TURN,
   OUTCOME_UNKNOWN,
   type ReadObject,
+  raisedQuorum,
   TransitMap
 } from '@halley/model'
 import type { Objects, ObjectsEffect } from '@halley/objects'
@@ -140,7 +141,11 @@ export class Coordinator {
     const turn = nextTurn()
     const failure = callerMismatch(caller, from) ?? declines() ?? this.#admit(turn, from)
     if (failure !== undefined) return this.#refuse(from, message, failure)
-    this.#turns.set(turn, { requester: { peer: from, rpc: id, knows }, request, effect: 'none' })
+    this.#turns.set(turn, {
+      requester: { peer: from, rpc: id, knows, quorum: message.caller.quorum },
+      request,
+      effect: 'none'
+    })
     if (mayWrite) {
       if ('alone' in request) took('one-replica')
       return this.#beginForPeer(turn, request, caller)
@@ -194,7 +199,11 @@ export class Coordinator {
         ? { by: requester.peer, knows: requester.knows }
         : undefined
     const wanted = this.locks.followsAnother(turn) ? { ...scope, everyone: true } : scope
-    this.#init.replication.read(turn, key, wanted, this.#init.now(), sent)
+    // The write takes its quorum from the read. A put's own numbers, and those of the object, come first.
+    const theirs = requester !== undefined && 'peer' in requester ? requester.quorum : undefined
+    const quorum = scope.quorum ?? raisedQuorum(this.#init.options.quorum, theirs)
+    const raised = quorum === undefined ? wanted : { ...wanted, quorum }
+    this.#init.replication.read(turn, key, raised, this.#init.now(), sent)
   }
 
   /** A quorum has answered the turn's read. */

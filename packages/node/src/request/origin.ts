@@ -259,7 +259,7 @@ export class Origin {
         type: 'request',
         id: rpc,
         request,
-        caller: this.#callerOf(route),
+        caller: { ...this.#callerOf(route), quorum: options.quorum },
         ...(knows === undefined ? {} : { knows }),
         ...(check === undefined ? {} : { via: 'checked' })
       }),

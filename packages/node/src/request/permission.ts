@@ -24,6 +24,7 @@ import {
   type MessageId,
   type Millis,
   type NodeId,
+  type Quorum,
   TransitMap
 } from '@halley/model'
 import type { Objects } from '@halley/objects'
@@ -33,7 +34,12 @@ import type { Hint, KeyHints } from './key-hints.ts'
 /** Whose request a coordinator works on: its own client's, or a peer's, which may have sent its versions of the object along. */
 export type Requester =
   | { readonly client: number }
-  | { readonly peer: NodeId; readonly rpc: MessageId; readonly knows?: CausalHistory | undefined }
+  | {
+      readonly peer: NodeId
+      readonly rpc: MessageId
+      readonly knows?: CausalHistory | undefined
+      readonly quorum?: Quorum | undefined
+    }
 
 /** Whether a coordinator may make the request's write without permission, depending on the object that it finds. */
 export function mayWriteUnasked(request: ClientRequest): boolean {

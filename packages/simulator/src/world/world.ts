@@ -170,7 +170,7 @@ export class World {
       prng.fork('links'),
       (from, to, message) => this.#arrive(from, to, message)
     )
-    this.#votes = new Votes(this.hosts, this.overlay)
+    this.#votes = new Votes(this.overlay)
     this.presence = new Presence(
       options.presence,
       this.hosts,
@@ -250,7 +250,8 @@ export class World {
     this.links.nat.ended(id)
     host.start()
     this.#votes.started(host, contacts)
-    if (host.isVisitor || (this.#options.node.guardsCopies && this.#options.node.probationMs > 0))
+    const { guardsCopies, probationMs } = this.#options.node
+    if (host.isVisitor || (guardsCopies && (probationMs > 0 || this.#votes.isContested)))
       this.#roles.started(host, contacts)
     this.overlay.join(id, this.agenda.now, (from, to) => this.#roundTrip(from, to))
     this.presence.started(id)

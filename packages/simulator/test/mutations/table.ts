@@ -6,7 +6,7 @@ export interface Mutation {
   /** The way of a request that the fault lies on, if it lies on only one. */
   readonly way?: Way
   /** What the seeds begin with. Default: `o` for a fault in the package `order`, otherwise nothing. */
-  readonly family?: 'd' | 'o'
+  readonly family?: 'd' | 'o' | 'x'
   /** What the node does wrong. */
   readonly what: string
   /** The file that is changed, below packages/. */
@@ -1111,6 +1111,17 @@ const INDEXES: readonly Mutation[] = [
   }
 ]
 
+const ODD_PARTICIPANTS: readonly Mutation[] = [
+  {
+    what: 'lets a request fail at the limits of one odd node',
+    family: 'x',
+    caughtBy: 2,
+    file: 'node/src/request/declining.ts',
+    find: 'return details?.method === undefined && LIMIT_CODES',
+    replace: 'return false && LIMIT_CODES'
+  }
+]
+
 export const MUTATIONS: readonly Mutation[] = [
   ...ABSENCE,
   ...ANTI_ENTROPY,
@@ -1129,5 +1140,6 @@ export const MUTATIONS: readonly Mutation[] = [
   ...RAFT,
   ...ORDERED,
   ...OUTBOX,
-  ...INDEXES
+  ...INDEXES,
+  ...ODD_PARTICIPANTS
 ]

@@ -44,6 +44,8 @@ export interface ClusterInit {
   readonly self: string
   readonly options: CreateNodeOptions
   readonly chosen: NodeOptions
+  /** Whether strangers can join. */
+  readonly isOpen: boolean
   readonly storage: Storage
   readonly book: AddressBook
   /** The stored membership of the ring. */
@@ -62,6 +64,7 @@ export async function clusterOptions({
   self,
   options,
   chosen,
+  isOpen,
   storage,
   book,
   known,
@@ -89,6 +92,8 @@ export async function clusterOptions({
     kept,
     keep,
     isEmpty: () => storage.count('record') === 0 && !hasOrder(storage),
+    canMerge: () => chosen.placement === 'xor' && !hasOrder(storage),
+    isOpen: isOpen && chosen.placement === 'xor',
     known: others,
     probe: PROBE,
     whyOutdated,

@@ -31,14 +31,15 @@ export class Roles {
 
   /** The node has just started. The first contact that answers tells it whether the network is established. */
   started(host: Host, contacts: readonly NodeId[]): void {
-    const { hosts, overlay, roundTrip } = this.#init
+    const { hosts, overlay, votes, roundTrip } = this.#init
     const first = contacts.find((contact) => roundTrip(host.id, contact) !== undefined)
     const isNewcomer = host.disk.state.keys + membersOn(host.disk.order) === 0
     const mustWait =
       first !== undefined &&
       hosts.get(first)?.isEstablished === true &&
       !overlay.contacts(first).includes(host.id)
-    const isVisitor = host.isVisitor || (isNewcomer && mustWait)
+    const differs = isNewcomer && first !== undefined && !host.isVisitor && votes.joined(host.id, first)
+    const isVisitor = host.isVisitor || differs || (isNewcomer && mustWait)
     overlay.setVisitor(host.id, isVisitor)
     this.#askVisitors(host.id, contacts)
     if (isVisitor) host.take({ type: 'placement.role', node: host.id, stores: false })
