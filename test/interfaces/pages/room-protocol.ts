@@ -5,7 +5,7 @@ import { table } from './markdown.ts'
 export const ROOMS_ON_A_WEBSOCKET = `## Rooms on a WebSocket
 
 [The client](../build/rooms.md) does all of this for you. Other programs join a room with a request on a
-[WebSocket](../build/client.md#without-the-client), which stays in flight until they have left:
+[WebSocket](protocols.md#websocket), which stays in flight until they have left:
 
 \`\`\`
 → {"id": 1, "method": "POST", "path": "/v1/rooms/board/plans", "body": {"presence": {"x": 0}}}

@@ -6,7 +6,7 @@ import { readQuery } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
 
 const SOCKET: RouteDescription = {
-  does: 'Opens a WebSocket that carries requests for objects, many at a time: see [client.md](../build/client.md#without-the-client). The token is sent in its first message.',
+  does: 'Opens a WebSocket that carries requests for objects, many at a time: see [protocols.md](protocols.md#websocket). The token is sent in its first message.',
   right: 'none',
   statuses: { 101: 'the WebSocket is open', 400: 'the request does not ask for a WebSocket, as here' },
   example: 'http://127.0.0.1:7070/v1/socket'

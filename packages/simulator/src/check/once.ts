@@ -1,4 +1,4 @@
-// Checks that a simulated client's call with an idempotency key has at most one effect, however often it is retried (docs/build/client.md,
+// Checks that a simulated client's call with an idempotency key has at most one effect, however often it is retried (docs/internals/replication.md,
 // "Retries").
 //
 // The test object is the ledger (world/programs.ts). It counts how often each call has changed it, and names the call that made each

@@ -3,7 +3,7 @@
 //
 // A refusal with `details.outcome` promises nothing. If the client has retried, the refusal speaks for the last attempt only if it is for
 // load or for a signature. A refusal for lack of room speaks for all attempts, unless the client itself has marked it. So does any other,
-// except for an attempt that was carried out by another coordinator, whose write the refusing one had not seen (docs/build/client.md,
+// except for an attempt that was carried out by another coordinator, whose write the refusing one had not seen (docs/internals/replication.md,
 // "Retries").
 import { type Dot, type Failure, includesDot, type Key, type Millis, type NodeId } from '@halley/model'
 import { effectOf } from '@halley/model/retries'
