@@ -245,7 +245,7 @@ export const FAILURES = {
   },
   RECORD_FULL: {
     means:
-      'all versions of the object together take more than a node keeps, or too many databases have written it; or an [owned key](../build/owned.md#defending-a-guest-book) has no room for the entry',
+      'all versions of the object together take more than a node keeps, or too many databases have written it; or an [owned key](../build/owned-sharing.md#defending-a-guest-book) has no room for the entry',
     advice:
       'Get the object, and put a smaller value with the context of that answer. If it has code, deploy code that keeps less. If that does not help, use a new key.'
   },
@@ -336,7 +336,7 @@ export const FAILURES = {
   NOT_A_WRITER: {
     means: 'the rules of an owned key do not let this user write the entry, or no longer do',
     advice:
-      'Ask the owner to [share](../build/owned.md#sharing) the key. Guests can write only named entries.'
+      'Ask the owner to [share](../build/owned-sharing.md) the key. Guests can write only named entries.'
   },
   SUPERSEDED: {
     means: 'an owned key already has an entry with the same author and name, and a higher `seq`',

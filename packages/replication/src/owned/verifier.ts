@@ -384,7 +384,7 @@ function* loadFailureOf(key: Key, entry: SignedEntry): Work<Failure | undefined>
 const MALFORMED: Failure = {
   code: 'SIGNATURE_INVALID',
   message:
-    'an owned key takes a list of one or more entries, each with author, name, seq (from 1), kind, body (valid rules, if it is `rules`) and signature; see "Format" in docs/build/owned.md'
+    'an owned key takes a list of one or more entries, each with author, name, seq (from 1), kind, body (valid rules, if it is `rules`) and signature; see docs/reference/protocols.md'
 }
 
 const FORGED: Failure = {
