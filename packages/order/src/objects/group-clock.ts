@@ -10,7 +10,8 @@
 //
 // The time is in doubt when a term begins, when the leader's wall clock leaps forwards (its machine may have slept), and when the bounds
 // demand a leap. The group then serves nothing until the clocks are measured again, which takes one round trip. If the time has to go back
-// by less than five minutes, it runs at half speed instead.
+// by less than five minutes, it runs at half speed instead. A new leader that has measured only two clocks, which disagree, takes the
+// earlier one, unless that lies before the group's last change.
 //
 // `age` is for receipts and leases. It adds up how long leaders have led, and no wall clock can advance it.
 import type { ClusterClocks, Millis, NodeId } from '@halley/model'
