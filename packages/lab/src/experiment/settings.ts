@@ -233,7 +233,7 @@ export const FIELDS = {
       'The mean round trip, to which the model is scaled. Without it: 100 ms, and a matrix as it is.'
     ),
     file: file(
-      'Measured round trips in milliseconds: [a matrix, or a list of pairs](../more/lab.md#measured-round-trips).',
+      'Measured round trips in milliseconds: [a matrix, or a list of pairs](#measured-round-trips).',
       {
         only: ['latency.model', 'matrix']
       }
