@@ -1,5 +1,13 @@
 // The questions that a node can ask the leader of a group, and their results. Each is declared here once. Its types, its bytes, its route
-// and who may ask it all follow from that. docs/internals/raft.md says how to add one.
+// and who may ask it all follow from that (wire/codec.ts). The node, the driver, the simulator and the test network pass every question on
+// unchanged, as `order.ask` and `operator.answered`. To add a question:
+//
+// 1. Declare it in QUESTIONS, with a free tag, its result, and the protocol level that adds it (docs/internals/wire.md). A new kind of
+//    result goes at the end of RESULTS. Set `isExport` if the answer shows what the group stores.
+//      size: { tag: 21, fields: struct({ key: ORDERED_KEY }), result: 'count', since: 37, isExport: true }
+// 2. Serve it in SERVERS (objects/operators.ts). The compiler insists on that.
+//      size: ({ key }, { store }) => ({ count: store.load(key)?.state.length ?? 0 })
+// 3. Ask it from the library: `const { count } = await ask({ kind: 'size', key })`. A question without a `key` names its `group`.
 import type { Key } from '@halley/model'
 import { KEY_BYTES } from '@halley/model'
 import { GROUP } from './disk/layout.ts'

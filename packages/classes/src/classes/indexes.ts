@@ -1,5 +1,5 @@
 // The indexes of classes at one node: it tells the groups that the node leads which indexes the catalog asks for, and queries all groups
-// (docs/internals/raft.md).
+// (docs/internals/indexes.md).
 //
 // An answer is used only if all groups have built the index, and if the asking code knows the shapes of all instances (shapes.ts).
 import { randomBytes } from 'node:crypto'

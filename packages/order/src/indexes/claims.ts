@@ -8,7 +8,7 @@
 //       └────────────────────────────────────────────────────┘
 //
 // Of two rivals, the later one to announce sees the other's claim or entry. The lowest group never withdraws, so one rival gets through.
-// Nothing is stored: a claim ends with its term, and so does its event. docs/internals/raft.md has the whole argument.
+// Nothing is stored: a claim ends with its term, and so does its event. docs/internals/indexes.md has the whole argument.
 import { type Cancel, Deadlines, type Failure, type Millis } from '@halley/model'
 import type { OrderOptions } from '../options.ts'
 import type { IndexAnswer, RivalsQuestion } from './format.ts'

@@ -1,4 +1,4 @@
-// Keeps the indexes of one group's instances, for one term of its leader (docs/internals/raft.md). The entry that changes an instance also
+// Keeps the indexes of one group's instances, for one term of its leader (docs/internals/indexes.md). The entry that changes an instance also
 // changes its index entries, whatever the cause: a call, an import, a deletion or the end of a lifetime.
 //
 //   the catalog asks for it ──► building ──all instances are read──► ready

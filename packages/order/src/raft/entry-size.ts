@@ -2,6 +2,8 @@
 //
 // The leader keeps to the limits while it puts an entry together. An event that does not fit is refused (objects/service.ts). An index
 // whose changes do not fit is built again, and a consistent snapshot that cannot save the former values is given up.
+//
+// Leaders of 0.3.0 have written larger entries. Members read those, and once one is applied, a follower gets a snapshot in place of it.
 import { LARGE_RECORD_BYTES, STORED_VALUE_BYTES } from '@halley/model'
 import { type Change, changeBytes } from '../disk/journal.ts'
 import { allVoters, type Members } from './members.ts'
