@@ -1,5 +1,5 @@
 // The heaps that objects keep between their events (kept-heap.ts), in the caller's thread. The least recently used go beyond a bound, which
-// also counts the heaps of events that wait for a worker.
+// also counts the heaps of events that wait for a worker. A dropped heap is freed at once, without waiting for the garbage collector.
 //
 // The sandbox does not know which events are committed. So each successful event gives its heap a new stamp, and the caller names the
 // stamp that belongs to the state on which the next event runs:
