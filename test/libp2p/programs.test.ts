@@ -132,6 +132,10 @@ describe('a service', () => {
     const providers = () => Array.fromAsync(second.libp2p.contentRouting.findProviders(cid))
     await until(async () => (await providers()).some(({ id }) => id.toString() === first.id))
     assert.ok((await second.libp2p.services.ping.ping(first.libp2p.peerId)) >= 0)
+    assert.deepEqual(
+      [first, second].flatMap((node) => node.logged('libp2p-handler-failed')),
+      []
+    )
   })
 
   it('is refused under a name that is taken, or if it is no factory', async (t) => {

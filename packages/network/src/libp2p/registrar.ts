@@ -3,7 +3,7 @@
 //   - An error of a handler is reported. libp2p would only reset the stream.
 //   - A topology hears only of peers that may use its protocol (cluster/gate.ts).
 //   - A new topology hears of the peers that are connected already. A node has joined its network by the time that the program gets it.
-import type { Connection, StreamHandler, Topology } from '@libp2p/interface'
+import type { Connection, Stream, StreamHandler, Topology } from '@libp2p/interface'
 import { messageOf, NetworkError } from '../errors.ts'
 import { isOwnProtocol } from '../protocol.ts'
 import type { Components } from './types.ts'
@@ -56,11 +56,17 @@ function reporting(handler: StreamHandler, hooks: RegistrarHooks): StreamHandler
     try {
       await handler(stream, connection)
     } catch (error) {
-      const isCutOff = stream.status === 'reset' || stream.status === 'aborted'
-      if (!isCutOff) hooks.onFailure(failure('handler', stream.protocol, connection, error))
+      if (!isCutOff(stream, connection, error))
+        hooks.onFailure(failure('handler', stream.protocol, connection, error))
       throw error
     }
   }
+}
+
+/** Whether a handler has thrown only because its stream is over. That of kad-dht always ends so: it reads until there is nothing left. */
+function isCutOff({ status }: Stream, connection: Connection, error: unknown): boolean {
+  const isAtEnd = error instanceof Error && error.name === 'UnexpectedEOFError'
+  return isAtEnd || status === 'reset' || status === 'aborted' || connection.status !== 'open'
 }
 
 /** The checks that libp2p makes before it notifies a topology. */
