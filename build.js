@@ -91,6 +91,7 @@ if (isPacked()) {
   for (const name of readdirSync(DIST, { recursive: true, encoding: 'utf8' }))
     if (/^packages.lab.+\.js(?:\.map)?$/.test(name)) rmSync(join(DIST, name))
     else if (/\.[jt]s$/.test(name)) importByPath(name.split(sep).join('/'))
+  await includeYamux()
   run('packages/cli/bin/bundle.js', join(DIST, 'program'), DIST)
   for (const file of FILES) cpSync(join(ROOT, file), join(DIST, file), { recursive: true, filter: isShipped })
   writeEntries('.', 'js')
@@ -99,6 +100,18 @@ if (isPacked()) {
 } else {
   writeEntries('..', 'ts')
   if (isInstalled()) await ensureNode()
+}
+
+/**
+ * Puts yamux into the module that uses it. Its streams get their backpressure from `@libp2p/utils`, and as a package of its own it would
+ * use the version that a project has installed first, however old.
+ */
+async function includeYamux() {
+  const { build } = await import('esbuild')
+  const file = join(DIST, 'packages/network/src/libp2p/muxer.js')
+  const external = ['@libp2p/interface', '@libp2p/utils', 'uint8arraylist']
+  const options = { bundle: true, format: 'esm', platform: 'node', sourcemap: true, sourcesContent: false }
+  await build({ ...options, entryPoints: [file], outfile: file, allowOverwrite: true, external })
 }
 
 /** @param {string} path */

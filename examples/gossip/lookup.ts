@@ -42,7 +42,10 @@ async function* encode(texts: Texts) {
 /** A sink that waits while the peer is slow, and ends its side of the stream after the last chunk. */
 function sendTo(stream: Stream) {
   return async (chunks: AsyncIterable<Uint8Array>): Promise<void> => {
-    for await (const chunk of chunks) if (!stream.send(chunk)) await stream.onDrain()
+    for await (const chunk of chunks) {
+      stream.send(chunk)
+      while (stream.writableNeedsDrain) await stream.onDrain()
+    }
     await stream.close()
   }
 }

@@ -6,21 +6,18 @@ import { exists, read, readAllManifests } from './repository.ts'
 
 const NETWORK = 'packages/network/test'
 const STORAGE = 'packages/storage/test'
-const PATCHED = `${NETWORK}/patched-stack.test.ts`
 
 /** Each library, with the tests that check what is assumed of it. Run them before you change its version. */
 const PINNED: Readonly<Record<string, readonly string[]>> = {
   libp2p: [`${NETWORK}/libraries.test.ts`, `${NETWORK}/clock.test.ts`, 'test/libp2p/programs.test.ts'],
-  '@chainsafe/libp2p-noise': [`${NETWORK}/encrypter.test.ts`, `${NETWORK}/ciphers.test.ts`, PATCHED],
+  '@chainsafe/libp2p-noise': [`${NETWORK}/encrypter.test.ts`, `${NETWORK}/ciphers.test.ts`],
   '@libp2p/kad-dht': [
     `${NETWORK}/kad-dht.test.ts`,
     `${NETWORK}/libraries.test.ts`,
     'test/libp2p/plain-peers.test.ts'
   ],
-  '@libp2p/ping': [`${NETWORK}/libraries.test.ts`],
-  '@libp2p/tcp': ['packages/lab/test/local.test.ts', PATCHED],
-  '@libp2p/utils': [`${NETWORK}/frames.test.ts`, `${NETWORK}/reach.test.ts`, PATCHED],
-  '@libp2p/yamux': [`${NETWORK}/libraries.test.ts`, PATCHED],
+  '@libp2p/tcp': ['packages/lab/test/local.test.ts'],
+  '@libp2p/yamux': [`${NETWORK}/muxer.test.ts`, `${NETWORK}/heartbeats.test.ts`, `${NETWORK}/routes.test.ts`],
   'udx-native': [`${NETWORK}/udp-socket.test.ts`],
   lmdb: [`${STORAGE}/lmdb-internals.test.ts`, `${STORAGE}/full.test.ts`, `${STORAGE}/exclusive.test.ts`],
   'web-streams-polyfill': ['sandbox/test/http.test.ts', 'sandbox/test/streams.test.ts'],

@@ -53,7 +53,6 @@ const SLOWEST: readonly string[] = [
   'packages/client/test/rooms/yjs-size.test.ts',
   'packages/halley/test/large-classes.test.ts',
   'packages/lab/test/{local,overlay}.test.ts',
-  'packages/network/test/patched-stack.test.ts',
   'packages/servers/test/{telephone,web-cache}/serve.test.ts',
   'test/fuzz/fuzz.test.ts',
   'test/pages/{react,three-nodes}.test.ts'

@@ -82,6 +82,14 @@ test('a newcomer to an established network serves at once, and stores after its 
     { visitor: true, addresses: [] }
   )
 
+  for (const node of [waiting, visitor]) await node.libp2p.handle('/hello/1.0.0', (stream) => stream.close())
+  // This node has met neither of them, so it has to find the first in the overlay.
+  const other = await start({ tuning: patient })
+  await other.libp2p.dialProtocol(waiting.libp2p.peerId, '/hello/1.0.0')
+  await other.libp2p.dialProtocol(visitor.libp2p.getMultiaddrs(), '/hello/1.0.0')
+  await homesAre(homes, other, waiting)
+  await other.stop()
+
   const events: string[] = []
   const brief = await start({ tuning: { probationMs: 1_000 }, log: ({ event }) => events.push(event) })
   await until(() => events.includes('probation-ended'), 'the end of the probation')

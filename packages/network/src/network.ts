@@ -14,7 +14,7 @@ import type { ClusterOptions } from './cluster/greeting.ts'
 import { ALWAYS_HOME, OwnRole, type RoleOptions } from './cluster/roles.ts'
 import { watchStreams } from './faults.ts'
 import { parsePrivateKey } from './identity.ts'
-import { createHost, type Host, startHost, transportsOf } from './libp2p/host.ts'
+import { createHost, type Host, startHost } from './libp2p/host.ts'
 import { Inbound } from './libp2p/inbound.ts'
 import { ProgramServices } from './libp2p/services.ts'
 import type { NodeLibp2p, ServiceFactories, TransportFactory } from './libp2p/types.ts'
@@ -121,6 +121,7 @@ export async function createLibp2pNetwork(
     ports,
     announce,
     announced: (addresses) => reachability?.announce(addresses) ?? addresses,
+    isVisitor: (): boolean => network.isVisitor,
     gater: { ...dialBack.gater, ...inbound.gater },
     agent: options.agent ?? 'halley',
     bootstrap: pinned,
@@ -133,7 +134,7 @@ export async function createLibp2pNetwork(
     },
     tuning
   })
-  const transports = transportsOf(host)
+  const transports = host.services.transportManager.getTransports()
   for (const address of listen) requireListenable(parseAddress(address), transports)
   requireDialable(announce.map(parseAddress), transports)
   const dialable = requireDialable(bootstrap, transports)
@@ -208,7 +209,6 @@ class Libp2pNetwork implements Network {
       () => this.#roleChanged(events)
     )
     this.#roster.hasSelf = role.stores
-    if (!role.stores) reachability.hide(true)
     this.#directory = new Directory(host, (peer) => this.#roster.has(peer))
     this.#dialBack = dialBack
     this.#reachability = reachability
@@ -295,6 +295,10 @@ class Libp2pNetwork implements Network {
     return this.#host
   }
 
+  get isVisitor(): boolean {
+    return this.#role.isVisitor
+  }
+
   admitsToProgram(connection: Connection): Promise<boolean> {
     return this.#gate.admitsToProgram(connection)
   }
@@ -306,10 +310,12 @@ class Libp2pNetwork implements Network {
   #roleChanged(events: NetworkEvents): void {
     const { isVisitor } = this.#role
     this.#roster.hasSelf = !isVisitor
-    this.#reachability.hide(isVisitor)
     this.#gate.declareRole()
     events.onRole?.(this.self, !isVisitor)
-    if (!isVisitor) void this.#overlay.join()
+    if (isVisitor) return
+    // Nodes of 0.3.0 learn the addresses only now.
+    void this.#host.services.push.push()
+    void this.#overlay.join()
   }
 
   setStoring(stores: boolean): void {

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { type Stream, StreamCloseEvent, StreamMessageEvent, StreamResetEvent } from '@libp2p/interface'
+import type { Stream } from '@libp2p/interface'
+import { AbstractMessageStream, multiaddrConnectionPair } from '@libp2p/utils'
 import { NetworkError } from '../src/errors.ts'
 import { encodeFrames, FrameDecoder, readFrames } from '../src/links/frames.ts'
 import { bytes } from './recorder.ts'
@@ -88,28 +89,25 @@ describe('frames', () => {
   })
 })
 
-class PaperStream extends EventTarget {
-  status = 'open'
-  readableEnded = false
+/** libp2p's stream, with the test as its peer. */
+class PaperStream extends AbstractMessageStream {
+  constructor() {
+    super({ log: multiaddrConnectionPair()[0].log })
+  }
 
   message(...texts: string[]): void {
-    this.dispatchEvent(new StreamMessageEvent(encodeFrames(texts.map(bytes))))
+    this.onData(encodeFrames(texts.map(bytes)))
   }
 
   raw(...chunk: number[]): void {
-    this.dispatchEvent(new StreamMessageEvent(Uint8Array.from(chunk)))
+    this.onData(Uint8Array.from(chunk))
   }
 
-  end(): void {
-    this.readableEnded = true
-    this.dispatchEvent(new Event('end'))
-  }
-
-  reset(): void {
-    this.status = 'reset'
-    this.end()
-    this.dispatchEvent(new StreamResetEvent(new Error('reset by the peer')))
-  }
+  sendData = () => assert.fail()
+  close = () => assert.fail()
+  sendReset(): void {}
+  sendPause(): void {}
+  sendResume(): void {}
 }
 
 function reading() {
@@ -126,8 +124,7 @@ describe('reading a stream', () => {
     stream.message('one', '', 'three')
     await nextTurn()
     assert.deepEqual(seen, ['one', '', 'three'])
-    stream.end()
-    stream.dispatchEvent(new StreamCloseEvent())
+    stream.onRemoteCloseWrite()
     await done
     stream.message('too late')
     assert.equal(seen.length, 3)
@@ -135,21 +132,21 @@ describe('reading a stream', () => {
 
   it('ends when the connection closes', async () => {
     const { stream, done } = reading()
-    stream.dispatchEvent(new StreamCloseEvent())
+    stream.onTransportClosed()
     await done
   })
 
   it('reports what broke the stream, and not that a frame ended too early', async () => {
     const { stream, done } = reading()
     stream.raw(0, 0, 0, 9, 1)
-    stream.reset()
-    await assert.rejects(done, /reset by the peer/)
+    stream.onRemoteReset()
+    await assert.rejects(done, { name: 'StreamResetError' })
   })
 
   it('reports an end in the middle of a frame', async () => {
     const { stream, done } = reading()
     stream.raw(0, 0, 0, 9, 1)
-    stream.end()
+    stream.onRemoteCloseWrite()
     await assert.rejects(done, { code: 'FRAME_TRUNCATED' })
   })
 
@@ -163,7 +160,7 @@ describe('reading a stream', () => {
 
   it('is done at once if there is nothing left to read', async () => {
     const stream = new PaperStream()
-    stream.end()
+    stream.onRemoteCloseWrite()
     await readFrames(stream as unknown as Stream, 1000, () => assert.fail())
   })
 })

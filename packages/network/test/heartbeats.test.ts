@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type TestContext, test } from 'node:test'
+import type { Stream } from '@libp2p/interface'
 import { PING_PROTOCOL } from '@libp2p/ping'
 import { eventually } from '../../../test/support/wait.ts'
 import { ping } from '../src/libp2p/heartbeats.ts'
@@ -39,6 +40,30 @@ test('a peer that does not answer a ping is disconnected', async (t) => {
   peer.answers = false
   const [{ error }] = await once(connection, 'close', { signal: AbortSignal.timeout(60_000) })
   assert.match(error.message, /^no answer to a ping/)
+})
+
+test('a ping waits for as long as other bytes arrive', async (t) => {
+  const [near, far] = [await startHost(t), await startHost(t)]
+  const connection = await near.dial(far.getMultiaddrs())
+  const accepted = Promise.withResolvers<Stream>()
+  await far.handle('/slow/1.0.0', accepted.resolve)
+  await connection.newStream('/slow/1.0.0')
+  const stream = await accepted.promise
+  // The first heartbeat has to be over, because pings share an answer.
+  await ping(connection, 60_000)
+  Object.assign(Reflect.get(far.getConnections()[0] as object, 'muxer'), { handlePing() {} })
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  let arrivals = 0
+  const pinged = ping(connection, 1_000, () => arrivals++)
+  for (let count = 1; count <= 3; count++) {
+    t.mock.timers.tick(900)
+    stream.send(Uint8Array.of(1))
+    await Promise.race([pinged, once(connection.streams.at(-1) as Stream, 'message')])
+  }
+  assert.ok(arrivals >= 3)
+  t.mock.timers.tick(1_000)
+  t.mock.timers.reset()
+  await assert.rejects(pinged, /silent/)
 })
 
 test('yamux knows the round trip long before the first heartbeat', async (t) => {

@@ -1,5 +1,6 @@
 // Small frames pass between the pieces of large ones. Fake streams share a connection that takes one write, and then has to drain.
 import assert from 'node:assert/strict'
+import { on } from 'node:events'
 import { test } from 'node:test'
 import type { Libp2p } from '@libp2p/interface'
 import { encodeFrames } from '../src/links/frames.ts'
@@ -16,7 +17,6 @@ interface Written {
 
 class PaperStream extends EventTarget {
   readonly writeStatus = 'writable'
-  readonly readableEnded = false
   readonly protocol: string
   readonly #connection: PaperConnection
 
@@ -28,6 +28,11 @@ class PaperStream extends EventTarget {
 
   get writableNeedsDrain(): boolean {
     return this.#connection.isFull
+  }
+
+  /** Nothing arrives. */
+  [Symbol.asyncIterator]() {
+    return on(this, 'message')
   }
 
   send(list: { slice(): Uint8Array }): boolean {

@@ -1,5 +1,5 @@
 // What Halley assumes of libp2p and its modules beyond their documentation, checked against the real libraries. Their versions are pinned
-// (test/architecture/pins.test.ts). kad-dht.test.ts and encrypter.test.ts check more.
+// (test/architecture/pins.test.ts). kad-dht.test.ts, encrypter.test.ts and muxer.test.ts check more.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { describe, it, type TestContext } from 'node:test'
@@ -8,7 +8,6 @@ import type { Connection, MultiaddrConnection, Stream } from '@libp2p/interface'
 import { peerIdFromPublicKey } from '@libp2p/peer-id'
 import { PING_PROTOCOL } from '@libp2p/ping'
 import { lpStream } from '@libp2p/utils'
-import { yamux } from '@libp2p/yamux'
 import { multiaddr } from '@multiformats/multiaddr'
 import { until } from '../../../test/support/wait.ts'
 import { watchStreams } from '../src/faults.ts'
@@ -67,26 +66,7 @@ describe('libp2p', () => {
   })
 })
 
-it('yamux sends a window update in a write of its own, as the 12 bytes that encrypter.ts looks for', async (t) => {
-  const { inward } = await pair(t)
-  const writes: unknown[] = []
-  const socket = Object.assign(new EventTarget(), {
-    direction: 'outbound',
-    log: inward.log,
-    send: (message: unknown) => writes.push(message) > 0
-  })
-  const muxer = yamux({ enableKeepAlive: false })().createStreamMuxer(
-    socket as unknown as MultiaddrConnection
-  )
-  await muxer.createStream()
-  const data = Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 1, 7)
-  socket.dispatchEvent(Object.assign(new Event('message'), { data }))
-  const update = writes.at(-1)
-  assert.ok(update instanceof Uint8Array)
-  assert.deepEqual([...update], [0, 1, 0, 0, 0, 0, 0, 1, 0, 0, 0, 1])
-})
-
-it('the handler of pings can be replaced, to limit what a peer sends', async (t) => {
+it('the handler of pings can be wrapped, to limit what a peer sends', async (t) => {
   const { faults, inward } = await pair(t)
   const stream = await inward.newStream(PING_PROTOCOL)
   stream.send(Buffer.alloc(20_000))

@@ -1,6 +1,6 @@
 // Two streams that are opened at the same moment. Fake streams play each order of events, which a real network shows only sometimes.
 import assert from 'node:assert/strict'
-import { getEventListeners } from 'node:events'
+import { getEventListeners, on } from 'node:events'
 import { describe, it } from 'node:test'
 import {
   type Connection,
@@ -25,6 +25,11 @@ class PaperStream extends EventTarget {
   send(list: { subarray(): Uint8Array }): boolean {
     this.written.push(Buffer.from(list.subarray().subarray(4)).toString())
     return true
+  }
+
+  async *[Symbol.asyncIterator]() {
+    if (this.readableEnded) return
+    for await (const [{ data }] of on(this, 'message', { close: ['end'] })) yield data
   }
 
   message(text: string): void {

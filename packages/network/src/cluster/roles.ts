@@ -4,7 +4,7 @@
 // A node that holds nothing greets as a newcomer, until the first answer decides: it is a visitor if the network is established or has
 // agreed on another quorum, and otherwise a home. Both ends read that from the same two greetings, so a visitor is never a home for a moment.
 //
-// Version 0.3.0 ignores roles. But a visitor also advertises no address, and no version makes such a node a home.
+// Version 0.3.0 ignores roles. But it makes no node without an address a home, so a visitor tells it none (libp2p/identify.ts).
 import { quorumsDiffer } from '@halley/model'
 import type { NodeId } from '../port.ts'
 import type { Greeting } from './greeting.ts'

@@ -14,17 +14,13 @@ import {
   type KeyObject
 } from 'node:crypto'
 import { pureJsCrypto } from '@chainsafe/libp2p-noise'
-import { transientBytes } from '@halley/model'
 import { Uint8ArrayList } from 'uint8arraylist'
 
 /** Bytes, in one piece or several. */
-type Bytes = Uint8Array | (Iterable<Uint8Array> & { readonly byteLength: number; subarray(): Uint8Array })
+type Bytes = { readonly byteLength: number; subarray(): Uint8Array }
 
 /** Noise has an older version of Uint8ArrayList, whose type differs. The versions recognize each other's lists. */
 type Sealed = ReturnType<typeof pureJsCrypto.chaCha20Poly1305Encrypt>
-
-/** Up to this size, copying a message takes less time than making a list of its pieces. */
-export const SMALL_BYTES = 10_000
 
 const AEAD = 'chacha20-poly1305'
 const TAG_BYTES = 16
@@ -62,20 +58,14 @@ export const channelCrypto: typeof pureJsCrypto = {
   chaCha20Poly1305Encrypt(plain: Bytes, nonce: Uint8Array, ad: Uint8Array, key: Uint8Array) {
     const cipher = createCipheriv(AEAD, keyObject(key), nonce, SIZES)
     if (ad.length > 0) cipher.setAAD(ad, { plaintextLength: plain.byteLength })
-    const text = cipher.update(inOnePiece(plain))
+    const text = cipher.update(plain.subarray())
     cipher.final()
-    const tag = cipher.getAuthTag()
-    if (text.length > SMALL_BYTES)
-      return new Uint8ArrayList(withoutBuffer(text), withoutBuffer(tag)) as unknown as Sealed
-    const sealed = transientBytes(text.length + TAG_BYTES)
-    sealed.set(text)
-    sealed.set(tag, text.length)
-    return sealed
+    return new Uint8ArrayList(withoutBuffer(text), withoutBuffer(cipher.getAuthTag())) as unknown as Sealed
   },
 
   /** @throws if the bytes were changed, or encrypted with another key */
   chaCha20Poly1305Decrypt(sealed: Bytes, nonce: Uint8Array, ad: Uint8Array, key: Uint8Array) {
-    const bytes = inOnePiece(sealed)
+    const bytes = sealed.subarray()
     const end = bytes.length - TAG_BYTES
     const decipher = createDecipheriv(AEAD, keyObject(key), nonce, SIZES)
     if (ad.length > 0) decipher.setAAD(ad, { plaintextLength: end })
@@ -89,23 +79,6 @@ export const channelCrypto: typeof pureJsCrypto = {
 /** The same bytes as a Uint8Array. libp2p calls `slice` and expects a copy, and a Buffer's `slice` does not copy. */
 function withoutBuffer({ buffer, byteOffset, byteLength }: Buffer): Uint8Array {
   return new Uint8Array(buffer, byteOffset, byteLength)
-}
-
-/** A buffer for the largest Noise message, whose length has two bytes. */
-const scratch = new Uint8Array(0xffff)
-
-/** The bytes in one piece. Several pieces are joined in `scratch`, so the result is valid only until the next call. */
-function inOnePiece(bytes: Bytes): Uint8Array {
-  if (bytes instanceof Uint8Array) return bytes
-  if (bytes.byteLength > scratch.length) return bytes.subarray()
-  let length = 0
-  let only: Uint8Array | undefined
-  for (const part of bytes) {
-    only = length === 0 ? part : undefined
-    scratch.set(part, length)
-    length += part.length
-  }
-  return only ?? scratch.subarray(0, length)
 }
 
 /** Key objects by the array that holds the bytes of the key. */

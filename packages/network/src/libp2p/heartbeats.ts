@@ -3,17 +3,18 @@
 // libp2p's own monitor opens a stream for each ping, which takes a dozen messages and two updates of the peer store. And it pings all
 // connections at once, which stalls a node with twenty peers for a tenth of a second. These pings are single frames of the stream
 // multiplexer (yamux), and each connection has its own phase.
-import { setTimeout } from 'node:timers/promises'
+import { setTimeout as pause } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
-import type { AbortOptions, Connection, Libp2p } from '@libp2p/interface'
+import type { AbortOptions, Connection, Libp2p, StreamMuxer } from '@libp2p/interface'
 import { PING_PROTOCOL } from '@libp2p/ping'
 import { isUnsupportedProtocol, messageOf } from '../errors.ts'
 import { hangUp } from '../faults.ts'
 import type { NetworkTuning } from '../options.ts'
+import { connectionBelow } from './muxer.ts'
 
 /** libp2p keeps this private, so a test checks it with the real library. */
 interface WithMuxer {
-  readonly muxer: { ping?(options: AbortOptions): Promise<unknown> }
+  readonly muxer: StreamMuxer & { ping?(options: AbortOptions): Promise<unknown> }
 }
 
 export function sendHeartbeats(host: Libp2p, tuning: NetworkTuning): void {
@@ -26,10 +27,30 @@ export function sendHeartbeats(host: Libp2p, tuning: NetworkTuning): void {
   })
 }
 
-export async function ping(connection: Connection, timeoutMs: number): Promise<void> {
+/**
+ * Rejects if the connection is silent for `timeoutMs` before the answer comes. On a slow route the answer may wait much longer than that,
+ * behind the data of streams.
+ * @param onBytes called when anything arrives meanwhile
+ */
+export async function ping(connection: Connection, timeoutMs: number, onBytes?: () => void): Promise<void> {
   const { muxer } = connection as unknown as WithMuxer
-  const signal = AbortSignal.timeout(timeoutMs)
-  await (muxer.ping === undefined ? openStream(connection, signal) : muxer.ping({ signal }))
+  const silent = new AbortController()
+  const wait = () => setTimeout(() => silent.abort(new Error('the connection is silent')), timeoutMs).unref()
+  let timer = wait()
+  const heard = (): void => {
+    clearTimeout(timer)
+    timer = wait()
+    onBytes?.()
+  }
+  const below = connectionBelow.get(muxer)
+  below?.addEventListener('message', heard)
+  try {
+    const { signal } = silent
+    await (muxer.ping === undefined ? openStream(connection, signal) : muxer.ping({ signal }))
+  } finally {
+    clearTimeout(timer)
+    below?.removeEventListener('message', heard)
+  }
 }
 
 /** A transport such as QUIC has a multiplexer of its own, without pings. Agreeing on the protocol of a stream takes a round trip, too. */
@@ -47,7 +68,7 @@ async function beat(connection: Connection, tuning: NetworkTuning, signal: Abort
   // yamux widens the windows of its streams only once it knows the round trip. Nodes that have just met are busy, so this ping gets more time.
   await ping(connection, tuning.heartbeatMs + tuning.dialTimeoutMs)
   for (let waitMs = Math.random() * tuning.heartbeatMs; ; waitMs = tuning.heartbeatMs) {
-    await setTimeout(waitMs, undefined, { signal, ref: false })
+    await pause(waitMs, undefined, { signal, ref: false })
     const since = steadyMs()
     await ping(connection, tuning.dialTimeoutMs)
     connection.rtt = Math.round(steadyMs() - since)

@@ -3,9 +3,8 @@
 //
 // There are no built-in bootstrap nodes or relays. The host dials only the addresses that the operator names and those of the nodes that it
 // meets there, and uses mDNS only if the operator asks for it.
-import { noise } from '@chainsafe/libp2p-noise'
 import { bootstrap } from '@libp2p/bootstrap'
-import { type Identify, type IdentifyPush, identify, identifyPush } from '@libp2p/identify'
+import type { Identify, IdentifyPush } from '@libp2p/identify'
 import type {
   AbortOptions,
   Address,
@@ -14,15 +13,13 @@ import type {
   Libp2p,
   PeerId,
   PrivateKey,
-  Stream,
-  Transport,
+  StreamHandler,
   Upgrader
 } from '@libp2p/interface'
 import { type KadDHT, kadDHT, passthroughMapper } from '@libp2p/kad-dht'
 import { type Ping, ping } from '@libp2p/ping'
 import { tcp } from '@libp2p/tcp'
 import { loopbackAddressLast, publicAddressesFirst } from '@libp2p/utils'
-import { yamux } from '@libp2p/yamux'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
 import { isUsable } from '../addresses.ts'
@@ -40,11 +37,12 @@ import {
   streamLimit
 } from '../protocol.ts'
 import { isRelayed, relayedTransport } from '../reach/relayed-transport.ts'
-import { channelCrypto } from './ciphers.ts'
-import { withLessOverhead } from './encrypter.ts'
+import { withHandler } from './components.ts'
+import { encrypter } from './encrypter.ts'
 import { sendHeartbeats } from './heartbeats.ts'
+import { identifyServices } from './identify.ts'
 import { withLastPorts } from './last-ports.ts'
-import { withCheapFrames } from './muxer.ts'
+import { muxer } from './muxer.ts'
 import { adaptRegistrar, type RegistrarHooks } from './registrar.ts'
 import { ProgramServices } from './services.ts'
 import { withBuiltIn } from './transports.ts'
@@ -57,6 +55,8 @@ export type Host = Libp2p<{
   push: IdentifyPush
   ping: Ping
   upgrader: Upgrader
+  transportManager: Components['transportManager']
+  connectionManager: Components['connectionManager']
   datastore: Datastore
 }>
 
@@ -73,6 +73,8 @@ export interface HostSettings {
   readonly announce: readonly string[]
   /** Transforms the addresses that are advertised to peers. */
   readonly announced?: (addresses: Multiaddr[]) => Multiaddr[]
+  /** Whether this node is a visitor now. Default: never. */
+  readonly isVisitor?: () => boolean
   readonly gater?: ConnectionGater
   readonly agent: string
   /** Those bootstrap addresses that end in a peer id. */
@@ -140,17 +142,15 @@ export async function createHost(settings: HostSettings): Promise<Host> {
         withLastPorts(one, settings.listen, settings.ports)
       )
     ],
-    connectionEncrypters: [withLessOverhead(noise({ crypto: channelCrypto }))],
+    connectionEncrypters: [encrypter],
     // A relay that slows a stream down has to hold what its window allows, and libp2p ends a stream that holds more than 4 MB.
     streamMuxers: [
-      withCheapFrames(
-        yamux({
-          ...streamLimit(streams),
-          maxEarlyStreams: streams,
-          enableKeepAlive: false,
-          streamOptions: { maxStreamWindowSize: WINDOW_BYTES }
-        })
-      )
+      muxer({
+        ...streamLimit(streams),
+        maxEarlyStreams: streams,
+        enableKeepAlive: false,
+        streamOptions: { maxStreamWindowSize: WINDOW_BYTES }
+      })
     ],
     peerDiscovery: discovery,
     connectionManager: {
@@ -177,14 +177,20 @@ export async function createHost(settings: HostSettings): Promise<Host> {
     },
     services: services.after({
       registrar: (components: Components) => hooks && adaptRegistrar(components, hooks),
-      // `Presence` sends the identify request, and repeats it until there is an answer.
-      identify: identify({ ...few, runOnConnectionOpen: false, timeout: tuning.dialTimeoutMs }),
-      // Tells the peers when the addresses of this node have changed. By default a second push is dropped while the first is in flight.
-      push: identifyPush({ ...few, runOnSelfUpdate: false, debounce: PUSH_MS }),
+      ...identifyServices(
+        // `Presence` sends the identify request, and repeats it until there is an answer.
+        { ...few, runOnConnectionOpen: false, timeout: tuning.dialTimeoutMs },
+        // By default a second push is dropped while the first is in flight.
+        { ...few, runOnSelfUpdate: false, debounce: PUSH_MS },
+        settings.isVisitor ?? (() => false)
+      ),
       // kad-dht pings, and so do the heartbeats of other libp2p programs. If one found the only stream in use, its node would close the connection.
-      ping: ping(few),
+      ping: withHandler(ping(few), limited),
       // Exposes libp2p's upgrader, which turns a hole-punched stream into a connection (reach/punch.ts).
       upgrader: ({ upgrader }: { readonly upgrader: Upgrader }) => upgrader,
+      // Every dial goes through the connection manager, whichever module asks for it (reach/bridges.ts).
+      connectionManager: ({ connectionManager }: Components) => connectionManager,
+      transportManager: ({ transportManager }: Components) => transportManager,
       datastore: ({ datastore }: { readonly datastore: Datastore }) => copyValues(datastore),
       dht: peerRoutingOnly(
         kadDHT({
@@ -209,28 +215,10 @@ export async function createHost(settings: HostSettings): Promise<Host> {
     nodeInfo: { userAgent: settings.agent }
   })
   sendHeartbeats(host, tuning)
-  limitPings(host.services.ping)
   checkMessages(host.services.dht)
   refuseRecords(host.services.dht)
   pushProtocols(host)
   return host
-}
-
-/** The parts of libp2p that it shows only to its services. Tests check them with the real library. */
-interface WithComponents {
-  readonly components: {
-    readonly transportManager: { getTransports(): Transport[] }
-    readonly connectionManager: { openConnection: Libp2p['dial'] }
-  }
-}
-
-export function transportsOf(host: Host): Transport[] {
-  return (host as unknown as WithComponents).components.transportManager.getTransports()
-}
-
-/** Every dial goes through this, whichever module asks for it. */
-export function dialerOf(host: Host): WithComponents['components']['connectionManager'] {
-  return (host as unknown as WithComponents).components.connectionManager
 }
 
 /** Starts listening. @throws NetworkError PORT_IN_USE, LISTEN_FAILED */
@@ -273,13 +261,9 @@ function pushProtocols(host: Host): void {
   })
 }
 
-/** The library echoes all that it gets, and buffers it without limit for a peer that does not read. Its handler is private. */
-function limitPings(service: Ping): void {
-  const internals = service as unknown as {
-    handlePing(stream: Stream, connection: Connection): Promise<void>
-  }
-  const echo = internals.handlePing
-  internals.handlePing = (stream, connection) => {
+/** The handler of pings echoes all that it gets, and buffers it without limit for a peer that does not read. */
+function limited(echo: StreamHandler): StreamHandler {
+  return (stream, connection) => {
     limitBytes(stream, PING_BYTES)
     return echo(stream, connection)
   }

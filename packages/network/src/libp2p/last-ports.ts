@@ -23,6 +23,8 @@ export function withLastPorts(
       const listen = listener.listen.bind(listener)
       listener.listen = async (address) => {
         const at = addresses.indexOf(address.toString(), previous + 1)
+        // The program has called `libp2p.listen`.
+        if (at === -1) return listen(address)
         previous = at
         const last = address.toString().replace(/\/tcp\/0(?=\/|$)/, `/tcp/${ports[at] ?? 0}`)
         try {

@@ -11,8 +11,10 @@ import { WebSocket, WebSocketServer } from 'ws'
 import { type WebSocketEndpoint, webSocketOf } from '../addresses.ts'
 import type { NetworkTuning } from '../options.ts'
 
-/** A message of the encryption has at most 64 KB, and cannot be compressed. `SocketConnection` answers pings itself. */
-const OPTIONS = { maxPayload: 2 ** 18, perMessageDeflate: false, autoPong: false }
+/** The largest message that a node of any release accepts. Longer writes are split. */
+const MESSAGE_BYTES = 2 ** 18
+/** Encrypted bytes cannot be compressed. `SocketConnection` answers pings itself. */
+const OPTIONS = { maxPayload: MESSAGE_BYTES, perMessageDeflate: false, autoPong: false }
 
 /** Dials a WebSocket address. @throws Error with the reason, such as a certificate that is not trusted or the status of a proxy */
 export function openSocket(
@@ -139,7 +141,8 @@ class SocketConnection extends AbstractMultiaddrConnection {
   }
 
   sendData(data: Uint8ArrayList): SendResult {
-    for (const bytes of data) this.#webSocket.send(bytes)
+    for (let at = 0; at < data.byteLength; at += MESSAGE_BYTES)
+      this.#webSocket.send(data.subarray(at, Math.min(at + MESSAGE_BYTES, data.byteLength)))
     return { sentBytes: data.byteLength, canSendMore: !this.#socket.writableNeedDrain }
   }
 

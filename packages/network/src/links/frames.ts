@@ -4,7 +4,7 @@
 //
 // The decoder does not trust an announced length. One above the limit is refused as soon as its four bytes are there. Memory is taken only
 // for bytes that have arrived, so a silent peer that announced a megabyte costs nothing.
-import type { Stream, StreamCloseEvent, StreamMessageEvent } from '@libp2p/interface'
+import type { Stream } from '@libp2p/interface'
 import { pipe } from 'it-pipe'
 import { Uint8ArrayList } from 'uint8arraylist'
 import { NetworkError } from '../errors.ts'
@@ -39,8 +39,7 @@ export function encodeFrames(frames: readonly Frame[]): Uint8Array | Uint8ArrayL
 }
 
 /**
- * Reads a stream to its end, and calls `onFrame` for each frame: stream ─► chunks ─► frames ─► `onFrame`. The chunks that have arrived
- * are passed on together, so a burst costs one promise.
+ * Reads a stream to its end, and calls `onFrame` for each frame: stream ─► chunks ─► frames ─► `onFrame`.
  *
  * Resolves when the peer has ended its side and all its frames were delivered.
  * @throws NetworkError FRAME_TOO_LARGE, FRAME_TRUNCATED; or the error that broke the stream
@@ -52,68 +51,12 @@ export function readFrames(
 ): Promise<void> {
   const decoder = new FrameDecoder(maxFrameBytes)
   const receiver = { push: onFrame }
-  return pipe(chunksOf(stream), async (bursts) => {
-    for await (const chunks of bursts) for (const chunk of chunks) decoder.push(chunk, receiver)
+  return pipe(stream, async (messages) => {
+    for await (const message of messages)
+      for (const chunk of message instanceof Uint8Array ? [message] : message) decoder.push(chunk, receiver)
     decoder.end()
   })
 }
-
-/**
- * Yields the chunks that have arrived since the last step. The stream's own iterator, or a generator, would add a microsecond of promises
- * to each chunk.
- */
-function chunksOf(stream: Stream): AsyncIterable<Uint8Array[]> {
-  let arrived: Uint8Array[] | undefined
-  let isOver = stream.readableEnded
-  let failure: Error | undefined
-  let reader: PromiseWithResolvers<IteratorResult<Uint8Array[]>> | undefined
-  const answer = (): void => {
-    if (reader === undefined || (arrived === undefined && !isOver)) return
-    if (arrived !== undefined) reader.resolve({ done: false, value: arrived })
-    else if (failure === undefined) reader.resolve(DONE)
-    else reader.reject(failure)
-    reader = arrived = undefined
-  }
-  const finish = (error?: Error): void => {
-    stream.removeEventListener('message', onMessage)
-    stream.removeEventListener('end', onEnd)
-    stream.removeEventListener('close', onClose)
-    isOver = true
-    failure = error
-    answer()
-  }
-  const onMessage = ({ data }: StreamMessageEvent): void => {
-    arrived ??= []
-    if (data instanceof Uint8Array) arrived.push(data)
-    else for (const chunk of data) arrived.push(chunk)
-    answer()
-  }
-  const onEnd = (): void => {
-    // A stream that was cut off also ends. Its `close` event follows, and says what cut it off.
-    if (stream.status !== 'aborted' && stream.status !== 'reset') finish()
-  }
-  const onClose = ({ error }: StreamCloseEvent): void => finish(error)
-  if (!isOver) {
-    stream.addEventListener('message', onMessage)
-    stream.addEventListener('end', onEnd)
-    stream.addEventListener('close', onClose)
-  }
-  const iterator: AsyncIterator<Uint8Array[]> = {
-    next() {
-      reader = Promise.withResolvers()
-      const { promise } = reader
-      answer()
-      return promise
-    },
-    async return() {
-      finish()
-      return DONE
-    }
-  }
-  return { [Symbol.asyncIterator]: () => iterator }
-}
-
-const DONE = { done: true, value: undefined } as const
 
 interface Receiver {
   push(frame: Uint8Array): unknown
@@ -122,19 +65,15 @@ interface Receiver {
 /** Cuts chunks of any size into frames. */
 export class FrameDecoder {
   readonly #maxFrameBytes: number
-  readonly #headerBytes: number
   /** The bytes of an unfinished frame, as they arrived. */
   #parts: Uint8Array[] = []
   /** How many bytes these pieces have together. */
   #bufferedBytes = 0
   /** How many bytes are needed to continue: a header, or a header and its frame. */
-  #wanted: number
+  #wanted = HEADER_BYTES
 
-  /** @param headerBytes how many bytes a length has */
-  constructor(maxFrameBytes: number, headerBytes = HEADER_BYTES) {
+  constructor(maxFrameBytes: number) {
     this.#maxFrameBytes = maxFrameBytes
-    this.#headerBytes = headerBytes
-    this.#wanted = headerBytes
   }
 
   /** Gives `into` the frames that `chunk` completes. @throws NetworkError FRAME_TOO_LARGE, after the frames in front of that one */
@@ -171,16 +110,15 @@ export class FrameDecoder {
 
   // Takes all complete frames out of `bytes`, and keeps the rest.
   #extractFrames(bytes: Uint8Array, into: Receiver): void {
-    const headerBytes = this.#headerBytes
     let offset = 0
-    this.#wanted = headerBytes
-    while (bytes.length - offset >= headerBytes) {
+    this.#wanted = HEADER_BYTES
+    while (bytes.length - offset >= HEADER_BYTES) {
       const end = offset + this.#frameLength(bytes, offset)
       if (end > bytes.length) {
         this.#wanted = end - offset
         break
       }
-      into.push(bytes.subarray(offset + headerBytes, end))
+      into.push(bytes.subarray(offset + HEADER_BYTES, end))
       offset = end
     }
     if (offset < bytes.length) this.#buffer(offset === 0 ? bytes : bytes.subarray(offset))
@@ -194,8 +132,8 @@ export class FrameDecoder {
   // How long the header at `at` and its frame are together.
   #frameLength(bytes: Uint8Array, at: number): number {
     let length = 0
-    for (let index = 0; index < this.#headerBytes; index++) length = length * 256 + bytes[at + index]!
-    if (length <= this.#maxFrameBytes) return this.#headerBytes + length
+    for (let index = 0; index < HEADER_BYTES; index++) length = length * 256 + bytes[at + index]!
+    if (length <= this.#maxFrameBytes) return HEADER_BYTES + length
     throw new NetworkError(
       'FRAME_TOO_LARGE',
       `a frame of ${length} bytes was announced, the limit is ${this.#maxFrameBytes}`,

@@ -17,7 +17,6 @@
 import type { Stream } from '@libp2p/interface'
 import { Uint8ArrayList } from 'uint8arraylist'
 import { messageOf, NetworkError } from '../errors.ts'
-import { withCheapMessages } from '../libp2p/muxer.ts'
 import type { NodeId } from '../port.ts'
 import { encodeFrames, type Frame, HEADER_BYTES, readFrames } from './frames.ts'
 
@@ -141,7 +140,7 @@ export class Link {
   /** Takes over a stream, which this node (`ours`) or the peer has opened. */
   adopt(stream: Stream, ours: boolean): void {
     stream.addEventListener('drain', () => this.#scheduleFlush())
-    const newcomer = { stream: withCheapMessages(stream), ours, unwritten: new Uint8ArrayList() }
+    const newcomer = { stream, ours, unwritten: new Uint8ArrayList() }
     if (this.#retired !== undefined && this.#retired === this.#current)
       return this.#settle(newcomer, this.#retired, newcomer)
     const rivals = [this.#loser, this.#current]
@@ -305,10 +304,7 @@ export class Link {
       bytes += this.#queue[count++]!.length
     }
     this.#queuedBytes -= bytes + count * OVERHEAD_BYTES
-    if (count < this.#queue.length) return this.#queue.splice(0, count)
-    const all = this.#queue
-    this.#queue = []
-    return all
+    return this.#queue.splice(0, count)
   }
 }
 

@@ -134,8 +134,8 @@ export function boundRoutingTable(
 }
 
 /**
- * Keeps visitors out of the routing table. They have no addresses, so an answer would name fewer than k nodes for each one among the
- * nearest, and the asker would conclude that it knows the whole network. A peer's role is known only once it has answered the table's ping.
+ * Keeps visitors out of the routing table. They would take the places of homes in answers, and the asker would conclude that it knows all
+ * homes near a key. A peer's role is known only once it has answered the table's ping.
  */
 export function excludeFromRoutingTable(dht: KadDHT, isVisitor: (peer: PeerId) => boolean): void {
   const { routingTable } = internalsOf(dht)

@@ -11,7 +11,7 @@
 //     they know there, which is much cheaper than a lookup. A lookup follows only if one of them names an unknown node.
 //
 // A node that joins the network looks up its own position. So it becomes known to its neighbours, and these are the nodes that will be
-// asked for the keys around it. No new node can dial a visitor (cluster/roles.ts), so a visitor has to keep looking for them.
+// asked for the keys around it. Its lookup finds no visitor (cluster/roles.ts), so a visitor has to keep looking for new nodes.
 import { setTimeout as pause } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import type { AbortOptions, Libp2p, PeerId } from '@libp2p/interface'

@@ -1,4 +1,4 @@
-// Closes the connections to a peer that frames are sent to, if it answers neither with a frame nor to a ping.
+// Closes the connections to a peer that frames are sent to, if nothing arrives from it, even after a ping.
 //
 // TCP doubles its pause after each retransmission. So a connection that has survived a partition of 15 s stays silent for up to 10 s more,
 // while a new one would work at once. The regular pings (libp2p/heartbeats.ts) are too rare to prevent that.
@@ -62,9 +62,10 @@ export class Silence {
   }
 
   #ping(peer: NodeId, connections: readonly Connection[]): void {
+    const heard = (): void => this.heard(peer)
     for (const connection of connections)
-      ping(connection, this.#timeoutMs).then(
-        () => this.heard(peer),
+      ping(connection, this.#timeoutMs, heard).then(
+        heard,
         // The connection has closed, or a later tick closes it.
         () => {}
       )

@@ -11,7 +11,7 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { CODE_P2P, isMultiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import { peerOf } from '../addresses.ts'
 import { messageOf } from '../errors.ts'
-import { dialerOf, type Host } from '../libp2p/host.ts'
+import type { Host } from '../libp2p/host.ts'
 import type { IpFamily, NodeId } from '../port.ts'
 import { RELAY_PROTOCOL } from '../protocol.ts'
 import { holdersOf, Shares } from '../shares.ts'
@@ -32,7 +32,7 @@ const CUT_OFF_MS = 600_000
 
 export interface BridgesOwner {
   ownAddresses(): readonly string[]
-  /** Undefined for a peer that advertises none, such as a visitor. */
+  /** Undefined for a peer that is not in the roster, such as a visitor. */
   addressesOf(peer: NodeId): readonly string[] | undefined
 }
 
@@ -51,7 +51,7 @@ export class Bridges {
   constructor(host: Host, owner: BridgesOwner) {
     this.#host = host
     this.#owner = owner
-    const dialer = dialerOf(host)
+    const dialer = host.services.connectionManager
     this.#dial = dialer.openConnection.bind(dialer)
     dialer.openConnection = (target, options) => this.#dialOrBridge(target, options)
   }
@@ -129,7 +129,7 @@ export class Bridges {
     }
   }
 
-  /** Bridges are tried in random order, so that they share the work. Peers that advertise no address come last: they may be bridges. */
+  /** Bridges are tried in random order, so that they share the work. Peers outside the roster come last: they may be bridges. */
   #routesTo(peer: PeerId): Multiaddr[] {
     const hidden = [...this.#relays].filter((relay) => this.#addressesAt(relay) === undefined)
     return [...shuffled(this.#bridges()), ...shuffled(hidden)]

@@ -1,16 +1,16 @@
 // Replaces connections that go through a relay node (relay.ts) with direct ones. A node dials its peer directly if the peer is publicly
 // reachable or in the same local network. Otherwise the two nodes try hole punching (punch.ts).
 import { setTimeout as pause } from 'node:timers/promises'
-import type { Connection } from '@libp2p/interface'
+import type { Connection, Stream } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { hangUp } from '../faults.ts'
 import type { Host } from '../libp2p/host.ts'
-import { HALLEY_PROTOCOL } from '../protocol.ts'
+import { HALLEY_PROTOCOL, isOwnProtocol, LARGE_PROTOCOL } from '../protocol.ts'
 import { ipOf, OwnNetworks } from './own-networks.ts'
 import type { IdentifyInfo } from './reachability.ts'
 import { isRelayed } from './relayed-transport.ts'
 
-/** A replaced connection is closed when nothing was sent there for this long. */
+/** How often a replaced connection is checked. It is closed once no stream there carries data. */
 const CLOSE_MS = 2_000
 const DIAL_MS = 5_000
 /** A router or a busy machine may lose the first packets. */
@@ -79,10 +79,15 @@ export class DirectUpgrades {
     if (relayed.status !== 'open' || !this.#hasDirect(relayed)) return
     this.#leave(relayed)
     setTimeout(() => {
-      if (relayed.streams.some(({ protocol }) => protocol === HALLEY_PROTOCOL)) this.#replace(relayed)
+      if (relayed.streams.some(carriesData)) this.#replace(relayed)
       else relayed.close().catch((error: Error) => hangUp(relayed, error.message))
     }, CLOSE_MS).unref()
   }
+}
+
+/** A program's stream cannot move to another connection, so it keeps the relayed one open. */
+function carriesData({ protocol }: Stream): boolean {
+  return protocol === HALLEY_PROTOCOL || protocol === LARGE_PROTOCOL || !isOwnProtocol(protocol)
 }
 
 /** The addresses at which a relayed peer might be dialled directly. */

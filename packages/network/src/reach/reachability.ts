@@ -77,9 +77,6 @@ export class Reachability {
   #epoch = 0
   #isSeekingRelays = false
   #isAsking = false
-  #isHidden = false
-  /** What the last call of `announce` would have advertised, were this node not hidden. */
-  #addresses: readonly Multiaddr[] = []
   readonly #stopChecks: () => void
 
   /** @param announced the addresses that the operator has configured for advertising */
@@ -138,28 +135,13 @@ export class Reachability {
     }
   }
 
-  /** The addresses at which this node can be dialled, whether or not it advertises them. */
+  /** The addresses at which this node can be dialled. */
   get addresses(): string[] {
-    // libp2p calls `announce` for this.
-    const advertised = this.#host.getMultiaddrs()
-    return (this.#isHidden ? this.#addresses : advertised).map(String)
-  }
-
-  /** A hidden node advertises no address, and needs no relay. */
-  hide(isHidden: boolean): void {
-    this.#isHidden = isHidden
-    if (isHidden) return
-    this.#pushAddresses()
-    this.#check()
+    return this.#host.getMultiaddrs().map(String)
   }
 
   /** The addresses to advertise, given those that this node listens on. */
   announce(addresses: readonly Multiaddr[]): Multiaddr[] {
-    this.#addresses = this.#withFound(addresses)
-    return this.#isHidden ? [] : [...this.#addresses]
-  }
-
-  #withFound(addresses: readonly Multiaddr[]): Multiaddr[] {
     const forwarded = [...this.#results.values()].flatMap(({ isOpen, at }) =>
       isOpen && at !== undefined && !this.#networks.isOwn(ipOf(at) ?? '') ? [at] : []
     )
@@ -293,7 +275,7 @@ export class Reachability {
   }
 
   #needsRelays(): boolean {
-    return !this.#isHidden && this.#announced.length === 0 && this.isClosed && this.#relays.size < RELAYS
+    return this.#announced.length === 0 && this.isClosed && this.#relays.size < RELAYS
   }
 
   async #askForRelays(): Promise<void> {
@@ -341,7 +323,7 @@ export class Reachability {
   }
 
   #announcement(): string {
-    return this.#withFound([]).join()
+    return this.announce([]).join()
   }
 
   /** Pushes this node's addresses to all peers. */

@@ -21,6 +21,7 @@ import { RELAYED_PROTOCOL } from '../protocol.ts'
 import { holdersOf, Shares, sourceOf } from '../shares.ts'
 import { JsonChannel } from './json-channel.ts'
 import { readRefusal, readRelayRequest } from './messages.ts'
+import { onRoom } from './stream-connection.ts'
 
 export interface RelayLimits {
   /** The maximum number of connections that are relayed at a time; 0: the node does not relay. */
@@ -153,7 +154,7 @@ export class Relay {
         resumeIfPossible()
       }, ms).unref()
     }
-    to.addEventListener('drain', resumeIfPossible)
+    onRoom(to, resumeIfPossible)
     from.addEventListener('message', ({ data }) =>
       guarded(() => {
         if (to.writeStatus !== 'writable') return
@@ -164,7 +165,8 @@ export class Relay {
         if (waitMs > 0 && !isOverdrawn) wait(waitMs)
       })
     )
-    from.addEventListener('remoteCloseWrite', () => end())
+    // Unlike `remoteCloseWrite`, this follows the bytes that a paused stream still holds. A stream that was cut off also ends.
+    from.addEventListener('end', () => from.status === 'open' && end())
     return new Promise((resolve) => {
       const closed = (error?: Error): void => {
         end(error)

@@ -5,6 +5,15 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Uint8ArrayList } from 'uint8arraylist'
 import { forwardedError } from '../faults.ts'
 
+/**
+ * Calls the listener whenever a stream has sent all that it had buffered. Its `drain` event says only that it will try again, so a writer
+ * that followed that event would fill the buffer faster than a slow peer empties it.
+ */
+export function onRoom(stream: Stream, listener: () => void): void {
+  // The stream tries in a microtask of its own, which is queued first.
+  stream.addEventListener('drain', () => queueMicrotask(() => stream.writableNeedsDrain || listener()))
+}
+
 export class StreamConnection extends AbstractMultiaddrConnection {
   readonly #stream: Stream
 
@@ -12,7 +21,7 @@ export class StreamConnection extends AbstractMultiaddrConnection {
     super({ remoteAddr, direction, log: stream.log })
     this.#stream = stream
     stream.addEventListener('message', ({ data }) => this.onData(data))
-    stream.addEventListener('drain', () => this.safeDispatchEvent('drain'))
+    onRoom(stream, () => this.safeDispatchEvent('drain'))
     stream.addEventListener('remoteCloseWrite', () => this.close().catch((error: Error) => this.abort(error)))
     stream.addEventListener('close', ({ error }) => this.onTransportClosed(error && forwardedError(error)))
   }

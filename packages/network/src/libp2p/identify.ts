@@ -1,0 +1,71 @@
+// libp2p's identify and identify push, which tell peers the addresses of this node.
+//
+// A node of 0.3.0 ignores roles (cluster/roles.ts), and takes every peer with an address for a home. So a visitor tells its addresses only
+// to peers that it has identified as something else. A peer that asks sooner gets an answer without addresses, and a push later.
+import { FORMS, parsePeerVersion } from '@halley/model'
+import {
+  type IdentifyComponents,
+  type IdentifyInit,
+  type IdentifyPushInit,
+  identify,
+  identifyPush
+} from '@libp2p/identify'
+import { type Connection, type IdentifyResult, type StreamHandler, start } from '@libp2p/interface'
+import { HALLEY_PROTOCOL } from '../protocol.ts'
+import { withHandler, withParts } from './components.ts'
+import type { Components } from './types.ts'
+
+/** How long a visitor waits to identify a peer before it answers that peer. Two visitors would otherwise wait for each other. */
+const WAIT_MS = 500
+
+/** The factories of both services. */
+export function identifyServices(init: IdentifyInit, pushInit: IdentifyPushInit, isVisitor: () => boolean) {
+  const knowsRoles = new WeakSet<Connection>()
+  /** For each connection whose answer is waiting, the function that ends the wait. */
+  const waiting = new WeakMap<Connection, () => void>()
+  /** The connections whose peers got an answer without addresses. */
+  const untold = new WeakSet<Connection>()
+  const mayTell = (connection: Connection): boolean => !isVisitor() || knowsRoles.has(connection)
+
+  const discreet = (answer: StreamHandler, components: Components): StreamHandler => {
+    let blank: Promise<StreamHandler> | undefined
+    return async (stream, connection) => {
+      if (!mayTell(connection))
+        await new Promise<void>((resolve) => {
+          waiting.set(connection, resolve)
+          setTimeout(resolve, WAIT_MS).unref()
+        })
+      if (mayTell(connection)) return answer(stream, connection)
+      untold.add(connection)
+      blank ??= withoutAddresses(init, components)
+      return (await blank)(stream, connection)
+    }
+  }
+
+  const push = (components: Components) => {
+    const { connectionManager, events } = components
+    const getConnections = () => connectionManager.getConnections().filter(mayTell)
+    const service = identifyPush(pushInit)(withParts(components, { connectionManager: { getConnections } }))
+    events.addEventListener('peer:identify', ({ detail }) => {
+      const { connection } = detail
+      if (!ignoresRoles(detail)) knowsRoles.add(connection)
+      waiting.get(connection)?.()
+      if (untold.delete(connection) && mayTell(connection)) void service.push()
+    })
+    return service
+  }
+  return { identify: withHandler(identify(init), discreet), push }
+}
+
+function ignoresRoles({ protocols, agentVersion = '' }: IdentifyResult): boolean {
+  return protocols.includes(HALLEY_PROTOCOL) && parsePeerVersion(agentVersion).forms < FORMS.fields
+}
+
+/** The handler of a second identify service, which sees no addresses and is not registered. */
+function withoutAddresses(init: IdentifyInit, components: IdentifyComponents): Promise<StreamHandler> {
+  return new Promise((resolve, reject) => {
+    const registrar = { handle: async (_: string, handler: StreamHandler) => resolve(handler) }
+    const addressManager = { getAddresses: () => [] }
+    start(identify(init)(withParts(components, { registrar, addressManager }))).catch(reject)
+  })
+}
