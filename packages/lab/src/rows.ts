@@ -32,6 +32,8 @@ export interface LookupRow {
   /** For a get: how many acknowledged puts its answer lacks, and how many concurrent versions it has. */
   readonly missed?: number
   readonly versions?: number
+  /** With whole simulated nodes: whether an acknowledged put of the object was on no node's disk when the request ended. */
+  readonly isLost?: boolean
   /** For a get that a program answered: the numbers in the answer, and the round trips to the nodes that it names. */
   readonly numbers?: readonly number[]
   readonly named?: readonly number[]

@@ -53,6 +53,12 @@ const SMALL: Readonly<Record<string, SmallForm>> = {
   proximity: { nodes: 150, shorter: 6, rising: ['latency.p50', 'known', 'without'] },
   'rfm19.1': { nodes: 1_000, rising: ['hops.mean', 'random', 'random-10'] },
   'rfm19.1-sizes': { nodes: 300, rising: ['hops.mean', 'balanced k=100', 'balanced k=10'] },
+  strangers: {
+    nodes: 15,
+    lookups: 60,
+    shorter: 4,
+    rising: ['latency.p99', 'kind=fewer-copies', 'kind=slow-link']
+  },
   's-kademlia': { nodes: 500, rising: ['success', 'paths=1', 'paths=2', 'paths=8'] }
 }
 

@@ -1,7 +1,7 @@
 // The public interface of the simulator, for packages/testing, packages/lab, benchmarks and tests.
 export type { Violation } from './check/story.ts'
 export { emptyWorld } from './measure/large-world.ts'
-export { addParticipant, ODDITIES, type Oddity } from './odd/oddities.ts'
+export { addParticipant } from './odd/oddities.ts'
 export { type Call, createSimulation, type Simulation, type SimulationOptions } from './scenario.ts'
 export type { Outside } from './world/outside.ts'
 export { PROGRAM_NAMES, type Program, sourceOf } from './world/programs.ts'

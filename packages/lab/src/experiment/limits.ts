@@ -22,6 +22,7 @@ interface RunnerSupport {
 /** Hints for some fields that whole nodes do not support. */
 const ALTERNATIVES: Readonly<Record<string, string>> = {
   bandwidth: 'connections on this machine have no limit',
+  'odd.': 'only simulated nodes can be odd',
   'overlay.replicas': 'quorum.n says how many copies an object has',
   'observe.': 'an object whose program looks around can observe (examples/lifetimes)',
   'cache.': 'an object whose program asks for more copies has them (docs/build/objects/copies.md)'
@@ -55,7 +56,7 @@ const HALLEY: RunnerSupport = {
   supports: {
     ...ALWAYS,
     ...WORK,
-    ...{ bandwidth: [], program: [], quorum: [] },
+    ...{ bandwidth: [], odd: [], program: [], quorum: [] },
     ...Object.fromEntries(
       ['objects', 'puts', 'popularity', 'payload', 'size', 'sizes'].map((name) => [`workload.${name}`, []])
     ),
@@ -67,7 +68,7 @@ const HALLEY: RunnerSupport = {
 const REAL_HALLEY: RunnerSupport = {
   why: 'real nodes run Halley, which decides this itself',
   supports: Object.fromEntries(
-    Object.entries(HALLEY.supports).filter(([path]) => !/^(?:bandwidth|overlay\.[kat])/.test(path))
+    Object.entries(HALLEY.supports).filter(([path]) => !/^(?:bandwidth|odd|overlay\.[kat])/.test(path))
   )
 }
 

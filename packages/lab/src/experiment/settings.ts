@@ -270,6 +270,29 @@ export const FIELDS = {
       '`adversaries`: they name the adversaries nearest to the key. `forged`: they invent nodes beside the key, which derails the path. `nothing`: they are silent.'
     )
   },
+  odd: {
+    share: share(
+      0,
+      [0, 0.95, 'up to 95 %'],
+      'Share of the nodes that differ from the others. Their own requests are not measured.',
+      { only: NODES }
+    ),
+    kind: choice(
+      [
+        'fewer-copies',
+        'more-copies',
+        'low-limits',
+        'little-storage',
+        'clock-ahead',
+        'clock-behind',
+        'slow-link',
+        'one-address'
+      ],
+      'fewer-copies',
+      'How they differ: N of 1 or 5, states and code of 8 bytes, 500 bytes of storage, a clock that is a day off, a round trip of 1.8 s more, or one machine for all, which fails halfway through the run.',
+      { only: NODES }
+    )
+  },
   program: file('The code of the objects, as for `halley deploy`. Without it, they are plain values.', {
     only: NODES
   }),
@@ -589,7 +612,9 @@ export interface Phase extends ValuesOf<typeof PHASE_FIELDS> {
   readonly name: string
 }
 
-export interface Settings extends Omit<ValuesOf<typeof FIELDS>, 'parameters'> {
+export interface Settings extends Omit<ValuesOf<typeof FIELDS>, 'parameters' | 'odd'> {
+  /** Absent in the settings of earlier releases. */
+  readonly odd?: ValuesOf<typeof FIELDS.odd>
   /** Those that the experiment sets, of the parameters that a user's protocol declares. */
   readonly parameters: Readonly<Record<string, number | boolean | string>>
   /** The phases, in order. If the file has none, they are the warm-up and the measured time. */

@@ -8,9 +8,11 @@ import {
   type ClientResponse,
   createPrng,
   decodeValue,
+  EMPTY_VECTOR,
   encodeMessage,
   encodeValue,
   type GetResponse,
+  join,
   type Message,
   type NodeId,
   PLAIN_VALUE_BYTES,
@@ -20,7 +22,7 @@ import {
   sha256,
   type Value
 } from '@halley/model'
-import { emptyWorld, type TraceEvent, type World } from '@halley/simulator'
+import { addParticipant, emptyWorld, type TraceEvent, type World } from '@halley/simulator'
 import type { Phase, Settings } from '../experiment/settings.ts'
 import { createLatency, type Latency, retransmitDelay } from '../overlay/latency.ts'
 import { sharesByXor } from '../overlay/shares.ts'
@@ -177,6 +179,8 @@ class Run {
 
   async execute(): Promise<void> {
     await this.#begin()
+    if (this.#settings.odd?.kind === 'one-address')
+      this.#world.agenda.after(this.#script.lasts / 2, () => this.#failOddMachine())
     for (const act of this.#script.acts()) {
       await this.#advanceTime(this.#beganAt + act.at)
       this.#recorder.progress(act.at / this.#script.lasts)
@@ -203,12 +207,13 @@ class Run {
       await this.#advanceTime(agenda.now + JOIN_EVERY_MS)
     }
     await this.#advanceTime(agenda.now + SETTLE_MS)
+    const writers = first.filter((node) => !this.#isOdd(node))
     let missing = Array.from({ length: objects }, (_, object) => object)
     for (let tries = 0; missing.length > 0; tries++) {
       if (tries === TRIES)
         throw new Error(`${missing.length} of ${objects} objects could not be stored before the run`)
       for (const object of missing) {
-        this.#issue('put', first[object % first.length] as number, object, false)
+        this.#issue('put', writers[object % writers.length] ?? (first[0] as number), object, false)
         await this.#advanceTime(agenda.now + STORE_EVERY_MS)
       }
       await this.#advanceTime(agenda.now + SETTLE_MS)
@@ -250,8 +255,20 @@ class Run {
         this.#online.delete(act.node)
         return this.#leave(act)
       case 'ask':
-        if (act.kind !== 'lookup') this.#issue(act.kind, act.from, act.object, act.isMeasured)
+        if (act.kind !== 'lookup')
+          this.#issue(act.kind, act.from, act.object, act.isMeasured && !this.#isOdd(act.from))
     }
+  }
+
+  /** Odd nodes are evenly spaced, and the first node is none. */
+  #isOdd(node: number): boolean {
+    const share = this.#settings.odd?.share ?? 0
+    return Math.floor((node + 1) * share) > Math.floor(node * share)
+  }
+
+  #failOddMachine(): void {
+    for (const node of this.#online)
+      if (this.#isOdd(node)) this.#execute({ at: 0, type: 'leave', node, isLost: true, isGraceful: false })
   }
 
   #leave({ node, isLost, isGraceful }: ScriptStep & { type: 'leave' }): void {
@@ -286,7 +303,14 @@ class Run {
     this.#since.set(node, world.agenda.now)
     if (world.hosts.has(nameOf(node))) return world.start(nameOf(node))
     const contacts = others.length === 0 ? [] : [nameOf(this.#contacts.pick(others))]
-    world.add(nameOf(node), contacts, { offsetMs: 0, drift: 0 }, this.#script.isHidden(node))
+    const oddity = this.#isOdd(node) ? this.#settings.odd?.kind : undefined
+    addParticipant(
+      world,
+      nameOf(node),
+      contacts,
+      { offsetMs: 0, drift: 0 },
+      { oddity, behindNat: this.#script.isHidden(node) }
+    )
   }
 
   #issue(kind: 'get' | 'put', from: number, object: number, isMeasured: boolean): void {
@@ -454,9 +478,18 @@ class Run {
       found: Math.min(found.length, wanted),
       wanted,
       ...(kind === 'get' && { holders: holders.length }),
+      isLost: this.#isLost(key),
       ...(!ok && { error }),
       ...(ok && response.op === 'get' && this.#read(operation, response))
     })
+  }
+
+  /** Whether an acknowledged put is on no disk. That of a node which may come back counts. */
+  #isLost(key: string): boolean {
+    const hosts = [...(this.#holders.get(key) ?? [])].map((node) => this.#world.host(node))
+    const contexts = hosts.flatMap(({ gone, disk }) => (gone ? [] : [disk.copy(key).record.context]))
+    const stored = contexts.reduce((all, one) => join(all, one), EMPTY_VECTOR)
+    return this.#users.missedBy(stored, key, this.#users.putsOf(key)) > 0
   }
 
   /** The result columns of a get. */

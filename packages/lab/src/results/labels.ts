@@ -9,6 +9,8 @@ const WHOLE: Readonly<Record<string, string>> = {
   found: 'responsible nodes found',
   'found.all': 'lookups that found all nodes',
   'stale.gets': 'stale gets',
+  lost: 'requests for objects with lost writes',
+  absent: 'gets that found no object',
   stale: 'stale routing entries'
 }
 
@@ -57,6 +59,8 @@ const FIELDS: Readonly<Record<string, readonly [axis: string, legend?: string]>>
   'adversaries.share': ['adversarial nodes', 'adversaries'],
   'adversaries.beside': ['Sybils per key', 'Sybils'],
   'adversaries.ranges': ['address ranges of adversaries', 'ranges'],
+  'odd.share': ['odd nodes'],
+  'odd.kind': ['oddity'],
   'quorum.n': ['copies N', 'N'],
   'quorum.r': ['read quorum R', 'R'],
   'quorum.w': ['write quorum W', 'W'],

@@ -122,6 +122,8 @@ const SHARES: Readonly<Record<string, string>> = {
     'The truly closest nodes, or the object’s holders, that lookups found. One is enough with `overlay.end: reached`. Gets of lost objects do not count.',
   'found.all': 'Lookups that found them all.',
   'stale.gets': 'Successful gets that missed a put acknowledged before they began.',
+  lost: 'Requests at whose end an acknowledged put of their object was on no disk. Only with whole simulated nodes.',
+  absent: 'Requests that were told "not found", although their object had been stored.',
   stale: 'Routing table entries whose node is gone. `stale.bucket9`: in bucket 9 alone.'
 }
 
@@ -362,6 +364,8 @@ export class Tally {
     if (bare === 'found') return total((one) => one.found) / total((one) => one.wanting)
     if (bare === 'found.all') return total((one) => one.complete) / total((one) => one.wanting)
     if (bare === 'stale.gets') return total((one) => one.late) / total((one) => one.gets)
+    if (bare === 'lost') return total((one) => one.lost) / total((one) => one.audited)
+    if (bare === 'absent') return total((one) => one.absent) / size
     if (bare === 'stale') return sum(this.#stale) / sum(this.#entries)
     if (quantity === 'stale') {
       const bucket = Number(statistic.replace('bucket', ''))
@@ -414,6 +418,10 @@ class LookupColumns {
   /** The number of gets whose staleness is known, and of those that missed a put. */
   gets = 0
   late = 0
+  /** The number of requests after which the disks were examined, and of those whose object had lost a put. */
+  audited = 0
+  lost = 0
+  absent = 0
   /** Over the lookups that had something to find: the sum of the shares found, the number that found everything, and the total number. */
   found = 0
   complete = 0
@@ -428,6 +436,9 @@ class LookupColumns {
     addOwn(this.numbers, row)
     if (row.missed !== undefined) this.gets++
     if (row.missed) this.late++
+    if (row.isLost !== undefined) this.audited++
+    if (row.isLost) this.lost++
+    if (row.error === 'NOT_FOUND') this.absent++
     this.size++
     if (row.ok) this.ok++
     if (row.wanted === 0) return
