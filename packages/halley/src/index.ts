@@ -114,7 +114,8 @@ export type {
   Recovery,
   RefusingNode,
   RingView,
-  Status
+  Status,
+  StopOptions
 } from './api/api.ts'
 export type {
   FailedFilter,

@@ -142,3 +142,20 @@ test('a visitor is refused in a ring, and on a folder that holds objects', async
     message: /holds objects/
   })
 })
+
+test('nodes with data folders leave for good when they are told to, and the last one says that it could not', async (t) => {
+  const start = openNetwork(t, { probationMs: 5 })
+  const stable = [await start(), await start(), await start()] as const
+  const told = await start({ data: temporaryFolder(t) })
+  const flagged = await start({ data: temporaryFolder(t), leaveOnStop: true })
+  await homesAre([...stable, told, flagged])
+  await writeAll(stable[0], 'kept')
+  await Promise.all([told.stop({ leave: true }), flagged.stop()])
+  await homesAre(stable)
+  await stable[2].stop()
+  await assertAll(stable[0], 'kept')
+
+  const last = await createNode({ data: temporaryFolder(t), n: 1 })
+  await last.set('key', 1).catch((error) => last.stop().then(() => Promise.reject(error)))
+  await assert.rejects(last.stop({ leave: true }), { code: 'HANDOVER_INCOMPLETE' })
+})

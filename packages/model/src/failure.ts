@@ -9,7 +9,8 @@ import { retryOf } from './retries.ts'
 export const FAILURES = {
   // the network
   READ_QUORUM_UNMET: {
-    means: 'fewer than R of the nodes that hold the object answered; details: need, got',
+    means:
+      'fewer than R of the nodes that hold the object answered, or those that answered cannot tell whether it exists; details: need, got',
     advice:
       '`halley peers` shows which nodes are down. With `--strict`, only the homes of the object count. A node on its own is started with `--n 1 --r 1 --w 1`. A get with `ownCopy` (`--own-copy`) reads the copy of the node that is asked, which may be stale.'
   },
@@ -200,7 +201,8 @@ export const FAILURES = {
   // the ring
   RING_ABSENT: {
     means: 'the node is in no ring',
-    advice: 'Nothing has to be left: just stop the node. A ring needs nodes started with `--placement ring`.'
+    advice:
+      'To retire a node of the overlay, run it with `--leave-on-stop` and stop it. A ring needs nodes started with `--placement ring`.'
   },
   MEMBER_UNKNOWN: {
     means: 'the ring has no such member, or it has left already',

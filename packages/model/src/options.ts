@@ -123,6 +123,11 @@ export const NODE_OPTIONS = {
     type: 'switch',
     text: 'take part without storing: serve requests, but be the home of no object; not in a ring'
   },
+  leaveOnStop: {
+    flag: '--leave-on-stop',
+    type: 'switch',
+    text: 'leave for good when stopped: first hand over all copies and places in groups, also with a data folder; not in a ring'
+  },
   weight: {
     flag: '--weight <number>',
     type: 'number',

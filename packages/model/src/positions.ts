@@ -112,8 +112,10 @@ export interface Range {
   readonly prefix: number
   /** The length of the prefix: at most 32. */
   readonly bits: number
-  /** The N homes of every key in the range, in the order of their ids. This node is one of them. */
+  /** The N homes of every key in the range, in the order of their ids. This node is one of them. `outsider` counts as one more. */
   readonly homes: readonly NodeId[]
+  /** If all N homes run on one machine: the nearest node elsewhere, which keeps an additional copy. */
+  readonly outsider?: NodeId
 }
 
 /** The key ranges that this node is responsible for, as anti-entropy needs them. Each placement (xor, ring) implements this. */
@@ -124,6 +126,8 @@ export interface Ranges {
   of(n: number): readonly Range[]
   /** The ranges of all keys, whichever nodes are their homes. With more than SURVEYED_NODES nodes, only those of `of`. */
   everywhere?(n: number): readonly Range[]
+  /** The `outsider` of the key's range, if that is among those of `of`. */
+  outsiderOf?(n: number, key: Key): NodeId | undefined
 }
 
 /** Up to this many nodes, `Ranges.everywhere` covers all keys. */

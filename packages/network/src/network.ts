@@ -30,6 +30,7 @@ import {
 } from './overlay/kad-dht.ts'
 import { Overlay } from './overlay/overlay.ts'
 import { Directory } from './peers/directory.ts'
+import { machineOf } from './peers/machine.ts'
 import { Presence } from './peers/presence.ts'
 import { Probe } from './peers/probe.ts'
 import { Roster } from './peers/roster.ts'
@@ -385,8 +386,8 @@ class Libp2pNetwork implements Network {
     return true
   }
 
-  closest(key: string, count: number): Promise<NodeId[]> {
-    return this.#overlay.closest(key, count)
+  closest(key: string, count: number, isFull?: boolean): Promise<NodeId[]> {
+    return this.#overlay.closest(key, count, isFull)
   }
 
   learn(peer: NodeId, addresses: readonly string[]): void {
@@ -446,8 +447,9 @@ class Libp2pNetwork implements Network {
     }
   }
 
-  neighbours(): { readonly id: NodeId; readonly position: Uint8Array }[] {
-    return [...this.#roster.homes()].map(({ id, position }) => ({ id, position }))
+  neighbours(): ReturnType<Network['neighbours']> {
+    const machine = (id: NodeId): string => this.#roster.get(id)?.machine ?? machineOf(this.addresses())
+    return [...this.#roster.homes()].map(({ id, position }) => ({ id, position, machine: machine(id) }))
   }
 
   stop(): Promise<void> {

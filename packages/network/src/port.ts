@@ -37,8 +37,10 @@ export interface Network {
    *
    * This takes microseconds if the nodes around the key are known, and otherwise a lookup, which ends after `lookupTimeoutMs`. Never
    * rejects: if a lookup fails, the answer consists of the nodes that are known.
+   *
+   * @param isFull makes a lookup in any case
    */
-  closest(key: string, count: number): Promise<NodeId[]>
+  closest(key: string, count: number, isFull?: boolean): Promise<NodeId[]>
 
   /** Another node says that the peer can be dialled at these multiaddrs. They are tried when there is a frame for the peer. */
   learn(peer: NodeId, addresses: readonly string[]): void
@@ -46,8 +48,11 @@ export interface Network {
   /** The Halley nodes that this node knows, without itself. */
   peers(): PeerView[]
 
-  /** The nodes from which `closest` chooses, this one included. A position has 32 bytes, which the caller must not change. */
-  neighbours(): { readonly id: NodeId; readonly position: Uint8Array }[]
+  /**
+   * The nodes from which `closest` chooses, this one included. A position has 32 bytes, which the caller must not change. `machine` is the
+   * same for nodes at one address, and absent for a network in memory.
+   */
+  neighbours(): { readonly id: NodeId; readonly position: Uint8Array; readonly machine?: string }[]
 
   /** Makes this node a home, or a visitor, which `closest` and `neighbours` leave out at all nodes. Absent for a network in memory. */
   setStoring?(stores: boolean): void

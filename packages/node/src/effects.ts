@@ -33,6 +33,6 @@ export type Effect =
   /** Answers `client.watch`, once. */
   | { readonly type: 'client.changed'; readonly id: number; readonly seen: WatchCursor }
   /** Answered by `placement.found`. */
-  | { readonly type: 'placement.find'; readonly key: Key }
+  | { readonly type: 'placement.find'; readonly key: Key; readonly isFull?: true }
   /** The overdrafts of objects and owners have changed (objects/src/budgets/debts.ts). Best effort. The next start gets them back by `storage.owed`. */
   | { readonly type: 'storage.owe'; readonly debts: readonly Debt[] }

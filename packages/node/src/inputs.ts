@@ -74,8 +74,8 @@ export type Input =
   | { readonly type: 'placement.changed'; readonly lost?: boolean }
   /** A node of the overlay, perhaps this one, has declared that it is a home or a visitor. */
   | { readonly type: 'placement.role'; readonly node: NodeId; readonly stores: boolean }
-  /** This node is about to stop, and may not come back. Answered by `placement.left`. */
-  | { readonly type: 'placement.leave' }
+  /** This node is about to stop, and may not come back, or with `forGood` will not. Answered by `placement.left`. */
+  | { readonly type: 'placement.leave'; readonly forGood?: boolean }
   /** The neighbourhood, the index, and repairs that an operator asks for. */
   | BackgroundInput
   /** Answers `storage.load`. */

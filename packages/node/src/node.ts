@@ -44,6 +44,7 @@ import { groupOf } from '@halley/order'
 import {
   type ComparisonState,
   type HintsState,
+  LEFT_NOTICE,
   Replication,
   type ReplicationEffect,
   type StorageState,
@@ -485,10 +486,10 @@ export class Node {
       case 'placement.role':
         return this.#roleDeclared(input.node, input.stores)
       case 'placement.leave':
-        return this.standing?.leave()
+        return this.standing?.leave(input.forGood)
       case 'placement.neighbours':
         // An old list would still count the forgotten nodes as homes, however long they are gone.
-        if (this.standing?.neighbours(input.neighbours.map(({ id }) => id))) replication.placementChanged()
+        if (this.standing?.neighbours(input.neighbours)) replication.placementChanged()
         return replication.background(now).take(input)
       case 'storage.indexed':
       case 'storage.listed':
@@ -591,8 +592,9 @@ export class Node {
     this.#intake.answered(id, response)
   }
 
-  #locate(key: Key): void {
-    if (this.membership === undefined) this.#emit({ type: 'placement.find', key })
+  #locate(effect: ReplicationEffect & { type: 'locate' }): void {
+    const { key } = effect
+    if (this.membership === undefined) this.#emit({ ...effect, type: 'placement.find' })
     else this.#replication.located(key, this.membership.ring.list(key), this.#now)
   }
 
@@ -616,7 +618,7 @@ export class Node {
       case 'missed':
         return this.peers.liveness.missed(effect.peer, this.#now)
       case 'locate':
-        return this.#locate(effect.key)
+        return this.#locate(effect)
       case 'news':
         return this.#watchers.onChange(effect.key, this.#now)
       default:
@@ -668,6 +670,7 @@ export class Node {
 
   #onStanding(effect: StandingEffect): void {
     if (effect.type === 'vacate') this.standing?.vacated(this.#vacate())
+    else if (effect.type === 'farewell') for (const node of effect.nodes) this.#send(node, LEFT_NOTICE)
     else this.#emit(effect)
   }
 

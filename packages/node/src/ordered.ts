@@ -98,7 +98,8 @@ export class Ordered {
         versions,
         isMisfit: init.isMisfit,
         hasLeft,
-        hasProved: (node) => standings.hasProved(node)
+        hasProved: (node) => standings.hasProved(node),
+        machineOf: (node) => standings.machineOf(node)
       },
       electorate: () => {
         const electorate = init.electorate()

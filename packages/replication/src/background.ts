@@ -35,6 +35,7 @@ import { Exchanges } from './repair/exchanges.ts'
 import { HomeRanges, type Neighbour } from './repair/home-ranges.ts'
 import { Leftovers } from './repair/leftovers.ts'
 import { Absence, Quarantine } from './repair/long-absence.ts'
+import { Outages } from './repair/outages.ts'
 import { RecordCheck } from './repair/record-check.ts'
 import { repairKey } from './repair/repair-key.ts'
 import { Vigil } from './repair/vigil.ts'
@@ -108,6 +109,7 @@ export class Background {
   readonly handoff: Handoff
   readonly timers: Timers
   readonly merges: Merges
+  readonly outages: Outages
   readonly #init: BackgroundInit & { readonly n: number }
   readonly #throttle: Throttle
   readonly #serving: Serving
@@ -121,6 +123,8 @@ export class Background {
   readonly #vigil: Vigil
   #ranges: Ranges | undefined
   #isVacating = false
+  /** The last record that `Absence` has made. */
+  #uptime: UptimeRecord | undefined
   readonly #withDeadlines: Parameters<typeof earliestOf>[0]
 
   constructor(init: BackgroundInit) {
@@ -139,10 +143,21 @@ export class Background {
     this.handoff = new Handoff({ ...parts, hearsOthers: () => this.#absence.hearsOthers(init.wall()) })
     this.timers = new Timers(parts)
     this.merges = new Merges({ ...parts, prng: prng.fork('meetings') })
-    this.#homeRanges = new HomeRanges(self, options, (ranges, now, all) => {
-      this.rangesChanged(ranges, now, all)
-      if (options.guardsCopies) this.#vigil.rangesChanged([ranges, all], now)
+    this.outages = new Outages({
+      ...parts,
+      stored: init.uptime?.outages,
+      isCatchingUp: () => this.#exchanges.isCatchingUp,
+      changed: () => this.#remember(this.#uptime)
     })
+    this.#homeRanges = new HomeRanges(
+      self,
+      options,
+      (ranges, now, all) => {
+        this.rangesChanged(ranges, now, all)
+        if (options.guardsCopies) this.#vigil.rangesChanged([ranges, all], now)
+      },
+      (up, settledAt) => this.outages.update(up, settledAt)
+    )
     this.#vigil = new Vigil({ ...parts, homeRanges: this.#homeRanges })
 
     const keepsFor = (home: NodeId, key: Key): boolean => this.handoff.keepsFor(home, key)
@@ -157,7 +172,7 @@ export class Background {
         this.#exchanges.compareAll()
       },
       resumed: () => rpcs.expire(Number.POSITIVE_INFINITY),
-      emit
+      emit: ({ uptime }) => this.#remember(uptime)
     })
     this.#quarantine = new Quarantine({
       ...parts,
@@ -173,6 +188,7 @@ export class Background {
       requestBegan: () => this.requestBegan(),
       roles: new Roles({ ...parts, ranges: () => (isVisitor() ? undefined : this.#ranges) }),
       doubted: (key) => this.#quarantine.doubted(key),
+      doubtsAbsence: (key) => this.outages.doubts(key),
       since: () => this.#absence.since
     })
     this.#exchanges = new Exchanges({
@@ -204,6 +220,7 @@ export class Background {
       this.#absence,
       this.#homeRanges,
       this.#vigil,
+      this.outages,
       this.timers,
       this.#throttle,
       this.#serving.queue
@@ -254,6 +271,16 @@ export class Background {
     this.#exchanges.rangesChanged(ranges, all)
   }
 
+  /** The node that keeps an additional copy of the key, because all its `n` homes run on one machine. */
+  outsiderOf(n: number, key: Key): NodeId | undefined {
+    return this.#ranges?.outsiderOf?.(n, key)
+  }
+
+  /** With XOR placement: all homes that this node knows, the nearest to the key first. */
+  around(key: Key): NodeId[] {
+    return this.#homeRanges.around(key)
+  }
+
   /** A request has begun, here or at another node that needs this one. */
   requestBegan(): void {
     this.#throttle.requestBegan()
@@ -264,7 +291,7 @@ export class Background {
   receive(from: NodeId, message: Message, now: Millis): boolean {
     this.#absence.heard(now, this.#init.wall())
     this.#vigil.heard(from, now)
-    return this.#serving.receive(from, message)
+    return this.outages.receive(from, message) || this.#serving.receive(from, message)
   }
 
   /** The disk read a copy. After a long absence, the other homes are asked about it before the replica gets it. */
@@ -324,6 +351,7 @@ export class Background {
     this.#homeRanges.tick(now)
     this.#vigil.tick(now)
     this.#exchanges.tick(now)
+    this.outages.tick(now)
     this.#leftovers.tick(now)
     this.#recordCheck.advance()
     this.merges.tick(now)
@@ -359,6 +387,13 @@ export class Background {
       return repairKey(this.#init, key, (report) => emit({ type: 'operator.repaired', id, report }))
     this.#leftovers.sweepNow()
     emit({ type: 'operator.repaired', id, report: { exchanges: this.#exchanges.compareAll() } })
+  }
+
+  #remember(uptime: UptimeRecord | undefined): void {
+    if (uptime === undefined) return
+    this.#uptime = uptime
+    const outages = this.outages.stored
+    this.#init.emit({ type: 'storage.remember', uptime: { ...uptime, ...(outages && { outages }) } })
   }
 
   #isOld(record: ObjectRecord): boolean {

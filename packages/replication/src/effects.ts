@@ -17,13 +17,14 @@ import type {
   TimerEntry
 } from '@halley/model'
 import type { CopyCount } from './repair/copy-count.ts'
+import type { StoredOutages } from './repair/outages.ts'
 import type { Copy, Store } from './replica/copy.ts'
 
 export type ReplicationEffect =
   // ── for the network ──
   | { readonly type: 'message.send'; readonly to: NodeId; readonly message: Message }
   /** Who is responsible for the key? Answered by `located`. */
-  | { readonly type: 'locate'; readonly key: Key }
+  | { readonly type: 'locate'; readonly key: Key; readonly isFull?: true }
 
   // ── for the disk ──
   /** Answered by `loaded` or `unloaded`. With `fresh`, the disk itself is read and no cache, so that damage is found. */
@@ -139,6 +140,8 @@ export interface UptimeRecord {
   readonly homeOfAllAt?: Millis | undefined
   /** The latest period in which the node's writes may have reached no other node. */
   readonly alone?: { readonly from: Millis; readonly until: Millis } | undefined
+  /** The other homes, and which of them went away together. */
+  readonly outages?: StoredOutages | undefined
 }
 
 /** A node was away for longer than the grace time, and has not yet compared all its copies with the other homes. */

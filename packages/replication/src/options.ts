@@ -8,6 +8,7 @@ import type { PreferencesOptions } from './preference-lists.ts'
 import type { ExchangesOptions } from './repair/exchanges.ts'
 import type { HomeRangesOptions } from './repair/home-ranges.ts'
 import type { LeftoversOptions } from './repair/leftovers.ts'
+import type { OutagesOptions } from './repair/outages.ts'
 import type { RecordCheckOptions } from './repair/record-check.ts'
 import type { VectorOptions } from './replica/revision.ts'
 import type { StorageOptions } from './replica/stored-bytes.ts'
@@ -22,6 +23,7 @@ export interface ReplicationOptions
     ExchangesOptions,
     ThrottleOptions,
     LeftoversOptions,
+    OutagesOptions,
     RecordCheckOptions,
     TimersOptions,
     StorageOptions,
@@ -64,6 +66,8 @@ export const REPLICATION_DEFAULTS: ReplicationOptions = {
   leaseBytes: 256 * 1024 * 1024,
   // Longer than a restart or a pause takes, and much shorter than the overlay remembers nodes that are gone.
   standInAfterMs: 10_000,
+  // Long enough for an operator to bring machines back. After that, their objects count as lost.
+  outageMs: 24 * 3_600_000,
   exchangeEveryMs: 10_000,
   transfersAtOnce: 16,
   repairPercent: TUNING_OPTIONS.repairPercent.default,

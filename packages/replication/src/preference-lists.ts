@@ -22,6 +22,8 @@ export interface Standings {
   hasProved(node: NodeId): boolean
   /** Whether it is more likely gone than restarting, if it falls silent. */
   mayVanish(node: NodeId): boolean
+  /** The same for nodes that fail together. */
+  machineOf(node: NodeId): string
 }
 
 /** In a ring, an operator has chosen the members. */
@@ -31,7 +33,8 @@ export const TRUSTED_MEMBERS: Standings = {
   isLatecomer: () => false,
   leaving: [],
   hasProved: () => true,
-  mayVanish: () => false
+  mayVanish: () => false,
+  machineOf: (node) => node
 }
 
 /** The fallbacks of one operation: each is used once, in order, and those that are excluded are skipped. */
@@ -80,6 +83,7 @@ interface CachedList extends OverlayVersion {
 
 interface Lookup extends OverlayVersion {
   readonly waiting: OnList[]
+  readonly isFull?: boolean
 }
 
 /**
@@ -88,14 +92,14 @@ interface Lookup extends OverlayVersion {
  */
 export class PreferenceLists {
   readonly #options: PreferencesOptions
-  readonly #lookUp: (key: Key) => void
+  readonly #lookUp: (key: Key, isFull: boolean) => void
   #cache: LruMap<Key, CachedList>
   readonly #lookups = new TransitMap<Key, Lookup>()
   #changes = 0
   #arrivals = 0
 
   /** @param lookUp asks the overlay; its answer comes back through `located` */
-  constructor(options: PreferencesOptions, lookUp: (key: Key) => void) {
+  constructor(options: PreferencesOptions, lookUp: (key: Key, isFull: boolean) => void) {
     this.#options = options
     this.#lookUp = lookUp
     this.#cache = new LruMap(options.preferenceLists)
@@ -120,10 +124,17 @@ export class PreferenceLists {
     if (isOld || cached.changes < this.#changes) this.#locate(key, [])
   }
 
+  /** Calls `found` after a lookup that asks other nodes, although the overlay may believe that it knows all nodes near the key. */
+  findAnew(key: Key, found: OnList): void {
+    const lookup = this.#lookups.get(key)
+    if (lookup === undefined || lookup.isFull) this.#locate(key, [found], true)
+    else lookup.waiting.push(() => this.findAnew(key, found))
+  }
+
   /** The overlay's answer to a lookup. */
   located(key: Key, list: PreferenceList, now: Millis): void {
-    const { waiting, ...version } = this.#lookups.get(key) ?? { ...this.#version, waiting: [] }
-    if (list.length > 0) this.#cache.set(key, { list, foundAt: now, ...version })
+    const { waiting, changes, arrivals } = this.#lookups.get(key) ?? { ...this.#version, waiting: [] }
+    if (list.length > 0) this.#cache.set(key, { list, foundAt: now, changes, arrivals })
     this.#lookups.delete(key)
     for (const found of waiting) found(list)
   }
@@ -144,13 +155,13 @@ export class PreferenceLists {
     return { changes: this.#changes, arrivals: this.#arrivals }
   }
 
-  #locate(key: Key, waiting: OnList[]): void {
+  #locate(key: Key, waiting: OnList[], isFull = false): void {
     const lookup = this.#lookups.get(key)
     if (lookup !== undefined) {
       lookup.waiting.push(...waiting)
       return
     }
-    this.#lookups.set(key, { ...this.#version, waiting })
-    this.#lookUp(key)
+    this.#lookups.set(key, { ...this.#version, waiting, isFull })
+    this.#lookUp(key, isFull)
   }
 }

@@ -158,7 +158,9 @@ export class Replication {
     })
     const verifier = new EntryVerifier({ isSigned, counts, emit })
     const owned = new OwnedCopies(verifier, replica)
-    const preferences = new PreferenceLists(options, (key) => emit({ type: 'locate', key }))
+    const preferences = new PreferenceLists(options, (key, isFull) =>
+      emit({ type: 'locate', key, ...(isFull && { isFull }) })
+    )
     const rpcs = new Rpcs(boot, send)
     const rpcDeadline = (): Millis => now() + BACKGROUND_TIMEOUT_FACTOR * options.replicaTimeoutMs
     const parts = {
@@ -192,6 +194,7 @@ export class Replication {
       strict: options.strict,
       hedgeLeastMs: options.hedgeLeastMs,
       graceMs: options.graceMs,
+      outsiderOf: (n: number, key: Key) => this.#background.outsiderOf(n, key),
       remote: new RemoteCopies(rpcs, owned, (until) => Math.min(until, now() + options.replicaTimeoutMs))
     }
     this.#replica = replica
@@ -213,6 +216,8 @@ export class Replication {
         if (effect.type !== 'reconciled' && effect.type !== 'unread') emit(effect)
         else if (!this.#ownedRequests.onRead(effect)) this.#sharedReads.answered(effect)
       },
+      doubtsAbsence: (key) => this.#background.outages.doubts(key),
+      around: (key) => this.#background.around(key),
       behind: (key) => this.#writes.behind(key),
       holders: (key) => this.#extraCopies.holders(key)
     })
@@ -242,6 +247,11 @@ export class Replication {
   nodesOf(key: Key, now: Millis, found: (list: PreferenceList) => void, fresh = false): void {
     this.#now = now
     this.#preferences.find(key, now, found, fresh)
+  }
+
+  /** Like `nodesOf`, after other nodes have shown that the list is outdated. */
+  relocate(key: Key, found: (list: PreferenceList) => void): void {
+    this.#preferences.findAnew(key, found)
   }
 
   /** For inputs that concern only extra copies: those at nodes that an object's handlers choose. */

@@ -108,6 +108,30 @@ const words = fc.uniqueArray(
 )
 
 describe('xor ranges', () => {
+  it('add the nearest node elsewhere exactly where all homes run on one machine', () => {
+    const placed = fc.uniqueArray(fc.tuple(word, fc.constantFrom('a', 'a', 'a', 'b', 'c')), {
+      selector: ([at]) => at >>> 20,
+      minLength: 3,
+      maxLength: 20
+    })
+    fc.assert(
+      fc.property(placed, fc.array(word, { minLength: 20, maxLength: 20 }), (nodes, keys) => {
+        const all = nodes.map(([at, machine]) => ({ ...neighbour(at), at, machine }))
+        const self = (all[0] as Neighbour).id
+        const ranges = new XorRanges(self, all).of(3)
+        for (const high of keys) {
+          const list = all.toSorted((a, b) => ((a.at ^ high) >>> 0) - ((b.at ^ high) >>> 0))
+          const elsewhere = list.findIndex(({ machine }) => machine !== list[0]?.machine)
+          const outsider = elsewhere >= 3 ? list[elsewhere]?.id : undefined
+          const homes = [...list.slice(0, 3).map(({ id }) => id), ...(outsider ? [outsider] : [])].sort()
+          const found = rangesAt(ranges, { high, low: 0 }).map((range) => [range.homes, range.outsider])
+          assert.deepEqual(found, homes.includes(self) ? [[homes, outsider]] : [])
+        }
+      }),
+      { seed: 5, numRuns: 100 }
+    )
+  })
+
   it('have the N nearest nodes of every key as homes, for every N', () => {
     fc.assert(
       fc.property(

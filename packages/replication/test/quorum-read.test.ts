@@ -14,6 +14,8 @@ interface Setting {
   readonly down?: string
   /** Nodes that have joined lately. */
   readonly fresh?: string
+  /** Further nodes that the reader knows. */
+  readonly beyond?: string
   readonly everyone?: boolean
   readonly maybeNew?: boolean
   readonly strict?: boolean
@@ -28,6 +30,7 @@ function reading({
   quorum = '3.2.2',
   down = '',
   fresh = '',
+  beyond = '',
   everyone = false,
   maybeNew = false,
   strict = false,
@@ -51,6 +54,7 @@ function reading({
     isDown,
     standings: { isNew: (node) => fresh.includes(node), isLatecomer: (node) => fresh.includes(node) },
     leaving: [],
+    around: () => [...list, ...beyond],
     everyone,
     maybeNew,
     ...order
@@ -236,6 +240,14 @@ describe('quorum read: the object seems not to exist', () => {
       reading({ ...setting, maybeNew: true }).hear('A says {}', 'B says {}')[1],
       'reading, asks DE'
     )
+  })
+
+  it('asks the former homes that newcomers have pushed off the list, and needs R of them', () => {
+    const list = 'ABCDEFGHIJKLMNOPQRST'
+    const { hear, machine } = reading({ list, fresh: `${list}U`, beyond: 'UVWXY' })
+    assert.equal(hear(...[...list].map((node) => `${node} says {}`))[1], `reading, asks ${list.slice(3)}VWX`)
+    assert.equal(hear('V says {}', 'W is silent', 'X is silent').at(-1), 'failed')
+    assert.equal(machine.isUnsure, true)
   })
 
   it('does not conclude that there is no object if a node withholds its copy', () => {

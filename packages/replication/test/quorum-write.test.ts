@@ -10,10 +10,18 @@ interface Setting {
   readonly quorum?: string
   readonly down?: string
   readonly strict?: boolean
+  readonly outsider?: string
 }
 
 /** A write by `self`; placings read as `B`, or as `D for B` where D keeps a hinted copy. */
-function writing({ self = 'A', list = 'ABCDE', quorum = '3.2.2', down = '', strict = false }: Setting = {}): {
+function writing({
+  self = 'A',
+  list = 'ABCDE',
+  quorum = '3.2.2',
+  down = '',
+  strict = false,
+  outsider
+}: Setting = {}): {
   machine: QuorumWrite
   here: () => string
   hear: (...said: string[]) => string[]
@@ -26,7 +34,8 @@ function writing({ self = 'A', list = 'ABCDE', quorum = '3.2.2', down = '', stri
     quorum: { n, r, w },
     strict,
     isDown,
-    hasRoom: () => true
+    hasRoom: () => true,
+    outsider
   })
   const hear = (...said: string[]): string[] =>
     said.map((line) => {
@@ -47,6 +56,22 @@ function writing({ self = 'A', list = 'ABCDE', quorum = '3.2.2', down = '', stri
 function shown(placings: readonly Recipient[]): string {
   return placings.map(({ node, hint }) => (hint === undefined ? node : `${node} for ${hint}`)).join(', ')
 }
+
+describe('quorum write: all homes on one machine', () => {
+  it('waits until the outsider has stored its copy, or has failed to', () => {
+    for (const end of ['E stored', 'E failed']) {
+      const { here, hear } = writing({ outsider: 'E' })
+      assert.equal(here(), 'B, C, E')
+      assert.deepEqual(hear('B stored', 'C stored', end), ['replicating', 'replicating', 'done'])
+    }
+  })
+
+  it('does not count that copy among the W', () => {
+    const { here, hear } = writing({ outsider: 'E' })
+    here()
+    assert.deepEqual(hear('E stored', 'B stored'), ['replicating', 'acknowledged'])
+  })
+})
 
 describe('quorum write: who gets a copy', () => {
   const table: [string, Setting, string][] = [

@@ -7,6 +7,12 @@ export const LIBRARY_ERRORS = {
     means: 'the data folder cannot be created',
     advice: 'The message says why. Name another folder with `--data`.'
   },
+  HANDOVER_INCOMPLETE: {
+    means:
+      'a node that was to leave for good has stopped, but no other node has taken some of its copies or places in groups; details: left',
+    advice:
+      'Keep its data folder. Start it again, and let it leave while at least N other nodes are up and have room.'
+  },
   PLACEMENT_INVALID: {
     means:
       '`placement` is neither `xor` nor `ring`, or an option of rings is wrong or used without one, or a visitor is to run in a ring or on a folder with objects',

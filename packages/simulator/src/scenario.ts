@@ -373,7 +373,7 @@ export function createSimulation({
     stop: fault((node, { leave = false } = {}) => {
       if (!leave) world.close(node, false)
       else if (worldOptions.node.placement === 'ring') world.leave(node, node)
-      else world.depart(node)
+      else world.depart(node, true)
     }),
     machine: (node) => world.host(node),
     crash: fault((node, { forGood = false } = {}) => world.crash(node, forGood)),

@@ -250,7 +250,9 @@ test('the copies of a young node that falls silent are restored within seconds',
 })
 
 test('an object that is deleted while old copies are kept does not return with them', () => {
-  const { world, stable, pass, grow } = network('deleted')
+  // Until the crashed homes are given up, no node can say that their keys are free.
+  const impatient: Build = (init) => new Node({ ...init, options: { ...init.options, outageMs: 60_000 } })
+  const { world, stable, pass, grow } = network('deleted', impatient)
   const visitors = grow(12)
   pass(30_000)
   const ask = (request: ClientRequest) => {

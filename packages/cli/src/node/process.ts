@@ -113,7 +113,8 @@ export async function runNode(options: NodeProcess, stop: StopRequest, terminal:
       await inTime(gateway.stop())
     }
   } finally {
-    await inTime(running.stop(), STOP_MS + HANDOVER_AT_MOST_MS)
+    // A node that leaves for good takes as long as its data needs, and gives up by itself when nothing moves.
+    await (node.leaveOnStop ? running.stop() : inTime(running.stop(), STOP_MS + HANDOVER_AT_MOST_MS))
   }
   terminal.out(
     json

@@ -44,6 +44,11 @@ import type { RepairReport } from '../driver/operator-requests.ts'
 import type { FailedSends } from './failed-sends.ts'
 import type { KeysOptions, KeysPage } from './keys.ts'
 
+export interface StopOptions {
+  /** Leave for good: first hand over all copies and places in groups. In a ring, that is `leave()`. Default: the node's option `leaveOnStop`. */
+  readonly leave?: boolean
+}
+
 /** A running node, and through it the whole network. */
 export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
   /** libp2p peer id. */
@@ -213,9 +218,10 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
   readonly departed: Promise<void>
   /**
    * Stops the node. Everything acknowledged stays on the disk. On an open network, a node that may not come back first
-   * [hands over](../operate/open-network.md#leaving) what it holds. Idempotent.
+   * [hands over](../operate/open-network.md#leaving) what it holds. Idempotent: the first call decides.
+   * @throws HalleyError HANDOVER_INCOMPLETE if it was to leave for good. The node has stopped nevertheless.
    */
-  stop(): Promise<void>
+  stop(options?: StopOptions): Promise<void>
 }
 
 /** The methods that both key spaces have. */

@@ -73,7 +73,8 @@ import type {
   PeerView,
   Readiness,
   RingView,
-  Status
+  Status,
+  StopOptions
 } from './api.ts'
 import { type KeysOptions, type KeysPage, listKeys } from './keys.ts'
 
@@ -102,7 +103,7 @@ export interface Parts {
   readonly quorum: Quorum
   readonly limits: ObjectLimits
   readonly deployedLimits?: ObjectLimits | undefined
-  readonly close: () => Promise<void>
+  readonly close: (leave?: boolean) => Promise<void>
 }
 
 export class RunningNode implements HalleyNode {
@@ -302,7 +303,7 @@ export class RunningNode implements HalleyNode {
     if (node.membership === undefined)
       throw new HalleyError(
         'RING_ABSENT',
-        'this node places keys in the overlay, which nobody has to leave: just stop it'
+        'this node places keys in the overlay, not in a ring; it leaves for good with --leave-on-stop, or stop({ leave: true })'
       )
     await requests.leave(member, feed)
   }
@@ -377,8 +378,10 @@ export class RunningNode implements HalleyNode {
     return this.#parts.requests.gone
   }
 
-  stop(): Promise<void> {
-    this.#stopping ??= this.#parts.close()
+  stop(options?: StopOptions): Promise<void> {
+    const { node, close } = this.#parts
+    const leavesRing = options?.leave === true && node.membership !== undefined
+    this.#stopping ??= leavesRing ? this.leave().finally(close) : close(options?.leave)
     return this.#stopping
   }
 }

@@ -409,7 +409,7 @@ export class Driver {
       case 'client.changed':
         return this.#watchers.get(effect.id)?.(effect.seen)
       case 'placement.find':
-        return this.#feedWhenDone(closest(network, effect.key), request)
+        return this.#feedWhenDone(closest(network, effect.key, effect.isFull), request)
       case 'storage.store':
         if (effect.store.forgotten) this.#init.classes?.().stragglers.dropped(effect.store.key)
         else if (effect.store.record !== undefined)
@@ -571,6 +571,6 @@ async function runWhenResolved(
     : job.run(effect, found)
 }
 
-async function closest(network: Network, key: Key): Promise<Input> {
-  return { type: 'placement.found', key, list: await network.closest(key, REPLICAS) }
+async function closest(network: Network, key: Key, isFull?: boolean): Promise<Input> {
+  return { type: 'placement.found', key, list: await network.closest(key, REPLICAS, isFull) }
 }

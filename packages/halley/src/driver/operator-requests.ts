@@ -81,8 +81,8 @@ export class OperatorRequests {
   }
 
   /** Resolves to the number of copies and memberships that the node could not hand over. */
-  handOver(feed: (input: Input) => void): Promise<number> {
-    feed({ type: 'placement.leave' })
+  handOver(feed: (input: Input) => void, forGood: boolean): Promise<number> {
+    feed({ type: 'placement.leave', forGood })
     return this.#left.promise
   }
 

@@ -28,7 +28,13 @@ import { isSigned } from '../auth/signatures.ts'
 import type { AskLeader } from '../backup/ask.ts'
 import { GetCache } from '../driver/caches/get-cache.ts'
 import { clusterOptions, creationFactsOf } from '../driver/cluster/cluster.ts'
-import { handoverFailed, Neighbours, onProbation, PROBATION_ENDED } from '../driver/cluster/overlay.ts'
+import {
+  handoverError,
+  handoverFailed,
+  Neighbours,
+  onProbation,
+  PROBATION_ENDED
+} from '../driver/cluster/overlay.ts'
 import { portsInRing, ringStart, waitForRingPeer } from '../driver/cluster/ring.ts'
 import type { AddressBook } from '../driver/disk/address-book.ts'
 import { epochOf, readUptime } from '../driver/disk/disk.ts'
@@ -97,6 +103,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
       groupsInBackground: () => requests.surveyInBackground(feed)
     })
   )
+  let isLeaving = false
   const running: HalleyNode = new RunningNode({
     client,
     ordered,
@@ -119,18 +126,23 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     quorum: settings.quorum,
     limits: settings.limits,
     deployedLimits,
-    close: () => closeAll(closers)
+    close: (leave = options.leaveOnStop === true) => {
+      isLeaving = leave
+      return closeAll(closers)
+    }
   })
   assembled.resolve(running)
   classes.start()
   // Closed first as well, so that they do not report the stop of the network as a failure.
   closers.push(stopClasses)
   closers.push(async () => {
+    if (standing === undefined) return
     neighbours?.check()
     // A home with a data folder is expected back, unless it has only just come. Moving its copies would cost more than its absence.
-    const isPassing = options.data === undefined || (heldCount === 0 && standing?.isNew(identity.id))
-    const left = standing !== undefined && isPassing ? await requests.handOver(feed) : 0
+    const isPassing = options.data === undefined || (heldCount === 0 && standing.isNew(identity.id))
+    const left = isLeaving || isPassing ? await requests.handOver(feed, isLeaving) : 0
     if (left > 0) health.log(handoverFailed(left))
+    if (left > 0 && isLeaving) throw handoverError(left)
   })
   return running
 }

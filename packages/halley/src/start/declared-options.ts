@@ -24,6 +24,8 @@ export interface DeclaredOptions {
   readonly placement?: string
   /** Take part without storing: serve requests, but be the home of no object; not in a ring. Default: false. */
   readonly visitor?: boolean
+  /** Leave for good when stopped: first hand over all copies and places in groups, also with a data folder; not in a ring. Default: false. */
+  readonly leaveOnStop?: boolean
   /** Ring: share of the keys, relative to the weights of other members. From 1 to 1,000. Default: 1. */
   readonly weight?: number
   /** Ring: name of a group that fails together, such as a rack; copies go to distinct zones. */

@@ -12,7 +12,7 @@ import { clusterSettings, forgetMaker } from '../driver/cluster/cluster.ts'
 import { checkRingStatus } from '../driver/cluster/ring.ts'
 import { AddressBook, byNode } from '../driver/disk/address-book.ts'
 import { hasFile, prepareDataFolder } from '../driver/disk/data-folder.ts'
-import { REQUIRED_NOTES } from '../driver/disk/disk.ts'
+import { forgetOutages, REQUIRED_NOTES } from '../driver/disk/disk.ts'
 import { dropLocals } from '../driver/disk/disk-copied.ts'
 import { ElectorateFile, markForgetful } from '../driver/disk/electorate-file.ts'
 import { MembershipFile } from '../driver/disk/membership-file.ts'
@@ -146,6 +146,7 @@ async function storageOf(
     if (moved && !isOlder) return
     await dropLocals(storage, log)
     await forgetMaker(storage, id)
+    await forgetOutages(storage)
     await markForgetful(storage)
     if ((await dropMembers(storage)) > 0) log(MEMBERS_DROPPED)
   }

@@ -202,6 +202,11 @@ function placementOf(options: CreateNodeOptions): Placement {
   }
   if (options.visitor === true && placement === 'ring')
     throw new HalleyError('PLACEMENT_INVALID', 'a visitor needs placement xor: every member of a ring stores')
+  if (options.leaveOnStop === true && placement === 'ring')
+    throw new HalleyError(
+      'PLACEMENT_INVALID',
+      'leaveOnStop needs placement xor: a member leaves a ring with "halley leave"'
+    )
   if (zone !== undefined && !(zone.length <= MEMBER_ZONE_CHARACTERS && /^[!-~]+$/.test(zone)))
     throw new HalleyError(
       'PLACEMENT_INVALID',

@@ -39,6 +39,8 @@ export type StandingEffect =
   | { readonly type: 'placement.explore' }
   /** Hand over, and count what is left. Answered by `vacated`. */
   | { readonly type: 'vacate' }
+  /** Tell these nodes that all is handed over, so that they do not wait for this one. */
+  | { readonly type: 'farewell'; readonly nodes: readonly NodeId[] }
   /** Answers `placement.leave`: the node may stop. It could not hand over `left` copies and memberships of groups. */
   | { readonly type: 'placement.left'; readonly left: number }
 
@@ -77,7 +79,7 @@ const ARRIVAL_MS = 5_000
 /** How often a visitor looks for new homes: during the first part of a shortage, and otherwise. */
 const EXPLORE_MS = { short: 1_000, usual: 30_000 }
 
-/** A handover is given up when nothing has moved for `stalled`, or for `lonely` without N other homes, or after `most` in all. */
+/** A handover is given up when nothing has moved for `stalled`, or for `lonely` without N other homes, or, unless the operator has asked for it, after `most` in all. */
 const HANDOVER_MS = { every: 100, lonely: 4_000, stalled: 10_000, most: HANDOVER_AT_MOST_MS }
 
 /** As many as a node may have connections. */
@@ -89,6 +91,8 @@ const NOBODY: readonly NodeId[] = []
 const INTRODUCTION_MS = 2_000
 
 interface Handover {
+  /** The operator has asked for it. */
+  readonly isForGood: boolean
   readonly until: Millis
   checkAt: Millis
   /** The lowest count so far, and when it was reached. */
@@ -103,6 +107,7 @@ export class Standing {
   readonly #init: StandingInit
   /** The homes that this node knows, itself included, and since when. */
   #since = new Map<NodeId, Millis>()
+  #machines = new Map<NodeId, string | undefined>()
   readonly #visitors = new LruMap<NodeId, true>(VISITORS)
   /** Connected visitors that were not homes before, and so may be on probation. */
   readonly #candidates = new Set<NodeId>()
@@ -165,6 +170,11 @@ export class Standing {
     return this.#isOpen && !this.#isKnownFor(node, FIXTURE_AFTER * this.#init.options.probationMs)
   }
 
+  /** The same for nodes that fail together. */
+  machineOf(node: NodeId): string {
+    return this.#machines.get(node) ?? node
+  }
+
   /** Whether a newcomer has to wait. A node on probation passes on what it was told, because others may join through it. */
   get isEstablished(): boolean {
     const { probationMs, quorum } = this.#init.options
@@ -174,8 +184,10 @@ export class Standing {
   }
 
   /** The homes that the overlay knows now. Returns whether it has forgotten one that is down. */
-  neighbours(homes: readonly NodeId[]): boolean {
+  neighbours(neighbours: readonly { readonly id: NodeId; readonly machine?: string }[]): boolean {
     const { self, now, isDown } = this.#init
+    this.#machines = new Map(neighbours.map(({ id, machine }) => [id, machine]))
+    const homes = [...this.#machines.keys()]
     if (homes.some((node) => node !== self)) this.#metHomesAt ??= now()
     const before = this.#since
     this.#since = new Map(homes.map((node) => [node, before.get(node) ?? now()]))
@@ -232,15 +244,18 @@ export class Standing {
     else if (this.#shortSince === undefined) this.#shortSince = this.#exploreAt = now()
   }
 
-  /** This node is about to stop for good. With fewer than N other homes, only a node on probation can take its place. */
-  leave(): void {
+  /**
+   * This node is about to stop, and may not come back. With fewer than N other homes, only a node on probation can take its place.
+   * @param isForGood it certainly stays away, and so hands over in any network, for as long as that makes progress
+   */
+  leave(isForGood = false): void {
     const { options, now, emit } = this.#init
     const hasSuccessor = this.#otherHomesUp >= options.quorum.n || this.#candidates.size > 0
-    if (this.#role !== 'home' || !this.#isOpen || !hasSuccessor)
+    if (this.#role !== 'home' || !(isForGood || (this.#isOpen && hasSuccessor)))
       return emit({ type: 'placement.left', left: 0 })
     this.#role = 'leaving'
-    const until = now() + HANDOVER_MS.most
-    this.#handover = { until, checkAt: now(), left: Number.POSITIVE_INFINITY, movedAt: now() }
+    const until = isForGood ? Number.POSITIVE_INFINITY : now() + HANDOVER_MS.most
+    this.#handover = { isForGood, until, checkAt: now(), left: Number.POSITIVE_INFINITY, movedAt: now() }
     emit({ type: 'placement.declare', stores: false })
   }
 
@@ -259,7 +274,12 @@ export class Standing {
     // When all nodes stop together, nobody is left to take anything.
     if (!isLate && (isAwaited || (left > 0 && homes > 0))) return
     this.#handover = undefined
-    this.#init.emit({ type: 'placement.left', left: hasSuccessor ? left : 0 })
+    const { self, isDown, emit } = this.#init
+    const others = [...this.#since.keys(), ...this.#candidates].filter(
+      (node) => node !== self && !isDown(node)
+    )
+    if (left === 0) emit({ type: 'farewell', nodes: others })
+    emit({ type: 'placement.left', left: hasSuccessor || handover.isForGood ? left : 0 })
   }
 
   deadline(): Deadline | undefined {

@@ -100,13 +100,14 @@ export class Overlay {
     this.#regions = new Regions(tuning.refreshMs)
   }
 
-  async closest(key: string, count: number): Promise<NodeId[]> {
+  async closest(key: string, count: number, isFull = false): Promise<NodeId[]> {
     const position = keyPosition(key)
     const exact = Math.min(count, EXACT)
     const freshness = this.#freshness(position, exact)
     // If only visitors and non-Halley peers are connected, kad-dht would wait for a usable node until its timeout.
-    if (freshness !== 'fresh' && this.#hasSomebodyToAsk) {
-      if (freshness === 'none') await this.#lookupUntilKnown(key, position, exact)
+    if ((isFull || freshness !== 'fresh') && this.#hasSomebodyToAsk) {
+      if (isFull) await this.#lookup(Buffer.from(key, 'utf8'), position, () => true, true)
+      else if (freshness === 'none') await this.#lookupUntilKnown(key, position, exact)
       // One lookup renews a region for all its keys, so a few in the background are enough.
       else if (this.#lookups.size < BACKGROUND_LOOKUPS) void this.#lookupNear(key, position, exact)
     }

@@ -15,6 +15,7 @@
 import { nearestTo, nodePosition, sharedPrefixBits } from '../overlay/nearest.ts'
 import type { NodeId } from '../port.ts'
 import { type Holder, NO_SOURCE, Shares } from '../shares.ts'
+import { machineOf } from './machine.ts'
 
 export interface KnownPeer {
   readonly id: NodeId
@@ -24,6 +25,7 @@ export interface KnownPeer {
   readonly source: Holder
   readonly release: () => void
   addresses: readonly string[]
+  machine: string
   connected: boolean
   /** When the node was connected last, in milliseconds. */
   lastSeenMs: number
@@ -71,6 +73,7 @@ export class Roster {
     const known = this.#peers.get(id)
     if (known !== undefined) {
       known.addresses = addresses
+      known.machine = machineOf(addresses)
       known.connected = true
       known.lastSeenMs = nowMs
       known.failingSinceMs = undefined
@@ -83,6 +86,7 @@ export class Roster {
       source,
       release: this.#shares.take([source]),
       addresses,
+      machine: machineOf(addresses),
       connected: true,
       lastSeenMs: nowMs,
       failingSinceMs: undefined

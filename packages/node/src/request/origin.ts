@@ -43,7 +43,7 @@ import { aged, BACKLOG_MS } from './receipts.ts'
 export interface OriginInit {
   readonly self: NodeId
   readonly options: ReplicationOptions
-  readonly replication: Pick<Replication, 'shared' | 'counts' | 'nodesOf' | 'expire'>
+  readonly replication: Pick<Replication, 'shared' | 'counts' | 'nodesOf' | 'relocate' | 'expire'>
   readonly hints: KeyHints
   /** The digest of this node's limits (declining.ts). */
   readonly limits: string
@@ -69,6 +69,7 @@ interface Route extends Progress {
   /** Present while a checked get waits for its two answers (checked-read.ts). */
   check: Check | undefined
   list: PreferenceList
+  wasRelocated: boolean
   triedDirect: boolean
   readonly tried: Set<NodeId>
   wasRedirected: boolean
@@ -175,6 +176,7 @@ export class Origin {
       asked: undefined,
       check: undefined,
       list: [],
+      wasRelocated: false,
       triedDirect: false,
       tried: new Set(),
       wasRedirected: false,
@@ -458,7 +460,32 @@ export class Origin {
     }
   }
 
+  /**
+   * Nodes that withhold their copies, or name a coordinator that is not on the list, know nodes that this one does not. The key is then
+   * looked up again, once. Returns whether that has begun.
+   */
+  #relocates(route: Route, failure: Failure): boolean {
+    const { withheld, decides } = failure.details ?? {}
+    const isOutdated =
+      (failure.code === 'READ_QUORUM_UNMET' && withheld !== undefined) ||
+      (failure.code === 'NO_REPLICA' && typeof decides === 'string' && !route.list.includes(decides))
+    const mayRepeat = route.state !== 'permitted' && !route.mayHaveRun && this.#init.now() < route.until
+    if (!isOutdated || !mayRepeat || route.wasRelocated) return false
+    route.wasRelocated = true
+    route.state = 'locating'
+    route.asked = undefined
+    this.#init.replication.relocate(route.request.key, (list) => {
+      if (route.state !== 'locating') return
+      if (list.every((node, at) => node === route.list[at])) return this.#fail(route, failure)
+      route.list = list
+      route.tried.clear()
+      this.#tryNext(route)
+    })
+    return true
+  }
+
   #fail(route: Route, failure: Failure): void {
+    if (this.#relocates(route, failure)) return
     this.#finish(route, { ok: false, failure })
   }
 

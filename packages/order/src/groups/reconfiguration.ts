@@ -26,6 +26,8 @@ export interface Placement extends Topology {
   hasLeft(node: NodeId): boolean
   /** Whether the node is likely to stay. */
   hasProved(node: NodeId): boolean
+  /** The same for nodes that fail together. Absent: each node has a machine to itself. */
+  machineOf?(node: NodeId): string
   /** Whether most nodes have other settings than this one, so that its N is not the cluster's. */
   isMisfit(): boolean
 }
@@ -213,7 +215,17 @@ export class Reconfiguration {
     const first = assigned.every(isWelcome) ? assigned : [...assigned.filter(isWelcome), ...voters]
     const outsider = mayHaveOutsider(options.quorum.n) && first.find((node) => !list.includes(node))
     const listed = first.filter((node) => node === outsider || list.includes(node))
-    return [...new Set([...listed, ...list.filter(isWelcome), ...list])]
+    const welcome = [...new Set([...listed, ...list.filter(isWelcome)])]
+    return [...new Set([...this.#onSeveralMachines(welcome), ...welcome, ...list])]
+  }
+
+  /** The first nodes of each machine, as many as the group could lose at once. */
+  #onSeveralMachines(nodes: readonly NodeId[]): NodeId[] {
+    const { placement, options } = this.#init
+    const most = Math.max(1, failuresSurvived(options.quorum.n))
+    const machines = Map.groupBy(nodes, (node) => placement.machineOf?.(node) ?? node)
+    const first = new Set(machines.values().flatMap((some) => some.slice(0, most)))
+    return nodes.filter((node) => first.has(node))
   }
 
   /** The members that should vote, in the order of the list. Undefined stands for a node that was invited a moment ago. */

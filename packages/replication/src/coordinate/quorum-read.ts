@@ -11,7 +11,8 @@
 //
 // Objects that seem not to exist. If no node knows the object, more nodes are asked, and R homes have to confirm it: fallbacks may know
 // nothing of an object that exists. So may new homes, and then R of the former ones have to confirm it too. A node that withholds its copy
-// has one, and while W nodes are leaving, an object may be on its way between them and its homes.
+// has one, and while W nodes are leaving, an object may be on its way between them and its homes. A node that has seen all homes go
+// (repair/outages.ts) says so.
 // A put needs no such confirmation, since its version becomes a sibling of whatever exists.
 //
 // Full nodes. A home that refuses copies still answers reads, while fallbacks keep the writes for it. So its answer is merged, but R other
@@ -26,6 +27,7 @@ import {
   type ObjectRecord,
   ownQuorum,
   type Quorum,
+  REPLICAS,
   sameRecord
 } from '@halley/model'
 import { Fallbacks, type PreferenceList, type Standings } from '../preference-lists.ts'
@@ -40,6 +42,8 @@ export interface ReadPlan {
   readonly standings: Pick<Standings, 'isNew' | 'isLatecomer'>
   /** The nodes that are handing over their copies when the read begins. */
   readonly leaving: readonly NodeId[]
+  /** All homes that this node knows, the nearest to the key first. */
+  readonly around: () => readonly NodeId[]
   /** Wait for every node that is asked, not just for R. */
   readonly everyone: boolean
   /** Only the answers of homes count. */
@@ -62,7 +66,12 @@ export class QuorumRead {
   /** In a narrow read: homes that are up and were not asked so far. */
   #spareHomes: NodeId[] = []
   #widened = false
-  #isWithheld = false
+  /** A node has a copy, but does not take the reader for a home. */
+  isWithheld = false
+  /** Former homes that newcomers have pushed off the list. */
+  #displaced: readonly NodeId[] = []
+  /** A node without a copy has said that the object may exist at nodes that are missing. */
+  isDoubted = false
   /** Nodes that have answered, but may have refused the latest write. */
   readonly #full: NodeId[] = []
   #asksWholeList = false
@@ -109,7 +118,7 @@ export class QuorumRead {
    * @param isWithheld it has a copy, but does not take this node for a home
    */
   unanswered(node: NodeId, isWithheld = false): NodeId[] {
-    this.#isWithheld ||= isWithheld
+    this.isWithheld ||= isWithheld
     this.#failed.add(node)
     const more = this.phase === 'reading' ? this.#askAnother() : []
     if (this.#full.length > 0) more.push(...this.#widenIfFull())
@@ -187,7 +196,7 @@ export class QuorumRead {
   /** How many homes have confirmed that there is no object, or how many former ones if that is fewer. */
   get #confirmations(): number {
     const { standings, leaving } = this.#plan
-    if (this.#isWithheld || leaving.length >= this.#quorum.w) return 0
+    if (this.isWithheld || this.isDoubted || leaving.length >= this.#quorum.w) return 0
     const former = this.#homesWithout((node) => standings.isLatecomer(node))
     const confirming = former?.filter((node) => this.#answers.has(node))
     return Math.min(this.#homesAnswered, confirming?.length ?? Number.POSITIVE_INFINITY)
@@ -195,7 +204,9 @@ export class QuorumRead {
 
   /** The homes before some nodes came. Undefined if fewer than N others are known. */
   #homesWithout(isLater: (node: NodeId) => boolean): NodeId[] | undefined {
-    const former = this.#plan.list.filter((node) => !isLater(node)).slice(0, this.#quorum.n)
+    const former = [...this.#plan.list, ...this.#displaced]
+      .filter((node) => !isLater(node))
+      .slice(0, this.#quorum.n)
     return former.length === this.#quorum.n ? former : undefined
   }
 
@@ -229,7 +240,8 @@ export class QuorumRead {
 
   // A quorum that does not know the object may consist of newcomers: nodes that joined nearer to the key than those that hold it. The
   // former homes are next in the list. Each write reached W of those N, so any N - W + 1 of them include one that has it. The read asks
-  // that many more nodes, and waits for all of them. If many have joined, it goes on to the last former home, or to the end of the list.
+  // that many more nodes, and waits for all of them. If many have joined, it goes on to the last former home, or to the end of the list
+  // and the former homes beyond it.
   //
   // If this node is a home and has no record, the object is probably new. The read then widens at once, without waiting for R answers.
   #widenIfUnknown(): NodeId[] {
@@ -242,9 +254,23 @@ export class QuorumRead {
     const last = this.#homesWithout((node) => standings.isNew(node))?.at(-1)
     const reach = this.#plan.maybeNew ? 0 : last === undefined ? list.length : list.indexOf(last) + 1
     const more = [...this.#askSpares(), ...this.#askMore(Math.max(n - w + 1, reach - n))]
-    const leaving = this.#plan.leaving.filter((node) => !list.includes(node))
-    for (const node of leaving) this.#asked.add(node)
-    return [...more, ...leaving]
+    if (!this.#plan.maybeNew) this.#displaced = this.#findDisplaced()
+    const unlisted = [
+      ...this.#plan.leaving.filter((node) => !list.includes(node)),
+      ...this.#displaced.filter((node) => !this.#plan.isDown(node))
+    ]
+    for (const node of unlisted) this.#asked.add(node)
+    return [...more, ...unlisted]
+  }
+
+  #findDisplaced(): NodeId[] {
+    const { list, standings, around } = this.#plan
+    const isFormer = (node: NodeId): boolean => !standings.isLatecomer(node)
+    const lacking = this.#quorum.n - list.filter(isFormer).length
+    if (list.length < REPLICAS || lacking <= 0) return []
+    return around()
+      .filter((node) => isFormer(node) && !list.includes(node))
+      .slice(0, lacking)
   }
 
   #widenIfFull(): NodeId[] {

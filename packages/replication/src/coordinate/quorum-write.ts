@@ -7,6 +7,8 @@
 // All homes get their copies at once, while the coordinator stores its own. For a home that is down or does not answer, the next fallback
 // keeps a copy with a hint: it stands in for that home, and hands the copy over later. W durable copies acknowledge the write. The
 // coordinator's own has to be durable as well, because the object's next event reads it.
+//
+// If all homes run on one machine, the write also waits until a node elsewhere has stored a copy or has failed to. That one is not among the W.
 import type { Failure, NodeId, Quorum } from '@halley/model'
 import { Fallbacks, type PreferenceList } from '../preference-lists.ts'
 import { WITNESSES } from '../repair/survey.ts'
@@ -22,6 +24,8 @@ export interface WritePlan {
   readonly isDown: (node: NodeId) => boolean
   /** Whether the coordinator has room for a hinted copy for that home. */
   readonly hasRoom: (home: NodeId) => boolean
+  /** The node that keeps an additional copy on another machine (repair/home-ranges.ts). */
+  readonly outsider?: NodeId | undefined
 }
 
 /** A node that is to get a copy. With a hint, it stands in for the home that the hint names. */
@@ -43,6 +47,8 @@ export class QuorumWrite {
   readonly #pending = new Map<NodeId, Recipient>()
   readonly #stored = new Set<NodeId>()
   readonly #unserved = new Set<NodeId>()
+  /** The outsider, while its copy is on the way. */
+  #awaited: NodeId | undefined
 
   constructor(plan: WritePlan) {
     this.#plan = plan
@@ -90,7 +96,11 @@ export class QuorumWrite {
       this.#plan.isDown(home) ? this.#standIn(home) : [{ node: home }]
     )
     for (const recipient of recipients) this.#pending.set(recipient.node, recipient)
-    return recipients
+    const { self, outsider, isDown } = this.#plan
+    if (outsider === undefined || outsider === self || this.#pending.has(outsider) || isDown(outsider))
+      return recipients
+    this.#awaited = outsider
+    return [...recipients, { node: outsider }]
   }
 
   /** The coordinator's own copy is durable. */
@@ -121,13 +131,21 @@ export class QuorumWrite {
 
   /** The node's copy is durable. */
   stored(node: NodeId): void {
-    this.#pending.delete(node)
-    this.#stored.add(node)
+    if (node === this.#awaited) this.#awaited = undefined
+    else {
+      this.#pending.delete(node)
+      this.#stored.add(node)
+    }
     this.#updatePhase()
   }
 
   /** The node did not store its copy. Returns which node gets one instead. */
   unstored(node: NodeId): Recipient[] {
+    if (node === this.#awaited) {
+      this.#awaited = undefined
+      this.#updatePhase()
+      return []
+    }
     const failed = this.#pending.get(node)
     if (failed === undefined) return []
     this.#pending.delete(node)
@@ -145,7 +163,7 @@ export class QuorumWrite {
   }
 
   #updatePhase(): void {
-    if (!this.#isStoredHere) return
+    if (!this.#isStoredHere || this.#awaited !== undefined) return
     const { need, got } = this.count
     if (this.phase === 'replicating' && got >= need) this.phase = 'acknowledged'
     if (this.#pending.size > 0) return

@@ -12,6 +12,7 @@ import {
   EMPTY_RECORD,
   type Failure,
   includes,
+  isEmptyRecord,
   type Key,
   type Millis,
   mergeToFit,
@@ -25,6 +26,7 @@ import {
 import type { ReplicationCounts } from '../counts.ts'
 import type { ReplicationEffect } from '../effects.ts'
 import type { PreferenceList, PreferenceLists, Standings } from '../preference-lists.ts'
+import { HOMES_MISSING } from '../repair/outages.ts'
 import type { Copy } from '../replica/copy.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { RemoteCopies } from '../rpc.ts'
@@ -48,6 +50,10 @@ export interface ReadsInit {
   readonly behind: (key: Key) => readonly NodeId[]
   /** Nodes that are known to keep a leased copy of the key. */
   readonly holders: (key: Key) => readonly NodeId[]
+  /** All homes that this node knows, the nearest to the key first. */
+  readonly around: (key: Key) => readonly NodeId[]
+  /** Whether the key may exist at nodes that this one misses. */
+  readonly doubtsAbsence: (key: Key) => boolean
   readonly now: () => Millis
   readonly emit: (effect: ReplicationEffect) => void
 }
@@ -202,6 +208,7 @@ export class Reads {
       isDown,
       standings,
       leaving: standings.leaving,
+      around: () => this.#init.around(read.key),
       everyone,
       maybeNew,
       ...(isNarrow ? { narrow: fastestFirst } : {})
@@ -237,7 +244,8 @@ export class Reads {
         },
         failed: (failure) => {
           this.#responseTimes.answered(node, now() - since)
-          this.#unanswered(read, node, failure?.code === 'NOT_A_HOME')
+          if (failure?.code === HOMES_MISSING.code) this.#doubted(read, node)
+          else this.#unanswered(read, node, failure?.code === 'NOT_A_HOME')
         }
       })
     }
@@ -251,8 +259,15 @@ export class Reads {
 
   #answered(read: Read, node: NodeId, record: ObjectRecord, isFull = false): void {
     if (read.isOver || read.quorumRead === undefined) return
+    const { self, doubtsAbsence } = this.#init
+    if (node === self && isEmptyRecord(record) && doubtsAbsence(read.key)) read.quorumRead.isDoubted = true
     this.#ask(read, read.quorumRead.answered(node, record, isFull))
     this.#advance(read)
+  }
+
+  #doubted(read: Read, node: NodeId): void {
+    if (read.quorumRead !== undefined) read.quorumRead.isDoubted = true
+    this.#answered(read, node, EMPTY_RECORD)
   }
 
   #unanswered(read: Read, node: NodeId, isWithheld: boolean): void {
@@ -294,10 +309,14 @@ export class Reads {
     const { counts, emit } = this.#init
     counts.add('readQuorumsUnmet')
     const { need, got } = quorumRead.count
+    const unconfirmed = quorumRead.isDoubted
+      ? HOMES_MISSING.message
+      : `no node that answered knows the object; ${need} of its homes have to confirm that it does not exist, and ${got} answered`
     const message = quorumRead.isUnsure
-      ? `no node that answered knows the object; ${need} of its homes have to confirm that it does not exist, and ${got} answered`
+      ? unconfirmed
       : `the read needs ${need} replicas to answer; ${got} of the ${list.length} nodes responsible did`
-    emit({ type: 'unread', turn, failure: { code: 'READ_QUORUM_UNMET', message, details: { need, got } } })
+    const details = { need, got, ...(quorumRead.isWithheld && { withheld: 1 }) }
+    emit({ type: 'unread', turn, failure: { code: 'READ_QUORUM_UNMET', message, details } })
   }
 
   // Read repair (Dynamo, section 5): the homes that answered are sent what they lack. Fallbacks are not: they hold copies for homes that

@@ -44,6 +44,7 @@ export interface WritesInit {
   readonly handoff: Handoff
   readonly counts: ReplicationCounts
   readonly isDown: (node: NodeId) => boolean
+  readonly outsiderOf: (n: number, key: Key) => NodeId | undefined
   /** A new version is durable in this node's own copy. */
   readonly stored: (key: Key, record: ObjectRecord) => void
   readonly now: () => Millis
@@ -127,7 +128,8 @@ export class Writes {
       return emit({ type: 'uncommitted', turn, failure: PAUSED_TOO_LONG })
     }
     const hasRoom = (home: NodeId): boolean => handoff.hasRoom(home, key)
-    const quorumWrite = new QuorumWrite({ self, list, quorum, strict, isDown, hasRoom })
+    const outsider = this.#init.outsiderOf(quorum.n, key)
+    const quorumWrite = new QuorumWrite({ self, list, quorum, strict, isDown, hasRoom, outsider })
     const hint = edits.length === 0 ? undefined : quorumWrite.ownHint
     if (hint !== undefined) counts.add('standIns')
     const change: Change = {
@@ -202,14 +204,16 @@ export class Writes {
   }
 
   /**
-   * Whether some copies may be sent later (late-copies.ts): gets change the object often, all homes are up, and this node is one of them.
+   * Whether some copies may be sent later (late-copies.ts): gets change the object often, only homes get copies, and this node is one.
    */
   #mayPostpone({ commit, list }: Write, recipients: readonly Recipient[]): boolean {
     const { key, byGet, edits, quorum } = commit
     if (byGet !== true || edits.some(({ content }) => content?.kind !== 'value')) return false
     const isFrequent = this.#lateCopies.changes(key)
-    const isHome = list.slice(0, quorum.n).includes(this.#init.self)
-    return isFrequent && isHome && recipients.every(({ hint }) => hint === undefined)
+    const homes = list.slice(0, quorum.n)
+    return (
+      isFrequent && homes.includes(this.#init.self) && recipients.every(({ node }) => homes.includes(node))
+    )
   }
 
   #sendPostponed(write: Write): void {

@@ -46,6 +46,7 @@ export interface OwnedRequestsInit {
   readonly handoff: Handoff
   readonly counts: ReplicationCounts
   readonly isDown: (node: NodeId) => boolean
+  readonly outsiderOf: (n: number, key: Key) => NodeId | undefined
   /** Begins a quorum read. Answered by `onRead`. */
   readonly read: (turn: number, key: Key, scope: ReadScope) => void
   readonly now: () => Millis
@@ -179,7 +180,8 @@ export class OwnedRequests {
   ): void {
     const { self, quorum, strict, isDown, handoff, replica, remote, counts, now } = this.#init
     const hasRoom = (home: NodeId): boolean => handoff.hasRoom(home, key)
-    const write = new QuorumWrite({ self, list, quorum, strict, isDown, hasRoom })
+    const outsider = this.#init.outsiderOf(quorum.n, key)
+    const write = new QuorumWrite({ self, list, quorum, strict, isDown, hasRoom, outsider })
     const hint = write.ownHint
     const keepsCopy = hint !== undefined || list.slice(0, quorum.n).includes(self)
     let isAnswered = false

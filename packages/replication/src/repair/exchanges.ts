@@ -73,6 +73,7 @@ export class Exchanges {
   /** Cache of a round's plans, valid until the ranges or the trees change. A node with many connections needs them constantly. */
   #cachedPlans: { readonly trees: number; readonly plans: readonly ExchangePlan[] } | undefined
   #current: Exchange | undefined
+  #isCurrentUrgent = false
   #nextAt: Millis | undefined
   /** Whether no exchange of this round has failed. */
   #isRoundFlawless = false
@@ -117,6 +118,11 @@ export class Exchanges {
     this.#schedule()
   }
 
+  /** Whether this node has yet to compare with a home that is new or back. */
+  get isCatchingUp(): boolean {
+    return this.#queue.isUrgent || (this.#current !== undefined && this.#isCurrentUrgent)
+  }
+
   /** The throttle may have opened. */
   advance(): void {
     this.#current?.advance()
@@ -130,6 +136,7 @@ export class Exchanges {
   tick(now: Millis): void {
     if (this.#nextAt === undefined || this.#current !== undefined || now < this.#nextAt) return
     this.#nextAt = undefined
+    this.#isCurrentUrgent = this.#queue.isUrgent
     const plan = this.#queue.next(now, this.#init.isDown)
     if (plan !== undefined) this.#begin(plan)
     else this.#endRound()

@@ -10,8 +10,11 @@ import {
   type Deadline,
   Deadlines,
   earliest,
+  inRegion,
+  type Key,
   type Millis,
   type NodeId,
+  positionOf,
   type Range,
   type Ranges,
   REGION_BITS,
@@ -27,6 +30,8 @@ export interface Neighbour {
   readonly id: NodeId
   /** 32 bytes, of which the first four are used. */
   readonly position: Uint8Array
+  /** The same for nodes that fail together. Absent: the node has a machine to itself. */
+  readonly machine?: string
 }
 
 export interface HomeRangesOptions {
@@ -56,6 +61,7 @@ export class HomeRanges {
   readonly #self: NodeId
   readonly #options: HomeRangesOptions
   readonly #changed: (ranges: XorRanges, now: Millis, all: XorRanges) => void
+  readonly #presenceChanged: (up: readonly Neighbour[], settledAt: Millis) => void
   #neighbours: readonly Neighbour[] = []
   /** Nodes that are down, but not skipped yet. */
   readonly #down = new Map<NodeId, Cancel>()
@@ -63,33 +69,49 @@ export class HomeRanges {
   readonly #deadlines = new Deadlines<NodeId>()
   #returnAt: Millis | undefined
 
-  /** @param changed gets the new ranges, and those that there would be if no node were skipped */
+  /**
+   * @param changed gets the new ranges, and those that there would be if no node were skipped
+   * @param presenceChanged gets the neighbours that are up, and the time at which the ranges will follow
+   */
   constructor(
     self: NodeId,
     options: HomeRangesOptions,
-    changed: (ranges: XorRanges, now: Millis, all: XorRanges) => void
+    changed: (ranges: XorRanges, now: Millis, all: XorRanges) => void,
+    presenceChanged: (up: readonly Neighbour[], settledAt: Millis) => void = () => {}
   ) {
     this.#self = self
     this.#options = options
     this.#changed = changed
+    this.#presenceChanged = presenceChanged
   }
 
   /** The nodes known near this one, itself among them. */
   setNeighbours(neighbours: readonly Neighbour[], now: Millis): void {
     this.#neighbours = neighbours
+    this.#reportPresence(now)
     this.#compute(now)
+  }
+
+  /** All neighbours, the nearest to the key first. */
+  around(key: Key): NodeId[] {
+    return nearestTo(positionOf(key).high, this.#neighbours, ({ position }) => firstWord(position)).map(
+      ({ id }) => id
+    )
   }
 
   down(node: NodeId, now: Millis, mayVanish = false): void {
     if (this.#down.has(node) || this.#skipped.has(node)) return
     const at = now + (mayVanish ? quickly(this.#options) : this.#options.standInAfterMs)
     this.#down.set(node, this.#deadlines.set(at, 'a neighbour has been down for long', node))
+    if (this.#isNeighbour(node)) this.#reportPresence(at)
   }
 
   up(node: NodeId, now: Millis): void {
     this.#down.get(node)?.()
-    this.#down.delete(node)
-    if (this.#skipped.delete(node) && this.#isNeighbour(node)) this.#returnAt ??= now + BATCH_MS
+    const [wasDown, wasSkipped] = [this.#down.delete(node), this.#skipped.delete(node)]
+    if (!(wasDown || wasSkipped) || !this.#isNeighbour(node)) return
+    if (wasSkipped) this.#returnAt ??= now + BATCH_MS
+    this.#reportPresence(now)
   }
 
   deadline(): Deadline | undefined {
@@ -106,6 +128,11 @@ export class HomeRanges {
       hasChanged ||= this.#isNeighbour(node)
     }
     if (hasChanged) this.#compute(now)
+  }
+
+  #reportPresence(settledAt: Millis): void {
+    const up = this.#neighbours.filter(({ id }) => !this.#down.has(id) && !this.#skipped.has(id))
+    this.#presenceChanged(up, settledAt)
   }
 
   #isNeighbour(node: NodeId): boolean {
@@ -155,6 +182,8 @@ interface Part {
  *
  * A part is dropped as soon as this node cannot be among its N nearest, so the work is proportional to the ranges found.
  *
+ * If all N homes of a range run on one machine, the range is divided further by the nearest node elsewhere, its outsider.
+ *
  * Among random nodes a few dozen ranges are usual. Two nodes that share many bits cut the space around them into many ranges, because which
  * of them is the N-th alternates with the next bit of the key. An attacker who chooses node ids could make a million. So there is a limit.
  * Keys beyond it are not compared here: reads repair them, and nothing of them is dropped.
@@ -162,12 +191,15 @@ interface Part {
 export class XorRanges implements Ranges {
   readonly #self: NodeId
   readonly #nodes: readonly PositionedNode[]
+  readonly #machines: ReadonlyMap<NodeId, string>
   readonly #ranges = new Map<number, readonly Range[]>()
+  readonly #withOutsider = new Map<number, readonly Range[]>()
 
   /** @param neighbours the nodes known near this one, itself among them */
   constructor(self: NodeId, neighbours: readonly Neighbour[]) {
     this.#self = self
     this.#nodes = neighbours.map(({ id, position }) => ({ id, word: firstWord(position) }))
+    this.#machines = new Map(neighbours.map(({ id, machine = id }) => [id, machine]))
   }
 
   of(n: number): readonly Range[] {
@@ -183,34 +215,67 @@ export class XorRanges implements Ranges {
     return this.#nodes.length > SURVEYED_NODES ? this.of(n) : this.#find(n, () => true)
   }
 
+  outsiderOf(n: number, key: Key): NodeId | undefined {
+    let ranges = this.#withOutsider.get(n)
+    if (ranges === undefined) {
+      ranges = this.of(n).filter(({ outsider }) => outsider !== undefined)
+      this.#withOutsider.set(n, ranges)
+    }
+    return ranges.find(({ prefix, bits }) => inRegion(regionOf(prefix, bits), positionOf(key)))?.outsider
+  }
+
   /** @param isWanted whether ranges with these homes are wanted. Also called with the candidates of an undecided part, to prune it. */
   #find(n: number, isWanted: (homes: readonly NodeId[]) => boolean): readonly Range[] {
     const found: Range[] = []
-    this.#split({ prefix: 0, bits: 0, nearer: [], open: this.#nodes }, n, found, isWanted)
+    const crowds = this.#crowds(n)
+    const mayBeOn = (crowd: ReadonlySet<NodeId>, { nearer, open }: Part): boolean =>
+      nearer.every((id) => crowd.has(id)) &&
+      nearer.length + open.filter(({ id }) => crowd.has(id)).length >= n
+    const hasWanted = ({ nearer, open }: Part): boolean =>
+      isWanted(nearer) || isWanted(open.map(({ id }) => id))
+    const isFull = (): boolean => found.length >= MAX_RANGES
+    const mayHaveWanted = (part: Part): boolean =>
+      !isFull() && (hasWanted(part) || crowds.some((crowd) => mayBeOn(crowd, part)))
+    this.#split({ prefix: 0, bits: 0, nearer: [], open: this.#nodes }, n, mayHaveWanted, (range) => {
+      const crowd = crowds.find((crowd) => range.homes.every((id) => crowd.has(id)))
+      if (crowd === undefined) return void (isWanted(range.homes) && found.push(range))
+      const { prefix, bits, homes } = range
+      let open: readonly PositionedNode[] = this.#nodes.filter(({ id }) => !crowd.has(id))
+      for (let at = 0; at < bits; at++) {
+        const [near, far] = splitByBit(open, at, (prefix >>> (bits - 1 - at)) & 1)
+        open = near.length > 0 ? near : far
+      }
+      const isNeeded = (part: Part): boolean => !isFull() && hasWanted(part)
+      this.#split({ prefix, bits, nearer: homes, open }, n + 1, isNeeded, (part) => {
+        const outsider = part.homes.find((id) => !crowd.has(id)) as NodeId
+        if (isWanted(part.homes)) found.push({ ...part, outsider })
+      })
+    })
     return found
   }
 
-  #split(
-    { prefix, bits, nearer, open }: Part,
-    n: number,
-    found: Range[],
-    isWanted: (homes: readonly NodeId[]) => boolean
-  ): void {
+  /** The nodes of each machine that could be all `n` homes of a key, although there are other machines. */
+  #crowds(n: number): ReadonlySet<NodeId>[] {
+    const machines = Map.groupBy(this.#machines.keys(), (id) => this.#machines.get(id))
+    if (n < 2 || machines.size < 2) return []
+    return [...machines.values()].filter(({ length }) => length >= n).map((nodes) => new Set(nodes))
+  }
+
+  #split(part: Part, n: number, isNeeded: (part: Part) => boolean, found: (range: Range) => void): void {
+    const { prefix, bits, nearer, open } = part
     const need = n - nearer.length
-    if (found.length >= MAX_RANGES) return
-    if (!isWanted(nearer) && !isWanted(open.map(({ id }) => id))) return
+    if (!isNeeded(part)) return
     if (open.length <= need || need === 0 || bits === REGION_BITS) {
       const homes = [...nearer, ...this.#nearestOf(open, prefix, bits).slice(0, need)]
-      if (isWanted(homes)) found.push({ prefix, bits, homes: homes.sort() })
-      return
+      return found({ prefix, bits, homes: homes.sort() })
     }
     for (const bit of [0, 1]) {
       const [near, far] = splitByBit(open, bits, bit)
-      const part = { prefix: 2 * prefix + bit, bits: bits + 1 }
-      if (near.length >= need) this.#split({ ...part, nearer, open: near }, n, found, isWanted)
+      const half = { prefix: 2 * prefix + bit, bits: bits + 1 }
+      if (near.length >= need) this.#split({ ...half, nearer, open: near }, n, isNeeded, found)
       else {
         const certain = [...nearer, ...near.map(({ id }) => id)]
-        this.#split({ ...part, nearer: certain, open: far }, n, found, isWanted)
+        this.#split({ ...half, nearer: certain, open: far }, n, isNeeded, found)
       }
     }
   }
@@ -219,7 +284,7 @@ export class XorRanges implements Ranges {
   // stands for all its keys. If that is wrong for a key, it is compared with one node that is not a home, and nothing is lost.
   #nearestOf(open: readonly PositionedNode[], prefix: number, bits: number): NodeId[] {
     const start = prefix * 2 ** (32 - bits)
-    return [...open].sort((a, b) => ((a.word ^ start) >>> 0) - ((b.word ^ start) >>> 0)).map(({ id }) => id)
+    return nearestTo(start, open, ({ word }) => word).map(({ id }) => id)
   }
 }
 
@@ -235,8 +300,13 @@ function splitByBit(
   return [near, far]
 }
 
-function firstWord(position: Uint8Array): number {
+export function firstWord(position: Uint8Array): number {
   return new DataView(position.buffer, position.byteOffset, position.byteLength).getUint32(0)
+}
+
+/** The nodes by their distance from a position, as far as the first 32 bits tell. */
+export function nearestTo<T>(word: number, nodes: readonly T[], wordOf: (node: T) => number): T[] {
+  return nodes.toSorted((a, b) => ((wordOf(a) ^ word) >>> 0) - ((wordOf(b) ^ word) >>> 0))
 }
 
 const KEY_SPACE_END = 2 ** 32

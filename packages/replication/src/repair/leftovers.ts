@@ -14,6 +14,9 @@
 //   5. Are the same nodes still its homes?
 // Then the copy is dropped, in one write with its index entry.
 //
+// The additional copies of an outsider (home-ranges.ts) are checked as seldom as purgeable ones, and stay unless they are superseded. Homes
+// that do not know of the outsider would never send it a deletion.
+//
 // A node that leaves the overlay cannot wait for any of that. All its copies are leftovers, and go to the nearest nodes that are up.
 import {
   COMPARED_REGIONS,
@@ -187,11 +190,17 @@ export class Leftovers {
   }
 
   #findPurgeable(): void {
-    const { trees, options, wall } = this.#init
+    const { self, trees, options, wall } = this.#init
     const goneBy = Math.floor((wall() - options.graceMs) / 1_000)
     for (const n of trees.nValues) {
-      const own = (this.#ranges?.of(n) ?? []).map(({ prefix, bits }) => regionOf(prefix, bits))
-      this.#planListings(n, [...new Set(own)], goneBy)
+      const own = (asOutsider: boolean): Region[] => {
+        const ranges = (this.#ranges?.of(n) ?? []).filter(
+          ({ outsider }) => (outsider === self) === asOutsider
+        )
+        return [...new Set(ranges.map(({ prefix, bits }) => regionOf(prefix, bits)))]
+      }
+      this.#planListings(n, own(false), goneBy)
+      this.#planListings(n, own(true))
     }
   }
 
@@ -254,7 +263,7 @@ export class Leftovers {
 
   // If some homes are down, the others are still given what they lack. The copy is dropped only when all homes have it.
   #askHomes(candidate: Candidate, homes: readonly NodeId[], up: readonly NodeId[], down: number): void {
-    const { replica, vouching, standings, isPurgeable, isVisitor } = this.#init
+    const { self, replica, vouching, standings, isPurgeable, isVisitor } = this.#init
     const { key, n } = candidate
     replica.read(key, {
       refused: () => this.#done(),
@@ -264,6 +273,7 @@ export class Leftovers {
         vouching.askAll(up, down, n, key, record, (confirmation) => {
           if (confirmation === 'no' || down > 0) return this.#done()
           const isReserve = confirmation === 'yes' && !candidate.isPurgeable && !isVisitor()
+          if (isReserve && this.#ranges?.outsiderOf?.(n, key) === self) return this.#done()
           if (isReserve && !homes.every((home) => standings.hasProved(home))) return this.#done()
           this.#confirmHomes(candidate, homes, record)
         })

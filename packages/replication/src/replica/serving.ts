@@ -14,6 +14,7 @@ import {
 } from '@halley/model'
 import type { Handoff } from '../hints/handoff.ts'
 import type { Leases } from '../leases/leases.ts'
+import { HOMES_MISSING } from '../repair/outages.ts'
 import { BackgroundQueue, type BackgroundQueueInit } from '../throttle.ts'
 import type { Change } from './copy.ts'
 import { packSums, partsOf, type Sum, sameSum, unpackSums } from './hash-tree.ts'
@@ -37,6 +38,8 @@ export interface ServingInit extends Omit<BackgroundQueueInit, 'serve'> {
   readonly requestBegan: () => void
   /** The record of a copy that is in doubt after a long absence, while the other homes are asked about it (see repair/long-absence.ts). */
   readonly doubted: (key: Key) => ObjectRecord | undefined
+  /** Whether the key may exist at nodes that are missing (see repair/outages.ts). */
+  readonly doubtsAbsence: (key: Key) => boolean
   /** When this database was created, the node returned from its latest long absence, or it last had no room for a copy. */
   readonly since: () => Millis
 }
@@ -101,18 +104,23 @@ export class Serving {
   }
 
   /** Answered by `record`, or `failed`. */
-  #read(from: NodeId, { id, key }: Rpc<'read'>): void {
+  #read(from: NodeId, { id, key, background }: Rpc<'read'>): void {
     const { replica, roles } = this.#init
     replica.read(key, {
       onCopy: ({ record }) =>
         roles.mayRead(from, key, record, (refusal) => {
-          // A node that has handed its copy over must not confirm that there is no object.
-          const failure = this.#init.isVisitor() && isEmptyRecord(record) ? CLOSED : refusal
+          const failure = isEmptyRecord(record) ? this.#whyUnconfirmed(key, background) : refusal
           if (failure !== undefined) this.#answer(from, { type: 'failed', id, failure })
           else this.#answer(from, { type: 'record', id, record, ...(replica.isFull && { full: true }) })
         }),
       refused: (failure) => this.#answer(from, { type: 'failed', id, failure })
     })
+  }
+
+  /** Why this node does not confirm that there is no object. A visitor may have handed its copy over. */
+  #whyUnconfirmed(key: Key, isBackground = false): Failure | undefined {
+    if (this.#init.isVisitor()) return CLOSED
+    return !isBackground && this.#init.doubtsAbsence(key) ? HOMES_MISSING : undefined
   }
 
   /** Answered by `stored` once the copy and its hint are durable, or `failed`. */

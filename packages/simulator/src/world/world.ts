@@ -161,7 +161,7 @@ export class World {
     const { agenda, trace } = this
     this.#sandbox = new Sandbox({ handle, rejecting, handling: options.handling, agenda, trace, prng })
     this.overlay = new Overlay(options.overlay)
-    this.#neighbours = new Neighbours(this.overlay, agenda)
+    this.#neighbours = new Neighbours(this.overlay, agenda, this.hosts)
     this.links = new Links(
       options.links,
       this.hosts,
@@ -275,9 +275,12 @@ export class World {
       if (took !== undefined) this.agenda.after(took / 2, () => this.presence.broke(id, peer))
   }
 
-  /** The node hands over what it holds, closes its connections, and never returns. */
-  depart(id: NodeId): void {
-    this.host(id).take({ type: 'placement.leave' })
+  /**
+   * The node hands over what it holds, closes its connections, and never returns.
+   * @param forGood its operator has asked for that
+   */
+  depart(id: NodeId, forGood = false): void {
+    this.host(id).take({ type: 'placement.leave', forGood })
   }
 
   /** An operator asks the node `asked` to remove `member` from the ring. Nothing happens if `asked` is down. */
@@ -369,7 +372,7 @@ export class World {
       case 'message.send':
         return this.#send(host.id, effect.to, effect.message)
       case 'placement.find':
-        return this.#locate(host, effect.key)
+        return this.#locate(host, effect.key, effect.isFull)
       case 'storage.load':
         return host.disk.load(effect.key, (found) =>
           host.answer(life, loaded(effect.key, found, host.disk.index.markOf(effect.key)))
@@ -451,7 +454,7 @@ export class World {
       case 'placement.explore':
         return this.#roles.lookAround(host)
       case 'placement.left':
-        return void this.agenda.after(0, () => this.close(host.id, true))
+        return void this.agenda.after(CLOSING_MS, () => this.close(host.id, true))
       case 'membership.gone':
         return this.#retire(host)
       case 'owned.refused':
@@ -536,9 +539,15 @@ export class World {
     host.take({ type: 'message.received', from, message })
   }
 
-  #locate(host: Host, key: Key): void {
+  #locate(host: Host, key: Key, isFull?: boolean): void {
     const { life, id } = host
-    const found = this.overlay.lookup(id, key, this.agenda.now, (from, to) => this.#roundTrip(from, to))
+    const found = this.overlay.lookup(
+      id,
+      key,
+      this.agenda.now,
+      (from, to) => this.#roundTrip(from, to),
+      isFull
+    )
     this.agenda.after(found.tookMs, () => {
       if (life !== host.life) return
       this.trace.add(id, { type: 'located', key, list: found.list, tookMs: found.tookMs })
@@ -557,6 +566,9 @@ export class World {
 
 /** How long a disk takes to read one page of an index. */
 const LISTING_MS = 1
+
+/** How long a node that has handed over lets its last messages travel. A real connection delivers them before it closes. */
+const CLOSING_MS = 300
 
 /** How long a node that has left the ring stays up. */
 const RETIRING_MS = 2_000

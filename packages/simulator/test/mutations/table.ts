@@ -346,9 +346,9 @@ const REPLICATION: readonly Mutation[] = [
     what: 'never renews a preference list',
     caughtBy: 1,
     file: 'replication/src/preference-lists.ts',
-    find: 'const { waiting, ...version } = this.#lookups.get(key) ?? { ...this.#version, waiting: [] }',
+    find: 'const { waiting, changes, arrivals } = this.#lookups.get(key) ?? { ...this.#version, waiting: [] }',
     replace:
-      'const { waiting, ...version } = this.#lookups.get(key) ?? { ...this.#version, waiting: [] }; if (this.#cache.get(key) !== undefined) return'
+      'const { waiting, changes, arrivals } = this.#lookups.get(key) ?? { ...this.#version, waiting: [] }; if (this.#cache.get(key) !== undefined) return'
   },
   {
     what: 'reads no other copy although the node that handed a get over knows more',
@@ -683,8 +683,8 @@ const ABSENCE: readonly Mutation[] = [
     what: 'never compares its copies again with a home that was down for long',
     caughtBy: 'back-while-the-others-vouched.txt',
     file: 'replication/src/repair/home-ranges.ts',
-    find: 'if (this.#skipped.delete(node) && this.#isNeighbour(node))',
-    replace: 'if (this.#skipped.has(node) && !this.#isNeighbour(node))'
+    find: 'if (wasSkipped) this.#returnAt ??= now + BATCH_MS',
+    replace: 'if (wasSkipped) this.#skipped.add(node)'
   },
   {
     what: 'probes dead nodes although nothing needs them',

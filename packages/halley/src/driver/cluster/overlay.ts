@@ -2,6 +2,7 @@
 import { every } from '@halley/clock'
 import type { Network } from '@halley/network'
 import type { Input } from '@halley/node'
+import { HalleyError } from '@halley/requests'
 import type { UntimedEvent } from '../../health/event-monitor.ts'
 
 /** Nodes often join and leave in bursts, and each change makes the node compute its ranges again. */
@@ -24,7 +25,7 @@ export class Neighbours {
   check(): void {
     const neighbours = this.#network.neighbours()
     const found = neighbours
-      .map(({ id }) => id)
+      .map(({ id, machine }) => `${id} ${machine}`)
       .sort()
       .join(' ')
     if (found === this.#reported) return
@@ -45,6 +46,12 @@ export const PROBATION_ENDED: UntimedEvent = {
   level: 'info',
   event: 'probation-ended',
   message: 'this node stores its share of the objects from now on'
+}
+
+/** The error of a `stop` that was to leave for good. */
+export function handoverError(left: number): HalleyError {
+  const message = `the node has stopped, but no other has taken ${left} of its copies and memberships of groups`
+  return new HalleyError('HANDOVER_INCOMPLETE', message, { left })
 }
 
 export function handoverFailed(left: number): UntimedEvent {

@@ -206,6 +206,13 @@ export function storeUptime(storage: Storage, uptime: UptimeRecord): void {
     .catch((error: unknown) => failureOf(error))
 }
 
+/** For a database that is a copy. Its node may begin another cluster, and must not wait for the homes of this one. */
+export async function forgetOutages(storage: Storage): Promise<void> {
+  const { outages, ...uptime } = readUptime(storage) ?? {}
+  if (outages !== undefined)
+    await storage.write([{ space: 'meta', key: FULL_UPTIME_KEY, value: Buffer.from(JSON.stringify(uptime)) }])
+}
+
 const UPTIME_KEY = new TextEncoder().encode('attendance')
 
 /** The whole uptime record as JSON. Earlier versions accept only 16 bytes under `UPTIME_KEY`. */

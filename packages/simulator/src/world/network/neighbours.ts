@@ -11,14 +11,17 @@ const WATCHING_MS: Millis = 1_000
 interface Neighbour {
   readonly id: NodeId
   readonly position: Uint8Array
+  readonly machine: string
 }
 
 export class Neighbours {
   readonly #overlay: Overlay
   readonly #agenda: Agenda
+  readonly #hosts: ReadonlyMap<NodeId, Host>
   readonly #neighbours = new Map<NodeId, Neighbour>()
 
-  constructor(overlay: Overlay, agenda: Agenda) {
+  constructor(overlay: Overlay, agenda: Agenda, hosts: ReadonlyMap<NodeId, Host>) {
+    this.#hosts = hosts
     this.#overlay = overlay
     this.#agenda = agenda
   }
@@ -45,7 +48,11 @@ export class Neighbours {
   }
 
   #neighbour(id: NodeId): Neighbour {
-    const known = this.#neighbours.get(id) ?? { id, position: Buffer.from(sha256(id), 'hex') }
+    const known = this.#neighbours.get(id) ?? {
+      id,
+      position: Buffer.from(sha256(id), 'hex'),
+      machine: this.#hosts.get(id)?.address ?? id
+    }
     this.#neighbours.set(id, known)
     return known
   }

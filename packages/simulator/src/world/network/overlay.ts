@@ -127,11 +127,11 @@ export class Overlay {
     return table.listed
   }
 
-  /** `node` looks up the k nodes nearest to a key. The nodes that it asks learn of it. */
-  lookup(node: NodeId, key: Key, now: Millis, roundTrip: RoundTrip): Lookup {
+  /** `node` looks up the k nodes nearest to a key. The nodes that it asks learn of it. With `isFull`, it trusts no region. */
+  lookup(node: NodeId, key: Key, now: Millis, roundTrip: RoundTrip, isFull = false): Lookup {
     const position = this.#positionOf(key)
     const { refreshMs } = this.#options
-    if (refreshMs === undefined) return this.#walk(node, position, now, roundTrip)
+    if (refreshMs === undefined || isFull) return this.#walk(node, position, now, roundTrip)
     const { regions } = this.#table(node)
     const known = this.#known(node, position, now, roundTrip)
     const age = now - knownSince(regions, position, this.#within(position, known))

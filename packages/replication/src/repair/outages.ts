@@ -1,0 +1,330 @@
+// Remembers when all homes of some keys went away together, so that this node does not confirm that those keys are free. The overlay
+// forgets a silent node within a minute, and a node that restarts knows only those that it has met since.
+//
+// At each change of its neighbours, the node keeps the former homes as a view. The view is open until the node has caught up, that is, until
+// it has compared its copies with the new homes. A home that goes meanwhile may have passed nothing on, and is missing from that view:
+//
+//   stayed ──goes while the view is open──► missing ──returns──► returned, and the view opens again
+//                                              └──has handed over, or a neighbour knows better──► replaced
+//
+// A key is in doubt while all its N homes in some view are missing, and the outsider too if they share a machine (home-ranges.ts).
+// So nodes that fail one after the other leave no doubt.
+//
+// After a restart, all homes of the last view are missing. Any W of them may have outlasted this node and acknowledged writes, so at first W
+// missing nodes near a key are enough for a doubt.
+//
+// A node that was off or cut off cannot tell which of its missing homes were replaced meanwhile. It asks the neighbours that were not with it.
+import {
+  type Deadline,
+  type Failure,
+  type Key,
+  LruMap,
+  type Message,
+  type Millis,
+  type NodeId,
+  positionOf,
+  type Quorum,
+  REPLICAS
+} from '@halley/model'
+import { firstWord, type Neighbour, nearestTo } from './home-ranges.ts'
+
+export interface OutagesOptions {
+  /** Milliseconds for which the keys of homes that went away together are not reported as free. */
+  readonly outageMs: number
+}
+
+/** The first 32 bits of a node's position. They also serve as its name here. */
+type Word = number
+
+type Fate = 'stayed' | 'missing' | 'returned' | 'replaced'
+
+/** What a node keeps on its disk. */
+export interface StoredOutages {
+  readonly homes: readonly Word[]
+  readonly machines: readonly (readonly [Word, string])[]
+  readonly views: readonly {
+    readonly at: Millis
+    readonly isOpen: boolean
+    readonly homes: readonly (readonly [Word, Fate])[]
+  }[]
+}
+
+export interface OutagesInit {
+  readonly self: NodeId
+  readonly options: OutagesOptions & { readonly quorum: Quorum }
+  readonly stored: StoredOutages | undefined
+  /** Whether this node has yet to compare its copies with new homes. */
+  readonly isCatchingUp: () => boolean
+  readonly now: () => Millis
+  readonly wall: () => Millis
+  readonly send: (to: NodeId, message: Message) => void
+  /** `stored` has changed. */
+  readonly changed: () => void
+}
+
+interface View {
+  /** When these nodes ceased to be the homes, by the wall clock. */
+  readonly at: Millis
+  readonly homes: Map<Word, Fate>
+  /** When the view closes at the earliest. Undefined once it is closed. */
+  closesAt: Millis | undefined
+}
+
+/** A view has this many nodes, the nearest to this one. Readers ask it only for keys near it. */
+const VIEW_NODES = 64
+const VIEWS = 64
+
+/** Changes within this time share a view. */
+const TOGETHER_MS = 250
+
+/** How often an open view is checked, and for how long. Under constant churn a node may never catch up. */
+const OPEN_MS = { every: 1_000, most: 600_000 }
+
+/** For this long after a restart, W missing nodes are enough for a doubt. */
+const RESTART_MS = 600_000
+
+/** Only the nearest neighbours are asked, because they have known the same nodes. */
+const ADVISERS = 10
+
+/** A neighbour must have been there this much longer than a view, since its answer takes time. */
+const TRANSIT_MS = 1_000
+
+/** A node's answer to a read of a key in doubt, of which it has no copy. */
+export const HOMES_MISSING: Failure = {
+  code: 'READ_QUORUM_UNMET',
+  message:
+    'no node that answered knows the object, but nodes that may hold it have stopped and are not back yet'
+}
+
+/** A notice is a `failed` that answers nothing, which every release ignores (docs/internals/wire.md). */
+function notice(kind: 'left' | 'ask' | 'tell', details?: Record<string, string | number>): Message {
+  return {
+    type: 'failed',
+    id: 0,
+    failure: { code: HOMES_MISSING.code, message: kind, ...(details && { details }) }
+  }
+}
+
+/** The sender has handed over all that it held. */
+export const LEFT_NOTICE = notice('left')
+
+export class Outages {
+  readonly #init: OutagesInit
+  #views: View[] = []
+  /** The homes that are up, the nearest first. Undefined until the first report. */
+  #present: readonly { readonly id: NodeId; readonly word: Word }[] | undefined
+  /** The nodes of recent views. A node that leaves is no neighbour any more when it says so. */
+  readonly #words = new LruMap<NodeId, Word>(4 * VIEW_NODES)
+  /** The machines of the nodes in the views. */
+  #machines: ReadonlyMap<Word, string>
+  /** Nodes that have handed over, and have not come back since. */
+  readonly #left = new LruMap<Word, true>(VIEW_NODES)
+  /** The homes before the restart, until a neighbour shows that the network has kept running. */
+  #restart: View | undefined
+  /** Since when this node has been among the others, without the doubts of a restart. */
+  #inTouchAt: Millis | undefined
+  #storedText = ''
+
+  constructor(init: OutagesInit) {
+    this.#init = init
+    this.#machines = new Map(init.stored?.machines)
+  }
+
+  /**
+   * The homes that are up have changed.
+   * @param settledAt when a stand-in begins to take the place of a node that has just gone
+   */
+  update(neighbours: readonly Neighbour[], settledAt: Millis): void {
+    const { self, now, send } = this.#init
+    const before = this.#present
+    const all = neighbours.map(({ id, position, machine = id }) => ({
+      id,
+      machine,
+      word: firstWord(position)
+    }))
+    const own = all.find(({ id }) => id === self)?.word ?? this.#words.get(self) ?? 0
+    const present = nearestTo(own, all, ({ word }) => word)
+    this.#present = present
+    const near = present.slice(0, VIEW_NODES)
+    for (const { id, word } of near) this.#words.set(id, word)
+    const closesAt = Math.max(settledAt, now() + OPEN_MS.every)
+    const former = before?.slice(0, VIEW_NODES).map(({ word }) => word)
+    if (former === undefined) this.#restore(closesAt)
+    else if (former.join() !== near.map(({ word }) => word).join()) this.#open(former, closesAt)
+    const arrivals = near.filter(({ word }) => !former?.includes(word))
+    for (const { word } of arrivals) this.#left.delete(word)
+    const up = new Set([own, ...present.map(({ word }) => word)])
+    for (const view of this.#views) this.#follow(view, up)
+    const earlier = [...this.#machines].filter(([word]) => this.#views.some(({ homes }) => homes.has(word)))
+    this.#machines = new Map([...earlier, ...near.map(({ word, machine }) => [word, machine] as const)])
+    this.#noteInTouch()
+    for (const { id, word } of arrivals.filter((node) => near.indexOf(node) < ADVISERS))
+      if (id !== self && this.#views.some((view) => this.#mayAdvise(word, view))) send(id, notice('ask'))
+    this.#store()
+  }
+
+  /** Whether an object under this key may exist at nodes that are missing. */
+  doubts(key: Key): boolean {
+    const { n, w } = this.#init.options.quorum
+    const listOf = ({ homes }: View): Word[] =>
+      nearestTo(positionOf(key).high, [...homes.keys()], (word) => word)
+    const restart = this.#isRestarting ? this.#restart : undefined
+    const near = restart === undefined ? [] : listOf(restart).slice(0, REPLICAS)
+    if (near.filter((word) => restart?.homes.get(word) === 'missing').length >= w) return true
+    return this.#views.some((view) => {
+      if (!this.#isOutage(view)) return false
+      const list = listOf(view)
+      const machine = this.#machines.get(list[0] as Word)
+      const elsewhere = n > 1 ? list.findIndex((word) => this.#machines.get(word) !== machine) : -1
+      return list.every((word, at) => (at >= n && at !== elsewhere) || view.homes.get(word) === 'missing')
+    })
+  }
+
+  /** Returns false if the message is no notice about outages. */
+  receive(from: NodeId, message: Message): boolean {
+    if (message.type !== 'failed' || message.id !== 0 || message.failure.code !== HOMES_MISSING.code)
+      return false
+    const { message: kind, details } = message.failure
+    const word = this.#words.get(from)
+    if (kind === 'ask') this.#tell(from)
+    else if (word !== undefined && kind === 'left') {
+      this.#left.set(word, true)
+      for (const { homes } of this.#views) if (homes.get(word) === 'missing') homes.set(word, 'replaced')
+    } else if (word !== undefined && kind === 'tell')
+      this.#told(word, Number(details?.inTouchMs), String(details?.homes).split(' ').map(Number))
+    this.#store()
+    return true
+  }
+
+  /** Undefined before the first report of neighbours. */
+  get stored(): StoredOutages | undefined {
+    if (this.#present === undefined) return undefined
+    return {
+      homes: this.#present.slice(0, VIEW_NODES).map(({ word }) => word),
+      machines: [...this.#machines],
+      views: this.#views
+        .filter((view) => missingIn(view).length > 0)
+        .map(({ at, closesAt, homes }) => ({ at, isOpen: closesAt !== undefined, homes: [...homes] }))
+    }
+  }
+
+  deadline(): Deadline | undefined {
+    let at: Millis | undefined
+    for (const { closesAt } of this.#views)
+      if (closesAt !== undefined) at = Math.min(at ?? closesAt, closesAt)
+    return at === undefined ? undefined : { at, reason: 'see whether the new homes have caught up' }
+  }
+
+  tick(now: Millis): void {
+    const due = this.#views.filter(({ closesAt }) => closesAt !== undefined && closesAt <= now)
+    if (due.length === 0) return
+    const isCatchingUp = this.#init.isCatchingUp()
+    for (const view of due)
+      view.closesAt = isCatchingUp && this.#ageOf(view) < OPEN_MS.most ? now + OPEN_MS.every : undefined
+    this.#views = this.#views.filter(
+      (view) =>
+        view.closesAt !== undefined || this.#isOutage(view) || (view === this.#restart && this.#isRestarting)
+    )
+    this.#store()
+  }
+
+  // ── views ──
+
+  #restore(closesAt: Millis): void {
+    const { stored } = this.#init
+    if (stored === undefined) return
+    for (const { at, isOpen, homes } of stored.views)
+      this.#views.push({ at, homes: new Map(homes), closesAt: isOpen ? closesAt : undefined })
+    const homes = new Map(stored.homes.map((word): [Word, Fate] => [word, 'missing']))
+    this.#restart = { at: this.#init.wall(), homes, closesAt }
+    this.#views.push(this.#restart)
+  }
+
+  #open(homes: readonly Word[], closesAt: Millis): void {
+    const latest = this.#views.at(-1)
+    if (latest?.closesAt !== undefined && latest !== this.#restart && this.#ageOf(latest) < TOGETHER_MS) {
+      latest.closesAt = Math.max(latest.closesAt, closesAt)
+      return
+    }
+    this.#views.push({
+      at: this.#init.wall(),
+      homes: new Map(homes.map((word) => [word, 'stayed'])),
+      closesAt
+    })
+    if (this.#views.length <= VIEWS) return
+    const harmless = this.#views.findIndex((view) => !this.#isOutage(view))
+    this.#views.splice(Math.max(0, harmless), 1)
+  }
+
+  #follow(view: View, up: ReadonlySet<Word>): void {
+    const isOpen = view.closesAt !== undefined
+    for (const [word, fate] of view.homes) {
+      if (fate === 'missing' && up.has(word)) {
+        view.homes.set(word, 'returned')
+        view.closesAt = Math.max(view.closesAt ?? 0, this.#init.now() + OPEN_MS.every)
+      } else if (isOpen && fate !== 'replaced' && !up.has(word))
+        view.homes.set(word, this.#left.get(word) ? 'replaced' : 'missing')
+    }
+  }
+
+  /** Whether enough homes are missing that some key may have lost all. */
+  #isOutage(view: View): boolean {
+    const { quorum, outageMs } = this.#init.options
+    return missingIn(view).length >= quorum.n && this.#ageOf(view) < outageMs
+  }
+
+  get #isRestarting(): boolean {
+    const { quorum, outageMs } = this.#init.options
+    const view = this.#restart
+    if (view === undefined) return false
+    if (missingIn(view).length < quorum.w || this.#ageOf(view) >= Math.min(RESTART_MS, outageMs))
+      this.#restart = undefined
+    return this.#restart !== undefined
+  }
+
+  #ageOf({ at }: View): Millis {
+    return this.#init.wall() - at
+  }
+
+  #store(): void {
+    const text = JSON.stringify(this.stored)
+    if (text === this.#storedText) return
+    this.#storedText = text
+    this.#init.changed()
+  }
+
+  // ── asking the neighbours ──
+
+  /** A node that has stayed throughout has seen no more than this one. */
+  #mayAdvise(word: Word, view: View): boolean {
+    const isDoubtful = this.#isOutage(view) || (view === this.#restart && this.#isRestarting)
+    return isDoubtful && view.homes.get(word) !== 'stayed'
+  }
+
+  #noteInTouch(): void {
+    const { self, now } = this.#init
+    if (!this.#isRestarting && this.#present?.some(({ id }) => id !== self)) this.#inTouchAt ??= now()
+  }
+
+  /** Names the homes that this node has or misses. It has seen all others replaced, or they went before it came. */
+  #tell(to: NodeId): void {
+    const { now, send } = this.#init
+    this.#noteInTouch()
+    if (this.#inTouchAt === undefined) return
+    const homes = new Set([...this.#views.flatMap(missingIn), ...(this.stored?.homes ?? [])])
+    send(to, notice('tell', { inTouchMs: now() - this.#inTouchAt, homes: [...homes].join(' ') }))
+  }
+
+  #told(by: Word, inTouchMs: Millis, homes: readonly Word[]): void {
+    for (const view of this.#views) {
+      if (!this.#mayAdvise(by, view) || !(inTouchMs > this.#ageOf(view) + TRANSIT_MS)) continue
+      if (view === this.#restart) this.#restart = undefined
+      for (const word of missingIn(view)) if (!homes.includes(word)) view.homes.set(word, 'replaced')
+    }
+    this.#noteInTouch()
+  }
+}
+
+function missingIn({ homes }: View): Word[] {
+  return [...homes.keys()].filter((word) => homes.get(word) === 'missing')
+}

@@ -1,0 +1,87 @@
+// When a node doubts that a key is free, and when it ceases to.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { DEFAULT_QUORUM, type Message, positionOf } from '@halley/model'
+import { LEFT_NOTICE, Outages, type StoredOutages } from '../src/repair/outages.ts'
+
+const DAY = 24 * 3_600_000
+
+/** A node among A to G, which are nearest to the key in this order. */
+class Observer {
+  readonly sent: Message[] = []
+  isCatchingUp = false
+  readonly outages: Outages
+  #now = 0
+
+  constructor(self: string, up: string, stored?: StoredOutages) {
+    this.outages = new Outages({
+      self,
+      options: { quorum: DEFAULT_QUORUM, outageMs: DAY },
+      stored,
+      isCatchingUp: () => this.isCatchingUp,
+      now: () => this.#now,
+      wall: () => this.#now,
+      send: (_, message) => this.sent.push(message),
+      changed: () => {}
+    })
+    this.sees(up)
+  }
+
+  /** Only these nodes are up, for some time. */
+  sees(up: string, ms = 5_000): this {
+    const neighbours = [...up].map((id) => {
+      const position = Buffer.alloc(32)
+      position.writeUInt32BE((positionOf('key').high ^ id.charCodeAt(0)) >>> 0)
+      return { id, position }
+    })
+    this.outages.update(neighbours, this.#now)
+    this.#now += ms
+    this.outages.tick(this.#now)
+    return this
+  }
+
+  get doubts(): boolean {
+    return this.outages.doubts('key')
+  }
+}
+
+test('homes that go one after the other leave a doubt only if the node has not caught up in between', () => {
+  for (const isCatchingUp of [false, true]) {
+    const node = Object.assign(new Observer('D', 'ABCDE'), { isCatchingUp })
+    assert.equal(node.sees('BCDE').sees('CDE').sees('DE').doubts, isCatchingUp)
+  }
+})
+
+test('a doubt ends after a day, or when one home has returned for long enough', () => {
+  const outage = (): Observer => new Observer('D', 'ABCDE').sees('DE')
+  assert.equal(outage().sees('DE', DAY - 10_000).doubts, true)
+  assert.equal(outage().sees('DE', DAY).doubts, false)
+  assert.equal(outage().sees('ADE', 0).sees('DE').doubts, true)
+  assert.equal(outage().sees('ADE').sees('DE').doubts, false)
+})
+
+test('a home that has handed over is not missed, whether it says so before or after it goes', () => {
+  const [before, after] = [new Observer('D', 'ABCDE'), new Observer('D', 'ABCDE').sees('DE')]
+  for (const node of [before, after]) node.outages.receive('A', LEFT_NOTICE)
+  assert.deepEqual([before.sees('DE').doubts, after.doubts], [false, false])
+})
+
+test('after a restart, W missing nodes leave a doubt for ten minutes', () => {
+  const { stored } = new Observer('A', 'ABCDE').outages
+  assert.equal(new Observer('A', 'ABCD', stored).doubts, false)
+  const node = new Observer('A', 'ABC', stored)
+  assert.deepEqual([node.doubts, node.sees('ABC', 600_000).doubts], [true, false])
+})
+
+test('after a restart, a node believes a neighbour that was there before, and not one that has just come', () => {
+  const { stored } = new Observer('D', 'ABCD').outages
+  for (const [ms, doubts] of [
+    [60_000, false],
+    [0, true]
+  ] as const) {
+    const [node, neighbour] = [new Observer('D', 'DEF', stored), new Observer('E', 'EF').sees('DEF', ms)]
+    neighbour.outages.receive('D', node.sent[0] as Message)
+    node.outages.receive('E', neighbour.sent[0] as Message)
+    assert.equal(node.doubts, doubts)
+  }
+})
