@@ -19,8 +19,6 @@ export interface Job {
   readonly minutes: number
   /** The test files that the command runs. A step has none, and its exit code is its verdict. */
   readonly files?: readonly string[]
-  /** Whether no other job may run beside it. */
-  readonly needsQuiet?: boolean
   /** Returns why the job cannot run on this machine, if so. */
   readonly skip?: () => string | undefined
 }

@@ -21,7 +21,7 @@ export async function sideBySide(
   run: (job: Job) => Promise<void>
 ): Promise<void> {
   const running = new Set<Promise<unknown>>()
-  for (const job of jobs.filter(({ needsQuiet }) => !needsQuiet)) {
+  for (const job of jobs) {
     while (running.size >= CORES) {
       const wasIdle = await Promise.race([idleCores().then((cores) => cores >= 0.5), ...running])
       if (wasIdle === true && running.size < MAX_JOBS) break
@@ -31,7 +31,6 @@ export async function sideBySide(
     running.add(ended)
   }
   await Promise.all(running)
-  for (const job of jobs) if (job.needsQuiet && !signal.aborted) await run(job)
 }
 
 /** How many cores are idle during the next sample. A container sees all cores of its host, so the share is scaled to its own. */

@@ -58,9 +58,6 @@ const SLOWEST: readonly string[] = [
   'test/pages/{react,three-nodes}.test.ts'
 ]
 
-/** Files of the release tier whose results depend on how much CPU they get. */
-const QUIET: readonly string[] = []
-
 /** Shows that a file has tests for the release tier (support/release.ts), which it runs besides those of its own tier. */
 const TAGGED = /\[release\]['"`]|\bforReleaseIf\(/
 
@@ -104,10 +101,10 @@ const ALONE: readonly string[] = [
 const JOB_FILES = { quick: 80, long: 15 }
 
 export function jobsOfTier(tier: Tier): Job[] {
-  const [smoke, slow, slowest, quiet] = [find(SMOKE), find(SLOW), find(SLOWEST), find(QUIET)]
+  const [smoke, slow, slowest] = [find(SMOKE), find(SLOW), find(SLOWEST)]
   const tierOf = (file: string): Tier => {
     if (smoke.has(file)) return 'quick'
-    if (slowest.has(file) || quiet.has(file)) return 'release'
+    if (slowest.has(file)) return 'release'
     return slow.has(file) || isReal(file) ? 'long' : 'quick'
   }
   const all = [...find([ALL])].sort()
@@ -115,7 +112,7 @@ export function jobsOfTier(tier: Tier): Job[] {
   if (tier !== 'release') return inProcesses(own, tier).map((files) => jobOfFiles(files, 'untagged'))
   const tagged = all.filter((file) => !own.includes(file) && TAGGED.test(readFileSync(file, 'utf8')))
   return [
-    ...own.map((file) => ({ ...jobOfFiles([file]), needsQuiet: quiet.has(file) })),
+    ...own.map((file) => jobOfFiles([file])),
     ...inProcesses(tagged, 'long').map((files) => jobOfFiles(files, 'tagged'))
   ]
 }
