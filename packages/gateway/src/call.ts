@@ -2,7 +2,6 @@
 // response), and knows nothing about the transport.
 //
 //   connections/    accept sockets, and enforce the limits on connections and memory
-//                   shortcut.ts offers a request to the fast path before Node's parser sees it
 //   adapters/       turn a request into a Call:    fastify.ts        any HTTP request
 //                                                  fast-path.ts      a repeated simple request
 //                                                  socket-session.ts a message on a WebSocket

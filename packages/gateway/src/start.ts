@@ -163,7 +163,7 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
       answered: (status, seconds) => metrics.answered('page', 'GET', status, seconds),
       onFault
     })
-    serveInOrder(app, connections)
+    serveInOrder(app, connections, app.routing)
     return app
   }
   let pagePort: number | undefined
@@ -191,8 +191,7 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
     const webSockets = new Sockets(app.server, app.routing, endpoint)
     sockets.push(webSockets)
     serveHttp(app, endpoint, webSockets)
-    serveInOrder(app, connections)
-    serveFastPath(app, endpoint)
+    serveInOrder(app, connections, serveFastPath(app, endpoint))
     return app
   }
   const main = create(options.host, http, admin !== undefined)

@@ -95,7 +95,7 @@ test('only a simple get with the same headers bypasses fastify', async (t) => {
     drops: new Incidents(assert.fail),
     notice: assert.fail
   })
-  serveFastPath(app, {
+  const serve = serveFastPath(app, {
     routes: new RouteTable(objectRoutes('/v1/objects/:key', node, node.id)),
     connections,
     metrics: { answered: () => {} },
@@ -107,6 +107,7 @@ test('only a simple get with the same headers bypasses fastify', async (t) => {
     failed: (error) => assert.fail(error as Error),
     onFault: (error) => assert.fail(error as Error)
   })
+  app.server.off('request', app.routing).on('request', serve)
   await app.listen({ port: 0, host: '127.0.0.1' })
   const get = await connected(t, (app.server.address() as AddressInfo).port)
   const isHooked = async (path: string, headers?: Record<string, string>) => {

@@ -32,25 +32,17 @@ export function decodeBodies(app: FastifyInstance): void {
   )
 }
 
-/** @param headers of a request whose Content-Type fastify has accepted @param start where the body begins */
-export function bodyOf(headers: IncomingHttpHeaders, bytes: Buffer | null, start = 0): Body | undefined {
-  if (bytes === null || bytes.length === start) return undefined
+/** @param headers of a request whose Content-Type fastify has accepted */
+export function bodyOf(headers: IncomingHttpHeaders, bytes: Buffer | null): Body | undefined {
+  if (bytes === null || bytes.length === 0) return undefined
   const { kind, unicode } = formatOf(headers)
-  const isPlain = unicode === 'utf-8' && isShortAscii(bytes, start)
-  const text = isPlain ? bytes.toString('latin1', start) : decodeText(bytes.subarray(start), unicode)
+  const text = decodeText(bytes, unicode)
   if (text === undefined) {
     const message = 'the body is not UTF-8; PowerShell sends UTF-8 if Content-Type says charset=utf-8'
     throw new GatewayError('MEDIA_TYPE_UNSUPPORTED', message)
   }
   // A route that expects JSON parses the text whatever its type.
   return { type: kind, text, values: kind === 'code' && !/^\s*[[{]/.test(text) ? 0 : outlineOf(text).values }
-}
-
-/** Such text needs no decoder, which would take longer than this loop. */
-function isShortAscii(bytes: Buffer, start: number): boolean {
-  if (bytes.length - start > 256) return false
-  for (let at = start; at < bytes.length; at++) if ((bytes[at] as number) >= 0x80) return false
-  return true
 }
 
 interface Format {

@@ -1,182 +1,196 @@
-// The adapter for simple requests: gets, small puts and calls of methods. It bypasses fastify and Node's HTTP server
-// (connections/shortcut.ts), which take most of the gateway's CPU time for such a request.
+// The adapter for simple requests: gets, small puts and calls of methods. It takes them from Node's HTTP server and bypasses fastify,
+// which saves about a tenth of the CPU time of a call (`npm run bench -- compare`).
 //
 // The first request for a route on a connection goes through fastify. A later one takes the fast path if its path is simple and it has the
-// same headers (parsing/head-pattern.ts), so that they need not be checked again. It runs the same route, and sends the same answer.
+// same headers, so that they need not be checked again. It runs the same route, and sends the same answer.
+import type { IncomingHttpHeaders, IncomingMessage, RequestListener, ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
 import { steadyMs } from '@halley/clock'
 import type { Source } from '@halley/model'
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { admit } from '../admission/admit.ts'
 import { clientAddress } from '../admission/proxies.ts'
 import { Credential } from '../admission/tokens.ts'
 import type { Answer, Call, Route } from '../call.ts'
-import { type Shortcut, Shortcuts, type Taker } from '../connections/shortcut.ts'
+import { afterDisconnects, isGone } from '../event-loop.ts'
+import { stringify } from '../json-text.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
-import { HeadPattern, requestLineOf } from '../parsing/head-pattern.ts'
 import { REQUEST_ID_HEADER } from '../parsing/request-ids.ts'
 import { needOf } from '../routes/description.ts'
 import { bodyOf } from './bodies.ts'
-import type { Endpoint } from './endpoint.ts'
-import { encodeAnswer } from './raw-answer.ts'
+import { defaultRetryAfter, disconnectSignal, type Endpoint } from './endpoint.ts'
+
+/** A route that has a fast path. */
+interface FastRoute {
+  readonly route: Route
+  /** Matches its simple paths, and captures their parameters. */
+  readonly pattern: RegExp
+  readonly templates: WeakMap<Socket, Template>
+}
 
 /** The last simple request for a route that fastify served on a connection. */
 interface Template extends Pick<Call, 'isVisitor' | 'requireRight'> {
   readonly route: Route
-  readonly pattern: HeadPattern
+  /** Names and values, alternating, as they arrived. */
+  readonly rawHeaders: readonly string[]
+  readonly headers: IncomingHttpHeaders
   readonly credential: Credential
   readonly address: string | undefined
   readonly source: Source
 }
 
+/** A parameter that needs no decoding. */
+const SIMPLE_PARAM = '([\\w.~-]{1,500})'
+
 /** These change how the body arrives, or the form of the answer. */
 const SPECIAL_HEADERS = [REQUEST_ID_HEADER, 'if-none-match', 'transfer-encoding', 'expect']
+
+/** Their values may differ from the template's, because they do not decide whether a request is admitted. */
+const VARYING_HEADER = /^(?:content-length|idempotency-key|halley-(?:after|elapsed|context|proof)|if-match)$/i
 
 /** The headers that every answer has before its route runs. The fast path does not write others, such as those of CORS. */
 const USUAL_HEADERS = `cache-control ${REQUEST_ID_HEADER}`
 
-export function serveFastPath(app: FastifyInstance, endpoint: Endpoint): void {
-  const shortcuts = new Shortcuts(app.server, endpoint.connections)
-  const lines = endpoint.routes.all
-    .filter(({ isFast }) => isFast)
-    .map((route) => ({ route, line: requestLineOf(route.method, route.path) }))
+/** @returns a listener for all requests, which passes those that are not simple to fastify */
+export function serveFastPath(app: FastifyInstance, endpoint: Endpoint): RequestListener {
+  const { connections, routes } = endpoint
+  const fastRoutes = routes.all.filter(({ isFast }) => isFast).map(toFastRoute)
+  const fastRouteOf = ({ method, url = '' }: IncomingMessage) =>
+    fastRoutes.find(({ route, pattern }) => route.method === method && pattern.test(url))
   app.addHook('preHandler', (request, reply, done) => {
-    const shortcut = shortcuts.of(request.socket)
-    const head = shortcut?.headOf(request.raw) ?? ''
-    const { route, line } = lines.find(({ line }) => line.test(head)) ?? {}
-    if (shortcut === undefined || route === undefined || !isSimple(request, reply)) return done()
-    const { headers, body } = request
-    const pattern = new HeadPattern(head, line?.exec(head) as RegExpExecArray, headers, body !== undefined)
-    const [credential, { tokens }] = [Credential.from(headers), endpoint]
-    const path = shortcut.taker instanceof FastPath ? shortcut.taker : new FastPath(endpoint, shortcut)
-    shortcut.taker = path.learn({
-      route,
-      pattern,
-      credential,
-      address: clientAddress(request.ip),
-      source: shortcut.connection.source,
-      ...rightsOf(credential, tokens)
-    })
+    const fast = fastRouteOf(request.raw)
+    if (fast !== undefined && Object.keys(reply.getHeaders()).join(' ') === USUAL_HEADERS) {
+      const template = toTemplate(endpoint, fast.route, request, connections.of(request.socket).source)
+      if (template !== undefined) fast.templates.set(request.socket, template)
+    }
     done()
   })
-}
-
-// A separate function, so that the closures do not keep the request in memory.
-function rightsOf(
-  credential: Credential,
-  tokens: Endpoint['tokens']
-): Pick<Call, 'isVisitor' | 'requireRight'> {
-  return {
-    isVisitor: () => credential.isVisitor(tokens?.()),
-    requireRight: (right) => credential.require(right, tokens?.())
+  const serveOrPass = (template: Template, params: readonly string[], response: ServerResponse): void => {
+    const { req: request } = response
+    const connection = connections.of(request.socket)
+    try {
+      const isWrite = request.method !== 'GET'
+      if (isWrite && isGone(request.socket)) return void request.socket.destroy()
+      // Fastify waits for the rest of the body, and applies the limits meanwhile.
+      const isWhole = !isWrite || request.complete
+      if (!isWhole || !connections.isTrusted(connection) || !isAdmitted(endpoint, template, params))
+        return app.routing(request, response)
+      connections.move(connection, template.source)
+      void serve(endpoint, template, params, response)
+    } catch (error) {
+      connections.fail(connection, error)
+    }
+  }
+  return (request, response) => {
+    for (const { route, pattern, templates } of fastRoutes) {
+      const template = route.method === request.method ? templates.get(request.socket) : undefined
+      const params = template && pattern.exec(request.url as string)?.slice(1)
+      if (template === undefined || params === undefined || !fits(template, request)) continue
+      if (request.method === 'GET') return serveOrPass(template, params, response)
+      return afterDisconnects(() => serveOrPass(template, params, response))
+    }
+    app.routing(request, response)
   }
 }
 
-function isSimple({ headers, body }: FastifyRequest, reply: FastifyReply): boolean {
+function toFastRoute(route: Route): FastRoute {
+  const pattern = new RegExp(`^${route.path.replace(/:\w+/g, () => SIMPLE_PARAM)}$`)
+  return { route, pattern, templates: new WeakMap() }
+}
+
+function toTemplate(
+  { tokens }: Endpoint,
+  route: Route,
+  request: FastifyRequest,
+  source: Source
+): Template | undefined {
+  const { headers, raw, body } = request
+  if (SPECIAL_HEADERS.some((name) => headers[name] !== undefined)) return undefined
+  // An idle connection must not keep large headers in memory.
+  if (raw.rawHeaders.join('').length >= GATEWAY_LIMITS.unchargedBytes) return undefined
+  // Only a body shows that fastify accepts its type.
+  if (body === undefined && headers['content-length'] !== undefined) return undefined
+  const [credential, address] = [Credential.from(headers), clientAddress(request.ip)]
+  const isVisitor = () => credential.isVisitor(tokens?.())
+  const requireRight: Call['requireRight'] = (right) => credential.require(right, tokens?.())
+  return { route, rawHeaders: raw.rawHeaders, headers, credential, address, source, isVisitor, requireRight }
+}
+
+function fits({ rawHeaders: known }: Template, { rawHeaders, headers }: IncomingMessage): boolean {
   return (
-    reply.raw.shouldKeepAlive &&
-    Object.keys(reply.getHeaders()).join(' ') === USUAL_HEADERS &&
-    SPECIAL_HEADERS.every((name) => headers[name] === undefined) &&
-    // Only a body shows that fastify accepts its type.
-    (body !== undefined || (headers['content-length'] ?? '0') === '0')
+    known.length === rawHeaders.length &&
+    known.every(
+      (text, at) => text === rawHeaders[at] || (at % 2 === 1 && VARYING_HEADER.test(known[at - 1]!))
+    ) &&
+    Number(headers['content-length'] ?? 0) < GATEWAY_LIMITS.unchargedBytes
   )
 }
 
-/** Serves one connection, and so one request at a time. */
-class FastPath implements Taker {
-  readonly #endpoint: Endpoint
-  readonly #shortcut: Shortcut
-  #templates: readonly Template[] = []
-  /** Those of the current request. */
-  #template!: Template
-  #headLength = 0
-  #id = ''
-
-  constructor(endpoint: Endpoint, shortcut: Shortcut) {
-    this.#endpoint = endpoint
-    this.#shortcut = shortcut
+function isAdmitted(endpoint: Endpoint, { route, credential }: Template, params: readonly string[]): boolean {
+  try {
+    admit(endpoint, needOf(route.about, '', params), credential)
+    return true
+  } catch {
+    // The request now goes to fastify, where it is refused again and gets its error.
+    return false
   }
+}
 
-  learn(template: Template): this {
-    this.#templates = [template, ...this.#templates.filter(({ route }) => route !== template.route)]
-    return this
-  }
-
-  get isWrite(): boolean {
-    return this.#template.route.method !== 'GET'
-  }
-
-  measure(bytes: Buffer): number {
-    for (const template of this.#templates) {
-      this.#headLength = template.pattern.match(bytes)
-      if (this.#headLength === 0) continue
-      this.#template = template
-      const bodyLength = Number(template.pattern.headers['content-length'] ?? 0)
-      return bodyLength < GATEWAY_LIMITS.unchargedBytes ? this.#headLength + bodyLength : 0
-    }
-    return 0
-  }
-
-  take(bytes: Buffer): boolean {
-    const { connections, nextId } = this.#endpoint
-    const { connection, socket, signal } = this.#shortcut
-    const { route, pattern, credential, address, source, isVisitor, requireRight } = this.#template
-    const { params, headers } = pattern
-    if (!connections.isTrusted(connection)) return false
-    let body: Call['body']
+async function serve(
+  endpoint: Endpoint,
+  template: Template,
+  params: readonly string[],
+  response: ServerResponse
+): Promise<void> {
+  const { connections, metrics, nextId, failed } = endpoint
+  const { route, headers, address, isVisitor, requireRight } = template
+  const { req: request } = response
+  const { socket } = request
+  const { method, about } = route
+  const startMs = steadyMs()
+  const id = nextId()
+  try {
     try {
-      admit(this.#endpoint, needOf(route.about, '', params), credential)
-      if (bytes.length > this.#headLength) body = bodyOf(headers, bytes, this.#headLength)
-    } catch {
-      // The request now goes to fastify, where it is refused again and gets its error.
-      return false
-    }
-    connections.move(connection, source)
-    this.#id = nextId()
-    try {
-      const answer = route.answer({
-        id: this.#id,
-        method: route.method,
-        about: route.about,
+      const body = method === 'GET' ? undefined : bodyOf(headers, request.read())
+      const signal = () => disconnectSignal(response)
+      const call = {
+        id,
+        method,
+        about,
         params,
         query: '',
-        headers,
+        headers: request.headers,
         body,
         address,
         connection: socket,
         isVisitor,
         requireRight,
         signal
-      })
-      Promise.resolve(answer).then(this.#send, this.#fail)
+      }
+      send(endpoint, response, id, await route.answer(call))
     } catch (error) {
-      this.#fail(error)
+      send(endpoint, response, id, failed(error))
     }
-    return true
+    if (!socket.destroyed)
+      metrics.answered(route.path, method, response.statusCode, (steadyMs() - startMs) / 1_000)
+  } catch (error) {
+    connections.fail(connections.of(socket), error)
   }
+}
 
-  readonly #send = (answer: Answer): void => {
-    try {
-      this.#write(answer)
-    } catch (error) {
-      this.#fail(error)
-    }
-  }
-
-  readonly #fail = (error: unknown): void => {
-    try {
-      this.#write(this.#endpoint.failed(error))
-    } catch (fault) {
-      this.#endpoint.connections.fail(this.#shortcut.connection, fault)
-    }
-  }
-
-  #write(answer: Answer): void {
-    const { metrics, isStopping } = this.#endpoint
-    const { path, method } = this.#template.route
-    const isLast = isStopping()
-    const { buffer, length } = encodeAnswer(answer, this.#id, isLast)
-    if (!this.#shortcut.socket.destroyed)
-      metrics.answered(path, method, answer.status, (steadyMs() - this.#shortcut.sinceMs) / 1_000)
-    this.#shortcut.answer(buffer, length, isLast)
-  }
+function send(
+  { connections, isStopping }: Endpoint,
+  response: ServerResponse,
+  id: string,
+  { status, headers, body }: Answer
+): void {
+  const text = stringify(body)
+  const head = ['cache-control', 'no-store', REQUEST_ID_HEADER, id]
+  for (const name in headers) head.push(name, headers[name] as string)
+  head.push('content-type', 'application/json; charset=utf-8')
+  if (isStopping()) head.push('connection', 'close')
+  const seconds = defaultRetryAfter(status)
+  if (seconds !== undefined && headers?.['retry-after'] === undefined) head.push('retry-after', seconds)
+  head.push('content-length', String(Buffer.byteLength(text)))
+  response.writeHead(status, head).end(connections.holdFor(response, text))
 }

@@ -78,8 +78,8 @@ export class Connections {
     server.on(isSecure ? 'secureConnection' : 'connection', (socket: Socket) =>
       this.#strangers.listen(this.of(socket), socket)
     )
-    // A server that stops closes its idle connections. Node.js also takes a connection for idle while its answer is still being sent, or
-    // while the fast path serves it. So closing them waits until no request is in flight.
+    // A server that stops closes its idle connections. Node.js also takes a connection for idle while its answer is still being sent.
+    // So closing them waits until no request is in flight.
     const closeIdle = server.closeIdleConnections.bind(server)
     server.closeIdleConnections = () => {
       if (this.#all.values().every(({ requests }) => requests === 0)) closeIdle()

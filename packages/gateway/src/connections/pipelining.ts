@@ -1,6 +1,6 @@
 // Serves the requests of an HTTP connection one at a time. A client may pipeline many (RFC 9112, section 9.3.2). Node.js would start them
 // all at once, and keep every answer in memory until the client has read the earlier ones.
-import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import { steadyMs } from '@halley/clock'
 import type { FastifyInstance } from 'fastify'
 import { GATEWAY_LIMITS } from '../limits.ts'
@@ -19,10 +19,10 @@ export function afterAnswers(connection: Connection, then: () => void): void {
   else last.once('close', () => last.req.socket.writable && then())
 }
 
-export function serveInOrder(app: FastifyInstance, connections: Connections): void {
+export function serveInOrder(app: FastifyInstance, connections: Connections, serve: RequestListener): void {
   const begin = (connection: Connection, request: IncomingMessage, response: ServerResponse) => {
     try {
-      if (!connection.isClosed) app.routing(request, response)
+      if (!connection.isClosed) serve(request, response)
     } catch (error) {
       connections.fail(connection, error)
     }

@@ -32,7 +32,7 @@ export function createServer(
   setMaxIdleHTTPParsers(32)
   const http = {
     maxHeaderSize: headerBytes,
-    // shortcut.ts relies on strict line ends, whatever flags Node was started with.
+    // A lenient parser would let a client smuggle requests past a proxy, so Node's flag for it is ignored.
     insecureHTTPParser: false,
     headersTimeout: headersMs,
     connectionsCheckingInterval: slowCheckMs,

@@ -194,11 +194,9 @@ export function parseStrictJson(text: string, what: string): unknown {
   }
 }
 
-const NO_QUERY = Object.freeze({})
-
 /** The query parameters. Only those in the route's description are allowed, each at most once. */
 export function readQuery(call: Call): Record<string, string> {
-  if (call.query === '') return NO_QUERY
+  if (call.query === '') return {}
   const found: Record<string, string> = {}
   const allowed = Object.keys(call.about.query ?? {})
   for (const part of call.query.split('&')) {

@@ -10,15 +10,13 @@ const scopes = new LruMap<string, string>(256)
 /** Longer values are not cached. */
 const CACHED_CHARACTERS = 1_024
 
-const NO_RETRY = Object.freeze({})
-
 /** @throws ModelError REQUEST_INVALID */
 export function retryOptions({
   headers
 }: Call): Pick<GetOptions, 'idempotencyKey' | 'idempotencyScope' | 'elapsedMs'> {
   const { 'idempotency-key': key, 'halley-elapsed': elapsed, authorization } = headers
   if (typeof key !== 'string') {
-    if (elapsed === undefined) return NO_RETRY
+    if (elapsed === undefined) return {}
     throw new ModelError('REQUEST_INVALID', 'the header Halley-Elapsed needs an Idempotency-Key')
   }
   const idempotencyKey = unquoted(key)
