@@ -10,7 +10,6 @@ import process from 'node:process'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { build } from 'esbuild'
 import { buildConsole } from '../../console/bin/build.js'
-import { spare, sparing } from './sparing.js'
 
 const CHECKOUT = fileURLToPath(new URL('../../..', import.meta.url))
 const [folder = '', sources = CHECKOUT] = process.argv.slice(2)
@@ -65,7 +64,6 @@ await build({
     js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);"
   },
   plugins: [
-    { name: 'sparing', setup: spare },
     { name: 'source-urls', setup: (bundler) => bundler.onLoad({ filter: /\.[mc]?[jt]s$/ }, withSourceUrl) }
   ]
 })
@@ -109,9 +107,8 @@ async function saveInterpreter() {
 /** Replaces `import.meta.url` in a module by the URL of its source. @param {{ path: string }} module */
 async function withSourceUrl({ path }) {
   if (path === METERED) return { contents: READS_METERED, loader: 'js' }
-  const original = await readFile(path, 'utf8')
-  const text = sparing(path, original)
-  if (text === original && !text.includes('import.meta.url')) return undefined
+  const text = await readFile(path, 'utf8')
+  if (!text.includes('import.meta.url')) return undefined
   const source = relative(folder, join(sources, relative(CHECKOUT, path)))
   const url = `new URL(${JSON.stringify(source.split(sep).join('/'))}, import.meta.url).href`
   const contents = text.replace(/new URL\('[^']*', import\.meta\.url\)|import\.meta\.url/g, (found) => {
