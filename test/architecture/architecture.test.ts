@@ -40,6 +40,13 @@ describe('the architecture', () => {
   it('has no import cycles, also not between types', () => assertNone(checkCycles(sources)))
   it('has no clocks, randomness or I/O in pure packages', () => assertNone(checkPurity(sources)))
   it('reads clocks in one package only', () => assertNone(checkClocks(sources)))
+  it('sets flags of V8 only in the command, since they would change a program that embeds the library', () =>
+    assert.deepEqual(
+      shippedFiles()
+        .filter((path) => read(path).includes('setFlagsFromString'))
+        .sort(),
+      ['packages/cli/src/node/heap.ts', 'packages/servers/src/archive/application.ts']
+    ))
   it('has an index.ts in each package for other packages only', () => assertNone(checkIndexImports(sources)))
   it('has no function of 200 lines', () =>
     assertNone(programFiles().flatMap((path) => checkFunctionLengths(path, read(path)))))

@@ -27,7 +27,6 @@ const IN_BROWSER = {
   'node:util': 'others.ts',
   'node:timers/promises': 'others.ts',
   'node:os': 'others.ts',
-  'node:v8': 'others.ts',
   'node:worker_threads': 'others.ts',
   './engine.ts': 'others.ts',
   './pool/pool.ts': 'others.ts',

@@ -44,9 +44,6 @@ export function isAscii(bytes: Uint8Array): boolean {
   return bytes.every((byte) => byte < 0x80)
 }
 
-/** `node:v8`. No page can set flags of its browser. */
-export function setFlagsFromString(): void {}
-
 /** `node:worker_threads`. There are no threads that could send something. */
 export function receiveMessageOnPort(): undefined {
   return undefined
