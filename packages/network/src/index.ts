@@ -4,7 +4,6 @@ export { webSocketOf } from './addresses.ts'
 export type { StoredCluster } from './cluster/greeting.ts'
 export { CLUSTER_NAME_CHARACTERS, FIRST_RELEASE_CLUSTER_ID, isClusterName } from './cluster/greeting.ts'
 export { MAX_SECRETS } from './cluster/secret.ts'
-export { writeDirectly } from './direct-write.ts'
 export { createIdentity, type Identity, identityFromKey, loadOrCreateIdentity } from './identity.ts'
 export type {
   NodeLibp2p,
