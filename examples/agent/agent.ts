@@ -3,6 +3,8 @@ import { comet, type RunAccess } from 'halley-dht/object'
 import OpenAI from 'openai'
 import type Account from './account.ts'
 
+export const rules = '0.5'
+
 const TURNS = 10
 
 const TOOLS: OpenAI.ChatCompletionTool[] = [
@@ -30,6 +32,7 @@ export default async function agent(question: string) {
     for (const call of message.tool_calls) {
       // The model may get a tool wrong, and then hears about it.
       const result = await useTool(call).catch((error: Error) => ({ error: error.message }))
+      comet.signal.throwIfAborted()
       messages.push({ role: 'tool', tool_call_id: call.id, content: JSON.stringify(result) })
     }
   }

@@ -37,7 +37,7 @@ export async function startModel(
   }
 }
 
-function answerTo(messages: Messages): object {
+export function answerTo(messages: Messages): object {
   const use = (name: string, args = {}) => ({
     tool_calls: [
       { id: `call-${messages.length}`, type: 'function', function: { name, arguments: JSON.stringify(args) } }

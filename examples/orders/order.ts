@@ -2,6 +2,8 @@
 import { comet, type RunAccess } from 'halley-dht/object'
 import type Stock from './stock.ts'
 
+export const rules = '0.5'
+
 const ARTICLES = 50
 const ATTEMPTS = 12
 
@@ -19,10 +21,13 @@ export default async function order(counts: Record<string, number>) {
     lines.map(async ([article, count]) => stock(article).reserve(count))
   )
   const cents = prices.reduce((sum, price) => sum + (price.status === 'fulfilled' ? price.value : 0), 0)
-  const problem = prices.find((price) => price.status === 'rejected')?.reason.message ?? (await charge(cents))
+  const problem =
+    prices.find((price) => price.status === 'rejected')?.reason.message ??
+    // A cancellation prevents the charge, but does not interrupt its retries, because only an answer tells whether the buyer has paid.
+    (comet.signal.aborted ? 'the order was cancelled' : await comet.cleanup(() => charge(cents)))
   if (problem === undefined) return { cents }
   const reserved = lines.filter((_, at) => prices[at]?.status === 'fulfilled')
-  await Promise.all(reserved.map(([article, count]) => stock(article).release(count)))
+  await comet.cleanup(() => Promise.all(reserved.map(([article, count]) => stock(article).release(count))))
   return { problem: String(problem) }
 }
 
@@ -41,7 +46,7 @@ async function charge(cents: number) {
   }
 }
 
-/** Buyers place orders and follow their own. They cannot cancel one, because the provider may be charging for it. */
+/** Buyers place orders and follow their own. Only operators cancel one. */
 export function allow({ action, caller, starter }: RunAccess) {
   return (
     caller.user !== undefined &&

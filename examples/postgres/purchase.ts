@@ -3,7 +3,10 @@ import { comet } from 'halley-dht/object'
 import { steps } from 'halley-dht/steps'
 import type { Ledger } from './ledger.ts'
 
-const ledger = steps<Ledger>('https://ledger.internal')
+export const rules = '0.5'
+
+// A booking is retried for about four days, so that it outlasts an outage of the database. The default would give up after 15 seconds.
+const ledger = steps<Ledger>('https://ledger.internal', { attempts: 5_000 })
 
 export default async function purchase(account: string, cents: number) {
   const entry = await ledger.book(account, -cents)
@@ -12,7 +15,7 @@ export default async function purchase(account: string, cents: number) {
     comet.progress('paid')
     isShipped = (await comet.receive('shipped', { timeout: '14d' })) !== undefined
   } finally {
-    if (!isShipped) await ledger.book(account, cents)
+    if (!isShipped) await comet.cleanup(() => ledger.book(account, cents))
   }
   return { entry: entry.id, paidAt: entry.bookedAt, isShipped }
 }

@@ -188,6 +188,22 @@ export function withRoomForStreams(limits: RunLimits): RunLimits {
   }
 }
 
+/**
+ * The limits of a workflow with the marks of the rules of 0.4.0. A call of an async function then holds about four times the memory, so a
+ * batch that has fitted without marks still does. It also takes up to twelve times the steps, for which their counter has no room.
+ */
+export function withRoomForMarks(limits: RunLimits): RunLimits {
+  // A stranger's code could pose as a workflow.
+  if (limits.isDeployed !== true) return limits
+  const { instructions, steps, memoryBytes } = limits
+  return {
+    ...limits,
+    instructions: Math.min(4 * instructions, MAXIMAL_LIMITS.instructions),
+    steps: Math.min(3 * steps, MAXIMAL_LIMITS.steps),
+    memoryBytes: 4 * memoryBytes
+  }
+}
+
 /** An event of a workflow may replay many entries of a journal, each of which has fitted the limits by itself. */
 export const REPLAY = {
   /** The event begins no further entry after this many steps or instructions, or when its heap has grown by these bytes. */

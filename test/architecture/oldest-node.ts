@@ -19,6 +19,9 @@ const NEWER: readonly (readonly [pattern: RegExp, instead: string])[] = [
   [/\bAtomics\.pause\b/, 'leave it out']
 ]
 
+/** These give the stacks to the sandbox, whose engine lacks them too. */
+const SUPPLIES_STACKS = /^packages\/aso\/src\/(?:bundle\/bundle\.ts|guest\/disposable\.js)$/
+
 const COMMENT = /^\s*(?:\/\/|\/?\*).*| \/\/ .*/
 const CODE_BLOCK = /^ *```(?:[jt]sx?|html|diff)\n.*?^ *```$/gms
 
@@ -29,7 +32,7 @@ export function checkOldestNode(path: string, text: string): Complaint[] {
     const code = content.replace(COMMENT, '')
     return NEWER.flatMap(([pattern, instead]) => {
       const newer = pattern.exec(code)?.[0].trim()
-      if (newer === undefined) return []
+      if (newer === undefined || (newer.endsWith('DisposableStack') && SUPPLIES_STACKS.test(path))) return []
       return [{ path, line: at + 1, rule: 'oldest Node.js', found: `Node.js 22 lacks ${newer}`, instead }]
     })
   })

@@ -7,7 +7,8 @@ import { classCode } from '../../../test/support/class-code.ts'
 import { eventually } from '../../../test/support/wait.ts'
 
 const WORKFLOWS = {
-  steps: `export default async function steps(url: string, rounds: number, width: number) {
+  steps: `export const rules = '0.5'
+  export default async function steps(url: string, rounds: number, width: number) {
     let sum = 0
     const step = async () => Number(await (await fetch(url, { method: 'POST' })).text())
     for (let round = 0; round < rounds; round++)
@@ -15,6 +16,7 @@ const WORKFLOWS = {
     return sum
   }`,
   sleeper: `import { comet } from 'halley-dht/object'
+  export const rules = '0.5'
   export default async function sleeper() {
     await comet.sleep('3d')
   }`

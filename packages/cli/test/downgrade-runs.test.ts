@@ -24,7 +24,10 @@ test('a downgrade names the unfinished runs that depend on the later rules, and 
     parent,
     streaming,
     earlier: withRules(streaming, RULES.first),
-    plain: await workflow('1')
+    plain: await workflow('1'),
+    declared: await classCode(
+      "export const rules = '0.5'; export default async function flow(waits) { await comet.receive('go') }"
+    )
   }
   for (const [name, code] of Object.entries(codes)) {
     await node.classes.deploy(name, { code })
@@ -37,6 +40,7 @@ test('a downgrade names the unfinished runs that depend on the later rules, and 
   assert.match(refused.err, /DOWNGRADE_UNSAFE/)
   assert.deepEqual(refused.err.match(/\w+\/(?:waiting|completed)/g)?.sort(), [
     'branching/waiting',
+    'declared/waiting',
     'parent/waiting',
     'streaming/waiting'
   ])

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { LATEST_RULES, OLDEST_PEER, OWN_FORMS, RULES } from '@halley/model'
+import { FORMS, OLDEST_PEER, OWN_FORMS, RULES } from '@halley/model'
 import { openLmdbStorage } from '@halley/storage'
 import { classCode } from '../../../test/support/class-code.ts'
 import { eventually, until } from '../../../test/support/wait.ts'
@@ -139,7 +139,20 @@ test('a run that begins while a member has 0.3.0 keeps the rules of that release
   }
   await assert.rejects(a.classes.deploy('cart', cart), { message: /several signals/ })
   endDowngrade()
+  const endRelease = announces(t, older, { version: '0.4.0', forms: FORMS.fields })
   await nodes.start('c')
+  await until(
+    () => a.status().programs.others.some(({ version }) => version === '0.4.0'),
+    'a member with 0.4.0'
+  )
+  const declared = {
+    code: await classCode("export const rules = '0.5'; export default async function declared() {}")
+  }
+  await assert.rejects(a.classes.deploy('declared', declared), { message: /a release before 0\.5\.0/ })
+  await nodes.stop('c')
+  endRelease()
+  await nodes.start('c')
+  await eventually(() => a.classes.deploy('declared', declared))
   await startAt(OWN_FORMS, 'upgraded')
   await eventually(() => a.classes.deploy('cart', cart))
   await eventually(() => a.classes.deploy('reader', reader))
@@ -153,7 +166,7 @@ test('a run that begins while a member has 0.3.0 keeps the rules of that release
     })
   }
   assert.deepEqual(await finish('mixed'), ['Error', RULES.first])
-  assert.deepEqual(await finish('upgraded'), ['DOMException', LATEST_RULES])
+  assert.deepEqual(await finish('upgraded'), ['DOMException', RULES.standards])
 })
 
 test('a folder names the classes and objects that use what an earlier release lacks', async () => {

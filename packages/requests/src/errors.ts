@@ -96,13 +96,18 @@ export const LIBRARY_ERRORS = {
       'Give the child a new id, such as `crypto.randomUUID()`. To wait for the earlier child, call `result()`.'
   },
   RUN_CANCELLED: {
-    means: 'the run was cancelled. Its current `await` throws this, and its result rejects with it',
+    means: 'the run was cancelled. Its steps throw this, except in cleanup, and its result rejects with it',
     advice: 'The message has the reason.'
   },
   CLEANUP_ABANDONED: {
     means:
-      'a forced or a second cancellation has ended the run before its cleanup had finished, or the cleanup was refused a wait or a request. This is its `cleanupError`',
+      'a forced or a second cancellation has ended the run before its cleanup had finished, or a step that followed the cancellation was refused, as one is outside of `comet.cleanup`. This is its `cleanupError`',
     advice: '`halley run show` lists the steps that it has made. Undo the rest by hand.'
+  },
+  REQUEST_UNANSWERED: {
+    means:
+      'a request of a cancelled run has got no response, so it may have taken effect, even after the cleanup. This is its `cleanupError`',
+    advice: 'The status lists the request under `unanswered`. Ask its destination what has become of it.'
   },
   RUN_NOT_FAILED: {
     means: 'only a run that has failed can be resumed',

@@ -19,13 +19,15 @@ interface Options extends TestNetworkOptions {
   readonly more?: string
   /** Whether the workflow has the rules of release 0.3.0. */
   readonly isOld?: boolean
+  /** What the file exports as `rules`. */
+  readonly rules?: string
 }
 
 /** @param body of the function, from line 4 of its file on. `https://out.test/held` answers after `release()`, and other paths never */
 export async function startFlow(
   t: TestContext,
   body: string,
-  { more = '', isOld, ...options }: Options = {}
+  { more = '', isOld, rules, ...options }: Options = {}
 ) {
   const held = Promise.withResolvers<void>()
   const answer = ({ url }: Request) =>
@@ -34,13 +36,14 @@ export async function startFlow(
   const network = await createTestNetwork({ nodes: 1, n: 1, story: false, servers, ...options })
   t.after(network.close)
   const node = network.nodes[0] as TestNode
-  const deploy = async (text: string) => {
-    const code = await classCode(`${IMPORT}; ${more}
+  const deploy = async (text: string, named = rules) => {
+    const line = named ? `export const rules = '${named}';` : ''
+    const code = await classCode(`${IMPORT}; ${line}${more}
     export default async function flow(input) {
       const log = comet.object('log', comet.runId)
       ${text}
     }`)
-    await node.classes.deploy('flow', { code: isOld ? withRules(code, RULES.first) : code })
+    return node.classes.deploy('flow', { code: isOld ? withRules(code, RULES.first) : code })
   }
   await node.classes.deploy('log', { code: LOG })
   await deploy(body)

@@ -44,7 +44,7 @@ test('what has fitted the limits once replays, and a part that exceeds them fail
       if (kind === 'steps') for (let at = 0; at < size; at++) comet.hash('a')
       await comet.sleep('1s')
     }`,
-    { limits: { instructions: 100_000, memoryBytes: 1_000_000 }, cacheLoss: 1 }
+    { limits: { instructions: 100_000, memoryBytes: 1_000_000 }, cacheLoss: 1, rules: '0.5' }
   )
   const run = (id: string, ...input: unknown[]) => node.workflow('flow', id).run(input)
   await run('a', 'instructions', 7_000, 7_000, 7_000, 7_000)

@@ -87,7 +87,9 @@ export function host<Value>(name: 'subtle', operation: string, request: object):
 
 // The operations of workflows (../web/runs.ts).
 export function host<Value>(name: 'measure', boxed: { value: Value }, isCopied: boolean): Measured<Value>
-export function host(name: 'continue', seed: string, time: number): number | null
+export function host(name: 'continue', seed: string, time: number, hasCleanups: boolean): number | null
+/** Whether the code that is running is cleanup. With an argument, it also changes that. */
+export function host(name: 'cleanup', isCleanup?: boolean): boolean
 export function host(name: 'begin', isReplay: boolean): boolean
 export function host(name: 'rejections'): string[]
 export function host(name: 'duration', text: string): number | { message: string }

@@ -13,6 +13,7 @@ import { collate } from '../web/intl.ts'
 import { operate } from '../web/operations.ts'
 import { type Services, settled } from '../web/services.ts'
 import { HOST } from './bootstrap.ts'
+import { CleanupContext } from './cleanup-context.ts'
 import { coordinatesOf, InterpreterFault } from './instance.ts'
 import { deserialise, type Interpreter, type Pointer, serialise } from './interpreter.ts'
 import { runTurn } from './turns.ts'
@@ -54,18 +55,19 @@ export function hostFunctions(interpreter: Interpreter): (id: number, operands: 
 function servicesOf(interpreter: Interpreter): Services {
   const charge = (steps: number) => spend(interpreter, Math.ceil(steps))
   const { host } = interpreter.instance
-  let turn: { readonly seed: string; draws: number } | undefined
+  let turn: { readonly seed: string; draws: number; readonly cleanup: CleanupContext | undefined } | undefined
   return {
     spend: charge,
     seed: () => turn?.seed ?? seedOf(interpreter),
     formatters: new Formatters(charge),
     takeRejections: () => interpreter.instance.host.journal?.takeRejections() ?? [],
     nextDraw: () => turn && ++turn.draws,
-    takeTurn: (seed, time) => {
+    inCleanup: (isCleanup) => turn?.cleanup?.change(isCleanup) === true,
+    takeTurn: (seed, time, hasCleanups) => {
       // Turns do not nest, and give no clock to an event that has none.
       if (turn !== undefined || host.clock === undefined) return null
-      turn = { seed, draws: 0 }
-      runTurn(interpreter, seed, time, charge)
+      turn = { seed, draws: 0, cleanup: hasCleanups ? new CleanupContext(interpreter) : undefined }
+      runTurn(interpreter, seed, time, charge, turn.cleanup)
       turn = undefined
       return host.journal?.run?.meter.sliceSteps ?? null
     },

@@ -9,7 +9,7 @@ import { markWritten } from '../wasm/marks.ts'
 import { BOOTSTRAP, HOST, MAX_ACTIONS, MAX_TEXT } from './bootstrap.ts'
 import { serialiseCollections } from './collections.ts'
 import { localWithheld } from './failures.ts'
-import { Heap } from './heap.ts'
+import { Heap, TYPE } from './heap.ts'
 import { AttemptEnded, coordinatesOf, type Instance, InterpreterFault, readClock } from './instance.ts'
 import { InvocationFailure } from './outcome.ts'
 
@@ -36,6 +36,8 @@ export interface Interpreter {
   readonly heap: Heap
   /** The addresses of the prototypes that a value's objects may have without losing anything. 0 is no prototype. */
   readonly ordinaryPrototypes: readonly number[]
+  /** For cleanup-context.ts: the address of the context's reference to `Function.prototype`, that object, and one that inherits from it. */
+  readonly functionPrototype: { readonly at: number; readonly usual: number; readonly ofCleanup: number }
 }
 
 /** The name that stands for the object's module in error messages and stacks. */
@@ -88,7 +90,17 @@ export function setUp(instance: Instance): Interpreter {
     )
   })
   const buildCollections = native.getIndex(context, collections, 0)
-  return { ...interpreter, bootstrap, buildCollections, ordinaryPrototypes: [...addresses, 0] }
+  const ofCleanup = heap.objectAt(evaluateOwn(interpreter, '({ __proto__: Function.prototype })'))
+  const usual = heap.prototypeOf(ofCleanup)
+  const at = find(instance, context, [usual, TYPE.object], 'the prototype of functions')
+  const functionPrototype = { at, usual, ofCleanup }
+  return {
+    ...interpreter,
+    bootstrap,
+    buildCollections,
+    ordinaryPrototypes: [...addresses, 0],
+    functionPrototype
+  }
 }
 
 // Claims the whole heap once, so that the allocator's bookkeeping at its end is part of every image and never changes by growth.
@@ -109,7 +121,10 @@ function find({ view }: Instance, start: number, words: readonly number[], what:
 }
 
 function runBootstrap(
-  interpreter: Omit<Interpreter, 'bootstrap' | 'buildCollections' | 'ordinaryPrototypes'>
+  interpreter: Omit<
+    Interpreter,
+    'bootstrap' | 'buildCollections' | 'ordinaryPrototypes' | 'functionPrototype'
+  >
 ): Interpreter['bootstrap'] {
   const { instance, context } = interpreter
   const { native, meters, host } = instance

@@ -8,7 +8,14 @@
 import { steadyMs } from '@halley/clock'
 import { Keeper } from '../cache/keeper.ts'
 import type { CacheReply, CacheRequest } from '../cache/kept-heap.ts'
-import { HEAPS, INPUT, MAXIMAL_LIMITS, SANDBOX_LIMITS } from '../limits.ts'
+import {
+  HEAPS,
+  INPUT,
+  MAXIMAL_LIMITS,
+  SANDBOX_LIMITS,
+  withRoomForMarks,
+  withRoomForStreams
+} from '../limits.ts'
 import { openMessage, ValueReader } from '../values/decode.ts'
 import { encodeParts } from '../values/encode.ts'
 import { SizeError, type Value, ValueError } from '../values/value.ts'
@@ -390,7 +397,8 @@ export class Machine {
     const { type, time, coordinates, limits } = running.request
     const { host } = this.#instance
     this.#journal = running.journal
-    if (running.program.hasStandardStreams) meter.makeRoomForStreams()
+    if (running.program.hasStandardStreams) meter.makeRoom(withRoomForStreams)
+    if (running.program.hasMarks) meter.makeRoom(withRoomForMarks)
     host.journal = new RunningHost(this.#interpreter, meter, running)
     host.clock = PURE_EVENTS.has(type) ? undefined : time
     host.isShort = limits.isShort === true

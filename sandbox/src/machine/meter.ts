@@ -17,8 +17,7 @@ import {
   type Limits,
   REPLAY,
   ROW_LIMITS,
-  type RunLimits,
-  withRoomForStreams
+  type RunLimits
 } from '../limits.ts'
 import { type Budget, explain, formatNumber, HANDLER_NAMES } from './exhaustion.ts'
 import { tooDeep } from './failures.ts'
@@ -162,9 +161,8 @@ export class InvocationMeter implements JournalMeter {
   }
 
   /** Call once, before the handler runs. An attempt or a short run keeps its limits, because it runs again if it exceeds them. */
-  makeRoomForStreams(): void {
-    if (!this.#instance.host.attempted && !this.#limits.isShort)
-      this.#limits = withRoomForStreams(this.#limits)
+  makeRoom(raise: (limits: RunLimits) => RunLimits): void {
+    if (!this.#instance.host.attempted && !this.#limits.isShort) this.#limits = raise(this.#limits)
   }
 
   /**

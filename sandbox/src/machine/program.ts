@@ -3,7 +3,7 @@
 //
 // Loading has budgets of its own, so it does not count for the handler. What it used is stored with the image and checked against the
 // limits of each invocation. So it does not matter which invocation loaded the code.
-import { isWorkflow } from '@halley/model'
+import { hasWorkflowMarks, isWorkflow } from '@halley/model'
 import { DEFAULT_LIMITS, type Limits, MAXIMAL_LIMITS } from '../limits.ts'
 import { openMessage, ValueReader } from '../values/decode.ts'
 import { type PlainObject, SizeError, type Value, ValueError } from '../values/value.ts'
@@ -47,6 +47,7 @@ export interface Program {
   /** Only that of a workflow is kept, for the source map of its stacks. */
   readonly code: string | undefined
   readonly hasStandardStreams: boolean
+  readonly hasMarks: boolean
   readonly handlers: readonly string[]
   readonly methods: ReadonlyMap<string, Pointer>
   readonly used: {
@@ -98,6 +99,7 @@ export function loadProgram(interpreter: Interpreter, images: Images, code: stri
     isRun,
     code: isRun ? code : undefined,
     hasStandardStreams,
+    hasMarks: hasWorkflowMarks(code),
     used,
     sourceBytes: Buffer.byteLength(code)
   }

@@ -2,6 +2,7 @@
 // entry. The function must not be able to tell which event has brought that entry, so the stacks of its errors leave out the engine.
 import { hash } from 'node:crypto'
 import { SourceMap } from '../source-map.ts'
+import type { CleanupContext } from './cleanup-context.ts'
 import { type Interpreter, writeText } from './interpreter.ts'
 import { seedStream } from './random.ts'
 
@@ -16,7 +17,8 @@ export function runTurn(
   interpreter: Interpreter,
   seed: string,
   time: number,
-  spend: (steps: number) => void
+  spend: (steps: number) => void,
+  cleanup: CleanupContext | undefined
 ): void {
   const { instance, runtime, argumentsAt } = interpreter
   const { host, native, memory } = instance
@@ -41,7 +43,9 @@ export function runTurn(
     return written
   }
   try {
-    while (native.isJobPending(runtime) !== 0) native.runJobs(runtime, -1, argumentsAt)
+    while (native.isJobPending(runtime) !== 0)
+      if (cleanup === undefined) native.runJobs(runtime, -1, argumentsAt)
+      else cleanup.runJobs()
   } finally {
     host.rewriteStack = undefined
   }

@@ -11,7 +11,7 @@ const DIGEST_STEPS = 4
 
 export function operateForRun(
   name: Value | undefined,
-  [first, second]: readonly Value[],
+  [first, second, third]: readonly Value[],
   services: Services
 ): Value {
   const text = typeof first === 'string' ? first : ''
@@ -23,7 +23,9 @@ export function operateForRun(
       return { bytes, ...(second === true ? { copy: value } : digestOf(value)) }
     }
     case 'continue':
-      return Number.isSafeInteger(second) ? services.takeTurn(text, second as number) : null
+      return Number.isSafeInteger(second) ? services.takeTurn(text, second as number, third === true) : null
+    case 'cleanup':
+      return services.inCleanup(typeof first === 'boolean' ? first : undefined)
     case 'begin':
       return services.beginEntry(first === true)
     case 'rejections':

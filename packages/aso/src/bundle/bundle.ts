@@ -18,11 +18,13 @@ import {
   bundleHeader,
   FILTERS_LINE,
   globalsLine,
-  LATEST_RULES,
   limitsLine,
+  linkScript,
+  RULES,
   upgradeLine,
   warningLines,
-  withRules
+  withRules,
+  workflowUnder
 } from '@halley/model'
 import { type BuildFailure, build, type Loader, type Message, type PluginBuild, transform } from 'esbuild'
 import MagicString from 'magic-string'
@@ -32,7 +34,7 @@ import { isTypeScript, packageOf } from '../files.ts'
 import { GUEST_CONSTANTS } from '../guest/constants.ts'
 import { readGuestFile } from '../guest/files.ts'
 import { compileWorkflow, WORKFLOW_BANNER, WORKFLOW_COMET, workflowGroups } from '../workflows/compile.ts'
-import { MARKS_BANNER, withMarks } from '../workflows/marks.ts'
+import { MARKS_BANNER, withMarks } from '../workflows/marked/marks.ts'
 import { groupsIn, takesReads } from './globals.ts'
 import { parseOutput } from './module.ts'
 import { withoutNeedlessNames } from './names.ts'
@@ -91,6 +93,7 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
   let className: string | undefined
   let classLines = ''
   let isWorkflow = false
+  let rules: number = RULES.standards
   const setup = (bundler: PluginBuild) => {
     const api = () =>
       readGuestFile('object.js').replace('globalThis.comet', isWorkflow ? WORKFLOW_COMET : '$&')
@@ -98,6 +101,7 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
       const workflow = await compileWorkflow(sources, bundler)
       className = workflow?.name
       isWorkflow = workflow !== undefined
+      rules = workflow?.rules ?? rules
       if (workflow !== undefined) return workflow.entry
       const compiled = await compileClass(sources, bundler)
       className = compiled?.name
@@ -131,12 +135,18 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
   for (const message of sloppyWarnings(portable, program, sections, fileName))
     sources.warnings.push({ kind: 'warning', message })
   const plain = withPackageClock(withoutNeedlessNames(portable, program), program, sections)
-  const text = isWorkflow ? withMarks(plain, (source) => ownName(source) !== undefined) : plain
+  const isMarked = isWorkflow && rules === RULES.standards
+  const hasStacks = isWorkflow && plain.includes('DisposableStack')
+  const text = isMarked ? withMarks(plain, (source) => ownName(source) !== undefined) : plain
   const { code, map } = await transform(text, {
     ...OUTPUT,
     banner:
-      (isWorkflow ? WORKFLOW_BANNER + MARKS_BANNER : classLines) +
-      PRELUDES.flatMap(([sign, prelude]) => (text.includes(sign) ? prelude : [])).join(''),
+      (isWorkflow ? WORKFLOW_BANNER : classLines) +
+      (isMarked ? MARKS_BANNER + (await preludeOf('marked-async.js')) : '') +
+      PRELUDES.flatMap(([sign, prelude]) =>
+        text.includes(sign) || (hasStacks && sign.startsWith('Symbol.')) ? prelude : []
+      ).join('') +
+      (hasStacks ? await preludeOf('disposable.js') : ''),
     minifyWhitespace: true,
     treeShaking: true,
     sourcemap: 'external'
@@ -144,7 +154,13 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
   const groups = groupsIn(program)
   if (className !== undefined && !isWorkflow && takesReads(program)) groups.push('reads')
   const asking = code + globalsLine(isWorkflow ? workflowGroups(groups) : groups)
-  return { className, code: withRules(asking, LATEST_RULES), map }
+  return { className, code: (isWorkflow ? workflowUnder : withRules)(asking, rules), map }
+}
+
+/** A file of ../guest, as a statement on one line. */
+async function preludeOf(file: string): Promise<string> {
+  const { code } = await transform(`(${linkScript(file, readGuestFile)})()`, { minifyWhitespace: true })
+  return code.trim()
 }
 
 /** The function around a CommonJS or lazily loaded module is named after its path, which depends on where packages are installed. */

@@ -18,27 +18,46 @@ export interface WorkflowComet {
   object<T = AnyClass>(name: string, id: string): Called<Remote<T>>
   /** The query functions of a class, for a workflow or a query function. In a workflow each call is a step, so a replay sees the same result. */
   queries<Class = AnyQueries>(name: string): Called<RemoteQueries<Class>>
+  /** Waits for a time such as `3d`, or until a date, and rejects when the `signal` aborts. */
+  sleep(time: Duration | Date, options?: Abortable): Promise<void>
+  // With a second parameter here, `times.map(comet.sleep)` would not compile.
   /** Waits for a time such as `3d`, or until a date. */
   sleep(time: Duration | Date): Promise<void>
-  /** The value of the oldest signal of this name. If none has come, it waits for one. */
-  receive<T = unknown>(name: string): Promise<T>
-  /** The same, but undefined if no signal comes in time. */
-  receive<T = unknown>(name: string, options: { readonly timeout?: Duration }): Promise<T | undefined>
   /** The oldest signal that has one of these names. `Signals` gives the type of the value for each name. */
-  receive<Signals extends object = AnySignals, const Name extends NameIn<Signals> = NameIn<Signals>>(
+  receive<Signals = AnySignals, const Name extends NameIn<Signals> = NameIn<Signals>>(
     names: readonly Name[]
   ): Promise<Received<Signals, Name>>
   /** The same, but undefined if no signal comes in time. */
-  receive<Signals extends object = AnySignals, const Name extends NameIn<Signals> = NameIn<Signals>>(
+  receive<Signals = AnySignals, const Name extends NameIn<Signals> = NameIn<Signals>>(
     names: readonly Name[],
-    options: { readonly timeout?: Duration }
+    options: Abortable & { readonly timeout?: Duration }
   ): Promise<Received<Signals, Name> | undefined>
+  /** The value of the oldest signal of this name. If none has come, it waits for one. */
+  receive<T = unknown>(name: string): Promise<T>
+  // `Parameters<typeof comet.receive>` is that of the last overload, so this one stays last. A constraint on `Signals` would reject `receive<T>`.
+  /** The same, but undefined if no signal comes in time. */
+  receive<T = unknown>(
+    name: string,
+    options: Abortable & { readonly timeout?: Duration }
+  ): Promise<T | undefined>
+  /**
+   * Runs the task, and returns its result. The steps that it begins, also after an `await` and in timers, continue when the run is
+   * cancelled, and the run does not end before it. Needs `export const rules = '0.5'`.
+   */
+  cleanup<T>(task: () => T): Promise<Awaited<T>>
+  /** Aborts when the run is cancelled. Needs `export const rules = '0.5'`. */
+  readonly signal: AbortSignal
   /** Sets the `progress` in the run's status. */
   progress(value: unknown): void
   /** Begins the function again with these arguments, an empty journal and the latest code: `return comet.restart(n + 1)`. */
   restart(...args: unknown[]): Promise<never>
   /** The id under which the run was started. */
   readonly runId: string
+}
+
+interface Abortable {
+  /** Ends the wait, which rejects with its reason. Needs `export const rules = '0.5'`. */
+  readonly signal?: AbortSignal
 }
 
 type AnySignals = Record<string, unknown>

@@ -2,7 +2,7 @@
 // (sandbox/src/guest/workflows/main.js), so the bundle only adds the checks of its arguments.
 import { basename } from 'node:path'
 import type { Function as FunctionNode, Node } from '@babel/types'
-import { WORKFLOW_LINE } from '@halley/model'
+import { rulesNamed, WORKFLOW_LINE } from '@halley/model'
 import type { PluginBuild } from 'esbuild'
 import { type Module, nameOf } from '../bundle/module.ts'
 import type { Sources } from '../bundle/sources.ts'
@@ -22,11 +22,18 @@ export function workflowGroups(groups: readonly string[]): string[] {
   ]
 }
 
+export interface CompiledWorkflow {
+  readonly name: string
+  readonly entry: string
+  /** The revision that the file names. If it exports `rules` in another way than as a literal, the node finds that out at the deploy. */
+  readonly rules: number | undefined
+}
+
 /** Undefined if the main file is not a workflow. @throws SourceError */
 export async function compileWorkflow(
   sources: Sources,
   bundler: PluginBuild
-): Promise<{ readonly name: string; readonly entry: string } | undefined> {
+): Promise<CompiledWorkflow | undefined> {
   const module = await sources.module(sources.main)
   const node = workflowIn(module)
   if (node === undefined) return undefined
@@ -40,7 +47,18 @@ export async function compileWorkflow(
   const entry = `import * as exported from 'halley:main'
     ${checks.source}
     export default ${RUN}.define(exported.default, ${JSON.stringify(name)}, ${checked}, exported)`
-  return { name, entry }
+  return { name, entry, rules: rulesIn(module) }
+}
+
+function rulesIn({ statements }: Module): number | undefined {
+  const exported = statements.flatMap((node) =>
+    node.type === 'ExportNamedDeclaration' && node.declaration?.type === 'VariableDeclaration'
+      ? node.declaration.declarations
+      : []
+  )
+  let value = exported.find(({ id }) => id.type === 'Identifier' && id.name === 'rules')?.init
+  while (value?.type === 'TSAsExpression' || value?.type === 'TSSatisfiesExpression') value = value.expression
+  return value?.type === 'StringLiteral' ? rulesNamed(value.value) : undefined
 }
 
 /** The default export, if it is an async function of this file. */

@@ -37,8 +37,12 @@ export interface RunStatus<Result = unknown, Progress = unknown> {
   readonly result?: Result
   /** Of a failed or cancelled run. */
   readonly error?: RunError
-  /** Of a cancelled run: what its cleanup threw, or CLEANUP_ABANDONED if that was cut short. */
+  /** Of a cancelled run: what its cleanup threw, CLEANUP_ABANDONED if that was cut short, or REQUEST_UNANSWERED. */
   readonly cleanupError?: RunError
+  /** After a cancellation: up to eight steps that it has kept from beginning. Visitors do not get them. */
+  readonly refused?: readonly Pick<Step, 'kind' | 'name'>[]
+  /** After a cancellation: up to eight requests that have got no response, and may have taken effect. Visitors do not get them. */
+  readonly unanswered?: readonly Pick<Step, 'kind' | 'name'>[]
   /** Of a waiting run: up to eight of its steps. Visitors do not get them. */
   readonly waitsFor?: readonly Pick<Step, 'kind' | 'name' | 'until'>[]
   /** Who has started it. Visitors do not get that. */
@@ -119,7 +123,7 @@ export interface RunCommands<W extends Workflow = AnyWorkflow> {
   /** Gives a value to the run's `comet.receive(name)`. The signal waits until it is received. */
   signal(name: string, value?: unknown): Promise<void>
   status<Progress = unknown>(): Promise<RunStatus<Awaited<ReturnType<W>>, Progress>>
-  /** Makes the run's current `await` throw RUN_CANCELLED. A second call ends the run once its cleanup has had ten seconds. */
+  /** Makes the run's waits and later steps throw RUN_CANCELLED, except in cleanup. A second call ends the run once its cleanup has had ten seconds. */
   cancel(reason?: string, options?: CancelRunOptions): Promise<void>
 }
 

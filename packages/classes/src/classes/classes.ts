@@ -73,6 +73,7 @@ import { ShapeChecks } from './shape-checks.ts'
 import { Sources } from './sources.ts'
 import { Stragglers } from './stragglers.ts'
 import { hashesIn, Sweeps, scan, scannerOf } from './sweep.ts'
+import { refuseNewerRules, withChosenRules } from './workflow-rules.ts'
 
 /** Between attempts to fetch the sources of a new catalog. */
 const PREFETCH_MS = 2_000
@@ -179,8 +180,12 @@ export class NodeClasses {
   }
 
   async #deploy(name: string, options: ClassOptions, isRollback = false): Promise<ClassView> {
-    const { code, dryRun } = options
-    const { description, before, after, change } = await this.#plan(name, options, isRollback)
+    const { dryRun } = options
+    const { code, aboutRules, description, before, after, change } = await this.#plan(
+      name,
+      options,
+      isRollback
+    )
     const former = takesCalls(before) ? await this.#latestVersion(before) : undefined
     const next = { ...description, code }
     const changes = await changesOf(this.#parts, name, former, next)
@@ -188,6 +193,7 @@ export class NodeClasses {
     const record = dryRun ? after : await this.sources.store(code, () => this.catalog.update(name, change))
     const warnings = [
       ...(changes.warnings ?? []),
+      ...aboutRules,
       ...aboutQueries,
       ...openWarnings(this.#parts, next, former === undefined, record.owner)
     ]
@@ -210,14 +216,25 @@ export class NodeClasses {
 
   /** Checks a deploy before anything is stored, so that one that is refused leaves no source behind. */
   async #plan(name: string, options: ClassOptions, isRollback = false) {
-    const { code, percent = 100, dryRun } = options
+    const { percent = 100, dryRun } = options
     checked(() => parseClassName(name))
     if (!Number.isInteger(percent) || percent < 1 || percent > 100)
       throw new HalleyError(
         'REQUEST_INVALID',
         `the share is ${percent}; a whole number from 1 to 100 is allowed`
       )
-    const description = await this.#describe(name, code)
+    const { rules, ...description } = await this.#describe(name, options.code)
+    // Reading the catalog would create the Raft groups in a cluster that has none.
+    const isEmpty = dryRun && !(await this.#parts.hasGroups())
+    const before = isEmpty ? undefined : (await this.catalog.read()).records.get(name)
+    const former =
+      description.isWorkflow && !isRollback && takesCalls(before)
+        ? await this.#latestVersion(before)
+        : undefined
+    const { code, warnings: aboutRules } = description.isWorkflow
+      ? withChosenRules(options.code, rules, former?.code)
+      : { code: options.code, warnings: [] }
+    refuseNewerRules(code, this.#parts.readByAll?.() ?? OWN_FORMS)
     if ((this.#parts.readByAll?.() ?? OWN_FORMS) < FORMS.fields) refuseNewerFeatures(description, code)
     const version = { hash: sha256(code), deployedAt: Math.round(this.#parts.wall()) }
     const change = (before: ClassRecord | undefined): ClassRecord => {
@@ -232,10 +249,7 @@ export class NodeClasses {
       // Only a first deploy names the owner. Otherwise anybody could take over a class that has none.
       return existing === undefined ? { ...after, ...newOwner(this.#parts, options) } : after
     }
-    // Reading the catalog would create the Raft groups in a cluster that has none.
-    const isEmpty = dryRun && !(await this.#parts.hasGroups())
-    const before = isEmpty ? undefined : (await this.catalog.read()).records.get(name)
-    return { description, before, after: change(before), change }
+    return { code, aboutRules, description, before, after: change(before), change }
   }
 
   /** Missing code must not block the deploy that replaces it. */
@@ -249,7 +263,7 @@ export class NodeClasses {
   }
 
   /** Loads the code, and asks for its kind and its methods. A compiled class answers a get whose payload is an empty array with these. */
-  async #describe(name: string, source: string): Promise<Description> {
+  async #describe(name: string, source: string): Promise<Description & { readonly rules?: number }> {
     if (typeof source !== 'string' || !source.isWellFormed())
       throw new HalleyError('CODE_INVALID', 'the code of a class is well-formed text, as readObject gives it')
     this.#checkSize(Buffer.byteLength(source))
@@ -264,7 +278,14 @@ export class NodeClasses {
     if (!outcome.ok && outcome.failure.code !== 'HANDLER_THREW') throw errorOf(outcome.failure)
     const reply =
       'reply' in outcome && outcome.reply !== undefined ? decodeValue(outcome.reply, 'the reply') : null
-    const { ordered, methods, queries = [], indexes, hasGrace } = { ...(reply as Partial<Description>) }
+    const {
+      ordered,
+      methods,
+      queries = [],
+      indexes,
+      hasGrace,
+      rules
+    } = { ...(reply as Partial<Description & { rules: number }>) }
     if (indexes !== undefined && ordered === false)
       throw new HalleyError(
         'CODE_INVALID',
@@ -277,7 +298,7 @@ export class NodeClasses {
         methods,
         ...indexed,
         ...(hasGrace && { hasGrace: true }),
-        ...(isWorkflow(source) && { isWorkflow: true })
+        ...(isWorkflow(source) && { isWorkflow: true, ...(rules && { rules }) })
       }
     throw new HalleyError(
       'CODE_INVALID',

@@ -1,6 +1,6 @@
 // What a class or a workflow uses that release 0.3.0 lacks. A deploy refuses it beside such a member, and `halley downgrade` refuses to go
 // back while a class has it.
-import { hasFilters, hasReads, isWorkflow } from '@halley/model'
+import { declaredRules, hasFilters, hasReads, isWorkflow, RULES } from '@halley/model'
 import { HalleyError } from '@halley/requests'
 import type { VersionView } from './api.ts'
 import { cachedRecords } from './catalog.ts'
@@ -38,6 +38,11 @@ const FEATURES: readonly Feature[] = [
     name: 'a wait for several signals',
     code: 'CODE_INVALID',
     isUsed: (_, source) => isWorkflow(source) && /\bcomet\d*\.receive\(\[/.test(source)
+  },
+  {
+    name: "rules = '0.5'",
+    code: 'CODE_INVALID',
+    isUsed: (_, source) => declaredRules(source) >= RULES.declaredCleanup
   }
 ]
 

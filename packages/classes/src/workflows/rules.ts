@@ -20,7 +20,10 @@ export function rulesFor({ state, hash, source }: Invocation, readByAll: number)
   const run: { state?: string; isRestarting?: true; rules?: number } =
     state === undefined ? {} : (decodeBoxed(state, 'the state', PLAIN_VALUE_BYTES) as object)
   const hasBegun = run.state !== undefined && !run.isRestarting
-  return hasBegun ? (run.rules ?? RULES.first) : Math.min(declaredBy(hash, source), rulesOfLevel(readByAll))
+  if (hasBegun) return run.rules ?? RULES.first
+  const rules = declaredBy(hash, source)
+  // Code that declares its cleanup cannot run under other rules. An older member pauses such a run.
+  return rules >= RULES.declaredCleanup ? rules : Math.min(rules, rulesOfLevel(readByAll))
 }
 
 /** The code of the invocation, declaring these rules. */

@@ -40,7 +40,9 @@ export function showTimeline(key: string, { status, items, omitted }: ShownTimel
       ['progress', showValue(progress)],
       ['result', showValue(result)],
       ['error', error && showError(error)],
-      ['cleanup', cleanupError && showError(cleanupError)]
+      ['cleanup', cleanupError && showError(cleanupError)],
+      ['refused', showSteps(status.refused)],
+      ['unanswered', showSteps(status.unanswered)]
     ]),
     '',
     columns([['time', 'step', 'what', 'state', 'took', 'value'], ...rows]),
@@ -107,4 +109,8 @@ function showDuration(ms: number): string {
 function cell(text: string): string {
   const line = printableLine(text.trim())
   return line.length > CELL_CHARACTERS ? `${line.slice(0, CELL_CHARACTERS - 1).toWellFormed()}…` : line
+}
+
+function showSteps(steps: RunStatus['refused']): string | undefined {
+  return steps?.map(({ name }) => cell(name)).join(', ')
 }

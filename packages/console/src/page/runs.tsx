@@ -272,11 +272,22 @@ function Failure({ error, lead = '' }: { readonly error: RunError; readonly lead
   )
 }
 
-function Outcome({ status: { error, cleanupError, result, progress } }: { readonly status: RunStatus }) {
+function Outcome({ status }: { readonly status: RunStatus }) {
+  const { error, cleanupError, refused, unanswered, result, progress } = status
   return (
     <>
       {error !== undefined && <Failure error={error} />}
       {cleanupError !== undefined && <Failure error={cleanupError} lead="Its cleanup has failed: " />}
+      {refused !== undefined && (
+        <Card title="Refused after the cancellation">
+          <Value value={refused.map(({ name }) => name)} />
+        </Card>
+      )}
+      {unanswered !== undefined && (
+        <Card title="Requests without a response">
+          <Value value={unanswered.map(({ name }) => name)} />
+        </Card>
+      )}
       {result !== undefined && (
         <Card title="Result">
           <Value value={result} />

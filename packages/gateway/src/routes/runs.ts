@@ -40,6 +40,9 @@ const STATUS = {
   error:
     'of a failed or cancelled run: `code` and `message`, and except for visitors `file`, `line` and `column`',
   cleanupError: 'of a cancelled run whose cleanup has failed or was abandoned: the same',
+  refused:
+    'after a cancellation, except for visitors: up to eight steps that it has kept from beginning, with `kind` and `name`',
+  unanswered: 'the same for requests that have got no response, and may have taken effect',
   waitsFor: 'of a waiting run, except for visitors: up to eight steps, with `kind`, `name` and `until`',
   caller: 'except for visitors: the `user` and the `object` that have started it',
   version: 'of the workflow, whose code the run has',

@@ -14,7 +14,7 @@ const DEPENDS_ON_RULES =
   /^\/\/ halley globals: .*\bstreams\b|\b(?:DOMException|AbortSignal|AbortController|atob|btoa|structuredClone|crypto|localeCompare|toLocale\w+)\b|\b(?:workflow|progress)\(/m
 
 /**
- * Code with a promise, a callback or a second async function of the author's (aso/src/workflows/marks.ts), or that may wait for several
+ * Code with a promise, a callback or a second async function of the author's (aso/src/workflows/marked/marks.ts), or that may wait for several
  * signals. Random numbers count too, because their seeds depend on whether the timer of a lost race fires.
  */
 const BRANCHES =
@@ -33,7 +33,7 @@ export async function findNewerRuns(folder: string): Promise<string[]> {
       const run = instance && newerRunIn(instance)
       if (run === undefined || hash === undefined) continue
       if (!dependence.has(hash)) dependence.set(hash, dependsOnRules(storages[0] as Storage, hash))
-      if (dependence.get(hash) || run.cancellation !== undefined) yield key
+      if (dependence.get(hash) || run.rules !== RULES.standards || run.cancellation !== undefined) yield key
     }
   })
   const keys: string[] = []

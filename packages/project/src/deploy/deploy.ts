@@ -2,7 +2,7 @@
 // deploys none.
 //
 //   files ──compileAll──► code ──plan──► what is new, changed or unchanged, and that the node would take it ──apply──► deployed
-import { CodedError, classNameOf, sha256 } from '@halley/model'
+import { CodedError, classNameOf, mayInheritRules, RULES, sha256, workflowUnder } from '@halley/model'
 import { CliError, nameOfFile, quoted, readCode } from '@halley/shell'
 import type { Classes, ClassView } from 'halley'
 import { errorIn, failure } from '../trial/show.ts'
@@ -52,7 +52,12 @@ export async function compileAll(files: readonly string[], chosenName?: string):
 
 /** Whether a deploy would leave the class as it is. A share never shrinks, and a paused version stays paused. */
 export function isDeployed({ code }: Compiled, view: ClassView, percent = 100): boolean {
-  const isCurrent = view.versions.at(-1)?.hash === sha256(code) && view.state !== 'removing'
+  // The node writes the rules that a workflow inherits into its code.
+  const stored = mayInheritRules(code)
+    ? Object.values(RULES).map((rules) => workflowUnder(code, rules))
+    : [code]
+  const isCurrent =
+    stored.some((one) => view.versions.at(-1)?.hash === sha256(one)) && view.state !== 'removing'
   return isCurrent && (percent <= view.percent || view.isPaused === true)
 }
 

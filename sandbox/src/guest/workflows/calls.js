@@ -1,8 +1,9 @@
 // The steps that go through the outbox: calls of instances, of query functions and of other runs, and the requests of `fetch`.
 /** @import { Step } from './formats.js' */
+/** @import { Context } from './policy.js' */
 import { host, rules } from '../host.js'
 import { execution, needRunning, start } from './execution.js'
-import { current, Frame } from './frames.js'
+import { policy } from './policy.js'
 import { awaited, drop, idempotencyKey, perform } from './steps.js'
 import { coded, measure, packed, real, unpacked } from './values.js'
 
@@ -87,7 +88,7 @@ export const remoteRun = (name, id) => {
         if (key === real.getASOKey()) throw coded('PROMISE_PENDING', 'a run cannot wait for its own result')
         /** The other run answers at once if it has ended. Otherwise it sends a message when it does. @param {number} context */
         const send = (context) => real.send(key, { context })[`${CALL}subscribe`](context, start.origin)
-        return { kind: 'workflow', name: `${key} result`, send, isWait: true }
+        return { kind: 'workflow', name: `${key} result`, run: key, send, isWait: true }
       }),
     run: (...args) => startChild(args, true).then(handle.result),
     signal: method('signal'),
@@ -99,9 +100,9 @@ export const remoteRun = (name, id) => {
 
 /**
  * For `fetch`. The headers are no part of the digest, so that a run can continue with another version of an SDK.
- * @param {Frame} frame @returns {PerformRequest}
+ * @param {Context} caller @returns {PerformRequest}
  */
-const requestIn = (frame) => (options, take) => {
+const requestIn = (caller) => (options, take) => {
   const { method, url, headers, body } = options
   const step = perform(
     {
@@ -114,10 +115,10 @@ const requestIn = (frame) => (options, take) => {
     },
     ({ value, body, error, more }) =>
       take({ head: /** @type {HttpResponsePart['head']} */ (value), body, error, more }),
-    frame
+    caller
   )
   return () => drop(step)
 }
 
 /** `fetch` calls this at once, and begins its step only when it has read the body. By then other code is running. */
-export const prepareRequest = () => requestIn(new Frame(current))
+export const prepareRequest = () => requestIn(policy.requestContext?.() ?? policy.context())

@@ -1,8 +1,9 @@
 // The `comet` that a workflow's function gets, and the changes to other globals that keep the function deterministic.
 import { log, rules } from '../host.js'
 import { remoteInstance, remoteQueries, remoteRun } from './calls.js'
-import { finishAfterTurn, needRunning, start } from './execution.js'
-import { endFrame } from './frames.js'
+import { cancellationSignal, cleanup } from './declared-rules.js'
+import { needRunning, start } from './execution.js'
+import { policy } from './policy.js'
 import { setProgress } from './reports.js'
 import { NativePromise } from './steps.js'
 import { coded, measure, packed, real } from './values.js'
@@ -24,6 +25,9 @@ export const workflowComet = Object.freeze({
   ...Object.fromEntries(Object.keys(real).map((name) => [name, unavailable(`comet.${name}()`)])),
   ...{ rows: noRows, sleep, receive, object: remoteInstance, queries: remoteQueries, workflow: remoteRun },
   ...{ hash: real.hash, verify: real.verify, getSystemTime: real.getSystemTime, getASOKey: real.getASOKey },
+  // Earlier rules have their own idea of cleanup, so a helper that declares it still serves them.
+  cleanup: rules < 3 ? (/** @type {() => unknown} */ task) => NativePromise.resolve(task()) : cleanup,
+  signal: rules < 3 ? undefined : cancellationSignal,
   get caller() {
     return start?.caller
   },
@@ -44,8 +48,7 @@ export const workflowComet = Object.freeze({
     const { copy, bytes } = measure(packed(args), 'each argument of comet.restart()', true)
     if (rules > 1 && bytes > RESTART_BYTES)
       throw coded('VALUE_TOO_LARGE', `the arguments of comet.restart() may take ${RESTART_BYTES} bytes`)
-    finishAfterTurn({ restart: copy })
-    endFrame()
+    policy.end({ restart: copy })
     return new NativePromise(() => {})
   }
 })

@@ -7,15 +7,20 @@ import { millisOf } from './values.js'
  * @property {string} name
  * @property {Signature} signature
  * @property {Function | undefined} allow
+ * @property {number | undefined} rules the revision that it names (packages/model/src/rules.ts)
  * @property {number} retentionMs how long a run is kept after its end
  */
+
+/** What a file exports as `rules`, from revision 1 on. @type {unknown[]} */
+export const RULE_NAMES = ['0.3', '0.4', '0.5']
 
 /** @type {Definition} */
 export let workflow
 
-/** @type {(main: Definition['main'], name: string, signature: Signature, exports: { allow?: unknown, retention?: unknown }) => void} */
-export const setWorkflow = (main, name, signature, { allow, retention = '30d' }) => {
+/** @type {(main: Definition['main'], name: string, signature: Signature, exports: { allow?: unknown, retention?: unknown, rules?: unknown }) => void} */
+export const setWorkflow = (main, name, signature, { allow, retention = '30d', rules: named }) => {
   if (allow !== undefined && typeof allow !== 'function')
     throw new TypeError('the export "allow" must be a function')
-  workflow = { main, name, signature, allow, retentionMs: millisOf(retention) }
+  const revision = RULE_NAMES.indexOf(named) + 1 || undefined
+  workflow = { main, name, signature, allow, rules: revision, retentionMs: millisOf(retention) }
 }

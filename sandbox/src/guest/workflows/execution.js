@@ -1,7 +1,6 @@
 // The execution of a workflow's function: what the heap knows of a run. None of it is stored, because a replay of the journal builds it again.
 // A heap holds one execution, because the variables of the author's modules are part of it.
 /** @import { Arguments, Effects, Entry, Start } from './formats.js' */
-import { rules } from '../host.js'
 import { coded } from './values.js'
 
 /**
@@ -20,14 +19,19 @@ export const execution = {
   end: undefined,
   /** The message of the cancellation. @type {string | undefined} */
   cancellation: undefined,
-  /** Whether the steps that were in flight have settled, and the cancellation has been thrown (cancellation.js). */
+  /** The steps up to this number had been sent when it came. */
+  sentBeforeCancellation: Number.POSITIVE_INFINITY,
+  lastStepBeforeCancellation: 0,
+  /** Whether the steps that were in flight have settled, and the cancellation has been thrown. */
   isCancellationThrown: false,
   /** Whether the cancellation has kept the code from doing something. */
   isCutShort: false,
-  /** A failure of cleanup that the function's own end does not show (cleanup.js). @type {End | undefined} */
+  /** Whether a step has thrown RUN_CANCELLED. */
+  isTold: false,
+  /** Whether the code has called `comet.cleanup`. */
+  hasCleanupContext: false,
+  /** A failure of cleanup that the function's own end does not show. @type {End | undefined} */
   hiddenFailure: undefined,
-  /** Under the first rules: whether the function has yet to be told of the cancellation, because it was awaiting no step. */
-  isCancellationDue: false,
   /** The native steps that were left of the event's slice after the function's latest turn. */
   stepsLeft: 0
 }
@@ -68,15 +72,9 @@ export const finish = (end) => {
   execution.end ??= end
 }
 
-/** The rest of the turn may still begin steps, as a `fetch` does that nothing awaits. @param {End} end */
-export const finishAfterTurn = (end) => {
-  if (rules === 1) finish(end)
-  else execution.ending ??= end
-}
-
 /** The error that tells the code of the cancellation. */
 export const cancelled = () => {
-  execution.isCutShort = true
+  execution.isCutShort = execution.isTold = true
   return coded('RUN_CANCELLED', `${execution.cancellation}`)
 }
 

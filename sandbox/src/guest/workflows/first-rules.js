@@ -1,14 +1,22 @@
 // Races and cancellation as release 0.3.0 had them, for the runs that follow its rules. Their journals depend on every promise job here.
+/** @import { Cancel } from './formats.js' */
 /** @import { Turn } from './inputs.js' */
+/** @import { Policy } from './policy.js' */
 /** @import { PendingStep } from './steps.js' */
 import { rules } from '../host.js'
 import { cancelled, execution, finish } from './execution.js'
-import { then } from './frames.js'
-import { conclude, interrupted, isAttended, NativePromise, pending } from './steps.js'
+import { conclude, isAttended, NativePromise, pending, then } from './steps.js'
 import { fireTimers } from './timers.js'
+import { noteAdmitted, refusalOf } from './undone.js'
+
+/** The digests of the requests that the cancellation has ended. Nothing may repeat them. @type {Set<string>} */
+const interrupted = new Set()
+
+/** Whether the function has yet to be told of the cancellation, because it was awaiting no step. */
+let isCancellationDue = false
 
 /** The step behind each `Wait`. @type {WeakMap<object, PendingStep>} */
-export const stepOf = new WeakMap()
+const stepOf = new WeakMap()
 
 /** @param {PendingStep | undefined} step @param {number} change */
 const attend = (step, change) => {
@@ -16,7 +24,7 @@ const attend = (step, change) => {
 }
 
 /** The promise of a sleep or a `receive`. It counts who waits for it. @extends {Promise<unknown>} */
-export class Wait extends Promise {
+class Wait extends Promise {
   /** @override */
   static get [Symbol.species]() {
     return NativePromise
@@ -49,19 +57,43 @@ for (const name of rules > 1 ? [] : /** @type {const} */ (['race', 'any'])) {
   Object.defineProperty(Promise, name, { value })
 }
 
-/** Makes every pending step throw. @param {string} reason @param {Turn} turn */
-export const cancelAtOnce = (reason, turn) => {
-  execution.cancellation = reason
+/** Makes every pending step throw. @param {Cancel} entry @param {Turn} turn */
+const cancelAtOnce = ({ value: reason }, turn) => {
   const steps = [...pending.values()]
-  execution.isCancellationDue = !steps.some(isAttended)
+  isCancellationDue = !steps.some(isAttended)
+  execution.isTold = !isCancellationDue
   turn(() => {
     for (const step of steps) {
       if (step.abort) interrupted.add(step.digest)
       conclude(step, { error: { code: 'RUN_CANCELLED', message: reason } })
     }
   })
-  if (!execution.isCancellationDue) return
+  if (!isCancellationDue) return
   // A timer cannot throw, so its wait ends early, and the next step throws.
   fireTimers(Number.POSITIVE_INFINITY, turn)
-  if (execution.isCancellationDue) finish({ thrown: cancelled() })
+  if (isCancellationDue) finish({ thrown: cancelled() })
+}
+
+/** @type {Policy} */
+export const firstPolicy = {
+  context: () => ({ isCleanup: false, isOver: false }),
+  timerContext: () => ({ run: (task) => task() }),
+  apart: (task) => task(),
+  admit(step) {
+    if (!execution.cancellation) return true
+    if (!isCancellationDue && !step.isWait && !interrupted.has(step.digest)) {
+      noteAdmitted()
+      return true
+    }
+    isCancellationDue = false
+    if (step.abort) interrupted.add(step.digest)
+    throw refusalOf(step)
+  },
+  wait(begin) {
+    const [promise, step] = begin(Wait)
+    if (step) stepOf.set(promise, step)
+    return promise
+  },
+  end: finish,
+  cancel: cancelAtOnce
 }

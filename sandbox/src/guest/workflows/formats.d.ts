@@ -36,6 +36,10 @@ export interface Run {
   cancelledAt?: number
   /** Of a cancelled run: why its cleanup has not finished. */
   cleanupError?: CodedFailure & Place
+  /** The first few steps that the cancellation has kept from beginning. */
+  refused?: Pick<Step, 'kind' | 'name'>[]
+  /** The first few requests that have ended without a response since the cancellation. */
+  unanswered?: Pick<Step, 'kind' | 'name'>[]
   /** The first few steps for which a waiting run waits. */
   waitsFor?: Pick<Step, 'kind' | 'name' | 'until'>[]
   /** The runs that wait for the result: the key of each, its step, and its `startedAt`. */

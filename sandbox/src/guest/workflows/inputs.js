@@ -1,19 +1,16 @@
 // Shows the function one entry of its journal, and lets it run until it waits again. The function sees nothing else, so the same entries make
 // it begin the same steps. Stored journals depend on the order in which this file and those that it calls hand over outcomes, timers and
 // signals, and on the number of promise jobs between them.
-/** @import { Entry, OutcomeOfStep } from './formats.js' */
+/** @import { Cancel, Entry, OutcomeOfStep } from './formats.js' */
 import { host, log, rules } from '../host.js'
-import { beginCancellation, continueCancellation } from './cancellation.js'
-import { noteOutcome } from './cleanup.js'
 import { workflow } from './definition.js'
-import { effects, enter, execution, finish, finishAfterTurn, leave, now, start } from './execution.js'
-import { cancelAtOnce } from './first-rules.js'
-import { Frame, resolved, then, within } from './frames.js'
-import { linkOf } from './links.js'
-import { pending, unsent } from './steps.js'
+import { effects, enter, execution, finish, leave, now, start } from './execution.js'
+import { policy } from './policy.js'
+import { pending, resolved, then, unsent } from './steps.js'
 import { fireTimers, timers } from './timers.js'
+import { noteAnswer } from './undone.js'
 import { coded, unpacked } from './values.js'
-import { deliverSignals, parkLosers, reviveLosers, signals } from './waits.js'
+import { deliverSignals, signals } from './waits.js'
 
 /** @typedef {(task: () => unknown) => void} Turn runs the task, and then all promise jobs, with the entry's time and a seed of their own */
 
@@ -24,8 +21,8 @@ const callMain = (turn) => {
     const called = main(...unpacked(start))
     return then.call(
       called,
-      (result) => finishAfterTurn({ result }),
-      (thrown) => finishAfterTurn({ thrown: new Frame(undefined).threw(thrown, linkOf(called)) })
+      (result) => policy.end({ result }, called),
+      (thrown) => policy.end({ thrown }, called)
     )
   })
 }
@@ -36,19 +33,19 @@ const deliverOutcome = (outcome, turn) => {
   if (step === undefined) return
   unsent.delete(step)
   if (outcome.isRetried) return void step.retries++
-  if (!step.hasOutcome) noteOutcome(step, outcome)
-  if (step.repeated && !outcome.error) step.repeated.isResolved = true
+  policy.noteOutcome?.(step, outcome)
+  if (execution.cancellation && !step.hasOutcome) noteAnswer(step, outcome)
   step.hasOutcome = true
   if (!outcome.more) pending.delete(step.id)
   turn(() => step.take(outcome))
 }
 
-const afterTurn = () => {
-  parkLosers()
-  const { ending, cancellation, isCutShort } = execution
-  if (ending === undefined) return
-  if (cancellation === undefined) finish(ending)
-  else if ('result' in ending && !isCutShort) finish({ ...ending, isComplete: true })
+/** @param {Cancel} entry @param {Turn} turn */
+const deliverCancellation = (entry, turn) => {
+  execution.cancellation = entry.value
+  execution.sentBeforeCancellation = entry.sent ?? execution.lastStep
+  execution.lastStepBeforeCancellation = execution.lastStep
+  policy.cancel(entry, turn)
 }
 
 /** A run does not fail for these, because its code may still await the promise. */
@@ -71,25 +68,24 @@ export const applyEntry = (entry, isRepeated) => {
   const turn = (task) => {
     if (execution.end) return
     then.call(
-      then.call(resolved, () => void within(new Frame(undefined), task)),
+      then.call(resolved, () => void policy.apart(task)),
       undefined,
-      (thrown) => finishAfterTurn({ thrown })
+      (thrown) => policy.end({ thrown })
     )
-    execution.stepsLeft = host('continue', `${start.seed} ${entry.index} ${turns++}`, now) ?? 0
-    afterTurn()
+    execution.stepsLeft = host('continue', `${start.seed} ${entry.index} ${turns++}`, now, rules >= 3) ?? 0
+    policy.afterTurn?.()
   }
   enter(entry, isRepeated)
   if (entry.type === 'outcome') deliverOutcome(entry, turn)
   else if (entry.type === 'timer') fireTimers(now, turn)
   else if (entry.type === 'signal') signals.add(entry)
-  else if (entry.type === 'cancel' && rules === 1) cancelAtOnce(entry.value, turn)
-  else if (entry.type === 'cancel') beginCancellation(entry)
+  else if (entry.type === 'cancel') deliverCancellation(entry, turn)
   else if (entry.type === 'start') callMain(turn)
   else throw coded('REPLAY_DIFFERS', 'the journal has an entry of an unknown type')
-  if (execution.cancellation && rules > 1) continueCancellation(turn)
+  policy.afterInput?.(turn)
   deliverSignals(turn)
   if (isStuck() && !execution.end) {
-    reviveLosers()
+    policy.whenStuck?.(turn)
     deliverSignals(turn)
   }
   logRejections()

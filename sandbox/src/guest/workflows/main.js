@@ -3,19 +3,22 @@
 //
 //   the instance    main.js → methods.js → run.js → replay.js, dispatch.js, journal.js        what is stored: formats.d.ts
 //   the function    inputs.js → steps.js, timers.js, waits.js ← calls.js, comet.js             what is in the heap: execution.js
-//   its branches    cancellation.js, promises.js → cleanup.js → frames.js → links.js           for runs of 0.3.0: first-rules.js
+//   its branches    declared-rules.js, or for earlier rules first-rules.js or marked/          what they share: policy.js
 /** @import { Entry, NoRun, Outcome, Run, Start } from './formats.js' */
 /** @import { ExportedEntry } from './replay.js' */
 import { log, rules } from '../host.js'
 import { CALL, prepareRequest } from './calls.js'
-import { uninterrupted } from './cancellation.js'
 import { workflowComet } from './comet.js'
+import { declaredPolicy } from './declared-rules.js'
 import { setWorkflow, workflow } from './definition.js'
 import { notify } from './dispatch.js'
 import { execution } from './execution.js'
+import { firstPolicy } from './first-rules.js'
 import { readEntry } from './journal.js'
+import { marks } from './marked/promises.js'
+import { markedPolicy } from './marked/rules.js'
 import { callMethod } from './methods.js'
-import { marks } from './promises.js'
+import { policy, setPolicy } from './policy.js'
 import { replayExported } from './replay.js'
 import { hasEnded, takeInput, wakeUp } from './run.js'
 import { clearTimeout, setInterval, setTimeout } from './timers.js'
@@ -30,6 +33,8 @@ import { refuse } from './values.js'
  * @property {boolean} [resent] whether an operator has sent it again, after the run had its outcome
  */
 
+setPolicy([firstPolicy, markedPolicy, declaredPolicy][rules - 1] ?? declaredPolicy)
+
 /** For listings (packages/classes/src/workflows/listing.ts). It has no field that changes with each step. */
 const INDEXES = { runs: { key: ['state', 'startedAt'], with: ['version', 'endedAt', 'error.code'] } }
 
@@ -38,6 +43,7 @@ const description = () => ({
   name: workflow.name,
   ordered: true,
   isWorkflow: true,
+  ...(workflow.rules && { rules: workflow.rules }),
   methods: [
     { name: 'start', parameters: workflow.signature[0] },
     { name: 'signal', parameters: ['name: string', 'value?: unknown'] },
@@ -111,5 +117,5 @@ export default {
   clearTimeout,
   clearInterval: clearTimeout,
   [Symbol.for('halley.fetch')]: prepareRequest,
-  [Symbol.for('halley.run')]: { comet: workflowComet, define, marks, ...(rules > 1 && { uninterrupted }) }
+  [Symbol.for('halley.run')]: { comet: workflowComet, define, marks, uninterrupted: policy.uninterrupted }
 }

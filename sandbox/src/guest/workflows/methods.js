@@ -3,7 +3,7 @@
 /** @import { ExportedEntry } from './replay.js' */
 import { rules } from '../host.js'
 import { workflowComet } from './comet.js'
-import { workflow } from './definition.js'
+import { RULE_NAMES, workflow } from './definition.js'
 import { outcomeOf } from './dispatch.js'
 import { readEffects, readEntry } from './journal.js'
 import { retryStep } from './replay.js'
@@ -72,6 +72,11 @@ const startRun = (instance, caller, args, callerRound) => {
   checkArguments(args)
   if (caller.object === undefined) authorize(instance, caller, 'start', { args })
   if (instance.state !== undefined) return { isNew: false }
+  if (workflow.rules === 3 && rules < 3)
+    refuse(
+      'CODE_INVALID',
+      `an earlier release has deployed ${workflow.name}, and has ignored its rules; deploy it again`
+    )
   /** @type {Run} */
   const initial = {
     state: 'running',
@@ -101,7 +106,12 @@ const statusOf = (run, isVisitor) => {
   const errors = { error: shown(run.error), cleanupError: shown(run.cleanupError) }
   const own = isVisitor
     ? undefined
-    : { waitsFor, caller: { user: run.caller.user, object: run.caller.object } }
+    : {
+        waitsFor,
+        refused: run.refused,
+        unanswered: run.unanswered,
+        caller: { user: run.caller.user, object: run.caller.object }
+      }
   return { state, progress, result, ...errors, ...own, version, steps, startedAt, updatedAt, endedAt }
 }
 
@@ -176,6 +186,12 @@ const PUBLIC = {
     needRun(run)
     if (run.state !== 'failed')
       refuse('RUN_NOT_FAILED', `only a run that has failed can be resumed, and this one is ${run.state}`)
+    // Code for 0.4 is exempt, because its runs begin under the first rules while a member runs 0.3.0.
+    if (workflow.rules !== undefined && workflow.rules !== rules && !(workflow.rules === 2 && rules === 1))
+      refuse(
+        'REPLAY_DIFFERS',
+        `the run has begun under rules = '${RULE_NAMES[rules - 1]}', and the latest code names others; deploy code with the run's rules to resume it`
+      )
     if (options?.retry === true) retryStep(run)
     delete run.endedAt
     delete run.error

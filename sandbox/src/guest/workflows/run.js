@@ -7,13 +7,14 @@
 import { host, log, rules } from '../host.js'
 import { workflow } from './definition.js'
 import { dispatch, notify } from './dispatch.js'
-import { execution, hasThrown } from './execution.js'
+import { execution } from './execution.js'
 import { amendEntry, append, readEffects, readEntry, removeEntry } from './journal.js'
 import { catchUp } from './replay.js'
 import { currentProgress } from './reports.js'
 import { isAttended, pending, unsent } from './steps.js'
 import { earliestDue } from './timers.js'
-import { coded, errorOf, isCancellation, real, shortened } from './values.js'
+import { failureOfCleanup, undone } from './undone.js'
+import { coded, errorOf, real, shortened } from './values.js'
 import { signals } from './waits.js'
 
 /** A run that waits keeps its heap only if a replay would be long, and only for a while. */
@@ -165,8 +166,10 @@ const execute = (run, fresh) => {
   if (progress !== undefined) run.progress = progress
   run.signals = { count: signals.size, bytes: 0 }
   for (const { bytes } of signals) run.signals.bytes += bytes
+  if (run.cancellation) Object.assign(run, undone())
   if (end && unsent.size === 0) {
-    if (hasThrown() || ('thrown' in end && !isCancellation(end.thrown))) throw end.thrown
+    const failed = execution.cancellation && !end.isComplete ? failureOfCleanup(end) : end
+    if (failed && 'thrown' in failed) throw failed.thrown
     if (end.isComplete) delete run.cancellation
     return end.restart && !run.cancellation
       ? restart(run, end.restart)

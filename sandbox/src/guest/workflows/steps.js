@@ -2,14 +2,13 @@
 // until its last outcome, or until it is dropped. This file sends nothing; dispatch.js does.
 //
 // A new kind of step needs one call of `perform`, and an answer for the run's onAnswer with the context that `send` was given.
-/** @import { CleanupWait } from './cleanup.js' */
 /** @import { Outcome, Step } from './formats.js' */
-/** @import { Frame } from './frames.js' */
-import { rules } from '../host.js'
-import { cleanupWait, noteCutShort, noteRefusedStep, noteRefusedWait } from './cleanup.js'
+/** @import { CleanupWait } from './marked/cleanup.js' */
+/** @import { Context } from './policy.js' */
 import { cancelled, effects, execution, isSilent, needRunning, start } from './execution.js'
-import { current } from './frames.js'
+import { policy } from './policy.js'
 import { timers } from './timers.js'
+import { noteInterrupted } from './undone.js'
 import { coded, measure, real } from './values.js'
 
 /**
@@ -22,6 +21,7 @@ import { coded, measure, real } from './values.js'
  * @property {number} [until] when it ends without an outcome
  * @property {boolean} [isWait] whether it may take days
  * @property {string[]} [names] of a `receive` that takes one of several signals
+ * @property {string} [run] the key of the run whose result it awaits
  * @property {string} [ownKey] of a request: the Idempotency-Key that the code has set
  */
 
@@ -33,12 +33,13 @@ import { coded, measure, real } from './values.js'
  * @property {(outcome: Outcome) => void} take gets each outcome, until one lacks `more`
  * @property {number} retries by an operator
  * @property {boolean} isCleanup whether it continues after a cancellation
- * @property {CleanupWait} [wait] of a sleep or a `receive` that cleanup has begun
- * @property {PendingStep} [repeated] the interrupted request that it repeats
+ * @property {CleanupWait} [wait] under the rules of 0.4.0: of a sleep or a `receive` that cleanup has begun
+ * @property {PendingStep} [repeated] under these rules: the interrupted request that it repeats
  * @property {boolean} [isResolved] of an interrupted request: whether its repetition has got a response
  * @property {boolean} [hasOutcome] whether `take` has been called
  * @property {number} [timer] the id of the timer for `until`
- * @property {number} [waiters] how many wait for its promise, if they are counted (waits.js)
+ * @property {number} [waiters] how many wait for its promise, if they are counted
+ * @property {boolean} [isParked] of a wait that has lost a race, and returns if it is awaited again
  */
 
 /** @typedef {Description & Progress} PendingStep */
@@ -47,6 +48,8 @@ const PENDING_STEPS = 5_000
 const NAME_CHARACTERS = 120
 
 export const NativePromise = Promise
+export const { then } = Promise.prototype
+export const resolved = Promise.resolve()
 
 /** By their numbers, in order. @type {Map<number, PendingStep>} */
 export const pending = new Map()
@@ -56,17 +59,33 @@ export const unsent = new Set()
 export const aborted = []
 /** The steps that will throw once the cancellation is thrown. @type {PendingStep[]} */
 export const held = []
-/** The requests that the cancellation has ended, by their digests. @type {Map<string, PendingStep[]>} */
-export const interruptedRequests = new Map()
-/** The same under the first rules, which let nothing repeat them. @type {Set<string>} */
-export const interrupted = new Set()
 
 /**
- * The series of requests that are under way, by their Idempotency-Key, each with the number of its first step (`uninterrupted` in
- * cancellation.js).
+ * The series of requests that are under way, by their Idempotency-Key, each with the number of its first step. A series is a step in the
+ * author's process (packages/client/src/steps/caller.ts). Once its first request has been sent, it counts as one call in flight.
  * @type {Map<string | undefined, number | undefined>}
  */
 export const series = new Map()
+
+/** @param {string} key @param {() => Promise<unknown>} task makes the requests */
+export const inSeries = (key, task) => {
+  if (execution.cancellation === undefined) series.set(key, undefined)
+  // Under the rules of 0.4.0 this promise has no link, so the errors that the task catches do not turn the code after it into cleanup.
+  const { promise, resolve, reject } = Promise.withResolvers()
+  /** @type {(settle: (result: unknown) => void) => (result: unknown) => void} */
+  const end = (settle) => (result) => {
+    series.delete(key)
+    settle(result)
+  }
+  then.call(task(), end(resolve), end(reject))
+  return promise
+}
+
+/** At a cancellation, forgets the series that have sent nothing. */
+export const keepBegunSeries = () => {
+  for (const [key, first] of series)
+    if (first === undefined || first > execution.sentBeforeCancellation) series.delete(key)
+}
 
 /** False once all who waited for the step have left. @param {PendingStep} step */
 export const isAttended = (step) => step.waiters !== 0
@@ -74,57 +93,27 @@ export const isAttended = (step) => step.waiters !== 0
 /** @param {PendingStep} step */
 export const holdBack = (step) => {
   held.push(step)
-  if (isAttended(step)) noteRefusedWait(step.wait, step.kind)
   if (!step.isWait) execution.isCutShort = true
 }
 
-/** Whether a step may begin although the run is cancelled. @param {PendingStep} step */
-const admit = (step) => {
-  if (rules === 1) {
-    if (!execution.isCancellationDue && !step.isWait && !interrupted.has(step.digest)) return true
-    execution.isCancellationDue = false
-    if (step.abort) interrupted.add(step.digest)
-    return false
-  }
-  // The step for which a sleep is the timeout may begin later in this turn, so cancellation.js decides after it.
-  if (series.has(step.ownKey) || step.wait?.isShort) return true
-  const earlier = interruptedRequests.get(step.digest)
-  if (earlier === undefined || !step.isCleanup) return step.isCleanup
-  // Cleanup may ask for the outcome of an interrupted request. With another key, that would perform it a second time.
-  const at = earlier.findIndex(({ ownKey }) => ownKey === step.ownKey)
-  if (at < 0 && earlier.every(({ isResolved }) => isResolved)) return true
-  if (at < 0) {
-    noteCutShort(`it may repeat the interrupted ${step.name} only with the same Idempotency-Key`, new Error())
-    return false
-  }
-  step.repeated = earlier[at]
-  earlier.push(...earlier.splice(at, 1))
-  return true
+export const throwHeld = () => {
+  if (held.length === 0) return
+  const { code, message } = cancelled()
+  for (const step of held.splice(0)) step.take({ error: { code, message } })
 }
 
 /**
  * Begins a step.
- * @param {Description} description @param {Progress['take']} take @param {Frame} frame of the code that asks for it
+ * @param {Description} description @param {Progress['take']} take @param {Context} context of the code that asks for it
  * @returns {PendingStep}
  */
-export const perform = ({ content, ...described }, take, frame = current) => {
+export const perform = ({ content, ...described }, take, context = policy.context()) => {
   const { kind, name, send, until } = described
   needRunning(`a ${kind}`)
   const { digest, bytes } = measure([kind, name, content ?? null], `the content of ${name}`)
-  const isCleanup = frame.isCleanup && send !== undefined
   /** @type {PendingStep} */
-  const step = { ...described, id: 0, digest, bytes, take, isCleanup, retries: 0 }
-  if (send === undefined) step.wait = cleanupWait(frame, kind === 'sleep' ? until : undefined)
-  if (isCleanup && frame.scope) frame.scope.hasStep = true
-  if (execution.cancellation && !admit(step)) {
-    if (rules > 1 && !execution.isCancellationThrown) {
-      holdBack(step)
-      return step
-    }
-    noteRefusedWait(step.wait, kind)
-    if (rules > 1 && send) noteRefusedStep(name)
-    throw cancelled()
-  }
+  const step = { ...described, id: 0, digest, bytes, take, isCleanup: false, retries: 0 }
+  if (!policy.admit(step, /** @type {never} */ (context))) return step
   if (pending.size >= PENDING_STEPS)
     throw coded(
       'STEPS_PENDING',
@@ -133,7 +122,7 @@ export const perform = ({ content, ...described }, take, frame = current) => {
   const id = ++execution.lastStep
   step.id = id
   // What is left of the code after the function's end has no effect.
-  if (execution.end || frame.isOver) return step
+  if (execution.end || context.isOver) return step
   pending.set(id, step)
   if (series.has(step.ownKey)) series.set(step.ownKey, series.get(step.ownKey) ?? id)
   if (send) unsent.add(step)
@@ -145,15 +134,18 @@ export const perform = ({ content, ...described }, take, frame = current) => {
  * Begins a step, and returns a promise of its outcome. An error has the stack of this call.
  * @param {() => Description} describe what it throws rejects the promise
  * @param {new (executor: (resolve: (value: unknown) => void, reject: (error: unknown) => void) => void) => Promise<unknown>} Type
- * @param {(step: PendingStep) => void} [onBegun]
+ * @param {(step: PendingStep, reject: (error: unknown) => void) => void} [onBegun]
  */
 export const awaited = (describe, Type = NativePromise, onBegun = undefined) => {
   const site = new Error()
   return new Type((resolve, reject) => {
-    const step = perform(describe(), ({ value, error }) =>
-      error ? reject(coded(error.code, error.message, site)) : resolve(value)
-    )
-    onBegun?.(step)
+    const step = perform(describe(), ({ value, error }) => {
+      if (error === undefined) return resolve(value)
+      // It is not enumerable, because stored journals may have the error as JSON.
+      if (step.run && step.hasOutcome) Object.defineProperty(site, 'run', { value: step.run, writable: true })
+      reject(coded(error.code, error.message, site))
+    })
+    onBegun?.(step, reject)
   })
 }
 
@@ -163,6 +155,7 @@ export const drop = (step) => {
   if (step.timer !== undefined) timers.delete(step.timer)
   effects.ended.push(step.id)
   unsent.delete(step)
+  noteInterrupted(step)
   if (step.abort && !isSilent) aborted.push(step)
 }
 

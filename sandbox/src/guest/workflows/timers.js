@@ -2,9 +2,9 @@
 /** @import { Turn } from './inputs.js' */
 import { failure } from '../host.js'
 import { needRunning, now } from './execution.js'
-import { current, Frame, within } from './frames.js'
+import { policy } from './policy.js'
 
-/** @typedef {{ due: number, fire(): void, every: number | undefined, isCleanup: boolean }} Timeout a cancelled run waits for those of cleanup */
+/** @typedef {{ due: number, fire(): void, every: number | undefined, isCleanup: boolean }} Timeout under the rules of 0.4.0, a cancelled run waits for those of cleanup */
 
 /** By their ids. @type {Map<number, Timeout>} */
 export const timers = new Map()
@@ -23,11 +23,11 @@ const timerOf =
     needRunning(`${what}()`)
     if (typeof task !== 'function') throw new TypeError(`${what}() needs a function`)
     const delay = Math.max(isRepeated ? 1 : 0, Number.isFinite(+ms) ? Math.ceil(+ms) : 0)
-    const frame = new Frame(current)
-    const fire = () => within(frame, () => task(...args))
-    if (isRepeated) return addTimer(delay, fire, delay)
-    // The retries of a cancelled run are refused, so they need no pauses.
-    return addTimer(frame.isRepeating ? 0 : delay, fire, undefined, frame.isCleanup || frame.isRepeating)
+    const { run, isCleanup, isHurried } = policy.timerContext()
+    const fire = () => run(() => task(...args))
+    return isRepeated
+      ? addTimer(delay, fire, delay)
+      : addTimer(isHurried ? 0 : delay, fire, undefined, isCleanup)
   }
 
 export const setTimeout = timerOf('setTimeout', false)
@@ -39,7 +39,7 @@ AbortSignal.timeout = (ms) => {
   const controller = new AbortController()
   const abort = () => controller.abort(failure('TimeoutError', 'The operation was aborted due to timeout'))
   // Nothing clears this timer, so cleanup would seem to wait for it.
-  within(new Frame(undefined), () => setTimeout(abort, ms))
+  policy.apart(() => setTimeout(abort, ms))
   return controller.signal
 }
 

@@ -61,14 +61,19 @@ const causesOf = (thrown, told, depth = 3) => {
   return own + causesOf(cause, told + own, depth - 1)
 }
 
-/** Whether it is the error of a cancellation, perhaps wrapped by an SDK. @type {(thrown: unknown, depth?: number) => boolean} */
-export const isCancellation = (thrown, depth = 3) => {
-  const { code, cause, detail } = Object(thrown)
-  // `Promise.any` gathers the errors of all its promises.
-  if (thrown instanceof AggregateError && depth > 0)
-    return thrown.errors.some((error) => isCancellation(error, depth - 1))
-  return code === 'RUN_CANCELLED' || (depth > 0 && isCancellation(cause ?? detail, depth - 1))
+/** Whether the error passes the test, or one that it wraps, as an SDK does. @type {(thrown: unknown, test: (error: object) => boolean, depth?: number) => boolean} */
+export const wraps = (thrown, test, depth = 3) => {
+  const error = Object(thrown)
+  if (test(error)) return true
+  // `Promise.any` gathers the errors of all its promises, and a disposal that fails hides the error before it.
+  const inner =
+    thrown instanceof AggregateError ? thrown.errors : [error.cause ?? error.detail ?? error.error]
+  return depth > 0 && inner.some((one) => wraps(one, test, depth - 1))
 }
+
+/** The error of another run has that run's key. @param {unknown} thrown */
+export const isOwnCancellation = (thrown) =>
+  wraps(thrown, (error) => Object(error).code === 'RUN_CANCELLED' && !('run' in error))
 
 /** `String` throws for an object without a prototype. @param {unknown} value */
 const printed = (value) => {

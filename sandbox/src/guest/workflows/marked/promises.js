@@ -1,8 +1,9 @@
-// Gives promises their links (links.js), and their callbacks frames (frames.js). The first rules have none of this.
-import { rules } from '../host.js'
+// Gives promises their links (links.js), and their callbacks frames (frames.js).
+import { rules } from '../../host.js'
+import { execution } from '../execution.js'
+import { then } from '../steps.js'
 import { isCleanupFailure } from './cleanup.js'
-import { execution } from './execution.js'
-import { callInFrame, current, Frame, retry, TOLD, then, within } from './frames.js'
+import { callInFrame, current, Frame, retry, TOLD, within } from './frames.js'
 import { linked, linkOf } from './links.js'
 
 /** @typedef {((...args: unknown[]) => unknown) & { isInert?: boolean }} Callback an inert one has no effects */
@@ -149,11 +150,11 @@ const markCallback = (callback, site, isHandler = false, isInert = false, isPaus
   return Object.assign(marked, { isInert })
 }
 
-if (rules > 1) tracePromises()
+if (rules === 2) tracePromises()
 
-/** What the marks in a bundle call. Without this, they do nothing (packages/aso/src/workflows/marks.ts). */
+/** What the marks in a bundle call. Without this, they do nothing (packages/aso/src/workflows/marked/marks.ts). */
 export const marks =
-  rules > 1
+  rules === 2
     ? {
         call: callInFrame,
         /** For an async generator. @param {number} site */

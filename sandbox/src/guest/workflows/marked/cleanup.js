@@ -1,10 +1,10 @@
 // Judges the cleanup of a cancelled run: which of its sleeps continue, and whether it has failed. A failure becomes the run's `cleanupError`.
-/** @import { Outcome } from './formats.js' */
+/** @import { Outcome } from '../formats.js' */
 /** @import { Frame, Scope } from './frames.js' */
-import { log } from '../host.js'
-import { execution, now } from './execution.js'
+import { log } from '../../host.js'
+import { execution, now } from '../execution.js'
+import { coded, isOwnCancellation } from '../values.js'
 import { origins } from './frames.js'
-import { coded, isCancellation } from './values.js'
 
 /**
  * A sleep or a `receive` of cleanup.
@@ -71,4 +71,4 @@ const isOfWork = (thrown, depth = 3) =>
   (depth > 0 && !hasStepFailed && thrown instanceof Error && isOfWork(thrown.cause, depth - 1))
 
 /** Cleanup that throws a declined payment's error again has not failed. @param {unknown} thrown */
-export const isCleanupFailure = (thrown) => !isCancellation(thrown) && !isOfWork(thrown)
+export const isCleanupFailure = (thrown) => !isOwnCancellation(thrown) && !isOfWork(thrown)

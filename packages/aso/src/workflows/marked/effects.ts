@@ -1,6 +1,6 @@
 // What a piece of a workflow's code can do, as far as its syntax shows. The marks depend on it (marks.ts).
 import type { CallExpression, Function as FunctionNode, IfStatement, Node, TryStatement } from '@babel/types'
-import { childrenOf } from '../bundle/module.ts'
+import { childrenOf } from '../../bundle/module.ts'
 
 export function isFunction(node: Node): node is FunctionNode {
   return 'params' in node

@@ -1,15 +1,15 @@
 // Tells which part of the code is running, and whether that is cleanup. After a cancellation only cleanup may begin steps.
 //
 // A frame is one call of an async function, or of a callback. The bundler makes each async function report to its frame: its awaits, its
-// `catch` and `finally` blocks, and its loops (packages/aso/src/workflows/marks.ts). A frame is cleanup
+// `catch` and `finally` blocks, and its loops (packages/aso/src/workflows/marked/marks.ts). A frame is cleanup
 //
 //   - while it is in such a block, or if it was called by cleanup;
 //   - once it has been told of the cancellation, by catching an error or by awaiting something that has caught one;
 //   - but not while it repeats the loop in which it was told. That is the next item of a batch, or a retry. A state machine that has
 //     turned to a new state repeats nothing.
-import { cancelled, execution } from './execution.js'
+import { cancelled, execution } from '../execution.js'
+import { resolved, then } from '../steps.js'
 import { Link, linked, linkOf } from './links.js'
-import { isCancellation } from './values.js'
 
 /** @typedef {{ wasRepeating: boolean, hadPassed: boolean }} Outer what a frame returns to after a loop or a branch */
 
@@ -45,8 +45,13 @@ const STATES = 100
 /** Whether each error has come from cleanup. The first frame that sees it decides. @type {WeakMap<object, boolean>} */
 export const origins = new WeakMap()
 
-export const { then } = Promise.prototype
-export const resolved = Promise.resolve()
+/** Whether it is the error of a cancellation, also of another run's. @type {(thrown: unknown, depth?: number) => boolean} */
+const isCancellation = (thrown, depth = 3) => {
+  const { code, cause, detail } = Object(thrown)
+  if (thrown instanceof AggregateError && depth > 0)
+    return thrown.errors.some((error) => isCancellation(error, depth - 1))
+  return code === 'RUN_CANCELLED' || (depth > 0 && isCancellation(cause ?? detail, depth - 1))
+}
 
 /** The frames of the author's code that wait, and that a cancellation may have to interrupt. @type {Set<Frame>} */
 export const suspended = new Set()

@@ -3,17 +3,24 @@
 //   1. Settle.   New steps are held back, unless cleanup begins them. Calls and requests in flight deliver their outcomes.
 //   2. Throw.    The waits, and the steps that were held back, throw RUN_CANCELLED.
 //   3. Unwind.   Whenever no cleanup is under way, the newest of the remaining awaits is interrupted, until none is left.
-/** @import { Cancel } from './formats.js' */
 /** @import { Frame } from './frames.js' */
-/** @import { Turn } from './inputs.js' */
-/** @import { PendingStep } from './steps.js' */
-import { log } from '../host.js'
-import { isCleanupFailure, maySleep, noteCutShort } from './cleanup.js'
-import { cancelled, execution, finish } from './execution.js'
-import { suspended, then } from './frames.js'
-import { drop, held, holdBack, interruptedRequests, pending, series } from './steps.js'
-import { addTimer, fireTimers, timers } from './timers.js'
-import { errorOf, isCancellation } from './values.js'
+/** @import { Turn } from '../inputs.js' */
+/** @import { PendingStep } from '../steps.js' */
+import { log } from '../../host.js'
+import { cancelled, execution, finish } from '../execution.js'
+import { drop, held, holdBack, isAttended, keepBegunSeries, pending, series, throwHeld } from '../steps.js'
+import { addTimer, fireTimers, timers } from '../timers.js'
+import { noteRefused } from '../undone.js'
+import { errorOf, isOwnCancellation } from '../values.js'
+import {
+  cleanupWait,
+  isCleanupFailure,
+  maySleep,
+  noteCutShort,
+  noteRefusedStep,
+  noteRefusedWait
+} from './cleanup.js'
+import { suspended } from './frames.js'
 
 /** How long a request in flight may take to answer. It leaves cleanup half of the time that a second cancellation allows. */
 const ANSWER_MS = 5_000
@@ -24,30 +31,56 @@ const INTERRUPTIONS = 20_000
 /** @type {number | undefined} */
 let answerTimer
 
+/** The requests that the cancellation has ended, by their digests. @type {Map<string, PendingStep[]>} */
+const interruptedRequests = new Map()
+
+/** @param {PendingStep} step */
+const hold = (step) => {
+  holdBack(step)
+  if (isAttended(step)) noteRefusedWait(step.wait, step.kind)
+}
+
+/** Whether a step may begin although the run is cancelled. @param {PendingStep} step */
+const mayBegin = (step) => {
+  // The step for which a sleep is the timeout may begin later in this turn, so `holdWaits` decides after it.
+  if (series.has(step.ownKey) || step.wait?.isShort) return true
+  const earlier = interruptedRequests.get(step.digest)
+  if (earlier === undefined || !step.isCleanup) return step.isCleanup
+  // Cleanup may ask for the outcome of an interrupted request. With another key, that would perform it a second time.
+  const at = earlier.findIndex(({ ownKey }) => ownKey === step.ownKey)
+  if (at < 0 && earlier.every(({ isResolved }) => isResolved)) return true
+  if (at < 0) {
+    noteCutShort(`it may repeat the interrupted ${step.name} only with the same Idempotency-Key`, new Error())
+    return false
+  }
+  step.repeated = earlier[at]
+  earlier.push(...earlier.splice(at, 1))
+  return true
+}
+
+/** @param {PendingStep} step @param {Frame} frame */
+export const admitMarked = (step, frame) => {
+  const { kind, name, send, until } = step
+  step.isCleanup = frame.isCleanup && send !== undefined
+  if (send === undefined) step.wait = cleanupWait(frame, kind === 'sleep' ? until : undefined)
+  if (step.isCleanup && frame.scope) frame.scope.hasStep = true
+  if (!execution.cancellation || mayBegin(step)) return true
+  noteRefused(step)
+  if (!execution.isCancellationThrown) {
+    hold(step)
+    return false
+  }
+  noteRefusedWait(step.wait, kind)
+  if (send) noteRefusedStep(name)
+  throw cancelled()
+}
+
 /** @param {PendingStep} step */
 const interruptRequest = (step) => {
   if (!step.hasOutcome) log(`the cancellation has interrupted ${step.name}, which may have taken effect`)
   interruptedRequests.set(step.digest, [...(interruptedRequests.get(step.digest) ?? []), step])
   drop(step)
-  holdBack(step)
-}
-
-/**
- * For steps in the author's process (packages/client/src/steps/caller.ts). The task makes a series of requests with this Idempotency-Key.
- * Once the first has been sent, the series counts as one call in flight: phase 1 lets it repeat its request, and waits for its end.
- * @param {string} key @param {() => Promise<unknown>} task
- */
-export const uninterrupted = (key, task) => {
-  if (execution.cancellation === undefined) series.set(key, undefined)
-  // This promise has no link, so the errors that the task catches do not turn the code after it into cleanup.
-  const { promise, resolve, reject } = Promise.withResolvers()
-  /** @type {(settle: (result: unknown) => void) => (result: unknown) => void} */
-  const end = (settle) => (result) => {
-    series.delete(key)
-    settle(result)
-  }
-  then.call(task(), end(resolve), end(reject))
-  return promise
+  hold(step)
 }
 
 /** @param {PendingStep} step */
@@ -58,27 +91,18 @@ const holdWaits = () => {
   for (const step of pending.values())
     if (step.wait && !continues(step)) {
       drop(step)
-      holdBack(step)
+      hold(step)
     }
 }
 
-/** @param {Turn} turn */
-const throwHeld = (turn) =>
-  turn(() => {
-    if (held.length === 0) return
-    const { code, message } = cancelled()
-    for (const step of held.splice(0)) step.take({ error: { code, message } })
-  })
-
-/** Phase 1. @param {Cancel} entry */
-export const beginCancellation = ({ value, sent = Number.POSITIVE_INFINITY }) => {
-  execution.cancellation = value
-  for (const [key, first] of series) if (first === undefined || first > sent) series.delete(key)
+/** Phase 1. */
+export const beginCancellation = () => {
+  keepBegunSeries()
   for (const step of [...pending.values()]) {
     if (continues(step)) continue
-    if (step.isWait || step.id > sent) {
+    if (step.isWait || step.id > execution.sentBeforeCancellation) {
       drop(step)
-      holdBack(step)
+      hold(step)
     } else if (step.abort && step.hasOutcome) interruptRequest(step)
   }
   answerTimer = addTimer(ANSWER_MS, () => {
@@ -92,7 +116,7 @@ const throwCancellation = (turn) => {
   // A pause in a `catch` block may last for days.
   if (pending.size === 0) fireTimers(Number.POSITIVE_INFINITY, turn, ({ isCleanup }) => isCleanup)
   execution.isCancellationThrown = true
-  throwHeld(turn)
+  turn(throwHeld)
 }
 
 const isCleaningUp = () => pending.size > 0 || timers.values().some(({ isCleanup }) => isCleanup)
@@ -113,7 +137,7 @@ const unwind = (turn) => {
   for (let count = 0; count < INTERRUPTIONS && !execution.end; count++) {
     holdWaits()
     if (held.length > 0) {
-      throwHeld(turn)
+      turn(throwHeld)
       continue
     }
     if (suspended.size === 0) return execution.ending !== undefined || !isCleaningUp()
@@ -132,6 +156,7 @@ const unwind = (turn) => {
 
 /** Goes as far as the outcomes allow. @param {Turn} turn */
 export const continueCancellation = (turn) => {
+  if (!execution.cancellation) return
   if (!execution.isCancellationThrown) {
     holdWaits()
     if (series.size > 0 || !pending.values().every(continues)) return
@@ -139,7 +164,7 @@ export const continueCancellation = (turn) => {
   }
   if (!unwind(turn) || execution.end) return
   const { ending = { thrown: cancelled() }, hiddenFailure } = execution
-  if (!('thrown' in ending) || isCancellation(ending.thrown)) return finish(hiddenFailure ?? ending)
+  if (!('thrown' in ending) || isOwnCancellation(ending.thrown)) return finish(hiddenFailure ?? ending)
   if (isCleanupFailure(ending.thrown)) return finish(ending)
   const { code, message } = errorOf(ending.thrown)
   log(`the cancelled function has thrown ${code}: ${message}`)

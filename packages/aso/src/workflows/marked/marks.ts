@@ -1,5 +1,5 @@
-// Adds the marks by which the engine follows a workflow's code: what waits for what, and what is cleanup. JavaScript shows neither while it
-// runs. Each mark is a call, and sandbox/src/guest/workflows/frames.js says what it does.
+// Adds the marks by which the rules of 0.4.0 follow a workflow's code: what waits for what, and what is cleanup. Each mark is a call, and
+// sandbox/src/guest/workflows/marked/frames.js says what it does. This folder is frozen, because programs depend on its guesses.
 //
 //   async function pay(id) {         function pay(_) { return call(1, true, arguments, async (frame, id) => {
 //     try { await charge(id) }         try { await frame.wait(charge(id)) }
@@ -8,11 +8,11 @@
 //
 // Packages get only the marks of functions and awaits, so their own handlers, such as the retries of an SDK, are never cleanup.
 import type { CallExpression, Function as FunctionNode, Loop, Node, TryStatement } from '@babel/types'
-import { type Edit, edited } from '../bundle/edits.ts'
-import { childrenOf, keyOf, parseOutput } from '../bundle/module.ts'
-import { impliedName } from '../bundle/names.ts'
-import { declaredIn, sectionsOf } from '../bundle/sections.ts'
-import { RUN } from './compile.ts'
+import { type Edit, edited } from '../../bundle/edits.ts'
+import { childrenOf, keyOf, parseOutput } from '../../bundle/module.ts'
+import { impliedName } from '../../bundle/names.ts'
+import { declaredIn, sectionsOf } from '../../bundle/sections.ts'
+import { RUN } from '../compile.ts'
 import {
   awaits,
   continuesAfterCatch,
@@ -29,7 +29,7 @@ const MARKS = '__halley'
 const FRAME = '__frame'
 const THREW = `catch(__error){throw ${FRAME}.threw(__error)}`
 
-/** Under the first rules, and on a node of 0.3.0, the marks do nothing, and add no promise job. */
+/** Under other rules, and on a node of 0.3.0, the marks do nothing, and add no promise job. */
 export const MARKS_BANNER =
   `var ${MARKS}=${RUN}.marks??((same,frame={})=>{` +
   'for(const name of"wait follow each begin end pause threw caught attempt passed loop round turn branch giveUp exit".split(" "))frame[name]=same;' +

@@ -1,0 +1,48 @@
+// Chooses the rules of a workflow's new version. Only a node can: a file that names none keeps those of the version that it replaces.
+// The choice is written into the stored code, so a rollback, a backup and a node of an earlier release all find it there.
+import {
+  declaredRules,
+  mayInheritRules,
+  nameOfRules,
+  RULES,
+  rulesOfLevel,
+  workflowUnder
+} from '@halley/model'
+import { HalleyError } from '@halley/requests'
+
+export interface RuledCode {
+  readonly code: string
+  readonly warnings: readonly string[]
+}
+
+/**
+ * @param named the revision that the code exports. A bundler of an earlier release has not read it
+ * @param former the code of the version that it replaces
+ */
+export function withChosenRules(
+  code: string,
+  named: number | undefined,
+  former: string | undefined
+): RuledCode {
+  if (named !== undefined) return { code: workflowUnder(code, named), warnings: [] }
+  const inherits = former !== undefined && mayInheritRules(code)
+  const rules = declaredRules(inherits ? former : code)
+  const [name, latest] = [nameOfRules(rules), nameOfRules(RULES.declaredCleanup)]
+  const line = (value: string) => `"export const rules = '${value}'"`
+  const advice =
+    name === latest ? line(name) : `${line(name)} to keep them, or ${line(latest)} and declare its cleanup`
+  const whose = inherits ? ', as the version before' : ''
+  return {
+    code: workflowUnder(code, rules),
+    warnings: [`the workflow does not name its rules, so it has those of ${name}${whose}; write ${advice}`]
+  }
+}
+
+/** @param readByAll the lowest protocol level of the members @throws HalleyError */
+export function refuseNewerRules(code: string, readByAll: number): void {
+  if (declaredRules(code) < RULES.declaredCleanup || rulesOfLevel(readByAll) >= RULES.declaredCleanup) return
+  throw new HalleyError(
+    'CODE_INVALID',
+    `the workflow has rules = '0.5', but a member of the cluster runs a release before 0.5.0, which lacks them. Upgrade all nodes first; "halley status" shows their versions`
+  )
+}

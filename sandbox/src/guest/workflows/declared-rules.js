@@ -1,0 +1,261 @@
+// Races and cancellation under `rules = '0.5'`, where the author declares cleanup (docs/internals/workflows.md#races-and-cancellation).
+//
+// A cancellation has two phases, so that cleanup knows all that has been done, and cannot overtake it:
+//
+//   1. Settle.   `comet.signal` aborts. The steps in flight deliver their outcomes. Waits, new steps and new cleanups are held back.
+//   2. Refuse.   The cleanups begin. What was held back throws RUN_CANCELLED, and so does every later step outside of cleanup.
+/** @import { End } from './execution.js' */
+/** @import { Cancel } from './formats.js' */
+/** @import { Turn } from './inputs.js' */
+/** @import { Context, Policy } from './policy.js' */
+/** @import { PendingStep } from './steps.js' */
+import { host, log, rules } from '../host.js'
+import { cancelled, execution, finish, needRunning } from './execution.js'
+import {
+  drop,
+  held,
+  holdBack,
+  inSeries,
+  keepBegunSeries,
+  NativePromise,
+  pending,
+  series,
+  then,
+  throwHeld
+} from './steps.js'
+import { noteAdmitted, noteRefused, refusalOf } from './undone.js'
+import { coded, errorOf, isOwnCancellation } from './values.js'
+import { startTimer } from './waits.js'
+
+/** Further refusals in one turn are held back, so that a loop which swallows them leaves room for the cleanup of other branches. */
+const REFUSALS_IN_TURN = 100
+
+const cancellation = new AbortController()
+
+/** The cleanups that wait for phase 2. @type {(() => void)[]} */
+const deferred = []
+
+/** How many cleanups have been asked for, and have not ended. */
+let cleanups = 0
+/** Whether one has run since the cancellation. */
+let hasCleanedUp = false
+let refusalsInTurn = 0
+/** Whether `comet.signal` aborts in this turn. A function that ends or cleans up now has listened to it. */
+let isAborting = false
+
+/** The host passes this on to the promise jobs that the task leads to (../../machine/cleanup-context.ts). @type {(isCleanup: boolean, task: () => unknown) => unknown} */
+const runAs = (isCleanup, task) => {
+  const outer = host('cleanup', isCleanup)
+  try {
+    return task()
+  } finally {
+    host('cleanup', outer)
+  }
+}
+
+const isInCleanup = () => execution.hasCleanupContext && host('cleanup')
+
+const isSettling = () => series.size > 0 || pending.values().some(({ isCleanup }) => !isCleanup)
+
+/** @param {unknown} thrown */
+const noteFailure = (thrown) => {
+  if (execution.cancellation && !isOwnCancellation(thrown)) execution.hiddenFailure ??= { thrown }
+}
+
+/** `comet.cleanup`. @param {unknown} task */
+export const cleanup = (task) =>
+  new NativePromise((resolve, reject) => {
+    needRunning('comet.cleanup()')
+    if (typeof task !== 'function') throw new TypeError('comet.cleanup() needs a function')
+    // The outer cleanup may handle the error of an inner one.
+    const isNested = isInCleanup()
+    /** @param {unknown} result */
+    const succeed = (result) => {
+      cleanups--
+      resolve(result)
+    }
+    /** @param {unknown} thrown */
+    const fail = (thrown) => {
+      cleanups--
+      if (!isNested) noteFailure(thrown)
+      reject(thrown)
+    }
+    const begin = () =>
+      runAs(true, () => then.call(new NativePromise((adopt) => adopt(task())), succeed, fail))
+    cleanups++
+    execution.hasCleanupContext = true
+    hasCleanedUp = execution.cancellation !== undefined
+    if (hasCleanedUp && !execution.isCancellationThrown && !isNested && isSettling()) deferred.push(begin)
+    else begin()
+  })
+
+/** `comet.signal`. Code that finds it aborted knows of the cancellation, which then has not come too late. */
+export const cancellationSignal = cancellation.signal
+let isAborted = false
+Object.defineProperty(cancellation.signal, 'aborted', {
+  get() {
+    execution.isCutShort ||= isAborted
+    return isAborted
+  },
+  set(value) {
+    isAborted = value
+  }
+})
+
+/** @param {PendingStep} step @param {Context} context */
+const admitDeclared = (step, { isCleanup }) => {
+  step.isCleanup = isCleanup
+  if (!execution.cancellation) return true
+  if (isCleanup || series.has(step.ownKey)) {
+    noteAdmitted()
+    return true
+  }
+  if (execution.isCancellationThrown && ++refusalsInTurn <= REFUSALS_IN_TURN) throw refusalOf(step)
+  noteRefused(step)
+  holdBack(step)
+  return false
+}
+
+/** The waits that have lost a race in this turn. @type {Set<PendingStep>} */
+const outrun = new Set()
+
+/** Gets the waits that are awaited while a race begins. @type {PendingStep[] | undefined} */
+let entrants
+
+/** A wait that has lost is parked: it takes no signal and has no timer, until it is awaited again. @param {PendingStep} step */
+const addWaiter = (step) => {
+  step.waiters = (step.waiters ?? 0) + 1
+  entrants?.push(step)
+  if (!step.isParked) return
+  step.isParked = false
+  if (execution.cancellation && !step.isCleanup) return holdBack(step)
+  pending.set(step.id, step)
+  startTimer(step)
+}
+
+/** `await`, `then` and the combinators all read the `constructor` of a promise. @type {Policy['wait']} */
+const countedWait = (begin) => {
+  const [promise, step] = begin(NativePromise)
+  if (step === undefined) return promise
+  const get = () => {
+    addWaiter(step)
+    return NativePromise
+  }
+  return Object.defineProperty(promise, 'constructor', { get })
+}
+
+for (const name of rules < 3 ? [] : /** @type {const} */ (['race', 'any'])) {
+  /** @type {(items: unknown[]) => Promise<unknown>} */
+  const native = Promise[name]
+  /** @this {PromiseConstructor} @param {Iterable<unknown>} items */
+  function race(items) {
+    let all
+    try {
+      // What a generator awaits is not in the race.
+      all = [...items]
+    } catch (error) {
+      return this.reject(error)
+    }
+    const outer = entrants
+    /** @type {PendingStep[]} */
+    const steps = []
+    entrants = steps
+    const result = native.call(this, all)
+    entrants = outer
+    const release = () => {
+      for (const step of steps) {
+        step.waiters = (step.waiters ?? 0) - 1
+        outrun.add(step)
+      }
+    }
+    if (steps.length > 0) then.call(result, release, release)
+    return result
+  }
+  Object.defineProperty(Promise, name, { value: race })
+}
+
+/** Phase 1. @param {Cancel} entry @param {Turn} turn */
+const beginSettling = (entry, turn) => {
+  keepBegunSeries()
+  for (const step of [...pending.values()])
+    if (
+      !step.isCleanup &&
+      !series.has(step.ownKey) &&
+      (step.isWait || step.id > execution.sentBeforeCancellation)
+    ) {
+      drop(step)
+      holdBack(step)
+    }
+  isAborting = execution.ending === undefined
+  turn(() => cancellation.abort(coded('RUN_CANCELLED', entry.value)))
+  isAborting = false
+  hasCleanedUp ||= cleanups > 0
+}
+
+const hasFinished = () => execution.ending !== undefined && cleanups === 0
+
+/** Phase 2. @param {Turn} turn */
+const refuseHeld = (turn) => {
+  if (!execution.cancellation || (!execution.isCancellationThrown && isSettling())) return
+  execution.isCancellationThrown = true
+  do
+    turn(() => {
+      throwHeld()
+      for (const begin of deferred.splice(0)) begin()
+    })
+  while (held.length > 0 && pending.size === 0 && !hasFinished() && !execution.end)
+}
+
+/** @param {End} end */
+const endDeclared = (end, /** @type {unknown} */ called) => {
+  const isOfCallback = called === undefined && 'thrown' in end
+  if (!execution.cancellation || !('thrown' in end)) execution.ending ??= end
+  // The function may be cleaning up.
+  else if (isOfCallback) noteFailure(end.thrown)
+  else if (isOwnCancellation(end.thrown)) execution.ending ??= end
+  else {
+    const { code, message } = errorOf(end.thrown)
+    log(`the cancelled function has thrown ${code}: ${message}`)
+    // A library may keep only the message of the cancellation.
+    if (execution.isTold && !hasCleanedUp && !message.includes(execution.cancellation))
+      noteFailure(end.thrown)
+    execution.ending ??= end
+  }
+}
+
+const afterDeclaredTurn = () => {
+  refusalsInTurn = 0
+  for (const step of outrun)
+    if (step.waiters === 0 && pending.has(step.id)) {
+      drop(step)
+      step.isParked = true
+    }
+  outrun.clear()
+  if (isAborting && (execution.ending || hasCleanedUp)) execution.isCutShort = true
+  const { ending, hiddenFailure } = execution
+  if (ending === undefined || cleanups > 0) return
+  if (!execution.cancellation) return finish(ending)
+  if (series.size > 0 || pending.values().some(({ send, isWait }) => send && !isWait)) return
+  if ('result' in ending && !execution.isCutShort && !hiddenFailure) finish({ ...ending, isComplete: true })
+  // Other branches may have yet to hear of the cancellation, and to clean up.
+  else if (execution.isCancellationThrown)
+    finish(hiddenFailure ?? (isOwnCancellation(ending.thrown) ? ending : { thrown: cancelled() }))
+}
+
+/** @type {Policy} */
+export const declaredPolicy = {
+  context() {
+    const isCleanup = isInCleanup()
+    return { isCleanup, isOver: !isCleanup && execution.ending?.restart !== undefined }
+  },
+  timerContext: () => ({ run: isInCleanup() ? (task) => runAs(true, task) : (task) => task() }),
+  apart: (task) => task(),
+  admit: admitDeclared,
+  wait: countedWait,
+  end: endDeclared,
+  cancel: beginSettling,
+  afterTurn: afterDeclaredTurn,
+  afterInput: refuseHeld,
+  whenStuck: refuseHeld,
+  uninterrupted: (key, task) => (isInCleanup() ? task() : inSeries(key, task))
+}

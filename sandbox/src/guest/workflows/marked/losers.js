@@ -1,0 +1,57 @@
+// A wait that has lost a race (links.js) is parked: it is no longer pending, takes no signal and has no timer. It returns if the code awaits
+// it again. A sleep is parked only if no code depends on it, because a branch that has lost a race still runs on.
+/** @import { PendingStep } from '../steps.js' */
+import { execution } from '../execution.js'
+import { drop, pending } from '../steps.js'
+import { startTimer } from '../waits.js'
+import { Link } from './links.js'
+
+const RECENT_LOSERS = 16
+
+/** The waits whose counts have changed in this turn. @type {Set<WaitLink>} */
+const recounted = new Set()
+
+/** The latest parked receives with code behind them. @type {WaitLink[]} */
+const losers = []
+
+export class WaitLink extends Link {
+  isParked = false
+
+  /** @param {PendingStep} step */
+  constructor(step) {
+    super()
+    this.step = step
+  }
+
+  /** @override @type {Link['count']} */
+  count(waiters, listeners) {
+    super.count(waiters, listeners)
+    this.step.waiters = this.waiters
+    if (this.waiters === 0 || this.isParked) recounted.add(this)
+  }
+}
+
+/** Parks the waits that have lost, and brings back those that are awaited again. */
+export const parkLosers = () => {
+  for (const link of recounted) {
+    const { step } = link
+    const isLost = link.waiters === 0 && (step.kind === 'receive' || link.listeners === 0)
+    if (isLost && pending.has(step.id)) {
+      drop(step)
+      link.isParked = true
+      if (link.listeners > 0 && losers.push(link) > RECENT_LOSERS) losers.shift()
+    } else if (!isLost && link.isParked && (!execution.cancellation || step.wait)) {
+      link.isParked = false
+      pending.set(step.id, step)
+      startTimer(step)
+    }
+  }
+  recounted.clear()
+}
+
+/** For a function that has nothing else to wait for. It must depend on a loser in some other way, such as a loop that sets a variable. */
+export const reviveLosers = () => {
+  const waiter = new Link()
+  for (const link of losers.splice(0)) waiter.hold(link)
+  parkLosers()
+}

@@ -1,0 +1,76 @@
+// What a cancellation has left undone or uncertain, for the run's status. The function sees none of it, so it is the same under all rules.
+/** @import { Outcome, Run } from './formats.js' */
+/** @import { PendingStep } from './steps.js' */
+import { cancelled, execution } from './execution.js'
+import { coded, isOwnCancellation, shortened, wraps } from './values.js'
+
+const LISTED = 8
+
+/** After these errors, the destination may have acted. */
+const NO_RESPONSE = ['FETCH_FAILED', 'TIMEOUT']
+
+/** The steps that were not begun, by their names. @type {Map<string, PendingStep>} */
+const refused = new Map()
+
+/** The requests that were sent and got no response, by their digests. @type {Map<string, PendingStep>} */
+const unanswered = new Map()
+
+/** The error of the latest step, if the code had caught the cancellation before, and that step was refused too. @type {Error | undefined} */
+let lateRefusal
+
+/** @param {PendingStep} step */
+export const noteRefused = (step) => {
+  if (step.send && refused.size < LISTED) refused.set(step.name, step)
+}
+
+/** Returns the error for a step that is refused now. A retry of an earlier step is expected, and no sign of cleanup. @param {PendingStep} step */
+export const refusalOf = (step) => {
+  const isRetry = refused.has(step.name) || unanswered.has(step.digest)
+  const isLate = execution.isTold && step.send !== undefined && !isRetry
+  const error = cancelled()
+  if (isLate) lateRefusal = error
+  noteRefused(step)
+  return error
+}
+
+export const noteAdmitted = () => {
+  lateRefusal = undefined
+}
+
+/** Nobody waits for the step any more. @param {PendingStep} step */
+export const noteInterrupted = (step) => {
+  const wasSent =
+    step.isCleanup ||
+    step.id <= execution.sentBeforeCancellation ||
+    step.id > execution.lastStepBeforeCancellation
+  if (!execution.cancellation || step.hasOutcome) return
+  if (!wasSent) noteRefused(step)
+  else if (step.abort) unanswered.set(step.digest, step)
+}
+
+/** A response to the same request settles the earlier attempts too. @param {PendingStep} step @param {Outcome} outcome its first */
+export const noteAnswer = (step, { error }) => {
+  if (error === undefined) unanswered.delete(step.digest)
+  else if (NO_RESPONSE.includes(error.code)) noteInterrupted(step)
+}
+
+/** @param {Map<string, PendingStep>} steps */
+const listOf = (steps) =>
+  steps.size === 0
+    ? undefined
+    : [...steps.values()].slice(0, LISTED).map(({ kind, name }) => ({ kind, name: shortened(name) }))
+
+/** @returns {Pick<Run, 'refused' | 'unanswered'>} */
+export const undone = () => ({ refused: listOf(refused), unanswered: listOf(unanswered) })
+
+/** Why a cancelled function that has ended in this way has not cleaned up, if that is so. @param {{ thrown?: unknown }} end */
+export const failureOfCleanup = (end) => {
+  if ('thrown' in end && !isOwnCancellation(end.thrown)) return { thrown: end.thrown }
+  if (lateRefusal && wraps(end.thrown, (error) => error === lateRefusal)) {
+    const message = 'the code has caught the cancellation, and has ended at a further step, which was refused'
+    return { thrown: Object.assign(coded('CLEANUP_ABANDONED', message), { stack: lateRefusal.stack }) }
+  }
+  if (unanswered.values().every(({ name }) => /^(?:GET|HEAD|OPTIONS) /.test(name))) return undefined
+  const message = 'a request has got no response, and may have taken effect'
+  return { thrown: Object.assign(coded('REQUEST_UNANSWERED', message), { stack: '' }) }
+}

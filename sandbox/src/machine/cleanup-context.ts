@@ -1,0 +1,80 @@
+// Tells whether a workflow's running code was begun inside `comet.cleanup`, across `await` and `then`, as AsyncLocalStorage does in Node.js.
+//
+// QuickJS has no hooks for that. But each `await` and `then` makes native functions, which the promise job gets as arguments, and whose
+// prototype comes from a field of the interpreter's context. While cleanup runs, that field holds another object, which inherits from
+// `Function.prototype`. So a job shows where it was asked for, whichever code has settled its promise, and no promise job is added.
+import { type Interpreter, release } from './interpreter.ts'
+
+/** The offset in this build of the runtime's circular list of jobs. */
+const JOBS = 168
+
+/** Offsets in a job. A reaction has five arguments: the resolving functions of `then`'s promise, if any, and then the handler. */
+const JOB = { previous: 0, next: 4, count: 16, resolve: 24, handler: 40 } as const
+const REACTION_ARGUMENTS = 5
+
+/** It serves one turn, which ends with no job left. */
+export class CleanupContext {
+  readonly #interpreter: Interpreter
+  readonly #jobs: number
+  /** The other jobs call the `then` of a thenable, and belong to the code that has queued them. The newest are added when that code ends. */
+  readonly #queuedByCleanup = new Map<number, boolean>()
+  #isCleanup = false
+
+  constructor(interpreter: Interpreter) {
+    this.#interpreter = interpreter
+    this.#jobs = interpreter.runtime + JOBS
+  }
+
+  /** Runs all pending jobs, each in its context. */
+  runJobs(): void {
+    const { instance, runtime, argumentsAt } = this.#interpreter
+    for (
+      let job = this.#word(this.#jobs + JOB.next);
+      job !== this.#jobs;
+      job = this.#word(this.#jobs + JOB.next)
+    ) {
+      this.#noteQueued()
+      this.#set(this.#isOfCleanup(job))
+      this.#queuedByCleanup.delete(job)
+      release(this.#interpreter, instance.native.runJobs(runtime, 1, argumentsAt))
+    }
+    this.#set(false)
+  }
+
+  /** Returns whether the running code was cleanup before. */
+  change(isCleanup = this.#isCleanup): boolean {
+    const before = this.#isCleanup
+    this.#noteQueued()
+    this.#set(isCleanup)
+    return before
+  }
+
+  #noteQueued(): void {
+    let job = this.#word(this.#jobs + JOB.previous)
+    for (; job !== this.#jobs && !this.#queuedByCleanup.has(job); job = this.#word(job + JOB.previous))
+      this.#queuedByCleanup.set(job, this.#isCleanup)
+  }
+
+  #isOfCleanup(job: number): boolean {
+    const { heap, functionPrototype } = this.#interpreter
+    if (this.#word(job + JOB.count) !== REACTION_ARGUMENTS) return this.#queuedByCleanup.get(job) === true
+    const made = heap.objectAt(job + JOB.resolve) || heap.objectAt(job + JOB.handler)
+    return made !== 0 && heap.prototypeOf(made) === functionPrototype.ofCleanup
+  }
+
+  /** The context owns a reference, which the cycle collector counts. An object's first word is the number of its references. */
+  #set(isCleanup: boolean): void {
+    if (isCleanup === this.#isCleanup) return
+    this.#isCleanup = isCleanup
+    const { instance, functionPrototype } = this.#interpreter
+    const { at, usual, ofCleanup } = functionPrototype
+    const [next, former] = isCleanup ? [ofCleanup, usual] : [usual, ofCleanup]
+    instance.setWord(next, this.#word(next) + 1)
+    instance.setWord(former, this.#word(former) - 1)
+    instance.setWord(at, next)
+  }
+
+  #word(at: number): number {
+    return this.#interpreter.instance.view.getUint32(at, true)
+  }
+}
