@@ -21,7 +21,7 @@ const SMOKE: readonly string[] = ['packages/cli/test/demo.test.ts']
 /** Files that are long although their sources do not show it: they compute for seconds, or let the product open sockets. */
 const SLOW: readonly string[] = [
   'examples/!(access-log|counter|password|pub-sub|recursive-get|self-destruct|time-release)/simulated.test.ts',
-  'examples/{shopping-cart/cart,test/readmes,test/strangers,trackerless/trackerless}.test.ts',
+  'examples/{shopping-cart/cart,test/money,test/readmes,test/strangers,trackerless/trackerless}.test.ts',
   'packages/aso/test/{meaning,packages}.test.ts',
   'packages/bittorrent/test/{feed,items/items,policy,swarm/{keeper,swarm-object}}.test.ts',
   'packages/{cli,shell}/test/{arguments,dev,settings}.test.ts',
@@ -35,7 +35,7 @@ const SLOW: readonly string[] = [
   'packages/testing/test/{answered-deploys,asking-all,busy-object,caches,call-order,classes,consistency,deploy,deployed-limits}.test.ts',
   'packages/testing/test/{failed-sends,failing-timers,full-objects,indexes,large-events,largest-inputs,migrations,network}.test.ts',
   'packages/testing/test/{outbox,outbox-exports,reads/*,released/programs,requests,rooms,rooms-faults,rows,sdks,select}.test.ts',
-  'packages/testing/test/{steps,timers,upgrades,value-types,workflows,workflow-{cancel,endings,faults,marks,races,replay}}.test.ts',
+  'packages/testing/test/{steps,timers,upgrades,value-types,workflows,workflow-{cancel,endings,faults,marks,races,rentals,replay,rules}}.test.ts',
   'sandbox/test/{attacks/sweep,attempts,batch-lost,caches,chains,faithfulness,fuzz/fuzz,hot,isolation}.test.ts',
   'sandbox/test/{large-states,long-runs,pool-lost,thread-choice}.test.ts',
   'test/comet/{merge-answers,select-replicas}.test.ts',
