@@ -76,6 +76,28 @@ test('a peer that is not a home can neither list nor read a copy, but its client
   }, 'only the member of the group to list it')
 })
 
+test('an import through a stranger takes a free key, but replaces a guarded object only if the homes have named that node', async (t) => {
+  for (const allowExport of [[], ['*']]) {
+    const [home, stranger] = (await started(t, 2, { ...OPEN, ...ALONE, allowExport })) as [
+      ModifiedNode,
+      ModifiedNode
+    ]
+    const [guarded = '', plain = '', free = ''] = await keysAt(3, home)
+    await home.node.put(guarded, { code: 'export default { onGet: () => "mine", onUpdate: () => null }' })
+    await home.node.set(plain, 'theirs')
+    const versions = (await home.node.export()).objects.find(({ key }) => key === plain)?.versions ?? []
+    for (const key of [free, plain]) await stranger.node.import(key, versions)
+    assert.equal((await home.node.get(free)).value, 'theirs')
+    if (allowExport.length > 0) await stranger.node.import(guarded, versions)
+    else {
+      await assert.rejects(stranger.node.import(guarded, versions), { code: 'REFUSED' })
+      assert.equal((await home.node.get(guarded)).value, 'mine')
+      await home.node.import(guarded, versions)
+    }
+    assert.equal((await home.node.get(guarded)).value, 'theirs')
+  }
+})
+
 test('homes repair each other, and an export works where it is allowed, with a secret, and on loopback', async (t) => {
   const [first, second] = (await started(t, 2, { ...OPEN, n: 2, r: 1, w: 1 })) as [ModifiedNode, ModifiedNode]
   await second.ask(first.node.id, { type: 'write', id: 0, key: 'only at the first', record: recordOf(1) })

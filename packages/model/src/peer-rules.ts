@@ -9,9 +9,9 @@ import type { NodeId } from './request.ts'
 export interface PeerRules {
   /** Copies from peers are accepted only for keys that this node should hold, and within its storage limits. */
   readonly limitsCopies?: boolean
-  /** Only their homes may list and read copies. Other nodes are assumed to do the same. */
+  /** Only their homes may list, read and replace copies. Other nodes are assumed to do the same. */
   readonly guardsCopies?: boolean
-  /** These nodes may list and read all copies nevertheless. `*` stands for all nodes. */
+  /** These nodes may list, read and replace all copies nevertheless. `*` stands for all nodes. */
   readonly exporters?: readonly NodeId[]
 }
 

@@ -539,6 +539,7 @@ export class Node {
         this.#coordinator.permissions.resumed()
         this.#coordinator.repeats.resumed(now)
         this.#origin.resumed(now)
+        replication.background(now).senders.wasApart()
         return this.#objects.resumed(now)
       case 'time.reached':
         for (const core of this.#coresWithDeadlines) core.tick(now)

@@ -97,7 +97,8 @@ export function packedLocal(
 ): { local?: Uint8Array | null } {
   if (local === undefined) return {}
   if (local === null) return { local }
-  const born = live.at(-1)?.born ?? edits.at(-1)?.content?.born
+  const born =
+    (live.findLast(({ code }) => code !== undefined) ?? live.at(-1))?.born ?? edits.at(-1)?.content?.born
   return born === undefined ? {} : { local: packLocal(born, local, ticks) }
 }
 

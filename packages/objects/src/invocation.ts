@@ -69,6 +69,8 @@ export interface Invocation {
    * and so has no `local`.
    */
   readonly withholdLocal?: true
+  /** Among rivals (rivals.ts): the incarnation whose `local` the handler gets, or null if its code is not stored yet. */
+  readonly rival?: string | null
   /** The handler runs on this node's copy alone. If it fails, it runs again after a quorum read. */
   readonly onCopyAlone?: true
   /** The run only asks a class for its fields (events/class-upgrade.ts), and has no effects. */

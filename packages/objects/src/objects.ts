@@ -61,6 +61,7 @@ import { DECLINED, needsNoHandler } from './events/get.ts'
 import { withProgressKept } from './events/migrations.ts'
 import { withoutLocal } from './events/ordered.ts'
 import { checkSends, sendingOf } from './events/outbox.ts'
+import { isStranger } from './events/restore.ts'
 import { checkSelection } from './events/select.ts'
 import { checkTick, countTick } from './events/tick.ts'
 import { checkTimers, type TimersOptions } from './events/timers.ts'
@@ -71,9 +72,10 @@ import { Mailboxes, SHARED } from './mailbox.ts'
 import { CONTEXT_AHEAD, isAhead, needsPermission, nextStep } from './next-step.ts'
 import type { ObjectsOptions } from './options.ts'
 import { Reads, withReads } from './reads.ts'
+import { withTable } from './rivals.ts'
 import { Seeds } from './seeds.ts'
 import { isShareable, type Member, mayShare, REFUSED_UNSTORED, SharedCommit } from './shared-commit.ts'
-import type { Answer, EventContext, Step } from './step.ts'
+import { type Answer, type EventContext, localAfter, type Step } from './step.ts'
 import {
   eventContextOf,
   isBackground,
@@ -219,6 +221,7 @@ export class Objects {
     const failure = isEarly ? CLOCK_UNCHECKED : clockFailure(this.#clockAhead(turn), request, object.record)
     if (failure !== undefined) return this.#end(turn, { ok: false, failure }, false)
     turn.read = object.record
+    if ('restored' in request) turn.isFromStranger = isStranger(turn.caller.id, this.#init, object)
     const { live } = this.#see(turn, object)
     if (shouldDecline(request, object, live, this.#init.self, turn.target))
       return this.#end(turn, DECLINED, false)
@@ -348,8 +351,11 @@ export class Objects {
     if (invocation.event === 'get' && !trigger.isTrusted && checked.ok && hasSideEffects(checked))
       this.#writingMethods.note(turn.request)
     if (outcome.ok && !checked.ok) this.#emit(violationEffect(id, invocation, checked.failure))
+    const kept = withoutDroppedAttachments(turn.request, invocation, checked)
     // `turn.ctx` holds the same array.
-    turn.outcomes.push(withoutDroppedAttachments(turn.request, invocation, checked))
+    turn.outcomes.push(
+      invocation.rival === undefined ? kept : withTable(kept, localAfter(ctx), invocation.rival)
+    )
     this.#advance(turn)
   }
 

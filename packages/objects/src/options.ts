@@ -17,6 +17,9 @@ export interface ObjectsOptions extends ChainsOptions, SpendingOptions, TimersOp
   readonly isClosed?: boolean
   /** No stranger can run a node of the cluster, so each class and each deploy is an operator's. */
   readonly isPrivate?: boolean
+  /** Strangers can run nodes, and only these are exempt from the rules for them (model/src/peer-rules.ts). */
+  readonly guardsCopies?: boolean
+  readonly exporters?: readonly string[]
   readonly destinations?: DestinationUsers
 }
 

@@ -34,6 +34,7 @@ import {
 import { hasDeployedLimits } from './budgets/trust.ts'
 import type { TimerContext } from './events/timers.ts'
 import type { Failed, Invocation, Outcome } from './invocation.ts'
+import { hasRivals, partOf } from './rivals.ts'
 import { tooLargeForHandlers } from './size-limits.ts'
 import { isForWatcher, type TurnRequest } from './turn-request.ts'
 
@@ -64,6 +65,7 @@ export interface EventContext<Request extends TurnRequest = TurnRequest> {
       readonly deployedLimits?: ObjectLimits
       readonly isClosed?: boolean
       readonly isPrivate?: boolean
+      readonly guardsCopies?: boolean
     }
   /**
    * If the key belongs to a class, the version that this node's catalog names for it. Absent in the call of a method, which names the
@@ -72,6 +74,8 @@ export interface EventContext<Request extends TurnRequest = TurnRequest> {
   readonly target?: ClassVersion | undefined
   /** For a call: whether its method is known to change instances (budgets/writing-methods.ts). */
   readonly isWritingCall?: boolean
+  /** For an import: its node is neither a replica of the object, nor named by this node's operator. */
+  readonly isFromStranger?: boolean | undefined
   readonly quorum: Quorum
   readonly now: Millis
   /** The seed of the event's randomness. It is computed on demand, which most events never need. */
@@ -143,7 +147,9 @@ export function invoke(
   // A merge must be the same at all replicas, so it gets no `local`. A direct get (events/direct.ts) gets none either: `local` may limit
   // the rate of gets, for example, so only the coordinator's copy of it is valid.
   const isDirect = isGetOrCall(request) && request.restriction === 'no-side-effects'
-  const local = event === 'merge' || isDirect ? null : localAfter(ctx)
+  const rival = hasRivals(ctx) ? incarnationWith(ctx, parts.state ?? parts.incoming) : undefined
+  let local = event === 'merge' || isDirect || rival === null ? null : localAfter(ctx)
+  if (typeof rival === 'string') local = partOf(local, rival)
   const invocation: Mutable<Invocation> = {
     key: request.key,
     source,
@@ -157,10 +163,16 @@ export function invoke(
   if (isDeployed) invocation.isDeployed = true
   if (event === 'get' && request.op === 'call') invocation.isCall = true
   if (local !== null) invocation.local = local
+  if (rival !== undefined) invocation.rival = rival
   if (isDirect || isOrdered(request.key)) invocation.withholdLocal = true
   if (isDirect && request.alone) invocation.onCopyAlone = true
   Object.assign(invocation, parts)
   return { do: 'invoke', invocation }
+}
+
+/** The incarnation of the live version whose state this is. */
+function incarnationWith({ live }: EventContext, state: EncodedValue | undefined): string | null {
+  return live.find((version) => version.state === state)?.born ?? null
 }
 
 /** The first invocation has the seed of its event. */
@@ -192,8 +204,8 @@ export function handles(sibling: Sibling, handler: string): boolean {
 }
 
 /** `local` after the invocations so far. */
-function localAfter({ local, outcomes }: EventContext): EncodedValue | null {
-  const last = outcomes.at(-1)
+export function localAfter({ local, outcomes }: EventContext): EncodedValue | null {
+  const last = outcomes.findLast(({ ok }) => ok)
   return last?.ok === true ? last.local : local
 }
 

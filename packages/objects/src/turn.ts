@@ -25,7 +25,6 @@ import {
   type SeenRead,
   type Sibling,
   type Usage,
-  unpackLocal,
   unpackTicks,
   type WriteResponse
 } from '@halley/model'
@@ -35,6 +34,7 @@ import { isTrusted } from './budgets/trust.ts'
 import { conditionsOf } from './events/conditions.ts'
 import { mailOf } from './events/outbox.ts'
 import type { Invocation, LaterOutcome, Outcome } from './invocation.ts'
+import { asHeirOf, localFor } from './rivals.ts'
 import type { Seeds } from './seeds.ts'
 import type { Answer, AnswerParts, EventContext, Step } from './step.ts'
 import { actsAsOwner, isForWatcher, type TurnRequest } from './turn-request.ts'
@@ -90,6 +90,7 @@ export interface Turn {
   /** Looked up once, so that all steps see the same. */
   readonly target: EventContext['target']
   readonly isWritingCall: boolean
+  isFromStranger?: boolean
   /** The object's number of changes when this turn began to read. */
   readonly seenChanges: number
   phase: TurnPhase
@@ -149,7 +150,7 @@ export function eventContextOf(
 ): EventContext {
   const { request, caller, options, outcomes, target, isWritingCall } = turn
   const alive = correctForClockRollback(liveSiblings(record, now), now)
-  const live = alive.length < 2 ? alive : distinctVersions(alive)
+  const live = alive.length < 2 ? alive : distinctVersions(alive, options)
   const incarnations = local === null ? [] : live.map(({ born }) => born)
   return {
     request,
@@ -158,13 +159,14 @@ export function eventContextOf(
     record,
     live,
     made: NONE_MADE,
-    local: unpackLocal(incarnations, local),
+    local: localFor({ live, options }, local),
     attachments,
     term,
     ticks: unpackTicks(incarnations, local),
     options,
     target,
     isWritingCall,
+    isFromStranger: turn.isFromStranger,
     // The object's own quorum may have been unknown when the read began.
     quorum: ownQuorum(record) ?? quorum,
     now,
@@ -173,16 +175,16 @@ export function eventContextOf(
   }
 }
 
-function distinctVersions(alive: readonly Sibling[]): Sibling[] {
-  return distinctSiblings(alive).map((sibling) => withTimersOfEquals(sibling, alive))
-}
-
-// Equal versions may have different timers, because each coordinator sets them by its own clock.
-function withTimersOfEquals(sibling: Sibling, alive: readonly Sibling[]): Sibling {
-  const dots = dotsOfEquals(alive, sibling)
-  if (dots.length < 2) return sibling
-  const timers = mergeTimers(alive.filter(({ dot }) => includesDot(dots, dot)))
-  return timers.length === 0 ? sibling : { ...sibling, timers }
+function distinctVersions(alive: readonly Sibling[], options: Turn['options']): Sibling[] {
+  return distinctSiblings(alive).map((sibling) => {
+    const dots = dotsOfEquals(alive, sibling)
+    if (dots.length < 2) return sibling
+    const equals = alive.filter(({ dot }) => includesDot(dots, dot))
+    // Equal versions may have different timers, because each coordinator sets them by its own clock.
+    const timers = mergeTimers(equals)
+    const version = timers.length === 0 ? sibling : { ...sibling, timers }
+    return sibling.code === undefined ? version : asHeirOf(version, equals, options)
+  })
 }
 
 /** Who pays for a handler: the object, and the caller that put the code of its latest version. */

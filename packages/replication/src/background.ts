@@ -45,6 +45,7 @@ import { isOld } from './replica/grace.ts'
 import { Listings } from './replica/listings.ts'
 import type { Replica } from './replica/replica.ts'
 import { Roles } from './replica/roles.ts'
+import { Senders } from './replica/senders.ts'
 import { Serving } from './replica/serving.ts'
 import type { StoredBytes } from './replica/stored-bytes.ts'
 import type { Trees } from './replica/trees.ts'
@@ -110,6 +111,7 @@ export class Background {
   readonly timers: Timers
   readonly merges: Merges
   readonly outages: Outages
+  readonly senders: Senders
   readonly #init: BackgroundInit & { readonly n: number }
   readonly #throttle: Throttle
   readonly #serving: Serving
@@ -182,17 +184,22 @@ export class Background {
       absence: this.#absence,
       mayBeOnlyCopy: (record) => this.#mayBeOnlyCopy(record)
     })
+    const roles = new Roles({ ...parts, ranges: () => (isVisitor() ? undefined : this.#ranges) })
+    const senders = new Senders({ ...parts, rangeOf: (n, key) => roles.rangeOf(n, key) })
+    this.senders = senders
     this.#serving = new Serving({
       ...parts,
       handoff: this.handoff,
       requestBegan: () => this.requestBegan(),
-      roles: new Roles({ ...parts, ranges: () => (isVisitor() ? undefined : this.#ranges) }),
+      roles,
+      senders,
       doubted: (key) => this.#quarantine.doubted(key),
       doubtsAbsence: (key) => this.outages.doubts(key),
       since: () => this.#absence.since
     })
     this.#exchanges = new Exchanges({
       ...parts,
+      senders,
       prng: prng.fork('exchanges'),
       roundCompleted: () => {
         if (this.#leftovers.count === 0) this.#absence.compared(parts.now())
@@ -233,6 +240,7 @@ export class Background {
     const { now, trees } = this.#init
     switch (input.type) {
       case 'placement.neighbours':
+        for (const { id } of input.neighbours) this.senders.stores(id)
         return this.#homeRanges.setNeighbours(input.neighbours, now())
       case 'storage.indexed':
         trees.restore(input.entries, input.last)
@@ -317,10 +325,12 @@ export class Background {
   }
 
   down(node: NodeId, now: Millis): void {
+    this.senders.down(node)
     this.#homeRanges.down(node, now, this.#init.standings.mayVanish(node))
   }
 
   up(node: NodeId, now: Millis): void {
+    this.senders.up(node)
     this.handoff.homeIsUp(node)
     this.#homeRanges.up(node, now)
     this.#exchanges.up(node)

@@ -37,6 +37,17 @@ export const TRUSTED_MEMBERS: Standings = {
   machineOf: (node) => node
 }
 
+/** Whether the node is on the list, and fewer than `count` nodes that are not absent precede it. */
+export function isAmongFirst(
+  count: number,
+  list: PreferenceList,
+  node: NodeId,
+  isAbsent: (node: NodeId) => boolean
+): boolean {
+  const at = list.indexOf(node)
+  return at >= 0 && (at < count || list.slice(0, at).filter((other) => !isAbsent(other)).length < count)
+}
+
 /** The fallbacks of one operation: each is used once, in order, and those that are excluded are skipped. */
 export class Fallbacks {
   #nodes: NodeId[]

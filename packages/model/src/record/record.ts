@@ -38,7 +38,8 @@ export interface Content extends Extensible {
   readonly quorum?: Quorum
   /**
    * The id of the object's incarnation, which lasts from its creation to its deletion or expiry: 16 hex digits. Replica-local
-   * state belongs to one incarnation, so a later object with the same key does not see it.
+   * state belongs to one incarnation, so a later object with the same key does not see it. No client learns it, because it proves that a node has held a copy
+   * (packages/replication/src/replica/senders.ts).
    */
   readonly born: string
   /** The node whose client put the version. Disk space and the cost of handlers are charged to it. */

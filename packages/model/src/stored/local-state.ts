@@ -47,7 +47,11 @@ const NO_TICKS: Ticks = new Map()
 const INCARNATION_DIGITS = 16
 
 function belongs(incarnations: readonly string[], packed: Uint8Array): boolean {
-  return incarnations.includes(Buffer.from(packed.subarray(0, INCARNATION_DIGITS)).toString('latin1'))
+  return incarnations.includes(incarnationOf(packed))
+}
+
+export function incarnationOf(packed: Uint8Array): string {
+  return Buffer.from(packed.subarray(0, INCARNATION_DIGITS)).toString('latin1')
 }
 
 function readTicks(packed: Uint8Array): { ticks: Ticks; end: number } {

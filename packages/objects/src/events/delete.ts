@@ -5,26 +5,31 @@
 // `deleteStep` is called again after each handler, with all outcomes so far, and returns the next step (../step.ts).
 import { covers, type DeleteRequest, type Edit, isOrdered, isRetry, type Sibling } from '@halley/model'
 import { contextAfter, dotsOf, newIncarnation, tombstone } from '../edits.ts'
+import { overruled } from '../rivals.ts'
 import { type Answer, type EventContext, handles, invoke, localChange, refused, type Step } from '../step.ts'
 import { answerOf } from './put.ts'
 
 export function deleteStep(ctx: EventContext<DeleteRequest>): Step {
   const { request, record, live, outcomes } = ctx
-  const failed = outcomes.find((outcome) => !outcome.ok)
-  if (failed !== undefined && !failed.ok) return { do: 'fail', failure: failed.failure }
-
   const { context } = request
-  const targets =
+  const seen =
     context === undefined
       ? live
       : live.filter((sibling) => dotsOf(ctx, sibling).some((dot) => covers(context, dot)))
-  if (targets.length === 0 && live.length > 0) {
+  if (seen.length === 0 && live.length > 0) {
     const message =
       'the context covers none of the versions that are there now; get the object, and delete with the context that the get answers'
     return { do: 'fail', failure: { code: 'CONFLICT', message } }
   }
-  if (outcomes.some((outcome) => outcome.ok && outcome.decision === 'refuse')) return refused('onDelete')
-  const next = targets.filter((sibling) => handles(sibling, 'onDelete'))[outcomes.length]
+  const deciders = seen.filter((sibling) => handles(sibling, 'onDelete'))
+  // A rival that objects stays (../rivals.ts).
+  const staying = overruled(ctx, deciders, outcomes)
+  const targets = seen.filter((sibling) => !staying.includes(sibling))
+  for (const outcome of staying.length === 0 ? outcomes : []) {
+    if (!outcome.ok) return { do: 'fail', failure: outcome.failure }
+    if (outcome.decision === 'refuse') return refused('onDelete')
+  }
+  const next = deciders[outcomes.length]
   if (next?.code !== undefined) {
     const { payload } = request
     return invoke(ctx, next.code, 'delete', {

@@ -9,6 +9,7 @@
 // - In a cluster with a secret, every node counts as the owner, so that an object can still be repaired when its owner is gone.
 // - For anybody else, the old code has to accept the new one by its onUpdate, as for a put. That comes first, because the new code sees the
 //   whole state.
+// - If the object has a rival (../rivals.ts), the owner's deploy leaves that as it is.
 // - The new code computes the new state in its onUpgrade. Without one, the old state overrides the new code's initial data.
 // - A class upgrades as it does for its instances (class-upgrade.ts).
 // - A version that has this code already stays as it is. So a deploy that is repeated does not upgrade the state twice.
@@ -25,6 +26,7 @@ import {
 import { trustOf } from '../budgets/trust.ts'
 import { contextAfter, dotsOf } from '../edits.ts'
 import type { Succeeded } from '../invocation.ts'
+import { hasRivals } from '../rivals.ts'
 import { siblingsFull, tooLargeForHandlers } from '../size-limits.ts'
 import { type EventContext, failPut, handles, invoke, localChange, propertiesOf, type Step } from '../step.ts'
 import { actsAsOwner } from '../turn-request.ts'
@@ -33,8 +35,12 @@ import { answerOf, codeOf, handlersInvalid, putStep, signedOf } from './put.ts'
 import { SELECT_HANDLER, upgradedTimers } from './timers.ts'
 
 export function deployStep(ctx: EventContext<PutRequest>): Step {
-  const { request, live, outcomes } = ctx
-  if (live.length === 0) return putStep(ctx)
+  const { request, outcomes } = ctx
+  if (ctx.live.length === 0) return putStep(ctx)
+  const own = hasRivals(ctx)
+    ? ctx.live.filter((version) => actsAsOwner(ctx, version.owner) && version.code)
+    : []
+  const live = own.length > 0 ? own : ctx.live
   const code = codeOf(request, request.code ?? '')
   const deciders = live.filter((version) => handles(version, 'onUpdate') && !actsAsOwner(ctx, version.owner))
   // The outcomes come in this order: [load], one [update] for each decider, and one upgrade for each version that is replaced.

@@ -20,6 +20,7 @@ import {
   VALUE_BYTES
 } from '@halley/model'
 import { contextAfter, mergeEdit, ownEdit } from '../edits.ts'
+import { overruled, partyOf } from '../rivals.ts'
 import { siblingsFull } from '../size-limits.ts'
 import {
   type Answer,
@@ -38,8 +39,10 @@ export function getStep(ctx: EventContext<GetOrCall>): Step {
   const { request, live, outcomes } = ctx
   // A message from another object, or the answer to one, runs as a get.
   if (request.op === 'get' && request.mail !== undefined) return mailStep(ctx, request.mail)
-  for (const outcome of outcomes) if (!outcome.ok) return { do: 'fail', failure: outcome.failure }
   const withOnGet = live.filter((sibling) => handles(sibling, 'onGet'))
+  const ignored = overruled(ctx, withOnGet, outcomes)
+  if (ignored.length === 0)
+    for (const outcome of outcomes) if (!outcome.ok) return { do: 'fail', failure: outcome.failure }
   const next = withOnGet[outcomes.length]
   if (next?.code !== undefined) {
     const { state } = next
@@ -48,17 +51,24 @@ export function getStep(ctx: EventContext<GetOrCall>): Step {
       return invoke(ctx, next.code, 'get', { state, payload, isVisitor: true })
     return invoke(ctx, next.code, 'get', payload === undefined ? { state } : { state, payload })
   }
-  return answerStep(ctx, withOnGet)
+  return answerStep(ctx, withOnGet, ignored)
 }
 
-/** @param withOnGet the versions that the outcomes belong to */
-function answerStep(ctx: EventContext<GetOrCall>, withOnGet: readonly Sibling[]): Step {
+/**
+ * @param withOnGet the versions that the outcomes belong to
+ * @param ignored those of a rival that has failed
+ */
+function answerStep(
+  ctx: EventContext<GetOrCall>,
+  withOnGet: readonly Sibling[],
+  ignored: readonly Sibling[]
+): Step {
   const { request, live, outcomes } = ctx
-  // If the get changed several versions, only the latest one is rewritten, as in put.ts.
-  let edits: readonly Edit[] = []
-  let rewritten: Mutable<Reply> | undefined
+  // If the get changed several versions of an object, only the latest one is rewritten, as in put.ts.
+  let rewritten: { readonly party: string; readonly edit: Edit; readonly reply: Mutable<Reply> }[] = []
   const replies: Mutable<Reply>[] = []
   for (const sibling of live) {
+    if (ignored.includes(sibling)) continue
     const outcome = outcomes[withOnGet.indexOf(sibling)]
     const ran = outcome?.ok === true ? outcome : undefined
     const value = ran === undefined ? sibling.state : (ran.reply ?? NOTHING)
@@ -68,16 +78,17 @@ function answerStep(ctx: EventContext<GetOrCall>, withOnGet: readonly Sibling[])
     // What the handler has changed. A version without onGet is still written if onMerge has just made it.
     const edit = ran === undefined ? mergeEdit(ctx, sibling) : ownEdit(ctx, sibling, ran)
     if (edit !== undefined && !request.alone && !isForWatcher(request)) {
-      edits = [edit]
-      rewritten = replies.at(-1)
+      const party = partyOf(ctx, sibling)
+      rewritten = rewritten.filter((one) => one.party !== party)
+      rewritten.push({ party, edit, reply: replies.at(-1) as Reply })
     }
   }
+  const edits = rewritten.map(({ edit }) => edit)
   const full = siblingsFull(ctx.record, edits)
   const failure = full ?? repliesTooLarge(replies)
   if (failure !== undefined) return { do: 'fail', failure }
   const answer: Answer = (record, dots) => {
-    const [dot] = dots
-    if (rewritten !== undefined && dot !== undefined) rewritten.dot = dot
+    for (const [at, { reply }] of rewritten.entries()) reply.dot = dots[at] ?? reply.dot
     return { context: contextAfter(ctx.record.context, record, dots), replies }
   }
   const local = isForWatcher(request) ? undefined : localChange(ctx).local

@@ -10,6 +10,7 @@
 import { mergeGroups, mergeTimers, type Sibling, showDot } from '@halley/model'
 import { dotsOf, mergeEdit } from '../edits.ts'
 import type { MergedVersion, Outcome } from '../invocation.ts'
+import { asHeirOf, hasRivals } from '../rivals.ts'
 import { siblingsFull } from '../size-limits.ts'
 import { type EventContext, handles, invoke, type Step } from '../step.ts'
 import { deploys } from '../turn-request.ts'
@@ -37,8 +38,9 @@ export function mergeStep<S extends EventContext>(ctx: S, handler?: string): { n
   const made = new Map(ctx.made)
   let { live } = ctx
   groups.forEach((versions, at) => {
-    const merged = mergedVersion(versions, ctx.outcomes[at] as Outcome)
-    if (merged === undefined) return
+    const outcome = mergedVersion(versions, ctx.outcomes[at] as Outcome)
+    if (outcome === undefined) return
+    const merged = asHeirOf(outcome, versions, ctx.options)
     made.set(
       merged,
       versions.flatMap((version) => dotsOf(ctx, version))
@@ -48,7 +50,9 @@ export function mergeStep<S extends EventContext>(ctx: S, handler?: string): { n
       return version === versions.at(-1) ? merged : []
     })
   })
-  return { ctx: { ...ctx, live, made, outcomes: ctx.outcomes.slice(groups.length) } }
+  // If the merge has joined the last rivals, `local` is no table any more.
+  const local = hasRivals(ctx) && !hasRivals({ ...ctx, live }) ? null : ctx.local
+  return { ctx: { ...ctx, live, made, local, outcomes: ctx.outcomes.slice(groups.length) } }
 }
 
 /** Stores the merged versions, if there are any. */

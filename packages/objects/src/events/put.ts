@@ -17,6 +17,7 @@ import {
   type Edit,
   EMPTY_VECTOR,
   type EncodedValue,
+  encodeValue,
   type Failure,
   HANDLER_CHARACTERS,
   HANDLERS,
@@ -28,6 +29,7 @@ import {
 import { trustOf } from '../budgets/trust.ts'
 import { contextAfter, dotsOf, newIncarnation, ownEdit } from '../edits.ts'
 import type { Failed, Outcome, Succeeded } from '../invocation.ts'
+import { asHeirOf, hasRivals, overruled, partyOf } from '../rivals.ts'
 import { siblingsFull } from '../size-limits.ts'
 import {
   type Answer,
@@ -35,19 +37,48 @@ import {
   failPut,
   handles,
   invoke,
+  localAfter,
   localChange,
   refused,
   type Step
 } from '../step.ts'
 import { firstTimers, SELECT_HANDLER } from './timers.ts'
 
-export function putStep(ctx: EventContext<PutRequest>): Step {
+export function putStep(given: EventContext<PutRequest>): Step {
+  const ctx = hasRivals(given) ? withRivalsOverruled(given) : given
   const { request, outcomes, live } = ctx
   const at = outcomes.findIndex(({ ok }) => !ok)
   if (at >= 0 && request.code !== undefined && live.length > 0)
     return failPut(ctx, at, at === 0 ? 'new' : 'stored')
   if (at >= 0) return { do: 'fail', failure: (outcomes[at] as Failed).failure }
   return live.length === 0 ? createStep(ctx) : updateStep(ctx)
+}
+
+/** The context in which a rival that objects to the put has merely kept its state (../rivals.ts). */
+function withRivalsOverruled(ctx: EventContext<PutRequest>): EventContext<PutRequest> {
+  const first = ctx.request.code === undefined ? 0 : 1
+  const deciders = ctx.live.filter((sibling) => handles(sibling, 'onUpdate'))
+  const ignored = overruled(ctx, deciders, ctx.outcomes.slice(first))
+  const outcomes: Outcome[] = []
+  for (const [at, outcome] of ctx.outcomes.entries()) {
+    const version = deciders[at - first]
+    if (version === undefined || !ignored.includes(version)) outcomes.push(outcome)
+    else {
+      const { state } = version
+      const local = (outcome.ok ? outcome.local : localAfter({ ...ctx, outcomes })) ?? encodeValue({})
+      const unchanged = { stateChanged: false, localChanged: false, deleteSelf: false }
+      outcomes.push({
+        ok: true,
+        decision: 'keep',
+        state,
+        local,
+        handlers: [],
+        usage: outcome.usage,
+        ...unchanged
+      })
+    }
+  }
+  return { ...ctx, outcomes }
 }
 
 function createStep(ctx: EventContext<PutRequest>): Step {
@@ -71,7 +102,10 @@ function createStep(ctx: EventContext<PutRequest>): Step {
 function updateStep(ctx: EventContext<PutRequest>): Step {
   const { request, live } = ctx
   const { code, over } = request
-  if (over === 'set' && live.some((sibling) => sibling.code !== undefined && !handles(sibling, 'onUpdate')))
+  // `decisions[i]` is the outcome of the onUpdate of `deciders[i]`. Those that have not run yet have none.
+  const deciders = live.filter((sibling) => handles(sibling, 'onUpdate'))
+  const isUnsettable = live.some((sibling) => sibling.code !== undefined && !deciders.includes(sibling))
+  if (over === 'set' && isUnsettable && !(hasRivals(ctx) && deciders.length > 0))
     return { do: 'fail', failure: NOT_SETTABLE }
   const loaded = code === undefined ? undefined : succeeded(ctx.outcomes[0])
   if (code !== undefined && loaded === undefined)
@@ -80,8 +114,6 @@ function updateStep(ctx: EventContext<PutRequest>): Step {
   const invalid = loaded === undefined ? undefined : handlersInvalid(loaded)
   if (invalid !== undefined) return { do: 'fail', failure: invalid }
   const incoming = loaded?.state ?? plainValue(request)
-  // `decisions[i]` is the outcome of the onUpdate of `deciders[i]`. Those that have not run yet have none.
-  const deciders = live.filter((sibling) => handles(sibling, 'onUpdate'))
   const decisions = ctx.outcomes
     .slice(loaded === undefined ? 0 : 1)
     .map((outcome) => succeeded(outcome) as Succeeded)
@@ -101,33 +133,40 @@ function updateEdits(
   loaded: Succeeded | undefined
 ): Edit[] {
   const accepted = decisions.find(({ decision }) => decision === 'accept')
-  // If several versions stay and have changed, only the latest one is rewritten: the put takes effect once. Otherwise two coordinators that
+  // If several versions of an object stay and have changed, only the latest one is rewritten: the put takes effect once. Otherwise two coordinators that
   // cannot reach each other would double the versions with each put.
-  const kept = deciders
-    .flatMap((sibling, at) => {
-      const outcome = decisions[at] as Succeeded
-      return outcome.decision === 'keep' ? (ownEdit(ctx, sibling, outcome) ?? []) : []
-    })
-    .slice(-1)
+  const latest = new Map<string, Edit>()
+  for (const [at, sibling] of deciders.entries()) {
+    const outcome = decisions[at] as Succeeded
+    const edit = outcome.decision === 'keep' ? ownEdit(ctx, sibling, outcome) : undefined
+    if (edit !== undefined) latest.set(partyOf(ctx, sibling), edit)
+  }
+  const kept = [...latest.values()]
   if (deciders.length > 0 && accepted === undefined)
     return ctx.request.over === 'set' ? soleVersionEdits(ctx, deciders, kept) : kept
   const acceptors = deciders.filter((_, at) => decisions[at]?.decision === 'accept')
   const supersedes = supersededDots(ctx, deciders, acceptors)
-  return [...kept, { supersedes, content: contentOf(ctx, accepted?.state ?? incoming, loaded) }]
+  const content = contentOf(ctx, accepted?.state ?? incoming, loaded)
+  // The new object continues those that have accepted it, and not a version beside them.
+  const { born } = asHeirOf(acceptors.at(-1) ?? content, acceptors, ctx.options)
+  return [...kept, { supersedes, content: { ...content, born } }]
 }
 
 /** The edit that leaves the object as the only version: `set` supersedes its siblings that have no code. */
 function soleVersionEdits(
   ctx: EventContext<PutRequest>,
   deciders: readonly Sibling[],
-  [kept]: readonly Edit[]
+  [kept, ...ofRivals]: readonly Edit[]
 ): Edit[] {
   const values = ctx.live.filter(({ code }) => code === undefined)
-  if (values.length === 0) return kept === undefined ? [] : [kept]
+  if (values.length === 0) return kept === undefined ? [] : [kept, ...ofRivals]
   const latest = deciders.at(-1) as Sibling
   const { dot: _, ...content } = latest
   const edit = kept ?? { supersedes: dotsOf(ctx, latest), content }
-  return [{ ...edit, supersedes: [...edit.supersedes, ...values.flatMap((value) => dotsOf(ctx, value))] }]
+  return [
+    { ...edit, supersedes: [...edit.supersedes, ...values.flatMap((value) => dotsOf(ctx, value))] },
+    ...ofRivals
+  ]
 }
 
 // Versions that the new object supersedes: those that are not live, those whose onUpdate accepted, and those without an onUpdate that the
@@ -148,7 +187,7 @@ function supersededDots(
     const sibling = versionByDot.get(showDot(dot))
     if (sibling === undefined) return true
     if (deciders.includes(sibling)) return acceptors.includes(sibling)
-    return request.over === 'set' || covers(context, dot)
+    return (request.over === 'set' && sibling.code === undefined) || covers(context, dot)
   })
 }
 

@@ -1,17 +1,48 @@
 // The restore event: a put of versions from an export. They replace whatever is there, and keep their state, code, timers, lifetimes and
 // owners. No handler runs, because onPut already ran when the object was first put, and might reset the state.
 //
+// Where strangers can run nodes, an object that decides about puts is replaced only through one of its replicas, or through a node that the
+// operator has named. Any other object could be replaced by a put as well.
+//
 // The object gets a new incarnation id, so it does not see the replica-local state (`local`) of an earlier object under this key. The
 // versions count as written now. With their old times they would look like copies that have missed a deletion.
 //
 // An export made after a partition may have more versions than a put may leave, so only the limits of a record apply.
-import { type Edit, EMPTY_VECTOR, type ObjectRecord, type PutRequest } from '@halley/model'
+import {
+  type Edit,
+  EMPTY_VECTOR,
+  type Failure,
+  mayExport,
+  type NodeId,
+  type ObjectRecord,
+  type PeerRules,
+  type PutRequest,
+  type ReadObject
+} from '@halley/model'
 import { contextAfter, newIncarnation } from '../edits.ts'
-import type { EventContext, Step } from '../step.ts'
+import { type EventContext, handles, type Step } from '../step.ts'
+import { isInstance } from './instance.ts'
 import { SELECT_HANDLER } from './timers.ts'
 
+const GUARDED: Failure = {
+  code: 'REFUSED',
+  message:
+    'there is an object that decides about puts, and an import would bypass it. Import through one of its homes, or through a node that they name with --allow-export'
+}
+
+/** Whether an import through this node has to respect the object's handlers. */
+export function isStranger(
+  node: NodeId,
+  { self, options }: { readonly self: NodeId; readonly options: PeerRules },
+  { list, quorum }: Pick<ReadObject, 'list' | 'quorum'>
+): boolean {
+  return node !== self && !mayExport(options, node) && !list.slice(0, quorum.n).includes(node)
+}
+
 export function restoreStep(ctx: EventContext<PutRequest>, { siblings }: ObjectRecord): Step {
-  const { record, caller, now } = ctx
+  const { record, live, caller, now } = ctx
+  if (ctx.isFromStranger && live.some((version) => handles(version, 'onUpdate') || isInstance(version)))
+    return { do: 'fail', failure: GUARDED }
   const replaced = record.siblings.map(({ dot }) => dot)
   const born = newIncarnation(ctx)
   const edits = siblings.map(({ dot: _, ...content }, at): Edit => {

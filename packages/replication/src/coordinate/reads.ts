@@ -13,12 +13,14 @@ import {
   type Failure,
   includes,
   isEmptyRecord,
+  isOwned,
   type Key,
   type Millis,
   mergeToFit,
   type NodeId,
   type ObjectRecord,
   ownQuorum,
+  type PeerRules,
   type Quorum,
   type ReadObject,
   type ReadScope
@@ -32,12 +34,14 @@ import type { Replica } from '../replica/replica.ts'
 import type { RemoteCopies } from '../rpc.ts'
 import { QuorumRead } from './quorum-read.ts'
 import { Hedging, ResponseTimes } from './response-times.ts'
+import { Screening } from './screening.ts'
 
 export interface ReadsInit {
   readonly self: NodeId
   /** (N, R, W) of objects that do not choose their own. */
   readonly quorum: Quorum
   readonly strict: boolean
+  readonly options: PeerRules
   /** The minimum delay before a read is hedged, in milliseconds. */
   readonly hedgeLeastMs: number
   readonly replica: Replica
@@ -55,6 +59,7 @@ export interface ReadsInit {
   /** Whether the key may exist at nodes that this one misses. */
   readonly doubtsAbsence: (key: Key) => boolean
   readonly now: () => Millis
+  readonly wall: () => Millis
   readonly emit: (effect: ReplicationEffect) => void
 }
 
@@ -73,6 +78,8 @@ interface Read {
   readonly origin: OriginKnowledge | undefined
   /** Present once the preference list is known. */
   quorumRead?: QuorumRead
+  /** Present among strangers. */
+  screening?: Screening
   list: PreferenceList
   /** This node's own copy. It is read even if this node is not a home, for its replica-local state. */
   here?: Copy
@@ -178,6 +185,7 @@ export class Reads {
     if (read.isOver) return
     read.here = copy
     this.#answerFromOwnCopy(read)
+    this.#release(read)
     this.#advance(read)
   }
 
@@ -200,6 +208,7 @@ export class Reads {
       return [...ordered.filter((node) => !isBehind(node)), ...ordered.filter(isBehind)]
     }
     read.list = list
+    if (this.#init.options.guardsCopies && !isOwned(read.key)) read.screening = new Screening(list, isDown)
     read.quorumRead = new QuorumRead({
       self,
       list,
@@ -235,19 +244,37 @@ export class Reads {
         continue
       }
       const since = now()
+      read.screening?.asked(node)
       remote.read(node, read.key, read.until, {
         onCopy: (record, isFull) => {
           const ms = now() - since
           this.#responseTimes.answered(node, ms)
           this.#hedging.answered(ms)
-          this.#answered(read, node, record, isFull)
+          if (read.screening === undefined) return this.#answered(read, node, record, isFull)
+          read.screening.answered({ node, record, isFull: isFull === true })
+          this.#release(read)
         },
         failed: (failure) => {
           this.#responseTimes.answered(node, now() - since)
+          read.screening?.failed(node, failure?.code === 'NOT_A_HOME')
           if (failure?.code === HOMES_MISSING.code) this.#doubted(read, node)
           else this.#unanswered(read, node, failure?.code === 'NOT_A_HOME')
+          this.#release(read)
         }
       })
+    }
+  }
+
+  /** Passes on the answers that have been screened. */
+  #release(read: Read): void {
+    const { screening, quorumRead } = read
+    if (screening === undefined || quorumRead === undefined) return
+    const known = () => read.here && mergeToFit(quorumRead.record, read.here.record)
+    while (!read.isOver) {
+      const answer = screening.release(quorumRead.quorum.n, known, this.#init.wall())
+      if (answer === undefined) return
+      if (answer.counts) this.#answered(read, answer.node, answer.record, answer.isFull)
+      else this.#unanswered(read, answer.node, false)
     }
   }
 
@@ -285,6 +312,8 @@ export class Reads {
       read.isAnswered = true
       if (quorumRead.isWidened) this.#init.counts.add('readsWidened')
       if (quorumRead.phase === 'failed') this.#fail(read, quorumRead)
+      else if (read.screening?.isShutOut(quorumRead.quorum.n, this.#init.self))
+        this.#init.emit({ type: 'unread', turn: read.turn, failure: shutOut(quorumRead.quorum) })
       else this.#reconcile(read, quorumRead, here)
     }
     if (quorumRead.phase === 'settling') return
@@ -339,6 +368,11 @@ export class Reads {
     read.cancelHedge()
     this.#inFlight--
   }
+}
+
+function shutOut({ r }: Quorum): Failure {
+  const message = 'the homes of the key do not take this node for one of its replicas'
+  return { code: 'READ_QUORUM_UNMET', message, details: { need: r, got: 0, withheld: 1 } }
 }
 
 const NO_ANSWERS: ReadObject['answers'] = new Map()

@@ -22,6 +22,7 @@ import type { Listing, Page } from '../effects.ts'
 import { packSums, type Sum, unpackSums } from '../replica/hash-tree.ts'
 import { type Listings, pageIn } from '../replica/listings.ts'
 import type { Replica } from '../replica/replica.ts'
+import type { Senders } from '../replica/senders.ts'
 import type { Trees } from '../replica/trees.ts'
 import type { RemoteCopies, Rpcs } from '../rpc.ts'
 import type { Throttle } from '../throttle.ts'
@@ -47,6 +48,7 @@ export interface ExchangesInit {
   readonly listings: Listings
   readonly replica: Replica
   readonly remote: RemoteCopies
+  readonly senders: Senders
   readonly throttle: Throttle
   readonly rpcs: Rpcs
   readonly counts: ReplicationCounts
@@ -261,7 +263,12 @@ export class Exchanges {
         if (isEmptyRecord(theirs) || includes(theirs, record)) done(outcome)
         else this.#sendCopy(peer, key, record, (given) => done(outcome === 'learned' ? outcome : given))
       }
-      replica.write(key, { record: theirs, from: peer }, { stored, refused: failed })
+      // An exchange for a large N has peers that are no homes of most keys.
+      this.#init.senders.admit({ from: peer, key, record: theirs, background: true }, (refusal) =>
+        refusal === undefined
+          ? replica.write(key, { record: theirs, from: peer }, { stored, refused: failed })
+          : failed()
+      )
     }
     remote.read(peer, key, Number.POSITIVE_INFINITY, { onCopy: merge, failed })
   }

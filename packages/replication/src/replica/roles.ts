@@ -3,7 +3,7 @@
 //
 //   list    only regions of which the peer is a home, like this node
 //   read    only if the peer is a home of the key, stands in for one that is down, or is nearer to the key than this node
-//   write   only keys that this node holds already, or is a home of, or may have to stand in for
+//   write   only keys that this node holds already, or is a home of, or may have to stand in for; senders.ts says from whom
 //
 // Nodes can disagree for a while about who is where. A refused read makes the peer ask another node, and a refused copy stays with its
 // sender, so no write is lost. stored-bytes.ts limits the bytes that peers send.
@@ -29,7 +29,7 @@ import {
 } from '@halley/model'
 import type { ReplicationCounts } from '../counts.ts'
 import type { Leases } from '../leases/leases.ts'
-import type { PreferenceList, PreferenceLists } from '../preference-lists.ts'
+import { isAmongFirst, type PreferenceLists } from '../preference-lists.ts'
 import { plansOf } from '../repair/exchange-queue.ts'
 import type { SentCopy } from '../rpc.ts'
 import type { Replica } from './replica.ts'
@@ -101,7 +101,7 @@ export class Roles {
     if (this.rangeOf(n, key)?.homes.includes(peer)) return decided()
     preferences.find(key, now(), (list) => {
       const isNearer = list.includes(peer) && !list.slice(0, list.indexOf(peer)).includes(self)
-      const hasRole = this.#isAmongFirst(n, list, peer) || (isNearer && !leases.holds(key))
+      const hasRole = isAmongFirst(n, list, peer, this.#init.isDown) || (isNearer && !leases.holds(key))
       decided(hasRole ? undefined : this.#refused(NOT_A_HOME))
     })
   }
@@ -115,19 +115,13 @@ export class Roles {
     preferences.find(key, now(), (list) => {
       // The sender of a hint may see more nodes down than this one does.
       const standsIn = hint !== undefined && list.includes(self) && list.slice(0, SLACK * n).includes(hint)
-      if (standsIn || this.#isAmongFirst(SLACK * n, list, self)) return decided()
+      if (standsIn || isAmongFirst(SLACK * n, list, self, this.#init.isDown)) return decided()
       // A former home has to learn that the object has changed.
       replica.read(key, {
         onCopy: (copy) => decided(isEmptyRecord(copy.record) ? this.#refused(NOT_HELD_HERE) : undefined),
         refused: decided
       })
     })
-  }
-
-  /** Whether fewer than `count` nodes that are up precede the node in the list. */
-  #isAmongFirst(count: number, list: PreferenceList, node: NodeId): boolean {
-    const at = list.indexOf(node)
-    return at >= 0 && list.slice(0, at).filter((other) => !this.#init.isDown(other)).length < count
   }
 
   #refused(failure: Failure): Failure {

@@ -21,11 +21,13 @@ import { packSums, partsOf, type Sum, sameSum, unpackSums } from './hash-tree.ts
 import type { Listings } from './listings.ts'
 import type { Replica } from './replica.ts'
 import type { Roles } from './roles.ts'
+import type { Senders } from './senders.ts'
 import type { Trees } from './trees.ts'
 
 export interface ServingInit extends Omit<BackgroundQueueInit, 'serve'> {
   readonly self: NodeId
   readonly roles: Roles
+  readonly senders: Senders
   readonly replica: Replica
   readonly trees: Trees
   readonly listings: Listings
@@ -84,11 +86,7 @@ export class Serving {
       case 'read':
         return this.#read(from, message)
       case 'write':
-        return this.#init.roles.mayStore(message, (failure) =>
-          failure
-            ? this.#answer(from, { type: 'failed', id: message.id, failure })
-            : this.#write(from, message)
-        )
+        return this.#admit(from, message)
       case 'compare':
         return this.#compare(from, message)
       case 'list':
@@ -121,6 +119,18 @@ export class Serving {
   #whyUnconfirmed(key: Key, isBackground = false): Failure | undefined {
     if (this.#init.isVisitor()) return CLOSED
     return !isBackground && this.#init.doubtsAbsence(key) ? HOMES_MISSING : undefined
+  }
+
+  #admit(from: NodeId, message: Rpc<'write'>): void {
+    const { roles, senders } = this.#init
+    const { id, key, record, background } = message
+    const unless = (next: () => void) => (failure?: Failure) =>
+      failure === undefined ? next() : this.#answer(from, { type: 'failed', id, failure })
+    const write = unless(() => this.#write(from, message))
+    roles.mayStore(
+      message,
+      unless(() => senders.admit({ from, key, record, background }, write))
+    )
   }
 
   /** Answered by `stored` once the copy and its hint are durable, or `failed`. */

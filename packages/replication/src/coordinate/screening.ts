@@ -1,0 +1,80 @@
+// Screens the answers to one read, among strangers. A read also asks nodes that are no replicas of the key, such as former homes, and any of
+// them could answer with a record that supersedes the object. So such an answer waits until all nearer nodes have answered, and counts
+// only if it passes the test of replica/senders.ts against what they know.
+import { isEmptyRecord, type Millis, type NodeId, type ObjectRecord } from '@halley/model'
+import { isAmongFirst, type PreferenceList } from '../preference-lists.ts'
+import { judge } from '../replica/senders.ts'
+
+interface Answer {
+  readonly node: NodeId
+  readonly record: ObjectRecord
+  readonly isFull: boolean
+}
+
+export class Screening {
+  readonly #list: PreferenceList
+  readonly #isDown: (node: NodeId) => boolean
+  /** Nodes that were asked, and whose answers have not been released. */
+  readonly #open = new Map<NodeId, Answer | undefined>()
+  /** Nodes that have failed or are full, so that others stand in for them. */
+  readonly #absent: NodeId[] = []
+  readonly #withholding: NodeId[] = []
+
+  constructor(list: PreferenceList, isDown: (node: NodeId) => boolean) {
+    this.#list = list
+    this.#isDown = isDown
+  }
+
+  asked(node: NodeId): void {
+    this.#open.set(node, undefined)
+  }
+
+  answered(answer: Answer): void {
+    this.#open.set(answer.node, answer)
+    if (answer.isFull) this.#absent.push(answer.node)
+  }
+
+  /** @param isWithheld the node has a copy, but does not take the reader for a replica */
+  failed(node: NodeId, isWithheld: boolean): void {
+    this.#open.delete(node)
+    if (isWithheld) this.#withholding.push(node)
+    else this.#absent.push(node)
+  }
+
+  /**
+   * The next answer that need not wait, and whether it counts.
+   *
+   * @param known all that counts so far; undefined while the reader's own copy is being loaded
+   */
+  release(
+    n: number,
+    known: () => ObjectRecord | undefined,
+    wall: Millis
+  ): (Answer & { counts: boolean }) | undefined {
+    const isAbsent = (node: NodeId): boolean => this.#absent.includes(node) || this.#isDown(node)
+    for (const [node, answer] of this.#open) {
+      if (answer === undefined) continue
+      let counts = isEmptyRecord(answer.record) || isAmongFirst(n, this.#list, node, isAbsent)
+      if (!counts) {
+        const isNext = this.#open.keys().every((other) => this.#rankOf(other) >= this.#rankOf(node))
+        const record = isNext ? known() : undefined
+        if (record === undefined) continue
+        counts = ['unguarded', 'proved'].includes(judge(record, answer.record, wall))
+      }
+      this.#open.delete(node)
+      return { ...answer, counts }
+    }
+    return undefined
+  }
+
+  /** Whether the reader is no replica, and a home has said so. What other nodes know of the object is then out of date, or nothing. */
+  isShutOut(n: number, reader: NodeId): boolean {
+    const isReplica = (node: NodeId): boolean => isAmongFirst(n, this.#list, node, this.#isDown)
+    return this.#withholding.some(isReplica) && !isReplica(reader)
+  }
+
+  #rankOf(node: NodeId): number {
+    const at = this.#list.indexOf(node)
+    return at < 0 ? this.#list.length : at
+  }
+}

@@ -1,0 +1,230 @@
+// Among strangers, only an object's replicas may change it without its handlers. This file decides whose records this node merges, on every
+// path: writes, hints, handovers, leftovers, read repair and anti-entropy. coordinate/screening.ts does the same for the answers to reads.
+//
+// A replica is one of the first N nodes of the key's list that are up. Its records are always merged. Any other node may hold an
+// acknowledged write too, as a former home or stand-in, so its record is judged by what it would do to the live versions with code:
+//
+//   verdict    the record                                                       is merged
+//   ─────────  ───────────────────────────────────────────────────────────────  ─────────────────────────────────────────────────────────
+//   unguarded  finds no such version                                            only by a home, once it has read the other homes
+//   proved     names the incarnation of each one that it supersedes, or of one  if the sender stores, or once did
+//   beside     supersedes none, and adds an object of its own                   as `unguarded`, if a partition can explain that object
+//   forged     supersedes one without naming its incarnation                    never
+//
+// The incarnation (`born`) is 64 random bits that only copies contain. So it proves that the sender has had one, to any node, and after any
+// time. A refused record stays with its sender, which offers it again.
+import {
+  type Failure,
+  isOwned,
+  type Key,
+  LruMap,
+  liveSiblings,
+  type Millis,
+  mayExport,
+  merge,
+  mergeToFit,
+  type NodeId,
+  type ObjectRecord,
+  ownQuorum,
+  type PeerRules,
+  type Range,
+  sameDot
+} from '@halley/model'
+import type { ReplicationCounts } from '../counts.ts'
+import {
+  isAmongFirst,
+  type PreferenceList,
+  type PreferenceLists,
+  type Standings
+} from '../preference-lists.ts'
+import type { Rpcs } from '../rpc.ts'
+import type { Replica } from './replica.ts'
+
+export type Verdict = 'unguarded' | 'proved' | 'beside' | 'forged'
+
+/** What the offered record would do to the versions with code that are known. */
+export function judge(known: ObjectRecord, offered: ObjectRecord, wall: Millis): Verdict {
+  const guarded = liveSiblings(known, wall).filter(({ code }) => code !== undefined)
+  if (guarded.length === 0) return 'unguarded'
+  const { siblings } = merge(known, offered)
+  const named = new Set(offered.siblings.map(({ born }) => born))
+  const unnamed = guarded.filter(({ born }) => !named.has(born))
+  // A record can also replace a version by claiming its dot.
+  const survive = unnamed.every(({ dot, born }) =>
+    siblings.some((one) => one.born === born && sameDot(one.dot, dot))
+  )
+  if (!survive) return 'forged'
+  return unnamed.length < guarded.length ? 'proved' : 'beside'
+}
+
+export interface SendersInit {
+  readonly self: NodeId
+  readonly options: PeerRules & { readonly replicaTimeoutMs: Millis }
+  /** The default N. */
+  readonly n: number
+  readonly replica: Replica
+  readonly rpcs: Rpcs
+  readonly preferences: PreferenceLists
+  readonly standings: Standings
+  readonly counts: ReplicationCounts
+  /** The range that the key lies in, if this node is one of its `n` homes. */
+  readonly rangeOf: (n: number, key: Key) => Range | undefined
+  readonly isDown: (node: NodeId) => boolean
+  readonly now: () => Millis
+  readonly wall: () => Millis
+}
+
+export interface Offer {
+  readonly from: NodeId
+  readonly key: Key
+  readonly record: ObjectRecord
+  /** No request waits for the answer. */
+  readonly background?: boolean | undefined
+}
+
+/** What the nodes before the sender, and the homes, have said. */
+interface Findings {
+  known: ObjectRecord
+  /** They are silent, or take no copies, so that others stand in for them. */
+  readonly absent: Set<NodeId>
+  isWithheld: boolean
+}
+
+/** Gets the refusal, or nothing if the record may be merged. */
+type Decided = (refusal?: Failure) => void
+
+/** Nodes that are remembered as having stored, and as having been down. */
+const PEERS = 4_096
+
+/** Offers about which other nodes are asked at a time. */
+const INQUIRIES = 256
+
+/** Clocks may differ by this much before the nodes notice it. */
+const CLOCK_SKEW_MS = 60_000
+
+export class Senders {
+  readonly #init: SendersInit
+  readonly #haveStored = new LruMap<NodeId, true>(PEERS)
+  /** Whether each is still down. */
+  readonly #missed = new LruMap<NodeId, boolean>(PEERS)
+  /** Until then, an object may have been created by nodes that were out of this one's reach. */
+  #apartUntil: Millis | undefined
+  #inquiries = 0
+
+  constructor(init: SendersInit) {
+    this.#init = init
+  }
+
+  // ── what this node has seen of the others ──
+
+  stores(node: NodeId): void {
+    this.#haveStored.set(node, true)
+  }
+
+  down(node: NodeId): void {
+    if (this.#init.standings.isVisitor(node)) return
+    this.#missed.set(node, true)
+    this.wasApart()
+  }
+
+  up(node: NodeId): void {
+    this.#apartUntil ??= this.#init.wall()
+    if (this.#missed.peek(node) !== true) return
+    this.#missed.set(node, false)
+    this.wasApart()
+  }
+
+  /** This node has been out of touch with nodes that store. */
+  wasApart(): void {
+    this.#apartUntil = Math.max(this.#apartUntil ?? 0, this.#init.wall() + CLOCK_SKEW_MS)
+  }
+
+  // ── offers ──
+
+  /** Whether this node may merge the record. The entries of owned keys are verified instead. */
+  admit(offer: Offer, decided: Decided): void {
+    const { options, replica, preferences, rangeOf, isDown, now, wall } = this.#init
+    const { from, key, record } = offer
+    if (mayExport(options, from) || isOwned(key) || rangeOf(this.#init.n, key)?.homes.includes(from))
+      return decided()
+    replica.read(key, {
+      refused: decided,
+      onCopy: ({ record: own }) => {
+        if (merge(own, record) === own) return decided()
+        if (judge(own, record, wall()) === 'proved' && this.#hasStored(from)) return decided()
+        // The N of the offered record is the sender's claim.
+        const n = Math.max(ownQuorum(own)?.n ?? 0, this.#init.n)
+        preferences.find(key, now(), (list) =>
+          isAmongFirst(n, list, from, isDown) ? decided() : this.#inquire(offer, own, list, n, decided)
+        )
+      }
+    })
+  }
+
+  // A home reads the other homes, because it may lack the object itself. The sender of a request's write may have been the first to notice
+  // that nodes are down, so all nodes before it are asked too, in less time than it waits.
+  #inquire(offer: Offer, own: ObjectRecord, list: PreferenceList, n: number, decided: Decided): void {
+    const { self, options, rpcs, isDown, counts, now } = this.#init
+    const { from, key, background = false } = offer
+    if (this.#inquiries >= INQUIRIES) return decided(TOO_MANY)
+    const isHome = isAmongFirst(n, list, self, isDown)
+    const up = list.filter((node) => !isDown(node))
+    const count = Math.max(isHome ? n : 0, background ? 0 : up.indexOf(from))
+    const asked = up.slice(0, count).filter((node) => node !== self)
+    const findings: Findings = { known: own, absent: new Set(), isWithheld: false }
+    let pending = asked.length + 1
+    this.#inquiries++
+    const answered = (): void => {
+      if (--pending > 0) return
+      this.#inquiries--
+      const isReplica = isAmongFirst(n, list, from, (node) => findings.absent.has(node) || isDown(node))
+      if (isReplica || (isHome && this.#isHarmless(offer, findings, list))) return decided()
+      counts.add('peersRefused')
+      decided(NOT_A_REPLICA)
+    }
+    const until = now() + options.replicaTimeoutMs / (background ? 1 : 2)
+    for (const node of asked)
+      rpcs.ask(node, until, (id) => ({ type: 'read', id, key }), {
+        background: true,
+        answered: (answer) => {
+          const isOfHome = up.indexOf(node) < n
+          if (answer.type === 'record' && isOfHome) findings.known = mergeToFit(findings.known, answer.record)
+          if (answer.type === 'failed' && answer.failure.code === 'NOT_A_HOME')
+            findings.isWithheld ||= isOfHome
+          else if (answer.type !== 'record' || answer.full) findings.absent.add(node)
+          answered()
+        },
+        unanswered: () => {
+          findings.absent.add(node)
+          answered()
+        }
+      })
+    answered()
+  }
+
+  #isHarmless({ from, record }: Offer, { known, isWithheld }: Findings, list: PreferenceList): boolean {
+    const { standings, wall } = this.#init
+    const verdict = judge(known, record, wall())
+    if (verdict === 'proved') return this.#hasStored(from)
+    if (verdict === 'forged' || isWithheld) return false
+    if (verdict === 'unguarded') return true
+    if (!list.includes(from) && !standings.leaving.includes(from)) return false
+    const isEarly = record.siblings.every(({ writtenAt }) => writtenAt < (this.#apartUntil ?? 0))
+    return this.#missed.peek(from) !== undefined || (isEarly && record.siblings.length > 0)
+  }
+
+  #hasStored(node: NodeId): boolean {
+    return !this.#init.standings.isVisitor(node) || this.#haveStored.peek(node) === true
+  }
+}
+
+const NOT_A_REPLICA: Failure = {
+  code: 'NOT_A_HOME',
+  message:
+    'this node takes such a copy only from a replica of the key, or from a node named by --allow-export'
+}
+
+const TOO_MANY: Failure = {
+  code: 'BUSY',
+  message: 'this node is checking too many copies from nodes that are no homes'
+}

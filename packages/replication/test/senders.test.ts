@@ -1,0 +1,148 @@
+// Whose records a node merges on an open network. The homes of every key are A, B and C; D and E follow them in the list.
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { type Message, type NodeId, type ObjectRecord, type Sibling, sameRecord, sha256 } from '@halley/model'
+import { record } from '../../model/test/words.ts'
+import { everything, Homes, type HomesOptions } from './homes.ts'
+
+const KEY = 'k'
+const MINUTE = 60_000
+const [OWN, FOREIGN] = ['1'.repeat(16), '2'.repeat(16)]
+const CODE = { source: 'guard', hash: sha256('guard'), handlers: ['onUpdate'] }
+
+function recordOf(text: string, parts: Partial<Sibling>): ObjectRecord {
+  const { siblings, ...rest } = record(text)
+  return { ...rest, siblings: siblings.map((one) => ({ ...one, writtenAt: 2_000_000, ...parts })) }
+}
+
+const REAL = recordOf('{a1} a1=mine', { born: OWN, code: CODE })
+const LATER = recordOf('{a1 e1} e1=later', { born: OWN, code: CODE })
+const SIBLING = recordOf('{e1} e1=theirs', { born: FOREIGN })
+
+const FORGED: Record<string, ObjectRecord> = {
+  'a value over it': recordOf('{a1 e1} e1=theirs', { born: FOREIGN }),
+  'a tombstone': recordOf('{a1 e1} e1=theirs', {
+    born: FOREIGN,
+    kind: 'tombstone',
+    state: new Uint8Array(0)
+  }),
+  'only a context': { context: { ...REAL.context, ...SIBLING.context }, siblings: [] },
+  'another version under its dot': recordOf('{a1 e1} a1=theirs', { born: FOREIGN, code: CODE }),
+  'a version that claims more homes': recordOf('{a1 e1} e1=theirs', {
+    born: FOREIGN,
+    quorum: { n: 5, r: 1, w: 1 }
+  }),
+  'a sibling that no partition explains': SIBLING
+}
+
+function started(held: Record<string, ObjectRecord>, options: HomesOptions = {}): Homes {
+  const homes = new Homes('ABCDE', { guardsCopies: true, limitsCopies: true, ...options })
+  for (const [names, copy] of Object.entries(held)) for (const name of names) homes.hold(name, KEY, copy)
+  // An object with five homes makes all nodes compare their copies.
+  for (const name of 'ABCDE')
+    homes.hold(name, 'wide', recordOf('{a1} a1=x', { quorum: { n: 5, r: 1, w: 1 } }))
+  homes.start((name) => ({
+    complete: true,
+    of: (n) => (homes.list.indexOf(name) < n ? everything(homes.list.slice(0, n)).of(n) : [])
+  }))
+  return homes
+}
+
+function write(homes: Homes, from: NodeId, to: NodeId, copy: ObjectRecord, hint?: NodeId): void {
+  homes.forge(from, to, { type: 'write', id: 1, key: KEY, record: copy, ...(hint && { hint }) })
+}
+
+function assertHeld(homes: Homes, names: string, expected: ObjectRecord): void {
+  for (const name of names) {
+    const copy = homes.held(name, KEY)
+    assert.ok(sameRecord(copy, expected), name)
+    assert.deepEqual(copy.siblings, expected.siblings, name)
+  }
+}
+
+for (const [what, forged] of Object.entries(FORGED))
+  describe(`a node that is no replica cannot bring in ${what}`, () => {
+    it('by a write, also to a home that lacks the object, or through a stand-in or an extra copy', () => {
+      const homes = started({ AB: REAL })
+      for (const home of 'CBA') write(homes, 'E', home, forged)
+      write(homes, 'E', 'D', forged, 'A')
+      homes.forge('E', 'D', { type: 'lease', id: 2, key: KEY, forMs: MINUTE, bytes: 100 })
+      write(homes, 'E', 'D', forged)
+      homes.pass(3 * MINUTE)
+      assertHeld(homes, 'ABC', REAL)
+      assert.deepEqual(homes.held('D', KEY).context, {})
+    })
+
+    it('as a leftover, or by anti-entropy', () => {
+      const homes = started({ ABC: REAL, E: forged })
+      homes.pass(3 * MINUTE)
+      assertHeld(homes, 'ABC', REAL)
+    })
+
+    it('as the first answer to a read', () => {
+      const homes = started({ BC: REAL })
+      const late: [NodeId, Message][] = []
+      homes.bend = (from, message) => {
+        if (message.type !== 'record') return message
+        if ('BC'.includes(from)) return void late.push([from, message])
+        return 'DE'.includes(from) ? { ...message, record: forged } : message
+      }
+      const found: ObjectRecord[] = []
+      homes.heard = (_, __, effect) =>
+        void (effect.type === 'reconciled' && found.push(effect.reconciled.record))
+      homes.core('A').read(1, KEY, { everyone: false, maybeNew: false }, homes.now)
+      homes.pass(50)
+      for (const [from, message] of late) homes.forge(from, 'A', message)
+      homes.pass(50)
+      assert.deepEqual(found, [REAL])
+      assertHeld(homes, 'ABC', REAL)
+    })
+  })
+
+describe('the homes take from a node that is no replica', () => {
+  it('a later version, which shows that it has held the object', () => {
+    const homes = started({ ABC: REAL, E: LATER })
+    homes.pass(3 * MINUTE)
+    assertHeld(homes, 'ABC', LATER)
+  })
+
+  it('an object that they lack', () => {
+    const homes = started({ E: REAL })
+    homes.pass(3 * MINUTE)
+    assertHeld(homes, 'ABC', REAL)
+  })
+
+  it('a sibling, once it has been away', () => {
+    const homes = started({ ABC: REAL, E: SIBLING })
+    homes.kill('E')
+    homes.restart('E')
+    write(homes, 'E', 'A', SIBLING)
+    homes.pass(3 * MINUTE)
+    for (const home of 'ABC') assert.equal(homes.held(home, KEY).siblings.length, 2)
+  })
+
+  it('anything, if they have named it', () => {
+    const homes = started({ ABC: REAL }, { exporters: ['E'] })
+    write(homes, 'E', 'A', FORGED['a value over it'] as ObjectRecord)
+    homes.pass(3 * MINUTE)
+    assertHeld(homes, 'ABC', FORGED['a value over it'] as ObjectRecord)
+  })
+})
+
+it('a stand-in takes the write of a coordinator that has noticed first that the homes are gone', () => {
+  const homes = started({})
+  homes.bend = (from, message) => ('ABC'.includes(from) ? undefined : message)
+  write(homes, 'D', 'E', REAL, 'B')
+  homes.pass(600)
+  assertHeld(homes, 'E', REAL)
+})
+
+it('a node that the homes show no copy does not take the key for free, even for a put', () => {
+  const homes = started({ ABC: REAL })
+  const ends: string[] = []
+  homes.heard = (_, __, effect) =>
+    void ends.push(effect.type === 'unread' ? effect.failure.code : effect.type)
+  homes.core('E').read(1, KEY, { everyone: false, maybeNew: true }, homes.now)
+  homes.pass(50)
+  assert.deepEqual(ends, ['READ_QUORUM_UNMET'])
+})
