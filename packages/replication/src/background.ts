@@ -148,7 +148,8 @@ export class Background {
     this.outages = new Outages({
       ...parts,
       stored: init.uptime?.outages,
-      isCatchingUp: () => this.#exchanges.isCatchingUp,
+      // A node that is leaving compares with nobody, so it cannot tell that the others have caught up.
+      isCatchingUp: () => this.#isVacating || this.#exchanges.isCatchingUp,
       changed: () => this.#remember(this.#uptime)
     })
     this.#homeRanges = new HomeRanges(

@@ -66,10 +66,25 @@ test('a home that has handed over is not missed, whether it says so before or af
   assert.deepEqual([before.sees('DE').doubts, after.doubts], [false, false])
 })
 
+test('a node that hands over does not count itself among the homes that have stayed', () => {
+  assert.equal(new Observer('A', 'ABCDE').sees('BCDE', 0).sees('E').doubts, true)
+})
+
+test('a home that stopped just after the two others may lack a write, unlike one that had caught up', () => {
+  for (const [ms, doubts] of [
+    [0, true],
+    [5_000, false]
+  ] as const) {
+    const { stored } = new Observer('A', 'ABCDE').sees('ADE', ms).outages
+    assert.equal(new Observer('A', 'ADE', stored).doubts, doubts)
+  }
+})
+
 test('after a restart, W missing nodes leave a doubt for ten minutes', () => {
   const { stored } = new Observer('A', 'ABCDE').outages
   assert.equal(new Observer('A', 'ABCD', stored).doubts, false)
   const node = new Observer('A', 'ABC', stored)
+  assert.equal(new Observer('A', 'ABC', node.outages.stored).doubts, true, 'after a second restart')
   assert.deepEqual([node.doubts, node.sees('ABC', 600_000).doubts], [true, false])
 })
 

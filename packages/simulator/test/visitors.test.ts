@@ -273,3 +273,21 @@ test('an object that is deleted while old copies are kept does not return with t
     assert.deepEqual(answer?.ok && answer.op === 'get' ? answer.replies : answer, [])
   }
 })
+
+test('every object is found while the network grows tenfold, and as the probation ends [release]', () => {
+  const { world, stable, problems, pass, write, read, grow } = network('growth', (init) => {
+    return new Node({ ...init, options: { ...init.options, probationMs: 100_000, standInAfterMs: 50_000 } })
+  })
+  const keys = Array.from({ length: 90 }, (_, at) => `grown ${at}`)
+  grow(12)
+  pass(5_000)
+  write(keys, stable)
+  pass(110_000)
+  grow(135)
+  pass(100_000)
+  for (const ms of [200, 500, 1_000, 5_000, 10_000, 60_000]) {
+    pass(ms)
+    read([...world.hosts.keys()], { keys })
+  }
+  assert.deepEqual(problems, [])
+})

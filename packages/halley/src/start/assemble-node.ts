@@ -330,7 +330,12 @@ async function connect(
     feed({ type: 'placement.role', node: id, stores })
     neighbours?.check()
   }
-  const events = { ...driver.events, onRole, onHandlerFailed: handlerLog(health.log, steadyMs) }
+  // A node that has restarted says "not found" again only when its former neighbours are back.
+  const onConnected = (peer: string, agent: string): void => {
+    driver.events.onConnected(peer, agent)
+    neighbours?.check()
+  }
+  const events = { ...driver.events, onConnected, onRole, onHandlerFailed: handlerLog(health.log, steadyMs) }
   const network = await joinNetwork(options, { cluster, role, events, lastPorts }, addressBook, identity)
   closers.push(() => network.stop())
   closers.push(keepAddressBook(addressBook, electorate, versionsFile, network, node))

@@ -79,7 +79,10 @@ const ARRIVAL_MS = 5_000
 /** How often a visitor looks for new homes: during the first part of a shortage, and otherwise. */
 const EXPLORE_MS = { short: 1_000, usual: 30_000 }
 
-/** A handover is given up when nothing has moved for `stalled`, or for `lonely` without N other homes, or, unless the operator has asked for it, after `most` in all. */
+/**
+ * A handover is given up when nothing has moved for `stalled`, or for `lonely` without N other homes, or after `most` in all. One that the
+ * operator has asked for may take any time, and stall for `most`.
+ */
 const HANDOVER_MS = { every: 100, lonely: 4_000, stalled: 10_000, most: HANDOVER_AT_MOST_MS }
 
 /** As many as a node may have connections. */
@@ -267,7 +270,9 @@ export class Standing {
     if (left < handover.left) Object.assign(handover, { left, movedAt: now })
     const homes = this.#otherHomesUp
     const hasSuccessor = homes >= this.#init.options.quorum.n
-    const patience = hasSuccessor ? HANDOVER_MS.stalled : HANDOVER_MS.lonely
+    // A large group takes long to move, and shows no progress meanwhile.
+    const stalled = handover.isForGood ? HANDOVER_MS.most : HANDOVER_MS.stalled
+    const patience = hasSuccessor ? stalled : HANDOVER_MS.lonely
     const { until, movedAt, succeededAt = Number.NEGATIVE_INFINITY } = handover
     const isLate = now >= Math.min(until, Math.max(movedAt, succeededAt) + patience)
     const isAwaited = now < succeededAt + INTRODUCTION_MS || (!hasSuccessor && this.#candidates.size > 0)

@@ -11,7 +11,7 @@
 // So nodes that fail one after the other leave no doubt.
 //
 // After a restart, all homes of the last view are missing. Any W of them may have outlasted this node and acknowledged writes, so at first W
-// missing nodes near a key are enough for a doubt.
+// missing nodes near a key are enough for a doubt. So are W of its homes in a view that was open at the stop: the others may lack a write.
 //
 // A node that was off or cut off cannot tell which of its missing homes were replaced meanwhile. It asks the neighbours that were not with it.
 import {
@@ -68,6 +68,8 @@ interface View {
   readonly homes: Map<Word, Fate>
   /** When the view closes at the earliest. Undefined once it is closed. */
   closesAt: Millis | undefined
+  /** If the node stopped while the view was open: until when W missing homes are enough for a doubt. */
+  readonly waryUntil?: Millis
 }
 
 /** A view has this many nodes, the nearest to this one. Readers ask it only for keys near it. */
@@ -153,7 +155,9 @@ export class Outages {
     else if (former.join() !== near.map(({ word }) => word).join()) this.#open(former, closesAt)
     const arrivals = near.filter(({ word }) => !former?.includes(word))
     for (const { word } of arrivals) this.#left.delete(word)
-    const up = new Set([own, ...present.map(({ word }) => word)])
+    const up = new Set(present.map(({ word }) => word))
+    // A node that is handing over drops its copies, so it must not count as a home that has stayed.
+    if (!up.has(own)) for (const { homes } of this.#views) homes.delete(own)
     for (const view of this.#views) this.#follow(view, up)
     const earlier = [...this.#machines].filter(([word]) => this.#views.some(({ homes }) => homes.has(word)))
     this.#machines = new Map([...earlier, ...near.map(({ word, machine }) => [word, machine] as const)])
@@ -172,11 +176,13 @@ export class Outages {
     const near = restart === undefined ? [] : listOf(restart).slice(0, REPLICAS)
     if (near.filter((word) => restart?.homes.get(word) === 'missing').length >= w) return true
     return this.#views.some((view) => {
+      const isMissing = (word: Word): boolean => view.homes.get(word) === 'missing'
+      if (this.#isWary(view) && listOf(view).slice(0, n).filter(isMissing).length >= w) return true
       if (!this.#isOutage(view)) return false
       const list = listOf(view)
       const machine = this.#machines.get(list[0] as Word)
       const elsewhere = n > 1 ? list.findIndex((word) => this.#machines.get(word) !== machine) : -1
-      return list.every((word, at) => (at >= n && at !== elsewhere) || view.homes.get(word) === 'missing')
+      return list.every((word, at) => (at >= n && at !== elsewhere) || isMissing(word))
     })
   }
 
@@ -199,12 +205,17 @@ export class Outages {
   /** Undefined before the first report of neighbours. */
   get stored(): StoredOutages | undefined {
     if (this.#present === undefined) return undefined
+    const awaited = this.#isRestarting ? missingIn(this.#restart as View) : []
     return {
-      homes: this.#present.slice(0, VIEW_NODES).map(({ word }) => word),
+      homes: [...this.#present.slice(0, VIEW_NODES).map(({ word }) => word), ...awaited.slice(0, VIEW_NODES)],
       machines: [...this.#machines],
       views: this.#views
         .filter((view) => missingIn(view).length > 0)
-        .map(({ at, closesAt, homes }) => ({ at, isOpen: closesAt !== undefined, homes: [...homes] }))
+        .map((view) => ({
+          at: view.at,
+          isOpen: view.closesAt !== undefined || this.#isWary(view),
+          homes: [...view.homes]
+        }))
     }
   }
 
@@ -221,10 +232,7 @@ export class Outages {
     const isCatchingUp = this.#init.isCatchingUp()
     for (const view of due)
       view.closesAt = isCatchingUp && this.#ageOf(view) < OPEN_MS.most ? now + OPEN_MS.every : undefined
-    this.#views = this.#views.filter(
-      (view) =>
-        view.closesAt !== undefined || this.#isOutage(view) || (view === this.#restart && this.#isRestarting)
-    )
+    this.#views = this.#views.filter((view) => view.closesAt !== undefined || this.#isDoubtful(view))
     this.#store()
   }
 
@@ -233,8 +241,9 @@ export class Outages {
   #restore(closesAt: Millis): void {
     const { stored } = this.#init
     if (stored === undefined) return
+    const interrupted = { closesAt, waryUntil: this.#init.now() + RESTART_MS }
     for (const { at, isOpen, homes } of stored.views)
-      this.#views.push({ at, homes: new Map(homes), closesAt: isOpen ? closesAt : undefined })
+      this.#views.push({ at, homes: new Map(homes), closesAt: undefined, ...(isOpen && interrupted) })
     const homes = new Map(stored.homes.map((word): [Word, Fate] => [word, 'missing']))
     this.#restart = { at: this.#init.wall(), homes, closesAt }
     this.#views.push(this.#restart)
@@ -252,7 +261,7 @@ export class Outages {
       closesAt
     })
     if (this.#views.length <= VIEWS) return
-    const harmless = this.#views.findIndex((view) => !this.#isOutage(view))
+    const harmless = this.#views.findIndex((view) => !this.#isDoubtful(view))
     this.#views.splice(Math.max(0, harmless), 1)
   }
 
@@ -271,6 +280,18 @@ export class Outages {
   #isOutage(view: View): boolean {
     const { quorum, outageMs } = this.#init.options
     return missingIn(view).length >= quorum.n && this.#ageOf(view) < outageMs
+  }
+
+  #isWary(view: View): boolean {
+    const { now, options } = this.#init
+    const isRecent =
+      now() < (view.waryUntil ?? Number.NEGATIVE_INFINITY) && this.#ageOf(view) < options.outageMs
+    return isRecent && missingIn(view).length >= options.quorum.w
+  }
+
+  /** Whether the view may put some key in doubt. */
+  #isDoubtful(view: View): boolean {
+    return this.#isOutage(view) || this.#isWary(view) || (view === this.#restart && this.#isRestarting)
   }
 
   get #isRestarting(): boolean {
@@ -297,8 +318,7 @@ export class Outages {
 
   /** A node that has stayed throughout has seen no more than this one. */
   #mayAdvise(word: Word, view: View): boolean {
-    const isDoubtful = this.#isOutage(view) || (view === this.#restart && this.#isRestarting)
-    return isDoubtful && view.homes.get(word) !== 'stayed'
+    return this.#isDoubtful(view) && view.homes.get(word) !== 'stayed'
   }
 
   #noteInTouch(): void {

@@ -5,7 +5,7 @@ import type { Input } from '@halley/node'
 import { HalleyError } from '@halley/requests'
 import type { UntimedEvent } from '../../health/event-monitor.ts'
 
-/** Nodes often join and leave in bursts, and each change makes the node compute its ranges again. */
+/** The network does not report that it has forgotten a node, or that a node's addresses have changed. */
 const POLL_MS = 1_000
 
 /** Tells the node its neighbours when they have changed. They decide for which keys it is a home. */
