@@ -89,6 +89,8 @@ try {
   if (!isOnlyTarball) checkFromGit(oldest, home, checkout)
   const tarball = pack(recent, checkout)
   checkFromTarball(oldest, home, tarball)
+  const muxer = readFileSync(join(home, INSTALLED, 'dist/packages/network/src/libp2p/muxer.js'), 'utf8')
+  assert.doesNotMatch(muxer, /from ['"]@libp2p\/yamux/, "yamux would use the project's @libp2p/utils")
   checkManual(oldest, home)
   // The optional peers come last, to show that everything above works without them.
   checkEntries(oldest, home)

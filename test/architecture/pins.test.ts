@@ -10,7 +10,6 @@ const STORAGE = 'packages/storage/test'
 /** Each library, with the tests that check what is assumed of it. Run them before you change its version. */
 const PINNED: Readonly<Record<string, readonly string[]>> = {
   libp2p: [`${NETWORK}/libraries.test.ts`, `${NETWORK}/clock.test.ts`, 'test/libp2p/programs.test.ts'],
-  '@chainsafe/libp2p-noise': [`${NETWORK}/encrypter.test.ts`, `${NETWORK}/ciphers.test.ts`],
   '@libp2p/kad-dht': [
     `${NETWORK}/kad-dht.test.ts`,
     `${NETWORK}/libraries.test.ts`,

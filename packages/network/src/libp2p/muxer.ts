@@ -2,7 +2,7 @@
 //
 // After every frame that it receives, yamux tells the sender that there is room for more, which doubles the number of messages. Here the
 // updates of a stream are added up until they reach an eighth of the smallest window. The sender can always continue, since it has the rest.
-// That saves 26 % of the CPU time of a lone client's call on three nodes, and 19 % with 64 clients.
+// That saves 22 % of the CPU time of a lone client's call on three nodes, and about 20 % with 64 clients.
 //
 // The package has its own copy of yamux in this module (build.js), so that its streams are those of the `@libp2p/utils` that Halley names.
 import type { MessageStream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface'
