@@ -18,14 +18,6 @@ export function sum(samples: readonly number[]): number {
   return samples.reduce((total, sample) => total + sample, 0)
 }
 
-/**
- * Whether the costs of successive windows have stopped falling: none of the last four is 3 % below the lowest before them. Noise only adds
- * to a cost, so the lowest ones are compared. Three windows would mistake the time in which V8's last compiler works for the end.
- */
-export function isLevel(costs: readonly number[]): boolean {
-  return costs.length > 4 && Math.min(...costs.slice(-4)) >= 0.97 * Math.min(...costs.slice(0, -4))
-}
-
 /** Rounds to three significant figures, because machines are too noisy for more. */
 export function figure(value: number): number {
   return Number(value.toPrecision(3))

@@ -34,9 +34,9 @@ export const EXPERIMENTS: Readonly<Record<string, string>> = {
 export const SUITES: Readonly<Record<string, Entry>> = {
   counters: {
     what: 'rate, p99 and CPU time of calls beside workerd and etcd, also with large states and distant nodes; needs wrk and etcd',
-    takes: '15 min',
+    takes: '7 min',
     input:
-      'rows, of one,many,socket,one3,many3,lone3,socket3,10kb,90kb,zod; each takes 2 min, and a choice is not kept',
+      'rows, of one,many,lone,socket,one3,many3,lone3,socket3,10kb,90kb,cores,zod; each takes 1 min, and a choice is not kept',
     isPart: (input) => input !== undefined,
     heading: 'A busy object',
     load: () => import('./suites/counters.ts')

@@ -1,7 +1,7 @@
 // Statistics, and how figures and tables are written.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { count, figure, isLevel, median, table } from '../src/figures.ts'
+import { count, figure, median, table } from '../src/figures.ts'
 import { growthOf } from '../src/suites/soak.ts'
 
 test('the median of no samples is written as a dash', () => {
@@ -32,10 +32,4 @@ test('growth follows the line through all values, so that a single outlier hardl
   assert.equal(growthOf([10, 10, 10, 10]), 0)
   assert.ok(Math.abs(growthOf([9, 10, 11]) - 0.2) < 1e-9)
   assert.ok(Math.abs(growthOf([10, 10, 20, 10, 10])) < 1e-9)
-})
-
-test('a cost is level once four windows have brought no gain, whatever noise adds to them', () => {
-  assert.equal(isLevel([900, 400, 700, 400, 300]), false)
-  assert.equal(isLevel([900, 400, 300, 600, 299, 310]), false)
-  assert.equal(isLevel([900, 400, 300, 600, 299, 310, 320]), true)
 })

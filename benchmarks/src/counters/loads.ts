@@ -16,6 +16,7 @@ export interface Rate {
   readonly perSecond: number
   readonly succeeded: number
   readonly failed: number
+  readonly medianMs: number
   readonly p99Ms: number
 }
 
@@ -42,6 +43,7 @@ const realistic = (className: ClassName): Load => ({ counters: 1, clients: 16, c
 export const CASES: Readonly<Record<string, Case>> = {
   one: { title: '1 instance, 1 node', nodes: 1, load: ONE, peer: ONE },
   many: { title: '1,000 instances, 1 node', nodes: 1, load: MANY, peer: ONE },
+  lone: { title: 'one client, 1 node', nodes: 1, load: LONE, peer: LONE },
   socket: { title: 'WebSocket, 1 node', nodes: 1, load: SOCKET, peer: ONE },
   one3: { title: '1 instance, 3 nodes', nodes: 3, load: ONE, peer: ONE },
   many3: { title: '1,000 instances, 3 nodes', nodes: 3, load: MANY, peer: MANY },

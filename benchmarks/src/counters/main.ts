@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { enterNamespace, isolated } from '../../../test/interop/namespace.ts'
-import { figure, isLevel, median, sum } from '../figures.ts'
-import { type Cost, FIRST_SECONDS, type Figures, ROUNDS, type Row } from '../suites/counters.ts'
+import { figure, median, sum } from '../figures.ts'
+import { type Cost, type Figures, ROUNDS, type Row, WARM_SECONDS } from '../suites/counters.ts'
 import { type Contender, FIRST_COUNTER, type Layout, raise, untilServing } from './contender.ts'
 import { startEtcd } from './etcd.ts'
 import { startHalley } from './halley.ts'
@@ -36,6 +36,8 @@ interface Trial {
   /** Whether a case needs it. Its rounds are then longer. */
   readonly isCase: boolean
   readonly rounds: Figures[]
+  /** The CPU time of a call in the first seconds, if this load was the first that the nodes met. */
+  firstCpuUs?: number
 }
 
 async function compare(layout: Layout, folder: string): Promise<{ rows: Row[]; costs: Cost[] }> {
@@ -71,16 +73,12 @@ async function compare(layout: Layout, folder: string): Promise<{ rows: Row[]; c
     rows.push({ system, ...layout, perSecond, failed, pauseMs: await timePause(contender) })
   }
   for (const contender of systems.values()) await contender.stop()
-  const costs: Cost[] = []
-  for (const { name, ours, theirs } of pairs) {
-    const isBusyOverHttp = theirs !== undefined && ours.load.clients > 1 && !ours.load.isSocket
-    costs.push({
-      name,
-      halley: summary(ours),
-      ...(theirs && { peer: summary(theirs) }),
-      ...(isBusyOverHttp && !isShort && { firstCpuUs: await firstCost(layout, ours.load, script) })
-    })
-  }
+  const costs = pairs.map(({ name, ours, theirs }) => ({
+    name,
+    halley: summary(ours),
+    ...(theirs && { peer: summary(theirs) }),
+    ...(ours.firstCpuUs !== undefined && { firstCpuUs: ours.firstCpuUs })
+  }))
   return { rows, costs }
 }
 
@@ -107,11 +105,9 @@ async function run(trials: readonly Trial[], { rttMs }: Layout, script: string):
     const [first, ...rest] = own.toSorted(
       (a, b) => b.load.counters - a.load.counters || b.load.clients - a.load.clients
     ) as [Trial, ...Trial[]]
-    if (isBrief) await measure(first, isShort ? 1 : 4, script)
-    else {
-      await warm(first, 5, script)
-      for (const trial of rest) if (trial.isCase) await warm(trial, 2, script)
-    }
+    const isHalley = first.contender.counts !== undefined
+    if (isBrief || !isHalley) await measure(first, isShort ? 1 : 4, script)
+    else await warm(first, rest, script)
   }
   const rounds = isBrief ? 1 : ROUNDS
   for (let round = 0; round < rounds; round++)
@@ -119,20 +115,12 @@ async function run(trials: readonly Trial[], { rttMs }: Layout, script: string):
       trial.rounds.push(await measure(trial, trial.isCase || rttMs > 0 ? 2 : 1, script))
 }
 
-/** Loads the system until its cost is level. V8 takes up to a minute to compile a node's path, and a call costs much more until then. */
-async function warm(trial: Trial, windowSeconds: number, script: string): Promise<void> {
-  const costs: number[] = []
-  do costs.push((await measure(trial, windowSeconds, script)).cpuUs)
-  while (!isLevel(costs))
-}
-
-/** The CPU time of a call in the first seconds of new nodes, which meet the whole load at once. */
-async function firstCost(layout: Layout, load: Load, script: string): Promise<number> {
-  const contender = await startHalley(layout, ['counter'])
-  await untilServing(contender)
-  const { cpuUs } = await measure({ contender, load }, FIRST_SECONDS, script)
-  await contender.stop()
-  return figure(cpuUs)
+/** A call costs much more until V8 has compiled its path. A lone client takes another path, and needs long for the same number of calls. */
+async function warm(first: Trial, rest: readonly Trial[], script: string): Promise<void> {
+  first.firstCpuUs = figure((await measure(first, WARM_SECONDS.first, script)).cpuUs)
+  await measure(first, WARM_SECONDS.all - WARM_SECONDS.first, script)
+  for (const trial of rest)
+    if (trial.isCase) await measure(trial, trial.load.clients === 1 ? WARM_SECONDS.lone : 2, script)
 }
 
 function summary({ rounds }: Trial): Figures {
@@ -143,7 +131,14 @@ function summary({ rounds }: Trial): Figures {
     commits: middle('commits'),
     writtenKb: middle('writtenKb')
   }
-  return { perSecond: middle('perSecond'), p99Ms: middle('p99Ms'), cpuUs: middle('cpuUs'), failed, ...work }
+  return {
+    perSecond: middle('perSecond'),
+    medianMs: middle('medianMs'),
+    p99Ms: middle('p99Ms'),
+    cpuUs: middle('cpuUs'),
+    failed,
+    ...work
+  }
 }
 
 /** From the leader's death until a change succeeds. */

@@ -20,5 +20,11 @@ export async function callOverSockets(urls: readonly string[], load: Load, secon
   await Promise.all(Array.from({ length: load.clients }, keepCalling))
   const perSecond = (1_000 * latencies.length) / (performance.now() - begun)
   for (const client of clients) client.close()
-  return { perSecond, succeeded: latencies.length, failed, p99Ms: quantile(latencies, 0.99) }
+  return {
+    perSecond,
+    succeeded: latencies.length,
+    failed,
+    medianMs: quantile(latencies, 0.5),
+    p99Ms: quantile(latencies, 0.99)
+  }
 }

@@ -1,7 +1,7 @@
 // Loads a contender with wrk, whose clients each keep one request in flight.
 import { writeFile } from 'node:fs/promises'
 import { Program } from '../../../test/support/program.ts'
-import { sum } from '../figures.ts'
+import { median, sum } from '../figures.ts'
 import type { Change } from './contender.ts'
 import type { Load, Rate } from './loads.ts'
 
@@ -30,6 +30,8 @@ export async function callOverHttp(
     perSecond,
     succeeded: sum(rates.map(({ succeeded }) => succeeded)),
     failed: sum(rates.map(({ failed }) => failed)),
+    // That of the middle node.
+    medianMs: median(rates.map(({ medianMs }) => medianMs)),
     // That of the slowest node.
     p99Ms: Math.max(...rates.map(({ p99Ms }) => p99Ms))
   }
@@ -39,9 +41,15 @@ async function wrk(url: string, script: string, clients: number, seconds: number
   const words = ['-t1', `-c${clients}`, `-d${seconds}s`, '--timeout', '30s', '-s', script, url]
   const program = new Program('wrk', words, { stdin: 'ignore' })
   await program.succeeds()
-  const { micros, answered, refused, broken, p99 } = JSON.parse(program.lines.at(-1) as string)
+  const { micros, answered, refused, broken, p50, p99 } = JSON.parse(program.lines.at(-1) as string)
   const succeeded = answered - refused
-  return { perSecond: (1e6 * succeeded) / micros, succeeded, failed: refused + broken, p99Ms: p99 / 1_000 }
+  return {
+    perSecond: (1e6 * succeeded) / micros,
+    succeeded,
+    failed: refused + broken,
+    medianMs: p50 / 1_000,
+    p99Ms: p99 / 1_000
+  }
 }
 
 /** Each process of wrk has its own port in its URL, which seeds its choice of counters. */
@@ -59,7 +67,8 @@ end
 function request() return requests[math.random(#requests)] end
 function done(summary, latency)
   local errors = summary.errors
-  print(string.format('{"micros":%d,"answered":%d,"refused":%d,"broken":%d,"p99":%d}',
-    summary.duration, summary.requests, errors.status, errors.connect + errors.read + errors.write, latency:percentile(99)))
+  print(string.format('{"micros":%d,"answered":%d,"refused":%d,"broken":%d,"p50":%d,"p99":%d}',
+    summary.duration, summary.requests, errors.status, errors.connect + errors.read + errors.write,
+    latency:percentile(50), latency:percentile(99)))
 end`
 }

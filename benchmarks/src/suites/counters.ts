@@ -20,6 +20,7 @@ export interface Row {
 
 export interface Figures {
   readonly perSecond: number
+  readonly medianMs: number
   readonly p99Ms: number
   /** The CPU time of all nodes for one call. */
   readonly cpuUs: number
@@ -46,8 +47,8 @@ export interface CountersResult {
   readonly costs?: readonly Cost[]
 }
 
-export const ROUNDS = 5
-export const FIRST_SECONDS = 10
+export const ROUNDS = 3
+export const WARM_SECONDS = { first: 10, all: 30, lone: 21 }
 
 export const COLUMNS = ['1 object, 1 client', '1 object, 64 clients', '1,000 objects, 64 clients']
 
@@ -70,7 +71,7 @@ export async function bench(input?: string, isShort = false): Promise<CountersRe
 
 export function show({ etcd, workerd, rows, costs = [] }: CountersResult): string {
   return [
-    `These tables show how many durable changes each system makes with its default flags. Halley runs a method of a deployed class, workerd ${workerd} runs a method of a Durable Object with SQLite, and etcd ${etcd} makes a plain put, which runs no code. A change is acknowledged when it is synced to the one disk, or to two of three. Clients use all nodes, over HTTP with \`wrk\` unless a row says otherwise. Each system is loaded until its cost has stopped falling. Each figure is then the median of ${ROUNDS} rounds, in which the systems take turns.`,
+    `These tables show how many durable changes each system makes with its default flags. Halley runs a method of a deployed class, workerd ${workerd} runs a method of a Durable Object with SQLite, and etcd ${etcd} makes a plain put, which runs no code. A change is acknowledged when it is synced to the one disk, or to two of three. Clients use all nodes, over HTTP with \`wrk\` unless a row says otherwise. Halley is first loaded for ${WARM_SECONDS.all} s, and for ${WARM_SECONDS.lone} s more by the lone client, so that V8 compiles its code. Each figure is then the median of ${ROUNDS} rounds, in which the systems take turns.`,
     ...showCosts(costs),
     ...showRates(rows)
   ].join('\n\n')
@@ -78,8 +79,13 @@ export function show({ etcd, workerd, rows, costs = [] }: CountersResult): strin
 
 function showCosts(costs: readonly Cost[]): string[] {
   const all = costs.map((cost) => ({ ...cost, ...(CASES[cost.name] as Case), theirs: cost.peer }))
-  const cells = ({ perSecond, p99Ms, cpuUs }: Figures): number[] => [perSecond, p99Ms, cpuUs]
-  const heads = ['calls a second', 'p99, ms', 'CPU, µs']
+  const cells = ({ perSecond, medianMs, p99Ms, cpuUs }: Figures): number[] => [
+    perSecond,
+    medianMs,
+    p99Ms,
+    cpuUs
+  ]
+  const heads = ['calls a second', 'median, ms', 'p99, ms', 'CPU, µs']
   const compared = all.flatMap(({ title, nodes, halley, theirs, firstCpuUs }) =>
     theirs === undefined
       ? []
@@ -102,8 +108,11 @@ function showCosts(costs: readonly Cost[]): string[] {
     ...(compared.length === 0
       ? []
       : [
-          'The first table compares a counter that 64 clients call. The CPU time is that of all nodes for one call; the next column has it for new nodes that meet this load at once. The ratio is the peer’s CPU time divided by Halley’s, so above 1, Halley needs less. workerd has one object in each row, because it is slower with many. The WebSockets are those of `halley-dht/client`, which shares the cores with the nodes and so lowers their rate.',
-          table(['', ...heads, `first ${FIRST_SECONDS} s`, 'peer', ...heads, 'ratio', 'failed'], compared)
+          'The first table compares a counter that 64 clients call, or one. A lone client is the usual case in a lightly loaded cluster, and the dearest: its calls share no sync and no message. The CPU time is that of all nodes for one call; the next column has it for new nodes that meet this load first. The ratio is the peer’s CPU time divided by Halley’s, so below 1, the peer wins. workerd has one object in each row, because it is slower with many. The WebSockets are those of `halley-dht/client`, which shares the cores with the nodes and so lowers their rate.',
+          table(
+            ['', ...heads, `first ${WARM_SECONDS.first} s`, 'peer', ...heads, 'ratio', 'failed'],
+            compared
+          )
         ]),
     ...(work.length === 0
       ? []
