@@ -109,7 +109,7 @@ export const NODE_OPTIONS = {
     flag: '--allow-export <id>',
     type: 'list',
     default: 'none; with a secret or on loopback all nodes may, whatever is listed',
-    text: 'id of a node that may list and read all copies of this one, as exports and counts of instances need; * for all'
+    text: 'id of a node that may list, read and replace all copies of this one, as exports, imports and counts of instances need; * for all'
   },
   placement: {
     flag: '--placement <name>',
