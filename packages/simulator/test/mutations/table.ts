@@ -417,7 +417,7 @@ const OBJECTS: readonly Mutation[] = [
     what: 'lets a put supersede what its client has not seen',
     caughtBy: 'asked-for-by-several-at-once.txt',
     file: 'objects/src/events/put.ts',
-    find: "return request.over === 'set' || covers(context, dot)",
+    find: "return (request.over === 'set' && sibling.code === undefined) || covers(context, dot)",
     replace: 'return true'
   },
   {
