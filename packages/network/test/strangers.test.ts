@@ -86,6 +86,17 @@ describe('two peers with another quorum', () => {
 })
 
 describe('a stranger', () => {
+  it('of an earlier release is no home of an open network that has agreed on another quorum', async (t) => {
+    const recorder = new Recorder()
+    const node = await startNode(recorder, { cluster: { ...CLUSTER, isOpen: true }, dialTimeoutMs: 60_000 })
+    for (const [at, greeting] of [{ quorum: [3, 2, 2] }, { quorum: [1, 1, 1] }].entries()) {
+      await greet(await stranger(t, greeting, 'answer'), node, greeting)
+      await recorder.until('the probe', () => recorder.connected.size > at)
+    }
+    const [usual, odd] = [...recorder.connected].map((peer) => node.peers().find(({ id }) => id === peer))
+    assert.deepEqual([usual?.visitor, odd?.visitor], [undefined, true])
+  })
+
   for (const [what, greeting, answer] of [
     ['an id of its own', { id: 'other', isFree: false }, undefined],
     ['a successor of the id', { id: 'other', former: ['own'] }, 'pong']
