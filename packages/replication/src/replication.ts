@@ -161,7 +161,7 @@ export class Replication {
     const preferences = new PreferenceLists(options, (key, isFull) =>
       emit({ type: 'locate', key, ...(isFull && { isFull }) })
     )
-    const rpcs = new Rpcs(boot, send)
+    const rpcs = new Rpcs({ boot, slowMs: options.replicaTimeoutMs, now, send })
     const rpcDeadline = (): Millis => now() + BACKGROUND_TIMEOUT_FACTOR * options.replicaTimeoutMs
     const parts = {
       self,

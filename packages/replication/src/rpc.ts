@@ -7,6 +7,7 @@ import {
   type Failure,
   isOwned,
   type Key,
+  LruMap,
   type Message,
   type MessageId,
   type Millis,
@@ -20,6 +21,8 @@ import {
 export interface RpcCaller {
   /** No request waits for the answer: it belongs to background work. */
   readonly background?: boolean
+  /** No other node can answer instead, so the wait continues while this one is suspected. */
+  readonly isIrreplaceable?: boolean
   /** The node asks for permission to write (see packages/node/src/request/permission.ts). Returns the new deadline if it is granted. */
   confirm?(): Millis | undefined
   answered(answer: Message): void
@@ -30,6 +33,7 @@ export interface RpcCaller {
 interface PendingRpc {
   readonly id: MessageId
   readonly to: NodeId
+  readonly askedAt: Millis
   readonly caller: RpcCaller
   /** The RPC forwards a client's request. The object may be busy for a long time, so a timeout does not mean that the node is down. */
   readonly isRequest: boolean
@@ -39,21 +43,38 @@ interface PendingRpc {
   cancel: Cancel
 }
 
+/** How many failed RPCs, and how many slow nodes, are remembered. */
+const REMEMBERED = 256
+
+export interface RpcsInit {
+  /**
+   * The first id. It is random at each start, so that the answer to an RPC from before a crash is not mistaken for the answer to a new one.
+   */
+  readonly boot: number
+  /** A node that takes longer to answer is slow. */
+  readonly slowMs: Millis
+  readonly now: () => Millis
+  readonly send: (to: NodeId, message: Message) => void
+}
+
 export class Rpcs {
-  readonly #send: (to: NodeId, message: Message) => void
+  readonly #init: RpcsInit
+  readonly #failed = new LruMap<MessageId, Pick<PendingRpc, 'to' | 'askedAt' | 'isRequest'>>(REMEMBERED)
+  readonly #slow = new LruMap<NodeId, true>(REMEMBERED)
   readonly #pending = new TransitMap<MessageId, PendingRpc>()
   readonly #byNode = new Map<NodeId, Set<MessageId>>()
   readonly #deadlines = new Deadlines<MessageId>()
   #next: number
   #background = 0
 
-  /**
-   * @param boot the first id. It is random at each start, so that the answer to an RPC from before a crash is not mistaken for the answer
-   * to a new one.
-   */
-  constructor(boot: number, send: (to: NodeId, message: Message) => void) {
-    this.#next = boot + 1
-    this.#send = send
+  constructor(init: RpcsInit) {
+    this.#init = init
+    this.#next = init.boot + 1
+  }
+
+  /** Whether the node's last answer was late. Unlike silence, that shows that it is there. */
+  isSlow(node: NodeId): boolean {
+    return this.#slow.get(node) === true
   }
 
   /** Sends the message that `message` builds for the RPC's id, and waits for the answer until `until`. */
@@ -64,22 +85,27 @@ export class Rpcs {
     this.#pending.set(id, {
       id,
       to,
+      askedAt: this.#init.now(),
       caller,
       until,
       cancel,
       isRequest: rpc.type === 'request',
-      isIrreplaceable: rpc.type === 'confirm'
+      isIrreplaceable: rpc.type === 'confirm' || caller.isIrreplaceable === true
     })
     if (caller.background) this.#background++
     const ids = this.#byNode.get(to) ?? new Set()
     this.#byNode.set(to, ids.add(id))
-    this.#send(to, rpc)
+    this.#init.send(to, rpc)
   }
 
   /** An answer arrived. It is ignored if no such RPC is pending, or if another node was asked. */
   answer(from: NodeId, answer: Message): void {
     const rpc = this.#pending.get(answer.id)
-    if (rpc?.to !== from) return
+    const asked = rpc ?? this.#failed.get(answer.id)
+    if (asked?.to !== from) return
+    if (this.#init.now() - asked.askedAt <= this.#init.slowMs) this.#slow.delete(from)
+    else if (!asked.isRequest) this.#slow.set(from, true)
+    if (rpc === undefined) return
     this.#close(rpc)
     rpc.caller.answered(answer)
   }
@@ -109,6 +135,7 @@ export class Rpcs {
 
   /** The channel to the node broke: all RPCs to it fail. */
   lost(node: NodeId): void {
+    this.#slow.delete(node)
     for (const id of [...(this.#byNode.get(node) ?? [])]) this.#fail(id)
   }
 
@@ -136,6 +163,7 @@ export class Rpcs {
     const rpc = this.#pending.get(id)
     if (rpc === undefined) return []
     this.#close(rpc)
+    this.#failed.set(id, { to: rpc.to, askedAt: rpc.askedAt, isRequest: rpc.isRequest })
     rpc.caller.unanswered()
     return rpc.isRequest ? [] : [rpc.to]
   }
@@ -199,9 +227,16 @@ export class RemoteCopies {
     this.#flags = background ? { background } : {}
   }
 
-  read(from: NodeId, key: Key, until: Millis, reader: RemoteReader): void {
-    this.#rpcs.ask(from, this.#rpcDeadline(until), (id) => ({ type: 'read', id, key, ...this.#flags }), {
+  isSlow(node: NodeId): boolean {
+    return this.#rpcs.isSlow(node)
+  }
+
+  /** @param isIrreplaceable the node has all the time of the request */
+  read(from: NodeId, key: Key, until: Millis, reader: RemoteReader, isIrreplaceable = false): void {
+    const deadline = isIrreplaceable ? until : this.#rpcDeadline(until)
+    this.#rpcs.ask(from, deadline, (id) => ({ type: 'read', id, key, ...this.#flags }), {
       ...this.#flags,
+      isIrreplaceable,
       answered: (answer) => {
         if (answer.type !== 'record')
           return reader.failed(answer.type === 'failed' ? answer.failure : undefined)

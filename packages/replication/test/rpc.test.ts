@@ -6,11 +6,13 @@ import fc from 'fast-check'
 import { record, show } from '../../model/test/words.ts'
 import { type OwnedRecords, RemoteCopies, type RpcCaller, Rpcs } from '../src/rpc.ts'
 
+const TIMELESS = { slowMs: 1_000, now: () => 0 }
+
 /** Questions, what was sent (`B 1`), and what the askers heard (`k: stored`, `k: nothing`). */
 function setUp(boot = 0) {
   const sent: string[] = []
   const heard: string[] = []
-  const rpcs = new Rpcs(boot, (to, message) => sent.push(`${to} ${message.id}`))
+  const rpcs = new Rpcs({ boot, ...TIMELESS, send: (to, message) => sent.push(`${to} ${message.id}`) })
   const caller = (name: string, then: () => void = () => {}): RpcCaller => ({
     answered: ({ type }) => {
       heard.push(`${name}: ${type}`)
@@ -156,7 +158,7 @@ it('RPCs: whatever happens, each caller gets exactly one answer', () => {
 function setUpCopies() {
   const sent: Message[] = []
   const heard: string[] = []
-  const rpcs = new Rpcs(0, (_, message) => sent.push(message))
+  const rpcs = new Rpcs({ boot: 0, ...TIMELESS, send: (_, message) => sent.push(message) })
   const remote = new RemoteCopies(rpcs, {} as OwnedRecords, (until) => until / 2)
   const failed = (): void => void heard.push('failed')
   const read = (): void =>

@@ -207,39 +207,7 @@ export function createSimulation({
 }: SimulationOptions = {}): Simulation {
   const names = typeof nodes === 'number' ? Array.from({ length: nodes }, (_, at) => `n${at}`) : [...nodes]
   const farthestMs = typeof latencyMs === 'number' ? latencyMs : farthest(names, latencyMs)
-  const worldOptions: WorldOptions = {
-    node: {
-      ...SIMULATED_DEFAULTS,
-      ...(coordinates ? { coordinatesEveryMs: NODE_DEFAULTS.coordinatesEveryMs } : {}),
-      ...options
-    },
-    links: {
-      latency: exactly(farthestMs),
-      ...(typeof latencyMs === 'number' ? {} : { between: latencyMs }),
-      farthest: 1,
-      loss,
-      duplication: 0,
-      ordered: true
-    },
-    disk: {
-      storing: exactly(storingMs),
-      loading: exactly(0),
-      storeFails: 0,
-      loadFails: 0,
-      commits: 'alone',
-      sharedCode: SHARED_CODE_CHARACTERS
-    },
-    // The same as in a real node (packages/network/src/options.ts), so that a request takes no longer than there.
-    overlay: { ...OVERLAY_DEFAULTS, refreshMs: 60_000 },
-    presence: {
-      told: 1,
-      noticing: exactly(farthestMs),
-      connecting: exactly(2 * farthestMs),
-      forgetAfterMs: OVERLAY_DEFAULTS.forgetAfterMs
-    },
-    handling: exactly(1),
-    bytes
-  }
+  const worldOptions = worldOptionsOf({ options, latencyMs, storingMs, coordinates, loss, bytes }, farthestMs)
   const build: Build = (init) => new Node({ ...init, classOf: (key) => classOf?.(init.self, key) })
   const world = new World(seed, worldOptions, build, { handle, rejecting })
   world.outside = outside
@@ -396,6 +364,54 @@ export function createSimulation({
       if (gone) return { record: EMPTY_RECORD, local: null }
       return isOrdered(key) ? { record: recordOnDisk(disk.order, key), local: null } : disk.copy(key)
     }
+  }
+}
+
+function worldOptionsOf(
+  {
+    options,
+    latencyMs,
+    storingMs,
+    coordinates,
+    loss,
+    bytes
+  }: Required<
+    Pick<SimulationOptions, 'options' | 'latencyMs' | 'storingMs' | 'coordinates' | 'loss' | 'bytes'>
+  >,
+  farthestMs: Millis
+): WorldOptions {
+  return {
+    node: {
+      ...SIMULATED_DEFAULTS,
+      ...(coordinates ? { coordinatesEveryMs: NODE_DEFAULTS.coordinatesEveryMs } : {}),
+      ...options
+    },
+    links: {
+      latency: exactly(farthestMs),
+      ...(typeof latencyMs === 'number' ? {} : { between: latencyMs }),
+      farthest: 1,
+      loss,
+      duplication: 0,
+      ordered: true
+    },
+    disk: {
+      storing: exactly(storingMs),
+      loading: exactly(0),
+      storeFails: 0,
+      loadFails: 0,
+      commits: 'alone',
+      sharedCode: SHARED_CODE_CHARACTERS
+    },
+    // The same as in a real node (packages/network/src/options.ts), so that a request takes no longer than there.
+    overlay: { ...OVERLAY_DEFAULTS, refreshMs: 60_000 },
+    presence: {
+      told: 1,
+      noticing: exactly(farthestMs),
+      connecting: exactly(2 * farthestMs),
+      forgetAfterMs: OVERLAY_DEFAULTS.forgetAfterMs
+    },
+    handling: exactly(1),
+    bytes
   }
 }
 

@@ -81,3 +81,10 @@ test('a node has its own link, limits, storage and clock', async () => {
   for (const key of KEYS) await network.nodes[0]!.set(key, 'x'.repeat(1_000))
   assert.equal(holdersIn(network).has(small.id), false)
 })
+
+test('a get knows that a key is free although two of its homes answer only after the timeout', async () => {
+  await using network = await createTestNetwork({ nodes: 3, open: true })
+  for (const _ of [1, 2]) await network.join({ delayMs: 900 })
+  await network.advance('1m')
+  for (const key of KEYS) assert.equal((await network.nodes[0]!.get(key)).found, false)
+})

@@ -126,6 +126,18 @@ export class QuorumRead {
     return more
   }
 
+  /** The read has failed. It continues if some homes are merely slow, and asks those again. */
+  askAgain(isSlow: (home: NodeId) => boolean): NodeId[] {
+    const homes = this.#plan.list.slice(0, this.#quorum.n)
+    const slow = homes.filter((home) => !this.#answers.has(home) && isSlow(home))
+    for (const home of slow) {
+      this.#asked.add(home)
+      this.#failed.delete(home)
+      this.phase = 'reading'
+    }
+    return slow
+  }
+
   /** The request's time is up: no further node is asked, but those that were may still answer. */
   stopAsking(): void {
     this.#spareHomes = []

@@ -85,6 +85,8 @@ interface Read {
   here?: Copy
   /** The objects core has its answer. */
   isAnswered: boolean
+  /** Whether slow homes have had their second chance. */
+  hasAskedAgain?: true
   isOver: boolean
   cancelHedge: Cancel
 }
@@ -230,7 +232,7 @@ export class Reads {
     read.cancelHedge = this.#deadlines.set(lateAt, 'a replica is late', read)
   }
 
-  #ask(read: Read, nodes: readonly NodeId[]): void {
+  #ask(read: Read, nodes: readonly NodeId[], isIrreplaceable = false): void {
     const { self, replica, remote, now } = this.#init
     for (const node of nodes) {
       if (node === self) {
@@ -245,23 +247,29 @@ export class Reads {
       }
       const since = now()
       read.screening?.asked(node)
-      remote.read(node, read.key, read.until, {
-        onCopy: (record, isFull) => {
-          const ms = now() - since
-          this.#responseTimes.answered(node, ms)
-          this.#hedging.answered(ms)
-          if (read.screening === undefined) return this.#answered(read, node, record, isFull)
-          read.screening.answered({ node, record, isFull: isFull === true })
-          this.#release(read)
+      remote.read(
+        node,
+        read.key,
+        read.until,
+        {
+          onCopy: (record, isFull) => {
+            const ms = now() - since
+            this.#responseTimes.answered(node, ms)
+            this.#hedging.answered(ms)
+            if (read.screening === undefined) return this.#answered(read, node, record, isFull)
+            read.screening.answered({ node, record, isFull: isFull === true })
+            this.#release(read)
+          },
+          failed: (failure) => {
+            this.#responseTimes.answered(node, now() - since)
+            read.screening?.failed(node, failure?.code === 'NOT_A_HOME')
+            if (failure?.code === HOMES_MISSING.code) this.#doubted(read, node)
+            else this.#unanswered(read, node, failure?.code === 'NOT_A_HOME')
+            this.#release(read)
+          }
         },
-        failed: (failure) => {
-          this.#responseTimes.answered(node, now() - since)
-          read.screening?.failed(node, failure?.code === 'NOT_A_HOME')
-          if (failure?.code === HOMES_MISSING.code) this.#doubted(read, node)
-          else this.#unanswered(read, node, failure?.code === 'NOT_A_HOME')
-          this.#release(read)
-        }
-      })
+        isIrreplaceable
+      )
     }
   }
 
@@ -307,6 +315,15 @@ export class Reads {
   #advance(read: Read): void {
     const { quorumRead, here } = read
     if (quorumRead === undefined || here === undefined || read.isOver) return
+    if (quorumRead.phase === 'failed' && !read.hasAskedAgain && this.#init.now() < read.until) {
+      read.hasAskedAgain = true
+      this.#ask(
+        read,
+        quorumRead.askAgain((home) => this.#init.remote.isSlow(home)),
+        true
+      )
+      return this.#advance(read)
+    }
     if (quorumRead.phase === 'reading') return
     if (!read.isAnswered) {
       read.isAnswered = true
