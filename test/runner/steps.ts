@@ -36,7 +36,8 @@ export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
     ...partsOf('interop'),
     ...partsOf('nat'),
     simulation('ordered', 9, 300),
-    simulation('dishonest', 3, 30)
+    simulation('dishonest', 3, 30),
+    simulation('odd', 1, 10)
   ],
   release: [
     simulation('plain', FRESH, 1_000),
@@ -57,7 +58,7 @@ function step(name: string, command: string, minutes: number): Job {
   return { name, command: command.split(' '), minutes }
 }
 
-function simulation(family: 'plain' | 'ordered' | 'dishonest', from: number, count: number): Job {
+function simulation(family: 'plain' | 'ordered' | 'dishonest' | 'odd', from: number, count: number): Job {
   const seeds = `${from}..${from + count - 1}`
   const words = `${family === 'plain' ? '' : `--${family} `}--seeds ${seeds} --workers 1`
   return step(`simulator ${family} ${seeds}`, `node packages/simulator/src/main.ts ${words}`, 5 + count / 20)

@@ -324,7 +324,7 @@ const REPLICATION: readonly Mutation[] = [
   {
     what: 'begins with the same message ids at each start',
     file: 'replication/src/rpc.ts',
-    find: 'this.#next = boot + 1',
+    find: 'this.#next = init.boot + 1',
     replace: 'this.#next = 1'
   },
   {
