@@ -22,7 +22,8 @@ export function drawCalls(rows: readonly Row[]): string {
     if (row === undefined) throw new Error(`The results have no row for ${system} with ${nodes} nodes.`)
     return row.perSecond
   }
-  const panels = PANELS.map(({ title, nodes, peer }) => ({
+  const measured = PANELS.filter(({ peer }) => rows.some(({ system }) => system === peer))
+  const panels = measured.map(({ title, nodes, peer }) => ({
     title,
     systems: [
       { name: 'Halley', fill: COLOURS.halley, rates: ratesOf('ordered', nodes) },
@@ -48,7 +49,7 @@ export function drawCalls(rows: readonly Row[]): string {
     return [text(MARGIN, top + 26, title, { 'font-weight': 'bold' }), ...pairs]
   })
 
-  const height = TITLE_HEIGHT + PANELS.length * PANEL_HEIGHT + 6
+  const height = TITLE_HEIGHT + panels.length * PANEL_HEIGHT + 6
   const font = { 'font-family': 'system-ui, sans-serif', 'font-size': 13, fill: COLOURS.text }
   return `${svgText(
     element('svg', { width: WIDTH, height, viewBox: `0 0 ${WIDTH} ${height}`, ...font }, [

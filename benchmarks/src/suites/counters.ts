@@ -70,8 +70,10 @@ export async function bench(input?: string, isShort = false): Promise<CountersRe
 }
 
 export function show({ etcd, workerd, rows, costs = [] }: CountersResult): string {
+  const hasOneNode = costs.some(({ name }) => CASES[name]?.nodes === 1)
+  const aboutWorkerd = ` workerd ${workerd} runs a method of a Durable Object with SQLite. It has one object in each row of the first table, because it is slower with many.`
   return [
-    `These tables show how many durable changes each system makes with its default flags. Halley runs a method of a deployed class, workerd ${workerd} runs a method of a Durable Object with SQLite, and etcd ${etcd} makes a plain put, which runs no code. A change is acknowledged when it is synced to the one disk, or to two of three. Clients use all nodes, over HTTP with \`wrk\` unless a row says otherwise. Halley is first loaded for ${WARM_SECONDS.all} s, and for ${WARM_SECONDS.lone} s more by the lone client, so that V8 compiles its code. Each figure is then the median of ${ROUNDS} rounds, in which the systems take turns.`,
+    `These tables show how many durable changes each system makes with its default flags. Halley runs a method of a deployed class, and etcd ${etcd} makes a plain put, which runs no code.${hasOneNode ? aboutWorkerd : ''} A change is acknowledged when it is synced to the one disk, or to two of three. Clients use all nodes, over HTTP with \`wrk\` unless a row says otherwise. Halley is first loaded for ${WARM_SECONDS.all} s, and for ${WARM_SECONDS.lone} s more by the lone client, so that V8 compiles its code. Each figure is then the median of ${ROUNDS} rounds, in which the systems take turns.`,
     ...showCosts(costs),
     ...showRates(rows)
   ].join('\n\n')
@@ -108,7 +110,7 @@ function showCosts(costs: readonly Cost[]): string[] {
     ...(compared.length === 0
       ? []
       : [
-          'The first table compares a counter that 64 clients call, or one. A lone client is the usual case in a lightly loaded cluster, and the dearest: its calls share no sync and no message. The CPU time is that of all nodes for one call; the next column has it for new nodes that meet this load first. The ratio is the peer’s CPU time divided by Halley’s, so below 1, the peer wins. workerd has one object in each row, because it is slower with many. The WebSockets are those of `halley-dht/client`, which shares the cores with the nodes and so lowers their rate.',
+          'The first table compares a counter that 64 clients call, or one. A lone client is the usual case in a lightly loaded cluster, and the dearest: its calls share no sync and no message. The CPU time is that of all nodes for one call; the next column has it for new nodes that meet this load first. The ratio is the peer’s CPU time divided by Halley’s, so below 1, the peer wins. The WebSockets are those of `halley-dht/client`, which shares the cores with the nodes and so lowers their rate.',
           table(
             ['', ...heads, `first ${WARM_SECONDS.first} s`, 'peer', ...heads, 'ratio', 'failed'],
             compared
@@ -132,7 +134,7 @@ function showCosts(costs: readonly Cost[]): string[] {
 function showRates(rows: readonly Row[]): string[] {
   if (rows.length === 0) return []
   return [
-    'This table has the changes a second of both kinds of class, also with a delay between the nodes:',
+    'This table has the changes a second of both kinds of class:',
     table(
       ['', 'nodes', 'round trip, ms', ...COLUMNS, 'failed', 'ms until a killed leader is replaced'],
       rows.map(({ system, nodes, rttMs, perSecond, failed, pauseMs }) => [
