@@ -1115,7 +1115,7 @@ const ODD_PARTICIPANTS: readonly Mutation[] = [
   {
     what: 'lets a request fail at the limits of one odd node',
     family: 'x',
-    caughtBy: 2,
+    caughtBy: 10,
     file: 'node/src/request/declining.ts',
     find: 'return details?.method === undefined && LIMIT_CODES',
     replace: 'return false && LIMIT_CODES'
