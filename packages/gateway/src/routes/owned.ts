@@ -22,7 +22,8 @@ const EXAMPLE_ENTRY: SignedEntry = {
   body: '42',
   signature: 'c5-ARXHuhh77Gq-nExmZBPQ0ZEYdOTsbhNQJFcfT4_YAMtBUMrMwQno1BXaDr0FItjyXHwuM6bJeT884I9ZCAg'
 }
-const ENTRIES = 'the [signed entries](protocols.md#entries-of-owned-keys) that the key has, the earliest first'
+const ENTRIES =
+  'the [signed entries](protocols.md#entries-of-owned-keys) that the key has, the earliest first'
 
 const GET: RouteDescription = {
   does: 'Gets the entries of an [owned key](../build/owned.md), which has the form `OWNER/NAME`.',
