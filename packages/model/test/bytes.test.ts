@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import fc from 'fast-check'
-import { areSameBytes, copyOf, includesBytes, transientBytes } from '../src/wire/bytes.ts'
+import { areSameBytes, copyOf, includesBytes } from '../src/wire/bytes.ts'
 
 const bytes = (maxLength: number) => fc.uint8Array({ max: 1, maxLength, size: 'max' })
 
@@ -21,13 +21,4 @@ it('copies, compares and searches as Buffer does', () => {
     }),
     { seed: 71, numRuns: 500 }
   )
-})
-
-it('hands out no transient byte twice', () => {
-  const taken = Array.from({ length: 250 }, (_, at) => {
-    const some = transientBytes((at * 977) % 6_000)
-    assert.ok(some.every((byte) => byte === 0))
-    return some.fill(at + 1)
-  })
-  for (const [at, some] of taken.entries()) assert.ok(some.every((byte) => byte === at + 1))
 })

@@ -69,7 +69,7 @@ function replaced(sample: Uint8Array, from: number, to: number, digits: string):
 function lengthsIn(t: TestContext, form: Form, sample: Uint8Array): number[] {
   const positions: number[] = []
   let outermost: Reader | undefined
-  for (const name of ['transient', 'bytes', 'view', 'cached', 'latin1', 'list'] as const) {
+  for (const name of ['bytes', 'view', 'cached', 'latin1', 'list'] as const) {
     const read = Reader.prototype[name] as (...args: unknown[]) => never
     t.mock.method(Reader.prototype, name, function (this: Reader, ...args: unknown[]) {
       // Tagged fields have readers of their own, whose positions are not those of the sample.

@@ -9,13 +9,13 @@ import {
   type ClusterClocks,
   Counts,
   type Failure,
-  IdMap,
   type Key,
   type Millis,
   mayExport,
   type NodeId,
   orderedKey,
-  requestOfRead
+  requestOfRead,
+  TransitMap
 } from '@halley/model'
 import type { Objects, ObjectsEffect } from '@halley/objects'
 import {
@@ -79,10 +79,10 @@ export class Ordered {
   readonly counts = new Counts({ ticksBegun, ticksPutOff })
   readonly order: Order
   readonly #init: OrderedInit
-  readonly #events = new IdMap<OrderedEvent>()
+  readonly #events = new TransitMap<number, OrderedEvent>()
   /** The turns of ticks that have committed nothing so far. */
   readonly #uncommittedTicks = new Set<number>()
-  readonly #requests = new IdMap<ReturnType<Order['request']>>()
+  readonly #requests = new TransitMap<number, ReturnType<Order['request']>>()
 
   constructor(init: OrderedInit) {
     const { objects, replication, membership, standings, proofs, versions, now, nextTurn } = init

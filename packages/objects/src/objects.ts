@@ -22,7 +22,6 @@ import {
   type Dot,
   earliest,
   type Failure,
-  IdMap,
   isGetOrCall,
   isOrdered,
   isRead,
@@ -115,7 +114,7 @@ export class Objects {
   readonly counts = new Counts(OBJECTS_COUNTS)
   readonly #init: ObjectsInit
   readonly #emit: (effect: ObjectsEffect) => void
-  readonly #turns = new IdMap<Turn>()
+  readonly #turns = new TransitMap<number, Turn>()
   readonly #mailboxes: Mailboxes
   /** Shared commits that turns may still join, by key, and those being written, by the turn that is told the result. */
   readonly #gathering = new TransitMap<Key, SharedCommit>()

@@ -13,7 +13,6 @@ import {
   encodeMessageInPieces,
   FORMS,
   type GetRequest,
-  IdMap,
   isOrdered,
   type Key,
   LruMap,
@@ -92,7 +91,7 @@ export class Driver {
   readonly #inputs = new InputQueue()
   /** The calls and the messages of Raft groups that this turn of the event loop has brought. They enter the cores together at its end. */
   #gathered: Input[] = []
-  readonly #clients = new IdMap<WaitingClient>()
+  readonly #clients = new TransitMap<number, WaitingClient>()
   readonly #watchers = new TransitMap<number, (seen?: WatchCursor) => void>()
   #nextClient = 1
   #stepping = false
@@ -269,7 +268,7 @@ export class Driver {
     this.#alarm.stop()
     this.#pauseDetector.stop()
     this.#stopWatchingClock()
-    for (const client of this.#clients.values())
+    for (const client of [...this.#clients.values()])
       this.#answer(client, mayTakeEffect(client.request) ? STOPPED_MIDWAY : STOPPING)
     this.#clients.clear()
     for (const resolve of [...this.#watchers.values()]) resolve()

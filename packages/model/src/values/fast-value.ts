@@ -5,7 +5,6 @@
 // The encoded bytes are the same as those of the general encoder (CBOR, RFC 8949). Invalid values, and forms of CBOR that nodes do not
 // write, are left to the general encoder and decoder (value.ts), which also explain what is wrong with a value.
 import { VALUE_DEPTH } from '../limits.ts'
-import { transientCopyOf } from '../wire/bytes.ts'
 import { plainCollection, unboxed, type Value } from './collections.ts'
 
 // Each CBOR item begins with a head. The top 3 bits of its first byte are the major type. The low 5 bits are its argument (a number or a
@@ -31,15 +30,15 @@ let target = SCRATCH
 let writeAt = 0
 let isWriting = false
 
-/** Undefined if the general encoder has to do it. @param isTransient the result is needed only briefly, so it may share its memory */
-export function encodeFast(value: unknown, isTransient = false): Uint8Array | undefined {
+/** Undefined if the general encoder has to do it. */
+export function encodeFast(value: unknown): Uint8Array | undefined {
   if (value instanceof Uint8Array) return encodeBytes(value)
   if (isWriting) return undefined
   isWriting = true
   writeAt = 0
   try {
     if (!write(value, 0)) return undefined
-    return isTransient ? transientCopyOf(target, 0, writeAt) : target.slice(0, writeAt)
+    return target.slice(0, writeAt)
   } finally {
     isWriting = false
     target = SCRATCH

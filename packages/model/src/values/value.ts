@@ -31,11 +31,6 @@ export function encodeValue(value: unknown, what = 'the value', max = VALUE_BYTE
   return withinSize(encodeFast(value) ?? encodeAny(value, what), what, max)
 }
 
-/** Like `encodeValue`, for bytes that are needed only briefly. They may keep a larger buffer in memory. */
-export function encodeTransient(value: unknown, what: string, max: number): EncodedValue {
-  return withinSize(encodeFast(value, true) ?? encodeAny(value, what), what, max)
-}
-
 /** @throws ModelError VALUE_TOO_LARGE */
 export function withinSize(bytes: EncodedValue, what: string, max: number): EncodedValue {
   if (bytes.length <= max) return bytes

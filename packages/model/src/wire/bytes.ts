@@ -34,25 +34,3 @@ export function includesBytes(whole: Uint8Array, part: Buffer): boolean {
   }
   return false
 }
-
-const SLAB_BYTES = 16_384
-
-let slab = new ArrayBuffer(0)
-let used = 0
-
-/** Zeroed bytes that are needed only briefly. Short ones share a slab, which stays in memory as long as any of them. */
-export function transientBytes(length: number): Uint8Array {
-  if (length > SLAB_BYTES / 4) return new Uint8Array(length)
-  if (used + length > slab.byteLength) {
-    slab = new ArrayBuffer(SLAB_BYTES)
-    used = 0
-  }
-  used += length
-  return new Uint8Array(slab, used - length, length)
-}
-
-export function transientCopyOf(from: Uint8Array, start: number, end: number): Uint8Array {
-  const copy = transientBytes(end - start)
-  copyBytes(from, start, end, copy, 0)
-  return copy
-}

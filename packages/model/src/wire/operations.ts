@@ -61,10 +61,7 @@ export function readGet(from: Reader, get: Mutable<GetRequest>): RequestWithWay 
   const flags = from.byte()
   // The call may carry an HTTP request.
   if (flags & GET.payload)
-    get.payload =
-      flags & GET.instance
-        ? from.transient('the payload', EXCHANGE_BYTES)
-        : from.bytes('the payload', PAYLOAD_BYTES)
+    get.payload = from.bytes('the payload', flags & GET.instance ? EXCHANGE_BYTES : PAYLOAD_BYTES)
   if (flags & GET.alone) get.alone = true
   if (flags & GET.pin) get.pin = from.hex(PIN_DIGITS / 2)
   if (flags & GET.instance) get.instance = readInstance(from)

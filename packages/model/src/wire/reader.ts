@@ -1,6 +1,6 @@
 // Reads the primitives of the wire format: numbers, texts and bytes (docs/internals/wire.md). The input is untrusted, so each length
 // is compared with its limit, and with the number of bytes that are left, before memory is allocated.
-import { copyOf, transientCopyOf } from './bytes.ts'
+import { copyOf } from './bytes.ts'
 import { cachedActor, decoded, TextCache } from './text-cache.ts'
 
 /** Why the bytes are malformed. The codec converts it to a ModelError. */
@@ -62,16 +62,9 @@ export class Reader {
     this.#at += this.#require(length)
   }
 
-  /** A copy of the bytes that were read since this position, for use within seconds. */
+  /** A copy of the bytes that were read since this position. */
   copySince(at: number): Uint8Array {
-    return transientCopyOf(this.#bytes, at, this.#at)
-  }
-
-  /** Length-prefixed bytes. Returns a copy, for use within seconds. */
-  transient(name: string, max: number): Uint8Array {
-    const length = this.varint(name, 0, max)
-    this.skip(length)
-    return this.copySince(this.#at - length)
+    return copyOf(this.#bytes, at, this.#at)
   }
 
   /** Length-prefixed bytes. Returns a copy. */

@@ -19,7 +19,7 @@
 //
 // When the limit is reached, an origin (the node that a request comes from) that has less than an equal share is still admitted. So the
 // origins that have more make room for it: they are refused until the total is below the limit again.
-import { type ClientResponse, type Failure, IdMap, type Millis } from '@halley/model'
+import { type ClientResponse, type Failure, type Millis, TransitMap } from '@halley/model'
 
 export interface AdmissionOptions {
   /** The highest limit of requests in flight, however fast they are. */
@@ -66,7 +66,7 @@ interface InFlight {
 export class Admission {
   readonly #options: AdmissionOptions
   readonly #maxShare: number
-  readonly #inFlight = new IdMap<InFlight>()
+  readonly #inFlight = new TransitMap<number, InFlight>()
   /** Requests in flight from each origin. */
   readonly #byOrigin = new Map<string, number>()
   #allowed: number

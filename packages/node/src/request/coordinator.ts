@@ -14,7 +14,6 @@ import {
   Counts,
   type Failure,
   HEDGE_DECLINED,
-  IdMap,
   isGetOrCall,
   type Key,
   LruMap,
@@ -87,7 +86,7 @@ export class Coordinator {
   readonly repeats: Repeats
   readonly locks: Locks
   readonly #init: CoordinatorInit
-  readonly #turns = new IdMap<OpenTurn>()
+  readonly #turns = new TransitMap<number, OpenTurn>()
   /** Checked gets that try this node's own copy first. */
   readonly #checked = new TransitMap<number, { readonly request: ClientRequest; readonly caller: Caller }>()
   readonly #admission: Admission

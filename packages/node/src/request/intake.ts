@@ -12,11 +12,11 @@ import {
   type Coordinate,
   Counts,
   type Failure,
-  IdMap,
   type Key,
   type Millis,
   type PutRequest,
-  sourceOf
+  sourceOf,
+  TransitMap
 } from '@halley/model'
 import { ADMISSION_COUNTS, REPLY_COUNTS } from '../counts.ts'
 import { Admission, type AdmissionOptions, isBusy } from './admission.ts'
@@ -48,7 +48,7 @@ export class Intake {
   /** Each group has a limit of its own. Requests that wait for a lost majority would otherwise crowd out those for all other objects. */
   readonly #admissions = new Map<number | undefined, Admission>()
   readonly #largeWrites: LargeWrites
-  readonly #unanswered = new IdMap<Admission>()
+  readonly #unanswered = new TransitMap<number, Admission>()
 
   constructor(init: IntakeInit) {
     this.#init = init

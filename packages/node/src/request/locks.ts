@@ -12,7 +12,6 @@ import {
   type Deadline,
   Deadlines,
   type Failure,
-  IdMap,
   type Key,
   LruMap,
   type Message,
@@ -77,7 +76,7 @@ const NOT_LENT: Failure = { code: 'BUSY', message: 'this node does not lend you 
 export class Locks {
   readonly #init: LocksInit
   readonly #locks = new TransitMap<Key, Lock>()
-  readonly #turns = new IdMap<Held>()
+  readonly #turns = new TransitMap<number, Held>()
   readonly #returnedAt = new LruMap<Key, Millis>(LENT_KEYS)
   readonly #checks = new Deadlines<Lock>()
 

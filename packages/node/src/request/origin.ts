@@ -25,10 +25,10 @@ import {
   type GetRequest,
   type GetResponse,
   HEDGE_DECLINED,
-  IdMap,
   type Millis,
   type NodeId,
   OUTCOME_UNKNOWN,
+  TransitMap,
   withUnknownOutcome
 } from '@halley/model'
 import { effectOf } from '@halley/model/retries'
@@ -131,7 +131,7 @@ function isHarmless({ caller: { attempt } }: Route, failure: Failure): boolean {
 
 export class Origin {
   readonly #init: OriginInit
-  readonly #routes = new IdMap<Route>()
+  readonly #routes = new TransitMap<number, Route>()
   readonly #deadlines = new Deadlines<Due>()
   readonly #checks: CheckedReads
   readonly #view: OriginView & { checkable: number }

@@ -31,7 +31,6 @@ import {
   type Failure,
   fingerprintOf,
   fingerprintsIn,
-  IdMap,
   idReused,
   isEmptyRecord,
   isGetOrCall,
@@ -111,7 +110,7 @@ export class Repeats {
   readonly counts = new Counts(REPEAT_COUNTS)
   readonly #init: RepeatsInit
   readonly #answers: RememberedAnswers
-  readonly #byTurn = new IdMap<OpenRequest>()
+  readonly #byTurn = new TransitMap<number, OpenRequest>()
   readonly #byName = new TransitMap<string, OpenRequest>()
   /** This node knows of all attempts that were first sent after this time. */
   #completeSince: Millis = Number.NEGATIVE_INFINITY

@@ -18,7 +18,6 @@ import {
   type Commit,
   type Content,
   type Failure,
-  IdMap,
   isGetOrCall,
   type Key,
   type Millis,
@@ -109,7 +108,7 @@ export class Service {
   readonly #timers: Timers
   readonly #outbox: Outbox
   readonly #inbox: Inbox
-  readonly #askers = new IdMap<Requester>()
+  readonly #askers = new TransitMap<number, Requester>()
   readonly #byName = new TransitMap<string, Run>()
   /** Attempts whose answer is recorded, and waits for the majority, by the names of their request. */
   readonly #repeats = new Map<
@@ -299,7 +298,7 @@ export class Service {
     this.#isOver = true
     this.indexes.close()
     this.#outbox.close()
-    for (const requester of this.#askers.values()) this.#redirect(requester)
+    for (const requester of [...this.#askers.values()]) this.#redirect(requester)
   }
 
   get #hasRoom(): boolean {

@@ -9,12 +9,12 @@
 // A node that knows nothing of a group says just that. Only a leader can say that an object does not exist.
 import {
   type Failure,
-  IdMap,
   type Key,
   type Millis,
   mayTakeEffect,
   type NodeId,
   OUTCOME_UNKNOWN,
+  TransitMap,
   withUnknownOutcome
 } from '@halley/model'
 import type { GroupSet } from '../disk/layout.ts'
@@ -82,7 +82,7 @@ export interface Pending {
 /** What this node knows about one group. */
 interface Route {
   readonly group: number
-  readonly pending: IdMap<Pending>
+  readonly pending: TransitMap<number, Pending>
   epoch: number
   /** Of the latest leader that was heard of. */
   term: number
@@ -119,7 +119,7 @@ const IDLE_MS = 500
 export class Router {
   readonly #init: RouterInit
   readonly #routes = new Map<number, Route>()
-  readonly #byId = new IdMap<Pending>()
+  readonly #byId = new TransitMap<number, Pending>()
   #nextId: number
   #asked = 0
   #checkAt: Millis = Number.POSITIVE_INFINITY
@@ -169,7 +169,7 @@ export class Router {
   /** The group set is known now. */
   created({ groups }: GroupSet): void {
     const { pending: waiting } = this.#route(0)
-    for (const pending of waiting.values()) {
+    for (const pending of [...waiting.values()]) {
       waiting.delete(pending.number)
       pending.route = this.#route(groupAt(pending.where, groups))
       pending.route.pending.set(pending.number, pending)
@@ -314,7 +314,7 @@ export class Router {
   #check(route: Route): void {
     const now = this.#init.now()
     let oldest = Number.POSITIVE_INFINITY
-    for (const pending of route.pending.values()) {
+    for (const pending of [...route.pending.values()]) {
       const { query, since, sentTo, sentAt, ids } = pending
       const isWatch = isLongPoll(query)
       if (now - since >= this.#timeoutMs(query) && !this.#isExtended(pending))
@@ -372,7 +372,7 @@ export class Router {
   #use(route: Route, via: NodeId, isNewTerm: boolean): void {
     route.via = via
     route.heardAt = this.#init.now()
-    for (const pending of route.pending.values())
+    for (const pending of [...route.pending.values()])
       if (route.pending.has(pending.number) && (isNewTerm || pending.sentTo !== via)) this.#send(pending)
   }
 
@@ -487,7 +487,7 @@ export class Router {
       const never = Number.NEGATIVE_INFINITY
       route = {
         group,
-        pending: new IdMap(),
+        pending: new TransitMap(),
         epoch: 0,
         term: 0,
         members: [],

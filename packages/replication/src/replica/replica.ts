@@ -27,7 +27,6 @@ import {
   EMPTY_RECORD,
   earliestDue,
   type Failure,
-  IdMap,
   type IndexMark,
   isEmptyRecord,
   type Key,
@@ -146,7 +145,7 @@ export class Replica {
   readonly #init: ReplicaInit
   #epoch: number
   readonly #entries = new TransitMap<Key, Entry>()
-  readonly #stores = new IdMap<Entry>()
+  readonly #stores = new TransitMap<number, Entry>()
   /** The last dot issued for each recently written key. */
   readonly #issued = new LruMap<Key, Dot>(CHECKED_KEYS)
   readonly #ownActors = new LruMap<Actor, true>(OWN_ACTORS)

@@ -3,7 +3,6 @@ import {
   type ClientResponse,
   type ConnectionTerms,
   type EncodedValue,
-  encodeTransient,
   encodeValue,
   type InstanceTerms,
   OUT_OF_TURN,
@@ -26,7 +25,7 @@ export interface MethodCall {
 /** `[method, ...arguments]`, encoded. @throws HalleyError VALUE_INVALID, VALUE_TOO_LARGE */
 export function encodeCall(method: string, args: readonly Value[], limit = PAYLOAD_BYTES): EncodedValue {
   try {
-    return encodeTransient(([method] as Value[]).concat(args), 'the call', limit)
+    return encodeValue([method, ...args], 'the call', limit)
   } catch (error) {
     throw publicError(argumentError(args) ?? error)
   }

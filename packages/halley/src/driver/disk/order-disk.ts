@@ -1,7 +1,6 @@
 // The storage adapter for ordered objects (packages/order/src/disk). Their keys are stored under a prefix in the `meta` space. Earlier
 // versions keep unknown keys there, so a node can be rolled back and upgraded again without losing its memberships of Raft
 // groups.
-import { transientBytes } from '@halley/model'
 import {
   type Effect,
   type Input,
@@ -135,10 +134,7 @@ function changeOf(change: OrderChange): Change {
 }
 
 function keyOf(name: string): Uint8Array {
-  const key = transientBytes(PREFIX.length + name.length)
-  for (let at = 0; at < PREFIX.length; at++) key[at] = PREFIX.charCodeAt(at)
-  for (let at = 0; at < name.length; at++) key[PREFIX.length + at] = name.charCodeAt(at)
-  return key
+  return Buffer.from(PREFIX + name, 'latin1')
 }
 
 function nameOf(key: Uint8Array): string {

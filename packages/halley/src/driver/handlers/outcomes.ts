@@ -3,10 +3,8 @@
 import {
   checkDuration,
   type EncodedValue,
-  encodeTransient,
   encodeValue,
   type Failure,
-  isOrdered,
   type Millis,
   ModelError,
   type Mutable,
@@ -89,11 +87,9 @@ function encodeSuccess(outcome: Finished | Stored, usage: Usage, given: Invocati
   }
   if ('cacheStamp' in outcome && outcome.cacheStamp !== undefined) success.cacheStamp = outcome.cacheStamp
   if (outcome.hasReadClock) success.hasReadClock = true
-  // A group copies the reply into its log. A coordinator or a watcher would keep it as it is.
-  const encodeReply = given.isCall && isOrdered(given.key) ? encodeTransient : encodeValue
   const storedReply = 'storedReply' in outcome ? outcome.storedReply : undefined
   if (storedReply !== undefined) success.reply = withinSize(storedReply, 'the reply', replyBytes)
-  else if (outcome.reply !== undefined) success.reply = encodeReply(outcome.reply, 'the reply', replyBytes)
+  else if (outcome.reply !== undefined) success.reply = encodeValue(outcome.reply, 'the reply', replyBytes)
   return actions.length === 0
     ? success
     : Object.assign(success, repliesOf(actions), timersOf(actions), sendsOf(actions))
