@@ -10,6 +10,8 @@ const DAY = 24 * 3_600_000
 class Observer {
   readonly sent: Message[] = []
   isCatchingUp = false
+  /** What the node has written to its disk. */
+  readonly stores: (StoredOutages | undefined)[] = []
   readonly outages: Outages
   #now = 0
 
@@ -22,7 +24,7 @@ class Observer {
       now: () => this.#now,
       wall: () => this.#now,
       send: (_, message) => this.sent.push(message),
-      changed: () => {}
+      changed: () => this.stores.push(this.outages.stored)
     })
     this.sees(up)
   }
@@ -99,4 +101,12 @@ test('after a restart, a node believes a neighbour that was there before, and no
     node.outages.receive('E', neighbour.sent[0] as Message)
     assert.equal(node.doubts, doubts)
   }
+})
+
+test('neighbours that keep coming and going cause few stores, and the last state is stored', () => {
+  const node = Object.assign(new Observer('D', 'ABCDE'), { isCatchingUp: true })
+  for (let left = 100; left > 0; left--) node.sees('BCDE', 300).sees('ACDE', 300)
+  assert.ok(node.stores.length < 50, `${node.stores.length} stores for 200 changes`)
+  node.sees('DE', 0).sees('DE', 7_000)
+  assert.deepEqual(node.stores.at(-1), node.outages.stored)
 })

@@ -66,10 +66,14 @@ interface View {
   /** When these nodes ceased to be the homes, by the wall clock. */
   readonly at: Millis
   readonly homes: Map<Word, Fate>
+  /** Those with this fate. `setFate` keeps the two alike. */
+  readonly missing: Set<Word>
   /** When the view closes at the earliest. Undefined once it is closed. */
   closesAt: Millis | undefined
   /** If the node stopped while the view was open: until when W missing homes are enough for a doubt. */
   readonly waryUntil?: Millis
+  /** Whether it was open at the last change, so that only the nodes that have gone since can be news to it. */
+  isFollowing?: boolean
 }
 
 /** A view has this many nodes, the nearest to this one. Readers ask it only for keys near it. */
@@ -81,6 +85,10 @@ const TOGETHER_MS = 250
 
 /** How often an open view is checked, and for how long. Under constant churn a node may never catch up. */
 const OPEN_MS = { every: 1_000, most: 600_000 }
+
+/** Slow neighbours come and go every second, and keep all views changing. So a store of more than a few is followed by a pause. */
+const FEW_VIEWS = 4
+const STORE_MS_PER_VIEW = 100
 
 /** For this long after a restart, W missing nodes are enough for a doubt. */
 const RESTART_MS = 600_000
@@ -118,7 +126,7 @@ export class Outages {
   /** The nodes of recent views. A node that leaves is no neighbour any more when it says so. */
   readonly #words = new LruMap<NodeId, Word>(4 * VIEW_NODES)
   /** The machines of the nodes in the views. */
-  #machines: ReadonlyMap<Word, string>
+  readonly #machines: Map<Word, string>
   /** Nodes that have handed over, and have not come back since. */
   readonly #left = new LruMap<Word, true>(VIEW_NODES)
   /** The homes before the restart, until a neighbour shows that the network has kept running. */
@@ -126,6 +134,8 @@ export class Outages {
   /** Since when this node has been among the others, without the doubts of a restart. */
   #inTouchAt: Millis | undefined
   #storedText = ''
+  #mayStoreAt: Millis = 0
+  #isStoreDue = false
 
   constructor(init: OutagesInit) {
     this.#init = init
@@ -152,15 +162,18 @@ export class Outages {
     const closesAt = Math.max(settledAt, now() + OPEN_MS.every)
     const former = before?.slice(0, VIEW_NODES).map(({ word }) => word)
     if (former === undefined) this.#restore(closesAt)
-    else if (former.join() !== near.map(({ word }) => word).join()) this.#open(former, closesAt)
+    else if (former.length !== near.length || near.some(({ word }, at) => word !== former[at]))
+      this.#open(former, closesAt)
     const arrivals = near.filter(({ word }) => !former?.includes(word))
     for (const { word } of arrivals) this.#left.delete(word)
     const up = new Set(present.map(({ word }) => word))
     // A node that is handing over drops its copies, so it must not count as a home that has stayed.
-    if (!up.has(own)) for (const { homes } of this.#views) homes.delete(own)
-    for (const view of this.#views) this.#follow(view, up)
-    const earlier = [...this.#machines].filter(([word]) => this.#views.some(({ homes }) => homes.has(word)))
-    this.#machines = new Map([...earlier, ...near.map(({ word, machine }) => [word, machine] as const)])
+    if (!up.has(own)) for (const view of this.#views) setFate(view, own, undefined)
+    const gone = before?.filter(({ word }) => !up.has(word)).map(({ word }) => word) ?? []
+    for (const view of this.#views) this.#follow(view, up, gone)
+    for (const word of this.#machines.keys())
+      if (!this.#views.some(({ homes }) => homes.has(word))) this.#machines.delete(word)
+    for (const { word, machine } of near) this.#machines.set(word, machine)
     this.#noteInTouch()
     for (const { id, word } of arrivals.filter((node) => near.indexOf(node) < ADVISERS))
       if (id !== self && this.#views.some((view) => this.#mayAdvise(word, view))) send(id, notice('ask'))
@@ -195,7 +208,7 @@ export class Outages {
     if (kind === 'ask') this.#tell(from)
     else if (word !== undefined && kind === 'left') {
       this.#left.set(word, true)
-      for (const { homes } of this.#views) if (homes.get(word) === 'missing') homes.set(word, 'replaced')
+      for (const view of this.#views) if (view.missing.has(word)) setFate(view, word, 'replaced')
     } else if (word !== undefined && kind === 'tell')
       this.#told(word, Number(details?.inTouchMs), String(details?.homes).split(' ').map(Number))
     this.#store()
@@ -205,12 +218,11 @@ export class Outages {
   /** Undefined before the first report of neighbours. */
   get stored(): StoredOutages | undefined {
     if (this.#present === undefined) return undefined
-    const awaited = this.#isRestarting ? missingIn(this.#restart as View) : []
     return {
-      homes: [...this.#present.slice(0, VIEW_NODES).map(({ word }) => word), ...awaited.slice(0, VIEW_NODES)],
+      homes: this.#homes,
       machines: [...this.#machines],
       views: this.#views
-        .filter((view) => missingIn(view).length > 0)
+        .filter((view) => view.missing.size > 0)
         .map((view) => ({
           at: view.at,
           isOpen: view.closesAt !== undefined || this.#isWary(view),
@@ -220,18 +232,21 @@ export class Outages {
   }
 
   deadline(): Deadline | undefined {
-    let at: Millis | undefined
+    let at = this.#isStoreDue ? this.#mayStoreAt : undefined
     for (const { closesAt } of this.#views)
       if (closesAt !== undefined) at = Math.min(at ?? closesAt, closesAt)
     return at === undefined ? undefined : { at, reason: 'see whether the new homes have caught up' }
   }
 
   tick(now: Millis): void {
+    if (this.#isStoreDue) this.#store()
     const due = this.#views.filter(({ closesAt }) => closesAt !== undefined && closesAt <= now)
     if (due.length === 0) return
     const isCatchingUp = this.#init.isCatchingUp()
+    // The views that stay open are checked together from now on.
+    const nextAt = now + OPEN_MS.every - (now % OPEN_MS.every)
     for (const view of due)
-      view.closesAt = isCatchingUp && this.#ageOf(view) < OPEN_MS.most ? now + OPEN_MS.every : undefined
+      view.closesAt = isCatchingUp && this.#ageOf(view) < OPEN_MS.most ? nextAt : undefined
     this.#views = this.#views.filter((view) => view.closesAt !== undefined || this.#isDoubtful(view))
     this.#store()
   }
@@ -243,9 +258,9 @@ export class Outages {
     if (stored === undefined) return
     const interrupted = { closesAt, waryUntil: this.#init.now() + RESTART_MS }
     for (const { at, isOpen, homes } of stored.views)
-      this.#views.push({ at, homes: new Map(homes), closesAt: undefined, ...(isOpen && interrupted) })
-    const homes = new Map(stored.homes.map((word): [Word, Fate] => [word, 'missing']))
-    this.#restart = { at: this.#init.wall(), homes, closesAt }
+      this.#views.push({ at, ...fatesOf(homes), closesAt: undefined, ...(isOpen && interrupted) })
+    const fates = fatesOf(stored.homes.map((word) => [word, 'missing']))
+    this.#restart = { at: this.#init.wall(), ...fates, closesAt }
     this.#views.push(this.#restart)
   }
 
@@ -255,38 +270,39 @@ export class Outages {
       latest.closesAt = Math.max(latest.closesAt, closesAt)
       return
     }
-    this.#views.push({
-      at: this.#init.wall(),
-      homes: new Map(homes.map((word) => [word, 'stayed'])),
-      closesAt
-    })
+    this.#views.push({ at: this.#init.wall(), ...fatesOf(homes.map((word) => [word, 'stayed'])), closesAt })
     if (this.#views.length <= VIEWS) return
     const harmless = this.#views.findIndex((view) => !this.#isDoubtful(view))
     this.#views.splice(Math.max(0, harmless), 1)
   }
 
-  #follow(view: View, up: ReadonlySet<Word>): void {
+  #follow(view: View, up: ReadonlySet<Word>, gone: readonly Word[]): void {
     const isOpen = view.closesAt !== undefined
-    for (const [word, fate] of view.homes) {
-      if (fate === 'missing' && up.has(word)) {
-        view.homes.set(word, 'returned')
-        view.closesAt = Math.max(view.closesAt ?? 0, this.#init.now() + OPEN_MS.every)
-      } else if (isOpen && fate !== 'replaced' && !up.has(word))
-        view.homes.set(word, this.#left.get(word) ? 'replaced' : 'missing')
+    if (isOpen)
+      for (const word of view.isFollowing ? gone : view.homes.keys()) {
+        const fate = view.homes.get(word)
+        if (fate !== undefined && fate !== 'replaced' && !up.has(word))
+          setFate(view, word, this.#left.get(word) ? 'replaced' : 'missing')
+      }
+    view.isFollowing = isOpen
+    for (const word of view.missing) {
+      if (!up.has(word)) continue
+      setFate(view, word, 'returned')
+      view.closesAt = Math.max(view.closesAt ?? 0, this.#init.now() + OPEN_MS.every)
     }
   }
 
   /** Whether enough homes are missing that some key may have lost all. */
   #isOutage(view: View): boolean {
     const { quorum, outageMs } = this.#init.options
-    return missingIn(view).length >= quorum.n && this.#ageOf(view) < outageMs
+    return view.missing.size >= quorum.n && this.#ageOf(view) < outageMs
   }
 
   #isWary(view: View): boolean {
     const { now, options } = this.#init
     const isRecent =
       now() < (view.waryUntil ?? Number.NEGATIVE_INFINITY) && this.#ageOf(view) < options.outageMs
-    return isRecent && missingIn(view).length >= options.quorum.w
+    return isRecent && view.missing.size >= options.quorum.w
   }
 
   /** Whether the view may put some key in doubt. */
@@ -298,7 +314,7 @@ export class Outages {
     const { quorum, outageMs } = this.#init.options
     const view = this.#restart
     if (view === undefined) return false
-    if (missingIn(view).length < quorum.w || this.#ageOf(view) >= Math.min(RESTART_MS, outageMs))
+    if (view.missing.size < quorum.w || this.#ageOf(view) >= Math.min(RESTART_MS, outageMs))
       this.#restart = undefined
     return this.#restart !== undefined
   }
@@ -307,8 +323,21 @@ export class Outages {
     return this.#init.wall() - at
   }
 
+  /** The homes that are up, and those that are awaited after a restart. */
+  get #homes(): Word[] {
+    const awaited = this.#isRestarting ? [...(this.#restart as View).missing] : []
+    const present = this.#present?.slice(0, VIEW_NODES).map(({ word }) => word) ?? []
+    return [...present, ...awaited.slice(0, VIEW_NODES)]
+  }
+
   #store(): void {
-    const text = JSON.stringify(this.stored)
+    const now = this.#init.now()
+    this.#isStoreDue = now < this.#mayStoreAt
+    if (this.#isStoreDue) return
+    const { stored } = this
+    if (stored === undefined) return
+    this.#mayStoreAt = now + STORE_MS_PER_VIEW * Math.max(0, stored.views.length - FEW_VIEWS)
+    const text = JSON.stringify(stored)
     if (text === this.#storedText) return
     this.#storedText = text
     this.#init.changed()
@@ -331,7 +360,7 @@ export class Outages {
     const { now, send } = this.#init
     this.#noteInTouch()
     if (this.#inTouchAt === undefined) return
-    const homes = new Set([...this.#views.flatMap(missingIn), ...(this.stored?.homes ?? [])])
+    const homes = new Set([...this.#views.flatMap(({ missing }) => [...missing]), ...this.#homes])
     send(to, notice('tell', { inTouchMs: now() - this.#inTouchAt, homes: [...homes].join(' ') }))
   }
 
@@ -339,12 +368,21 @@ export class Outages {
     for (const view of this.#views) {
       if (!this.#mayAdvise(by, view) || !(inTouchMs > this.#ageOf(view) + TRANSIT_MS)) continue
       if (view === this.#restart) this.#restart = undefined
-      for (const word of missingIn(view)) if (!homes.includes(word)) view.homes.set(word, 'replaced')
+      for (const word of view.missing) if (!homes.includes(word)) setFate(view, word, 'replaced')
     }
     this.#noteInTouch()
   }
 }
 
-function missingIn({ homes }: View): Word[] {
-  return [...homes.keys()].filter((word) => homes.get(word) === 'missing')
+function fatesOf(homes: readonly (readonly [Word, Fate])[]): Pick<View, 'homes' | 'missing'> {
+  const missing = homes.filter(([, fate]) => fate === 'missing').map(([word]) => word)
+  return { homes: new Map(homes), missing: new Set(missing) }
+}
+
+/** @param fate undefined removes the node from the view */
+function setFate({ homes, missing }: View, word: Word, fate: Fate | undefined): void {
+  if (fate === undefined) homes.delete(word)
+  else homes.set(word, fate)
+  if (fate === 'missing') missing.add(word)
+  else missing.delete(word)
 }
