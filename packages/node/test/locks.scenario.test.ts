@@ -1,0 +1,47 @@
+// How node A borrows locks. The notation is that of replication/test/scenario.ts, with these inputs added:
+//
+//   > acquire 1     turn 1 has conditions, and needs the locks of k
+//   > renew 1       it is about to write
+import { it } from 'node:test'
+import { REPLICATION_DEFAULTS } from '@halley/replication'
+import { scenario as play, showMessage } from '../../replication/test/scenario.ts'
+import { Locks } from '../src/request/locks.ts'
+
+function scenario(text: string): void {
+  play(text, {}, (replication, { now, say }) => {
+    const locks = new Locks({
+      self: 'A',
+      options: REPLICATION_DEFAULTS,
+      replication,
+      isDown: replication.shared.isDown,
+      lendsLocks: () => true,
+      now,
+      send: (to, message) => say(`to ${to}: ${showMessage(message)}`)
+    })
+    return (input, next) => {
+      const [verb, turn] = input.split(' ')
+      if (verb === 'acquire')
+        return locks.acquire(Number(turn), 'k', 'conditions', () => say(`locked ${turn}`))
+      if (verb === 'renew') return locks.renew(Number(turn)) ? 'may write' : 'must not write'
+      return next()
+    }
+  })
+}
+
+it('two silent lenders are passed over within one second', () => {
+  scenario(`
+    > acquire 1
+      locate k
+    > located k BCA
+      to B: lock 1
+      to B: ping 2
+      to C: ping 3
+    > at 1000
+      silent B
+      silent C
+    > down C
+    > down B
+      to B: unlock 1
+      locked 1
+  `)
+})
