@@ -45,3 +45,22 @@ it('two silent lenders are passed over within one second', () => {
       locked 1
   `)
 })
+
+it('a turn with conditions does not write once the lender may have taken its lock back', () => {
+  scenario(`
+    > acquire 1
+      locate k
+    > located k BAC
+      to B: lock 1
+      to B: ping 2
+    > from B pong 2
+    > from B confirmed 1
+      locked 1
+    > at 4000
+    > renew 1
+      may write
+    > at 6000
+    > renew 1
+      must not write
+  `)
+})

@@ -60,10 +60,15 @@ interface Lock {
 interface Held {
   readonly key: Key
   loan?: { readonly from: NodeId; readonly id: MessageId }
+  /** With conditions: the turn must not begin its write later, because the lender is about to take its lock back. */
+  writesUntil?: Millis
 }
 
 /** How often a lock that is lent or awaited is checked. */
 const CHECK_MS = 250
+
+/** The share of a lease within which a borrower may begin to write. The rest is for the messages and the write. */
+const USABLE_LEASE = 0.8
 
 /** The claims that a lock may have when a peer adds one. */
 const CLAIMS = 4_096
@@ -105,6 +110,7 @@ export class Locks {
   renew(turn: number): boolean {
     const held = this.#turns.get(turn)
     if (held === undefined) return true
+    if (this.#init.now() > (held.writesUntil ?? Number.POSITIVE_INFINITY)) return false
     const lock = this.#locks.get(held.key)
     if (lock?.holder !== this.#init.self || !lock.ids.has(turn)) return false
     lock.until = this.#leaseEnd
@@ -146,7 +152,11 @@ export class Locks {
       return { type: 'lock', id, key: held.key }
     }
     replication.shared.rpcs.ask(lender, now() + options.requestTimeoutMs, message, {
-      answered: ({ type }) => done(type === 'confirmed' ? undefined : lender),
+      answered: ({ type }) => {
+        if (type !== 'confirmed') return done(lender)
+        if (need === 'conditions') held.writesUntil = now() + USABLE_LEASE * options.coordinatorTimeoutMs
+        done()
+      },
       unanswered: () => {
         this.#giveBack(held)
         passOver()
