@@ -190,6 +190,25 @@ describe('routing a request', () => {
     `)
   })
 
+  it('the declines of an outdated list do not count against the new one', () => {
+    scenario(`
+      > request 5 put k
+        locate k
+      > located k BCD
+        to B: request 1 put k
+      > from B response 1 BUSY!
+        to C: request 2 put k
+      > from C response 2 BUSY!
+        to D: request 3 put k
+      > from D response 3 NO_REPLICA@E
+        locate k
+      > located k EFB
+        to E: request 4 put k
+      > from E response 4 BUSY!
+        to F: request 5 put k
+    `)
+  })
+
   it('a node that has refused is not asked again because another one names it', () => {
     scenario(`
       > request 5 put k

@@ -385,6 +385,7 @@ export class Origin {
     if (route.state === 'permitted') {
       if (mark === undefined) return this.#refused(route, failure)
       route.grants--
+      route.state = 'asking'
     }
     if (failure.code === 'STORAGE_FAILED' && mark === undefined) route.mayHaveRun = true
     if (route.state === 'direct' && (mark !== undefined || DIRECT_FAILURES.has(failure.code))) {
@@ -497,7 +498,12 @@ export class Origin {
       if (route.state !== 'locating') return
       if (list.every((node, at) => node === route.list[at])) return this.#fail(route, failure)
       route.list = list
+      // What the nodes of the outdated list have said does not count against those of the new one.
       route.tried.clear()
+      route.refusal = undefined
+      route.refusers = []
+      route.declines = 0
+      route.wasRedirected = false
       this.#tryNext(route)
     })
     return true
