@@ -230,6 +230,8 @@ export class Node {
       limits: digestOfLimits(options),
       isDown: (node: NodeId) => this.isDown(node),
       lendsLocks: (node: NodeId) => this.peers.versions.reads(node, FORMS.locks),
+      // A node that has announced nothing yet is sent no tagged fields at all.
+      isEarlier: (node: NodeId) => (this.peers.versions.of(node)?.forms ?? FORMS.locks) < FORMS.locks,
       permits: (client: number) => this.#origin.permits(client, self),
       broken: (message: string) => this.#emit({ type: 'invariant.broken', message }),
       took: (way: Way) => void this.waysTaken.add(way),

@@ -35,6 +35,7 @@ export function scenario(text: string, options: Partial<ReplicationOptions> = {}
       self: 'A',
       hints: new KeyHints(),
       limits: 'usual',
+      isEarlier: () => false,
       took: () => {},
       broken: (message) => say(`broken: ${message}`),
       serve: (id, { op, key }, _, via) =>

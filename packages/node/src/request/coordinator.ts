@@ -32,7 +32,7 @@ import type { Objects, ObjectsEffect } from '@halley/objects'
 import type { Replication, ReplicationOptions } from '@halley/replication'
 import { ADMISSION_COUNTS } from '../counts.ts'
 import { Admission, type AdmissionOptions, isBusy } from './admission.ts'
-import { declined, isLimit, isNodesOwn, TROUBLE } from './declining.ts'
+import { declined, isLimit, isNodesOwn, TROUBLE, unmarked } from './declining.ts'
 import type { KeyHints } from './key-hints.ts'
 import { Locks, type LocksInit } from './locks.ts'
 import { type PermissionLink, Permissions, type Requester, requestPermission } from './permission.ts'
@@ -53,6 +53,8 @@ export interface CoordinatorInit extends PermissionLink, LocksInit {
   readonly declines: (storesNothing?: boolean) => Failure | undefined
   /** The digest of this node's limits (declining.ts). */
   readonly limits: string
+  /** Whether the node has announced a release that would pass the mark of a decline on to its client. */
+  readonly isEarlier: (node: NodeId) => boolean
   /** Reports a failed assertion. */
   readonly broken: (message: string) => void
   /** Reports a way (plan.ts) that the request's origin does not report itself. */
@@ -315,7 +317,10 @@ export class Coordinator {
   }
 
   #reply(to: NodeId, id: MessageId, response: ClientResponse): void {
-    this.#init.send(to, { type: 'response', id, response })
+    const { isEarlier, send } = this.#init
+    const told =
+      !response.ok && isEarlier(to) ? { ...response, failure: unmarked(response.failure).failure } : response
+    send(to, { type: 'response', id, response: told })
   }
 }
 

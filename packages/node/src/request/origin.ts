@@ -48,6 +48,8 @@ export interface OriginInit {
   readonly hints: KeyHints
   /** The digest of this node's limits (declining.ts). */
   readonly limits: string
+  /** Whether the node has announced a release that knows neither declines nor a caller's quorum. */
+  readonly isEarlier: (node: NodeId) => boolean
   readonly now: () => Millis
   /** Reports a failed assertion. */
   readonly broken: (message: string) => void
@@ -262,7 +264,7 @@ export class Origin {
         type: 'request',
         id: rpc,
         request,
-        caller: { ...this.#callerOf(route), quorum: options.quorum },
+        caller: this.#callerFor(route, to),
         ...(knows === undefined ? {} : { knows }),
         ...(check === undefined ? {} : { via: 'checked' })
       }),
@@ -282,6 +284,14 @@ export class Origin {
       id,
       what: 'ping'
     })
+  }
+
+  // A node of 0.4.0 would show the fields that it does not know to its handlers.
+  #callerFor(route: Route, to: NodeId): Caller {
+    const caller = this.#callerOf(route)
+    if (!this.#init.isEarlier(to)) return { ...caller, quorum: this.#init.options.quorum }
+    const { declined: _declined, isInDoubt: _isInDoubt, ...known } = caller
+    return known
   }
 
   // The coordinator judges a retry by its age (receipts.ts). Nothing tells how long a request has waited for the end of a pause.
