@@ -110,3 +110,20 @@ test('neighbours that keep coming and going cause few stores, and the last state
   node.sees('DE', 0).sees('DE', 7_000)
   assert.deepEqual(node.stores.at(-1), node.outages.stored)
 })
+
+test('a node that misses more homes than a notice can name gives no advice', () => {
+  for (const [count, notices] of [
+    [300, 1],
+    [400, 0]
+  ] as const) {
+    const homes = Array.from({ length: count }, (_, at) => [4_000_000_000 + at, 'missing'] as const)
+    const node = new Observer('D', 'DE', {
+      homes: [],
+      machines: [],
+      views: [{ at: 0, isOpen: false, homes }]
+    })
+    const [ask] = node.sent.splice(0)
+    node.outages.receive('E', ask as Message)
+    assert.equal(node.sent.length, notices)
+  }
+})

@@ -96,6 +96,9 @@ const RESTART_MS = 600_000
 /** Only the nearest neighbours are asked, because they have known the same nodes. */
 const ADVISERS = 10
 
+/** The homes that fit into a detail of a failure, which is cut off after 4,096 characters. */
+const TOLD_HOMES = 372
+
 /** A neighbour must have been there this much longer than a view, since its answer takes time. */
 const TRANSIT_MS = 1_000
 
@@ -361,6 +364,8 @@ export class Outages {
     this.#noteInTouch()
     if (this.#inTouchAt === undefined) return
     const homes = new Set([...this.#views.flatMap(({ missing }) => [...missing]), ...this.#homes])
+    // The asker would take those that are cut off for replaced.
+    if (homes.size > TOLD_HOMES) return
     send(to, notice('tell', { inTouchMs: now() - this.#inTouchAt, homes: [...homes].join(' ') }))
   }
 
