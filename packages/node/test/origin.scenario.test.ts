@@ -190,6 +190,18 @@ describe('routing a request', () => {
     `)
   })
 
+  it('the next coordinator is taken from a list that was refreshed meanwhile', () => {
+    scenario(`
+      > request 5 put k
+        locate k
+      > located k CDE
+        to C: request 1 put k
+      > located k BCD
+      > lost C
+        to B: request 2 put k
+    `)
+  })
+
   it('the declines of an outdated list do not count against the new one', () => {
     scenario(`
       > request 5 put k

@@ -135,6 +135,11 @@ export class PreferenceLists {
     if (isOld || cached.changes < this.#changes) this.#locate(key, [])
   }
 
+  /** The list that the last lookup has found, if it is still cached. Begins no lookup. */
+  latest(key: Key): PreferenceList | undefined {
+    return this.#cache.peek(key)?.list
+  }
+
   /** Calls `found` after a lookup that asks other nodes, although the overlay may believe that it knows all nodes near the key. */
   findAnew(key: Key, found: OnList): void {
     const lookup = this.#lookups.get(key)

@@ -249,6 +249,11 @@ export class Replication {
     this.#preferences.find(key, now, found, fresh)
   }
 
+  /** What `nodesOf` has found last, without a lookup. */
+  latestNodesOf(key: Key): PreferenceList | undefined {
+    return this.#preferences.latest(key)
+  }
+
   /** Like `nodesOf`, after other nodes have shown that the list is outdated. */
   relocate(key: Key, found: (list: PreferenceList) => void): void {
     this.#preferences.findAnew(key, found)

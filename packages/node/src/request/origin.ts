@@ -44,7 +44,10 @@ import { aged, BACKLOG_MS } from './receipts.ts'
 export interface OriginInit {
   readonly self: NodeId
   readonly options: ReplicationOptions
-  readonly replication: Pick<Replication, 'shared' | 'counts' | 'nodesOf' | 'relocate' | 'expire'>
+  readonly replication: Pick<
+    Replication,
+    'shared' | 'counts' | 'nodesOf' | 'latestNodesOf' | 'relocate' | 'expire'
+  >
   readonly hints: KeyHints
   /** The digest of this node's limits (declining.ts). */
   readonly limits: string
@@ -214,6 +217,8 @@ export class Origin {
   #tryNext(route: Route, after?: { readonly failure?: Failure; readonly redirect?: NodeId }): void {
     const { id, request } = route
     const { self, replication, serve, took } = this.#init
+    // A request begins with an old list while that is being refreshed.
+    if (after !== undefined) route.list = replication.latestNodesOf(request.key) ?? route.list
     const delivery = plan(route, this.#view, after?.redirect)
     const isHopeless =
       route.declines > 0 && delivery !== undefined && 'to' in delivery && this.#view.isDown(delivery.to)
