@@ -128,6 +128,8 @@ test('the agent refunds once, and only if the approval has reached a run that wa
     const { cleanupError } = await play(trouble, 'agent', ['Why two pots?'], `approve R-${bills}`)
     if (trouble.cancel === 'never' && (trouble.awayFrom ?? 2) === 2) refunds++
     const refunded = (await account.invoices()).filter(({ isRefunded }) => isRefunded)
-    assert.deepEqual([refunded.length, cleanupError], [refunds, undefined], JSON.stringify(trouble))
+    // Without its model, the run fails before a later cancellation, which keeps that error.
+    const kept = trouble.cancel === 'later' && (trouble.awayFrom ?? 2) < 2 ? 'WORKFLOW_THREW' : undefined
+    assert.deepEqual([refunded.length, cleanupError?.code], [refunds, kept], JSON.stringify(trouble))
   }
 })

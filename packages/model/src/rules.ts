@@ -14,7 +14,7 @@ export const RULES = {
 export const LATEST_RULES: number = RULES.declaredCleanup
 
 /** What a workflow exports as `rules`, from revision 1 on. */
-const RULE_NAMES = ['0.3', '0.4', '0.5']
+export const RULE_NAMES: readonly string[] = ['0.3', '0.4', '0.5']
 
 export function rulesNamed(name: string): number | undefined {
   return RULE_NAMES.indexOf(name) + 1 || undefined

@@ -101,7 +101,7 @@ export const LIBRARY_ERRORS = {
   },
   CLEANUP_ABANDONED: {
     means:
-      'a forced or a second cancellation has ended the run before its cleanup had finished, or a step that followed the cancellation was refused, as one is outside of `comet.cleanup`. This is its `cleanupError`',
+      'a forced or a second cancellation has ended the run before its cleanup had finished, a step that followed the cancellation was refused, as one is outside of `comet.cleanup`, or work that a cleanup did not await has not succeeded. This is its `cleanupError`',
     advice: '`halley run show` lists the steps that it has made. Undo the rest by hand.'
   },
   REQUEST_UNANSWERED: {

@@ -10,7 +10,16 @@ type ReceiveArguments<T> = Parameters<typeof comet.receive<T>>
 void (['rating', { timeout: 1_000 }] satisfies ReceiveArguments<number>)
 
 const POST = `const post = (path, signal) => fetch('https://out.test/' + path, { method: 'POST', signal })
-  const delay = (ms) => new Promise((done) => setTimeout(done, ms));`
+  const delay = (ms) => new Promise((done) => setTimeout(done, ms))
+  const undoing = async (undo, work = () => comet.sleep('1d')) => {
+    try { return await work() } catch (error) { await comet.cleanup(undo); throw error }
+  }
+  // Like p-queue, it begins each task from the end of the one before.
+  const tasks = []
+  const next = async () => { await tasks[0](); tasks.shift(); if (tasks.length > 0) next() }
+  const queued = (task) => new Promise((resolve, reject) => {
+    if (tasks.push(() => task().then(resolve, reject)) === 1) next()
+  });`
 
 /** One workflow with several bodies. A run is named after its body. */
 async function startBodies(t: TestContext, bodies: Record<string, string>, rules = '0.5') {
@@ -28,7 +37,24 @@ async function startBodies(t: TestContext, bodies: Record<string, string>, rules
     await flow.network.advance('20s')
     return run.status()
   }
-  return { ...flow, begin, cancelled }
+  /** Cancels a run of each body. Gives its state, what it has logged, and its `cleanupError`. */
+  const outcomes = async () => {
+    const names = Object.keys(bodies)
+    const runs = names.map((name) => flow.node.workflow('flow', name))
+    for (const [at, run] of runs.entries()) await run.start(names[at])
+    await flow.network.advance('1s')
+    for (const run of runs) await run.cancel()
+    await flow.network.advance('1s')
+    flow.release()
+    await flow.network.advance('10s')
+    const found: Record<string, string> = {}
+    for (const [at, name] of names.entries()) {
+      const { state, cleanupError } = await runs[at]!.status()
+      found[name] = [state, ...(await flow.lines(name)), cleanupError?.code ?? 'clean'].join(' ')
+    }
+    return found
+  }
+  return { ...flow, begin, cancelled, outcomes }
 }
 
 test('a file without rules keeps those of the version before, a rollback restores them, and a run keeps its own', async (t) => {
@@ -52,6 +78,12 @@ test('a file without rules keeps those of the version before, a rollback restore
   await expect(await node.classes.rollback('flow', 1), 2, /those of 0\.4/)
   await expect(await deploy(body, '0.5'), 3)
   await expect(await deploy(body, '0.4'), 2)
+  await expect(await deploy(body, '0.5.0'), 2, /"rules" is '0\.5\.0', and not one of '0\.3', '0\.4', '0\.5'/)
+  const numbered = await classCode('export const rules = 0.5; export default async function flow(input) {}')
+  assert.match(
+    (await node.classes.deploy('other', { code: numbered })).warnings?.join() ?? '',
+    /is the number 0\.5/
+  )
   for (const [id, rules] of begun) {
     const run = node.workflow('flow', id)
     await run.cancel()
@@ -133,6 +165,103 @@ test('under 0.5, a run ends with its function and its cleanups, and its status s
   }
   for (const [name, code] of Object.entries(codes))
     assert.equal((await cancelled(name)).cleanupError?.code, code, name)
+})
+
+test('under 0.5, a refund is made after a cancellation, or the status tells', async (t) => {
+  const refund = `() => log.add('refund')`
+  const [refunded, told] = ['cancelled refund clean', 'cancelled CLEANUP_ABANDONED']
+  const cases: Record<string, [body: string, outcome: string]> = {
+    helper: [
+      `await undoing(async () => { await post('held', comet.signal); await log.add('refund') })`,
+      refunded
+    ],
+    keptSignal: [`const { signal } = comet; await undoing(() => post('held', signal))`, told],
+    threwBefore: [
+      `await comet.cleanup(() => log.refuse()).catch(() => {}); await comet.sleep('1d')`,
+      'cancelled NO'
+    ],
+    failed: [`await undoing(() => log.refuse(), () => log.nothing())`, 'cancelled NO'],
+    busyQueue: [
+      `const work = () => Promise.all(Array.from({ length: 9 }, () => queued(() => comet.sleep('1d'))))
+      await undoing(() => queued(${refund}), work).catch(() => {})`,
+      told
+    ],
+    behindRefund: [
+      `const undone = comet.cleanup(() => queued(async () => { await delay(3_000); await log.add('refund') }))
+      const charges = [1, 2, 3].map(() => queued(() => log.add('charge')))
+      await Promise.allSettled([undone.then(() => comet.cleanup(() => log.add('second'))), ...charges])`,
+      'cancelled refund second CLEANUP_ABANDONED'
+    ],
+    behindEarlierCleanup: [
+      `const first = comet.cleanup(() => queued(() => delay(100)))
+      const work = [() => delay(100), () => post('held'), () => log.add('charge')].map(queued)
+      await undoing(${refund}, () => Promise.all([first, ...work]))`,
+      refunded
+    ],
+    insideTask: [
+      `const undone = queued(() => comet.cleanup(async () => { await delay(3_000); await log.add('refund') }))
+      await Promise.allSettled([undone, queued(() => log.add('charge'))])`,
+      refunded
+    ],
+    restart: [
+      `try { await post('held'); return comet.restart(input) } catch { await comet.cleanup(${refund}) }`,
+      refunded
+    ],
+    restartInside: [`await undoing(() => comet.restart(input))`, 'cancelled WORKFLOW_THREW'],
+    leftTimer: [`await undoing(() => { setTimeout(${refund}, 500) })`, refunded],
+    leftSleep: [`await undoing(() => { comet.sleep(100).then(() => delay(100)).then(${refund}) })`, refunded],
+    leftTimeout: [
+      `await undoing(() => { AbortSignal.timeout(86_400_000); return log.add('refund') })`,
+      refunded
+    ],
+    leftFailure: [`await undoing(() => { log.refuse() })`, told],
+    leftInterval: [`await undoing(() => { setInterval(${refund}, 500) })`, told],
+    leftAtEnd: [`await undoing(async () => { await delay(100); log.add('refund') })`, told],
+    timerAtEnd: [`await undoing(async () => { await delay(100); setTimeout(${refund}, 500) })`, told]
+  }
+  const column = (at: 0 | 1) =>
+    Object.fromEntries(Object.entries(cases).map(([name, both]) => [name, both[at]]))
+  const { outcomes, node } = await startBodies(t, column(0))
+  assert.deepEqual(await outcomes(), column(1))
+  const statusOf = (name: string) => node.workflow('flow', name).status()
+  assert.match((await statusOf('restartInside')).cleanupError?.message ?? '', /cannot be part of a cleanup/)
+  assert.deepEqual((await statusOf('leftAtEnd')).refused, [{ kind: 'call', name: 'log/leftAtEnd add' }])
+})
+
+test('under 0.5, a cleanup waits for earlier requests without a cancellation too', async (t) => {
+  const charge = `post('held').then(() => log.add('charge'))`
+  const { begin, network, lines, release } = await startBodies(t, {
+    refused: `await undoing(() => log.add('void'), () => Promise.all([${charge}, log.refuse()]))`,
+    atOnce: `await undoing(() => log.add('void'), () => { ${charge}; throw new Error('early') })`,
+    waits: `await undoing(() => log.add('void'), () => Promise.all([comet.receive('a'), log.refuse()]))`
+  })
+  const all = () => Promise.all(['refused', 'atOnce', 'waits'].map((name) => lines(name)))
+  for (const name of ['refused', 'atOnce', 'waits']) await begin(name)
+  assert.deepEqual(await all(), [[], [], ['void']])
+  release()
+  await network.advance('1s')
+  assert.deepEqual(await all(), [['charge', 'void'], ['charge', 'void'], ['void']])
+})
+
+test('under 0.5, the status shows a cancellation that waits, and what a forced one leaves unanswered', async (t) => {
+  const { begin, cancelled } = await startBodies(t, {
+    backoff: `await delay(60_000)`,
+    forced: `await post('never')`,
+    controller: `await comet.receive('a', { signal: new AbortController() })`
+  })
+  const { state, isCancelling, waitsFor, startedAt } = await cancelled('backoff')
+  assert.deepEqual(
+    [state, isCancelling, waitsFor],
+    ['waiting', true, [{ kind: 'sleep', name: '', until: startedAt + 60_000 }]]
+  )
+  const forced = await begin('forced')
+  await forced.cancel('', { force: true })
+  const ended = await forced.status()
+  assert.deepEqual(
+    [ended.isCancelling, ended.unanswered],
+    [undefined, [{ kind: 'fetch', name: 'POST https://out.test/never' }]]
+  )
+  await assert.rejects((await begin('controller')).result(), /is an AbortSignal/)
 })
 
 for (const rules of ['0.3', '0.4', '0.5'])

@@ -45,7 +45,7 @@ export interface WorkflowComet {
    * cancelled, and the run does not end before it. Needs `export const rules = '0.5'`.
    */
   cleanup<T>(task: () => T): Promise<Awaited<T>>
-  /** Aborts when the run is cancelled. Needs `export const rules = '0.5'`. */
+  /** Aborts when the run is cancelled. Inside a cleanup it is another signal, which never aborts. Needs `export const rules = '0.5'`. */
   readonly signal: AbortSignal
   /** Sets the `progress` in the run's status. */
   progress(value: unknown): void

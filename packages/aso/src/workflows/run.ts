@@ -37,7 +37,9 @@ export interface RunStatus<Result = unknown, Progress = unknown> {
   readonly result?: Result
   /** Of a failed or cancelled run. */
   readonly error?: RunError
-  /** Of a cancelled run: what its cleanup threw, CLEANUP_ABANDONED if that was cut short, or REQUEST_UNANSWERED. */
+  /** Set from a cancellation until the run has ended. */
+  readonly isCancelling?: true
+  /** Of a cancelled run: what its cleanup threw, CLEANUP_ABANDONED if that was cut short, REQUEST_UNANSWERED, or the error of a run that had failed. */
   readonly cleanupError?: RunError
   /** After a cancellation: up to eight steps that it has kept from beginning. Visitors do not get them. */
   readonly refused?: readonly Pick<Step, 'kind' | 'name'>[]

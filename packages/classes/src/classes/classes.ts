@@ -73,7 +73,7 @@ import { ShapeChecks } from './shape-checks.ts'
 import { Sources } from './sources.ts'
 import { Stragglers } from './stragglers.ts'
 import { hashesIn, Sweeps, scan, scannerOf } from './sweep.ts'
-import { refuseNewerRules, withChosenRules } from './workflow-rules.ts'
+import { type ExportedRules, refuseNewerRules, withChosenRules } from './workflow-rules.ts'
 
 /** Between attempts to fetch the sources of a new catalog. */
 const PREFETCH_MS = 2_000
@@ -223,7 +223,7 @@ export class NodeClasses {
         'REQUEST_INVALID',
         `the share is ${percent}; a whole number from 1 to 100 is allowed`
       )
-    const { rules, ...description } = await this.#describe(name, options.code)
+    const { rules, unknownRules, ...description } = await this.#describe(name, options.code)
     // Reading the catalog would create the Raft groups in a cluster that has none.
     const isEmpty = dryRun && !(await this.#parts.hasGroups())
     const before = isEmpty ? undefined : (await this.catalog.read()).records.get(name)
@@ -232,7 +232,7 @@ export class NodeClasses {
         ? await this.#latestVersion(before)
         : undefined
     const { code, warnings: aboutRules } = description.isWorkflow
-      ? withChosenRules(options.code, rules, former?.code)
+      ? withChosenRules(options.code, { rules, unknownRules }, former?.code)
       : { code: options.code, warnings: [] }
     refuseNewerRules(code, this.#parts.readByAll?.() ?? OWN_FORMS)
     if ((this.#parts.readByAll?.() ?? OWN_FORMS) < FORMS.fields) refuseNewerFeatures(description, code)
@@ -263,7 +263,7 @@ export class NodeClasses {
   }
 
   /** Loads the code, and asks for its kind and its methods. A compiled class answers a get whose payload is an empty array with these. */
-  async #describe(name: string, source: string): Promise<Description & { readonly rules?: number }> {
+  async #describe(name: string, source: string): Promise<Description & ExportedRules> {
     if (typeof source !== 'string' || !source.isWellFormed())
       throw new HalleyError('CODE_INVALID', 'the code of a class is well-formed text, as readObject gives it')
     this.#checkSize(Buffer.byteLength(source))
@@ -284,8 +284,9 @@ export class NodeClasses {
       queries = [],
       indexes,
       hasGrace,
-      rules
-    } = { ...(reply as Partial<Description & { rules: number }>) }
+      rules,
+      unknownRules
+    } = { ...(reply as Partial<Description & ExportedRules>) }
     if (indexes !== undefined && ordered === false)
       throw new HalleyError(
         'CODE_INVALID',
@@ -298,7 +299,7 @@ export class NodeClasses {
         methods,
         ...indexed,
         ...(hasGrace && { hasGrace: true }),
-        ...(isWorkflow(source) && { isWorkflow: true, ...(rules && { rules }) })
+        ...(isWorkflow(source) && { isWorkflow: true, rules, unknownRules })
       }
     throw new HalleyError(
       'CODE_INVALID',

@@ -4,6 +4,7 @@ import {
   declaredRules,
   mayInheritRules,
   nameOfRules,
+  RULE_NAMES,
   RULES,
   rulesOfLevel,
   workflowUnder
@@ -15,13 +16,17 @@ export interface RuledCode {
   readonly warnings: readonly string[]
 }
 
-/**
- * @param named the revision that the code exports. A bundler of an earlier release has not read it
- * @param former the code of the version that it replaces
- */
+/** What the loaded code exports as `rules`. A bundler of an earlier release has not read it. */
+export interface ExportedRules {
+  readonly rules?: number | undefined
+  /** Describes a value that names no revision. An earlier program may use the export for something else. */
+  readonly unknownRules?: string | undefined
+}
+
+/** @param former the code of the version that it replaces */
 export function withChosenRules(
   code: string,
-  named: number | undefined,
+  { rules: named, unknownRules }: ExportedRules,
   former: string | undefined
 ): RuledCode {
   if (named !== undefined) return { code: workflowUnder(code, named), warnings: [] }
@@ -32,9 +37,14 @@ export function withChosenRules(
   const advice =
     name === latest ? line(name) : `${line(name)} to keep them, or ${line(latest)} and declare its cleanup`
   const whose = inherits ? ', as the version before' : ''
+  const allowed = RULE_NAMES.map((one) => `'${one}'`).join(', ')
+  const problem =
+    unknownRules === undefined
+      ? 'the workflow does not name its rules, so it'
+      : `the export "rules" is ${unknownRules}, and not one of ${allowed}, so the workflow`
   return {
     code: workflowUnder(code, rules),
-    warnings: [`the workflow does not name its rules, so it has those of ${name}${whose}; write ${advice}`]
+    warnings: [`${problem} has those of ${name}${whose}; write ${advice}`]
   }
 }
 

@@ -14,7 +14,7 @@ export interface ShownTimeline {
 const CELL_CHARACTERS = 70
 
 export function showTimeline(key: string, { status, items, omitted }: ShownTimeline): string {
-  const { state, version, startedAt, endedAt, progress, result, error, cleanupError, caller } = status
+  const { version, startedAt, endedAt, progress, result, error, cleanupError, caller } = status
   const rows = items.map(({ step, kind, name, at, state, endedAt, until, detail, by }) => [
     `+${showDuration(at - startedAt)}`,
     `${step ?? ''}`,
@@ -26,7 +26,7 @@ export function showTimeline(key: string, { status, items, omitted }: ShownTimel
     cell(detail ?? '')
   ])
   return [
-    printableLine(`${key}: ${state}`),
+    printableLine(`${key}: ${showState(status)}`),
     aligned([
       [
         'started',
@@ -51,13 +51,14 @@ export function showTimeline(key: string, { status, items, omitted }: ShownTimel
 }
 
 /** `waiting for the signal approval: {"done":3}` */
-export function showStatus({ state, waitsFor = [], progress }: RunStatus): string {
+export function showStatus(status: RunStatus): string {
+  const { waitsFor = [], progress } = status
   const waits = waitsFor.map(({ kind, name, until }) => {
     const what = kind === 'sleep' ? '' : ` for ${kind === 'receive' ? 'the signal ' : ''}${name}`
     return `${what}${until === undefined ? '' : ` until ${showTime(until)}`}`
   })
   return printableLine(
-    `${state}${waits.join(',')}${progress === undefined ? '' : `: ${JSON.stringify(progress)}`}`
+    `${showState(status)}${waits.join(',')}${progress === undefined ? '' : `: ${JSON.stringify(progress)}`}`
   )
 }
 
@@ -82,6 +83,10 @@ export function showCounts(counts: RunCounts): string {
 
 export function showError({ code, message, file, line, column }: RunError): string {
   return printableLine(`${message}${file === undefined ? '' : `, at ${file}:${line}:${column}`} (${code})`)
+}
+
+function showState({ state, isCancelling }: RunStatus): string {
+  return isCancelling ? `being cancelled, ${state}` : state
 }
 
 function showValue(value: unknown): string | undefined {
@@ -111,6 +116,7 @@ function cell(text: string): string {
   return line.length > CELL_CHARACTERS ? `${line.slice(0, CELL_CHARACTERS - 1).toWellFormed()}…` : line
 }
 
+/** The names are not shortened, because the end of a URL often tells which payment it is. */
 function showSteps(steps: RunStatus['refused']): string | undefined {
-  return steps?.map(({ name }) => cell(name)).join(', ')
+  return steps?.map(({ name }) => printableLine(name)).join(', ')
 }

@@ -188,6 +188,7 @@ export function RunPage({ workflow, id, access }: RunProps) {
         <h2>
           <Name text={`${workflow}/${id}`} />
           {status !== undefined && <State state={status.state} />}
+          {status?.isCancelling && <State state="being cancelled" />}
         </h2>
         {mayAct && error?.code === 'RUN_UNKNOWN' && (
           <Action verb="Start" send={({ args }) => post('', jsonOf(`[${args}]`))}>

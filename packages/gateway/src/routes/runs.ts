@@ -39,7 +39,9 @@ const STATUS = {
   result: 'of a completed run',
   error:
     'of a failed or cancelled run: `code` and `message`, and except for visitors `file`, `line` and `column`',
-  cleanupError: 'of a cancelled run whose cleanup has failed or was abandoned: the same',
+  cleanupError:
+    'of a cancelled run whose cleanup has failed or was abandoned, or that had failed before: the same',
+  isCancelling: 'true from a cancellation until the run has ended',
   refused:
     'after a cancellation, except for visitors: up to eight steps that it has kept from beginning, with `kind` and `name`',
   unanswered: 'the same for requests that have got no response, and may have taken effect',

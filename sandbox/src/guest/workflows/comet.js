@@ -1,7 +1,8 @@
 // The `comet` that a workflow's function gets, and the changes to other globals that keep the function deterministic.
 import { log, rules } from '../host.js'
 import { remoteInstance, remoteQueries, remoteRun } from './calls.js'
-import { cancellationSignal, cleanup } from './declared-rules.js'
+import { cleanup } from './cleanups.js'
+import { currentSignal } from './declared-rules.js'
 import { needRunning, start } from './execution.js'
 import { policy } from './policy.js'
 import { setProgress } from './reports.js'
@@ -27,7 +28,9 @@ export const workflowComet = Object.freeze({
   ...{ hash: real.hash, verify: real.verify, getSystemTime: real.getSystemTime, getASOKey: real.getASOKey },
   // Earlier rules have their own idea of cleanup, so a helper that declares it still serves them.
   cleanup: rules < 3 ? (/** @type {() => unknown} */ task) => NativePromise.resolve(task()) : cleanup,
-  signal: rules < 3 ? undefined : cancellationSignal,
+  get signal() {
+    return rules < 3 ? undefined : currentSignal()
+  },
   get caller() {
     return start?.caller
   },
@@ -48,6 +51,7 @@ export const workflowComet = Object.freeze({
     const { copy, bytes } = measure(packed(args), 'each argument of comet.restart()', true)
     if (rules > 1 && bytes > RESTART_BYTES)
       throw coded('VALUE_TOO_LARGE', `the arguments of comet.restart() may take ${RESTART_BYTES} bytes`)
+    policy.admitRestart?.()
     policy.end({ restart: copy })
     return new NativePromise(() => {})
   }

@@ -9,8 +9,21 @@
 /** @import { Turn } from './inputs.js' */
 /** @import { Context, Policy } from './policy.js' */
 /** @import { PendingStep } from './steps.js' */
-import { host, log, rules } from '../host.js'
-import { cancelled, execution, finish, needRunning } from './execution.js'
+import { log, rules } from '../host.js'
+import {
+  beginDeferred,
+  continueCleanups,
+  hasCleanups,
+  haveCleanupsEnded,
+  isInCleanup,
+  isInRunningCleanup,
+  isSettling,
+  noteIfStray,
+  noteRejections,
+  noteRequest,
+  timerContext
+} from './cleanups.js'
+import { cancelled, execution, finish } from './execution.js'
 import {
   drop,
   held,
@@ -32,65 +45,21 @@ const REFUSALS_IN_TURN = 100
 
 const cancellation = new AbortController()
 
-/** The cleanups that wait for phase 2. @type {(() => void)[]} */
-const deferred = []
-
-/** How many cleanups have been asked for, and have not ended. */
-let cleanups = 0
-/** Whether one has run since the cancellation. */
-let hasCleanedUp = false
 let refusalsInTurn = 0
 /** Whether `comet.signal` aborts in this turn. A function that ends or cleans up now has listened to it. */
 let isAborting = false
-
-/** The host passes this on to the promise jobs that the task leads to (../../machine/cleanup-context.ts). @type {(isCleanup: boolean, task: () => unknown) => unknown} */
-const runAs = (isCleanup, task) => {
-  const outer = host('cleanup', isCleanup)
-  try {
-    return task()
-  } finally {
-    host('cleanup', outer)
-  }
-}
-
-const isInCleanup = () => execution.hasCleanupContext && host('cleanup')
-
-const isSettling = () => series.size > 0 || pending.values().some(({ isCleanup }) => !isCleanup)
 
 /** @param {unknown} thrown */
 const noteFailure = (thrown) => {
   if (execution.cancellation && !isOwnCancellation(thrown)) execution.hiddenFailure ??= { thrown }
 }
 
-/** `comet.cleanup`. @param {unknown} task */
-export const cleanup = (task) =>
-  new NativePromise((resolve, reject) => {
-    needRunning('comet.cleanup()')
-    if (typeof task !== 'function') throw new TypeError('comet.cleanup() needs a function')
-    // The outer cleanup may handle the error of an inner one.
-    const isNested = isInCleanup()
-    /** @param {unknown} result */
-    const succeed = (result) => {
-      cleanups--
-      resolve(result)
-    }
-    /** @param {unknown} thrown */
-    const fail = (thrown) => {
-      cleanups--
-      if (!isNested) noteFailure(thrown)
-      reject(thrown)
-    }
-    const begin = () =>
-      runAs(true, () => then.call(new NativePromise((adopt) => adopt(task())), succeed, fail))
-    cleanups++
-    execution.hasCleanupContext = true
-    hasCleanedUp = execution.cancellation !== undefined
-    if (hasCleanedUp && !execution.isCancellationThrown && !isNested && isSettling()) deferred.push(begin)
-    else begin()
-  })
+const neverAborted = new AbortController().signal
 
-/** `comet.signal`. Code that finds it aborted knows of the cancellation, which then has not come too late. */
-export const cancellationSignal = cancellation.signal
+/** `comet.signal`. A helper that passes it to `fetch` has to serve a cleanup too. */
+export const currentSignal = () => (isInCleanup() ? neverAborted : cancellation.signal)
+
+// Code that finds the signal aborted knows of the cancellation, which then has not come too late.
 let isAborted = false
 Object.defineProperty(cancellation.signal, 'aborted', {
   get() {
@@ -110,10 +79,20 @@ const admitDeclared = (step, { isCleanup }) => {
     noteAdmitted()
     return true
   }
+  noteIfStray(step)
   if (execution.isCancellationThrown && ++refusalsInTurn <= REFUSALS_IN_TURN) throw refusalOf(step)
   noteRefused(step)
   holdBack(step)
   return false
+}
+
+/** The refusal is thrown, so that `return comet.restart()` reaches a `catch` without an `await`. */
+const admitRestart = () => {
+  if (isInRunningCleanup())
+    throw new TypeError(
+      'comet.restart() never returns, so it cannot be part of a cleanup; call it after comet.cleanup()'
+    )
+  if (execution.cancellation) throw cancelled()
 }
 
 /** The waits that have lost a race in this turn. @type {Set<PendingStep>} */
@@ -183,16 +162,17 @@ const beginSettling = (entry, turn) => {
       !series.has(step.ownKey) &&
       (step.isWait || step.id > execution.sentBeforeCancellation)
     ) {
+      noteIfStray(step)
       drop(step)
       holdBack(step)
     }
   isAborting = execution.ending === undefined
   turn(() => cancellation.abort(coded('RUN_CANCELLED', entry.value)))
   isAborting = false
-  hasCleanedUp ||= cleanups > 0
+  execution.hasCleanedUp ||= hasCleanups()
 }
 
-const hasFinished = () => execution.ending !== undefined && cleanups === 0
+const hasFinished = () => execution.ending !== undefined && !hasCleanups()
 
 /** Phase 2. @param {Turn} turn */
 const refuseHeld = (turn) => {
@@ -201,7 +181,7 @@ const refuseHeld = (turn) => {
   do
     turn(() => {
       throwHeld()
-      for (const begin of deferred.splice(0)) begin()
+      beginDeferred()
     })
   while (held.length > 0 && pending.size === 0 && !hasFinished() && !execution.end)
 }
@@ -217,7 +197,7 @@ const endDeclared = (end, /** @type {unknown} */ called) => {
     const { code, message } = errorOf(end.thrown)
     log(`the cancelled function has thrown ${code}: ${message}`)
     // A library may keep only the message of the cancellation.
-    if (execution.isTold && !hasCleanedUp && !message.includes(execution.cancellation))
+    if (execution.isTold && !execution.hasCleanedUp && !message.includes(execution.cancellation))
       noteFailure(end.thrown)
     execution.ending ??= end
   }
@@ -231,9 +211,15 @@ const afterDeclaredTurn = () => {
       step.isParked = true
     }
   outrun.clear()
-  if (isAborting && (execution.ending || hasCleanedUp)) execution.isCutShort = true
+  if (isAborting && (execution.ending || execution.hasCleanedUp)) execution.isCutShort = true
+  const next = continueCleanups()
+  if (next === undefined) finishIfOver()
+  return next
+}
+
+const finishIfOver = () => {
   const { ending, hiddenFailure } = execution
-  if (ending === undefined || cleanups > 0) return
+  if (ending === undefined || !haveCleanupsEnded()) return
   if (!execution.cancellation) return finish(ending)
   if (series.size > 0 || pending.values().some(({ send, isWait }) => send && !isWait)) return
   if ('result' in ending && !execution.isCutShort && !hiddenFailure) finish({ ...ending, isComplete: true })
@@ -242,15 +228,25 @@ const afterDeclaredTurn = () => {
     finish(hiddenFailure ?? (isOwnCancellation(ending.thrown) ? ending : { thrown: cancelled() }))
 }
 
+/** @returns {Context} */
+const context = () => {
+  const isCleanup = isInCleanup()
+  return { isCleanup, isOver: !isCleanup && execution.ending?.restart !== undefined }
+}
+
 /** @type {Policy} */
 export const declaredPolicy = {
-  context() {
-    const isCleanup = isInCleanup()
-    return { isCleanup, isOver: !isCleanup && execution.ending?.restart !== undefined }
+  context,
+  requestContext() {
+    const own = context()
+    if (!own.isCleanup) noteRequest()
+    return own
   },
-  timerContext: () => ({ run: isInCleanup() ? (task) => runAs(true, task) : (task) => task() }),
+  timerContext,
   apart: (task) => task(),
   admit: admitDeclared,
+  admitRestart,
+  noteRejections,
   wait: countedWait,
   end: endDeclared,
   cancel: beginSettling,

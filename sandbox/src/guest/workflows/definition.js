@@ -8,6 +8,7 @@ import { millisOf } from './values.js'
  * @property {Signature} signature
  * @property {Function | undefined} allow
  * @property {number | undefined} rules the revision that it names (packages/model/src/rules.ts)
+ * @property {string | undefined} unknownRules what it exports as `rules` instead, for the warning of a deploy
  * @property {number} retentionMs how long a run is kept after its end
  */
 
@@ -17,10 +18,18 @@ export const RULE_NAMES = ['0.3', '0.4', '0.5']
 /** @type {Definition} */
 export let workflow
 
+/** An earlier program may export anything under this name, so none of its code runs here. @param {unknown} value */
+const shown = (value) => {
+  if (typeof value === 'string') return `'${value.slice(0, 40).toWellFormed()}'`
+  if (typeof value === 'number') return `the number ${value}`
+  return value === null ? 'null' : `of the type ${typeof value}`
+}
+
 /** @type {(main: Definition['main'], name: string, signature: Signature, exports: { allow?: unknown, retention?: unknown, rules?: unknown }) => void} */
 export const setWorkflow = (main, name, signature, { allow, retention = '30d', rules: named }) => {
   if (allow !== undefined && typeof allow !== 'function')
     throw new TypeError('the export "allow" must be a function')
   const revision = RULE_NAMES.indexOf(named) + 1 || undefined
-  workflow = { main, name, signature, allow, rules: revision, retentionMs: millisOf(retention) }
+  const unknownRules = revision || named === undefined ? undefined : shown(named)
+  workflow = { main, name, signature, allow, rules: revision, unknownRules, retentionMs: millisOf(retention) }
 }

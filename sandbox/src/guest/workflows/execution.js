@@ -28,8 +28,8 @@ export const execution = {
   isCutShort: false,
   /** Whether a step has thrown RUN_CANCELLED. */
   isTold: false,
-  /** Whether the code has called `comet.cleanup`. */
-  hasCleanupContext: false,
+  /** Whether a declared cleanup has run since the cancellation. */
+  hasCleanedUp: false,
   /** A failure of cleanup that the function's own end does not show. @type {End | undefined} */
   hiddenFailure: undefined,
   /** The native steps that were left of the event's slice after the function's latest turn. */

@@ -34,12 +34,14 @@ export interface Run {
   cancellation?: string
   /** When it was requested. Release 0.3.0 writes none. */
   cancelledAt?: number
-  /** Of a cancelled run: why its cleanup has not finished. */
+  /** Of a cancelled run: why its cleanup has not finished, or the error with which it had failed before. */
   cleanupError?: CodedFailure & Place
   /** The first few steps that the cancellation has kept from beginning. */
   refused?: Pick<Step, 'kind' | 'name'>[]
   /** The first few requests that have ended without a response since the cancellation. */
   unanswered?: Pick<Step, 'kind' | 'name'>[]
+  /** The first few requests that wait for a response. A forced end runs no code, and so needs them here. */
+  inFlight?: Pick<Step, 'kind' | 'name'>[]
   /** The first few steps for which a waiting run waits. */
   waitsFor?: Pick<Step, 'kind' | 'name' | 'until'>[]
   /** The runs that wait for the result: the key of each, its step, and its `startedAt`. */

@@ -50,7 +50,9 @@ const deliverCancellation = (entry, turn) => {
 
 /** A run does not fail for these, because its code may still await the promise. */
 const logRejections = () => {
-  for (const message of host('rejections'))
+  const messages = host('rejections')
+  policy.noteRejections?.(messages)
+  for (const message of messages)
     if (rules > 1) log(`nothing has awaited a promise, which was rejected with "${message}"`)
 }
 
@@ -64,8 +66,8 @@ const isStuck = () => pending.size + timers.size === 0
 export const applyEntry = (entry, isRepeated) => {
   const hadEnded = execution.end !== undefined
   let turns = 0
-  /** @type {Turn} */
-  const turn = (task) => {
+  /** @param {() => unknown} task */
+  const takeTurn = (task) => {
     if (execution.end) return
     then.call(
       then.call(resolved, () => void policy.apart(task)),
@@ -73,7 +75,11 @@ export const applyEntry = (entry, isRepeated) => {
       (thrown) => policy.end({ thrown })
     )
     execution.stepsLeft = host('continue', `${start.seed} ${entry.index} ${turns++}`, now, rules >= 3) ?? 0
-    policy.afterTurn?.()
+    return policy.afterTurn?.()
+  }
+  /** @type {Turn} */
+  const turn = (task) => {
+    for (let next = takeTurn(task); next; ) next = takeTurn(next)
   }
   enter(entry, isRepeated)
   if (entry.type === 'outcome') deliverOutcome(entry, turn)

@@ -3,7 +3,7 @@
 //
 //   the instance    main.js → methods.js → run.js → replay.js, dispatch.js, journal.js        what is stored: formats.d.ts
 //   the function    inputs.js → steps.js, timers.js, waits.js ← calls.js, comet.js             what is in the heap: execution.js
-//   its branches    declared-rules.js, or for earlier rules first-rules.js or marked/          what they share: policy.js
+//   its branches    declared-rules.js and cleanups.js, or first-rules.js or marked/            what they share: policy.js
 /** @import { Entry, NoRun, Outcome, Run, Start } from './formats.js' */
 /** @import { ExportedEntry } from './replay.js' */
 import { log, rules } from '../host.js'
@@ -44,6 +44,7 @@ const description = () => ({
   ordered: true,
   isWorkflow: true,
   ...(workflow.rules && { rules: workflow.rules }),
+  ...(workflow.unknownRules && { unknownRules: workflow.unknownRules }),
   methods: [
     { name: 'start', parameters: workflow.signature[0] },
     { name: 'signal', parameters: ['name: string', 'value?: unknown'] },

@@ -112,7 +112,20 @@ const statusOf = (run, isVisitor) => {
         unanswered: run.unanswered,
         caller: { user: run.caller.user, object: run.caller.object }
       }
-  return { state, progress, result, ...errors, ...own, version, steps, startedAt, updatedAt, endedAt }
+  const cancelling = run.cancellation !== undefined && !hasEnded(run) && { isCancelling: true }
+  return {
+    state,
+    ...cancelling,
+    progress,
+    result,
+    ...errors,
+    ...own,
+    version,
+    steps,
+    startedAt,
+    updatedAt,
+    endedAt
+  }
 }
 
 /** @param {unknown} value */
@@ -169,7 +182,8 @@ const PUBLIC = {
     if (run.state === 'cancelled') return
     if (run.state === 'completed') refuseEnded(run)
     run.cancellation ??= shortened(`the run was cancelled${reason ? `: ${reason}` : ''}`)
-    if (hasEnded(run)) return endRun(run)
+    // A failed run runs no cleanup, so its error stays in the status. Earlier rules drop it.
+    if (hasEnded(run)) return endRun(run, { state: 'cancelled', error: rules < 3 ? undefined : run.error })
     if (isForced) return abandon(run)
     if (isCleaningUp) return abandonSoon(run)
     run.cancelledAt = Date.now()

@@ -7,10 +7,11 @@
 /** @import { Cancel, Outcome } from './formats.js' */
 /** @import { Turn } from './inputs.js' */
 /** @import { PendingStep } from './steps.js' */
+/** @import { Timeout } from './timers.js' */
 
 /** @typedef {{ isCleanup: boolean, isOver: boolean }} Context of the code that asks for a step. Code that `isOver` follows `comet.restart()` */
 
-/** @typedef {{ run(task: () => unknown): unknown, isCleanup?: boolean, isHurried?: boolean }} TimerContext a hurried timer has no delay */
+/** @typedef {{ run(task: () => unknown, timer: Timeout): unknown, isCleanup?: boolean, isHurried?: boolean }} TimerContext a hurried timer has no delay */
 
 /**
  * Begins a sleep or a `receive`, whose promise is of this type.
@@ -24,11 +25,13 @@
  * @property {() => TimerContext} timerContext for the callback of a timer that this code sets
  * @property {(task: () => unknown) => unknown} apart runs a task that is no part of the code that is running
  * @property {(step: PendingStep, context: never) => boolean} admit false if the step is held back. Throws if it is refused
+ * @property {() => void} [admitRestart] throws if it is refused
  * @property {(begin: BeginWait) => Promise<unknown>} wait
  * @property {(step: PendingStep, outcome: Outcome) => void} [noteOutcome]
+ * @property {(messages: string[]) => void} [noteRejections] those that nothing has handled, after each entry
  * @property {(end: End, called?: Promise<unknown>) => void} end the function has ended or restarted, or a callback has thrown
  * @property {(entry: Cancel, turn: Turn) => void} cancel
- * @property {() => void} [afterTurn]
+ * @property {() => (() => void) | void} [afterTurn] may return the task of a further turn
  * @property {(turn: Turn) => void} [afterInput] before signals are delivered
  * @property {(turn: Turn) => void} [whenStuck]
  * @property {(key: string, task: () => Promise<unknown>) => Promise<unknown>} [uninterrupted] see `series` in steps.js

@@ -13,7 +13,7 @@ import { catchUp } from './replay.js'
 import { currentProgress } from './reports.js'
 import { isAttended, pending, unsent } from './steps.js'
 import { earliestDue } from './timers.js'
-import { failureOfCleanup, undone } from './undone.js'
+import { failureOfCleanup, noteAbandoned, requestsInFlight, undone } from './undone.js'
 import { coded, errorOf, real, shortened } from './values.js'
 import { signals } from './waits.js'
 
@@ -76,7 +76,13 @@ const restart = (run, args) => {
   appendStart(run, args)
   for (const { type, name, value, caller } of signals) append(run, { type, name, value, caller })
   // The next event gives the run the latest code (packages/objects/src/events/runs.ts), and a fresh heap.
-  Object.assign(run, { state: 'running', isRestarting: true, isBehind: true, due: undefined })
+  Object.assign(run, {
+    state: 'running',
+    isRestarting: true,
+    isBehind: true,
+    due: undefined,
+    inFlight: undefined
+  })
   real.dropCached('run')
   wake(run, run.restartedAt)
 }
@@ -112,7 +118,16 @@ const linger = (run, endedAt) => {
 }
 
 /** @type {(keyof Run)[]} */
-const WHILE_LIVE = ['wakeAt', 'due', 'isBehind', 'isRestarting', 'warmUntil', 'waitsFor', 'abandonAt']
+const WHILE_LIVE = [
+  'wakeAt',
+  'due',
+  'isBehind',
+  'isRestarting',
+  'warmUntil',
+  'waitsFor',
+  'inFlight',
+  'abandonAt'
+]
 
 /** @param {Run} run @param {Pick<Run, 'state' | 'result' | 'error'>} [ending] of a cancelled run: how its cleanup has ended */
 export const endRun = (run, ending) => {
@@ -132,6 +147,7 @@ export const endRun = (run, ending) => {
 export const abandon = (run) => {
   const error = { code: 'CLEANUP_ABANDONED', message: 'the run was ended before its cleanup had finished' }
   log(`${error.code}: ${error.message}`)
+  noteAbandoned(run)
   endRun(run, { state: 'cancelled', error })
 }
 
@@ -146,6 +162,8 @@ export const abandonSoon = (run) => {
 const rest = (run) => {
   const waits = [...pending.values()].filter(isAttended)
   run.waitsFor = waits.slice(0, 8).map(({ kind, name, until }) => ({ kind, name: shortened(name), until }))
+  if (rules >= 3 && waits.length === 0 && run.due !== undefined)
+    run.waitsFor = [{ kind: 'sleep', name: '', until: run.due }]
   const warmUntil = Date.now() + WARM.ms
   const mayContinueSoon = (run.due ?? NEVER) < warmUntil || waits.some(({ kind }) => kind !== 'sleep')
   if (mayContinueSoon && run.entries - run.first > WARM.entries) run.warmUntil = warmUntil
@@ -179,6 +197,7 @@ const execute = (run, fresh) => {
   run.isBehind = hasMore || undefined
   run.due = end ? undefined : earliestDue()
   run.waitsFor = []
+  run.inFlight = count > 0 ? requestsInFlight(run) : undefined
   if (run.state === 'waiting') rest(run)
   schedule(run)
 }

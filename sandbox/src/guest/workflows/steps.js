@@ -33,6 +33,7 @@ import { coded, measure, real } from './values.js'
  * @property {(outcome: Outcome) => void} take gets each outcome, until one lacks `more`
  * @property {number} retries by an operator
  * @property {boolean} isCleanup whether it continues after a cancellation
+ * @property {boolean} [isStray] see cleanups.js
  * @property {CleanupWait} [wait] under the rules of 0.4.0: of a sleep or a `receive` that cleanup has begun
  * @property {PendingStep} [repeated] under these rules: the interrupted request that it repeats
  * @property {boolean} [isResolved] of an interrupted request: whether its repetition has got a response
@@ -45,7 +46,7 @@ import { coded, measure, real } from './values.js'
 /** @typedef {Description & Progress} PendingStep */
 
 const PENDING_STEPS = 5_000
-const NAME_CHARACTERS = 120
+export const NAME_CHARACTERS = 120
 
 export const NativePromise = Promise
 export const { then } = Promise.prototype

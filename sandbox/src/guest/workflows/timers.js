@@ -1,16 +1,24 @@
 // `setTimeout` and its relatives for a workflow's function. They run on the journal's clock. The instance has one real timer for all of them.
 /** @import { Turn } from './inputs.js' */
-import { failure } from '../host.js'
+import { failure, rules } from '../host.js'
 import { needRunning, now } from './execution.js'
 import { policy } from './policy.js'
 
-/** @typedef {{ due: number, fire(): void, every: number | undefined, isCleanup: boolean }} Timeout under the rules of 0.4.0, a cancelled run waits for those of cleanup */
+/**
+ * @typedef {object} Timeout
+ * @property {number} due
+ * @property {(timer: Timeout) => void} fire
+ * @property {number | undefined} every
+ * @property {boolean} isCleanup whether a cancelled run waits for it. Under the rules of 0.4.0, no interval is
+ * @property {boolean} [isStray] see cleanups.js
+ * @property {boolean} [isUnreferenced] of `AbortSignal.timeout`, for which no run waits, as in Node.js
+ */
 
 /** By their ids. @type {Map<number, Timeout>} */
 export const timers = new Map()
-let lastTimer = 0
+export let lastTimer = 0
 
-/** @param {number} ms @param {() => void} fire @param {number} [every] */
+/** @param {number} ms @param {Timeout['fire']} fire @param {number} [every] */
 export const addTimer = (ms, fire, every, isCleanup = false) => {
   timers.set(++lastTimer, { due: now + ms, fire, every, isCleanup })
   return lastTimer
@@ -24,9 +32,10 @@ const timerOf =
     if (typeof task !== 'function') throw new TypeError(`${what}() needs a function`)
     const delay = Math.max(isRepeated ? 1 : 0, Number.isFinite(+ms) ? Math.ceil(+ms) : 0)
     const { run, isCleanup, isHurried } = policy.timerContext()
-    const fire = () => run(() => task(...args))
+    /** @param {Timeout} timer */
+    const fire = (timer) => run(() => task(...args), timer)
     return isRepeated
-      ? addTimer(delay, fire, delay)
+      ? addTimer(delay, fire, delay, rules >= 3 && isCleanup)
       : addTimer(isHurried ? 0 : delay, fire, undefined, isCleanup)
   }
 
@@ -39,7 +48,7 @@ AbortSignal.timeout = (ms) => {
   const controller = new AbortController()
   const abort = () => controller.abort(failure('TimeoutError', 'The operation was aborted due to timeout'))
   // Nothing clears this timer, so cleanup would seem to wait for it.
-  policy.apart(() => setTimeout(abort, ms))
+  policy.apart(() => Object.assign(Object(timers.get(setTimeout(abort, ms))), { isUnreferenced: true }))
   return controller.signal
 }
 
@@ -56,7 +65,7 @@ export const fireTimers = (until, turn, isChosen = () => true) => {
       if (!timers.has(id)) return
       if (timer.every) timer.due = now + timer.every
       else timers.delete(id)
-      timer.fire()
+      timer.fire(timer)
     })
 }
 

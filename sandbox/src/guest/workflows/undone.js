@@ -2,6 +2,7 @@
 /** @import { Outcome, Run } from './formats.js' */
 /** @import { PendingStep } from './steps.js' */
 import { cancelled, execution } from './execution.js'
+import { NAME_CHARACTERS, pending } from './steps.js'
 import { coded, isOwnCancellation, shortened, wraps } from './values.js'
 
 const LISTED = 8
@@ -17,6 +18,14 @@ const unanswered = new Map()
 
 /** The error of the latest step, if the code had caught the cancellation before, and that step was refused too. @type {Error | undefined} */
 let lateRefusal
+
+/** The first failure of a cleanup that counts only if the run ends as cancelled. @type {{ thrown: unknown } | undefined} */
+let failedCleanup
+
+/** @param {unknown} thrown */
+export const noteFailedCleanup = (thrown) => {
+  failedCleanup ??= { thrown }
+}
 
 /** @param {PendingStep} step */
 export const noteRefused = (step) => {
@@ -42,7 +51,7 @@ export const noteInterrupted = (step) => {
   const wasSent =
     step.isCleanup ||
     step.id <= execution.sentBeforeCancellation ||
-    step.id > execution.lastStepBeforeCancellation
+    (step.id > execution.lastStepBeforeCancellation && !step.isStray)
   if (!execution.cancellation || step.hasOutcome) return
   if (!wasSent) noteRefused(step)
   else if (step.abort) unanswered.set(step.digest, step)
@@ -63,9 +72,27 @@ const listOf = (steps) =>
 /** @returns {Pick<Run, 'refused' | 'unanswered'>} */
 export const undone = () => ({ refused: listOf(refused), unanswered: listOf(unanswered) })
 
+/** The first few requests without a response, with short names, because each event stores them. @param {Run} run @returns {Run['inFlight']} */
+export const requestsInFlight = ({ sent }) => {
+  const steps = pending.values().filter(({ id, abort, hasOutcome }) => id <= sent && abort && !hasOutcome)
+  const listed = [...steps.take(LISTED)].map(({ kind, name }) => ({
+    kind,
+    name: name.slice(0, NAME_CHARACTERS).toWellFormed()
+  }))
+  return listed.length === 0 ? undefined : listed
+}
+
+/** The run ends without its function, so the requests in flight get no response. @param {Run} run */
+export const noteAbandoned = (run) => {
+  if (run.inFlight === undefined) return
+  const earlier = run.unanswered?.filter(({ name }) => !run.inFlight?.some((step) => step.name === name))
+  run.unanswered = [...(earlier ?? []), ...run.inFlight].slice(0, LISTED)
+}
+
 /** Why a cancelled function that has ended in this way has not cleaned up, if that is so. @param {{ thrown?: unknown }} end */
 export const failureOfCleanup = (end) => {
   if ('thrown' in end && !isOwnCancellation(end.thrown)) return { thrown: end.thrown }
+  if (failedCleanup) return failedCleanup
   if (lateRefusal && wraps(end.thrown, (error) => error === lateRefusal)) {
     const message = 'the code has caught the cancellation, and has ended at a further step, which was refused'
     return { thrown: Object.assign(coded('CLEANUP_ABANDONED', message), { stack: lateRefusal.stack }) }

@@ -39,6 +39,8 @@ const wait = (describe, options) =>
     /** @type {PendingStep | undefined} */
     let begun
     const checked = () => {
+      if (signal != null && typeof signal.throwIfAborted !== 'function')
+        throw new TypeError('the option signal of a wait is an AbortSignal, such as controller.signal')
       signal?.throwIfAborted()
       return describe()
     }

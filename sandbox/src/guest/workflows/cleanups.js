@@ -1,0 +1,213 @@
+// `comet.cleanup` under `rules = '0.5'`: when a cleanup begins, which code belongs to it, and when it is over (declared-rules.js).
+//
+//   deferred ──► running ──► leftovers ──► over
+//
+// A cleanup is deferred while earlier steps are in flight. Its leftovers are the steps and timers that its task has not awaited.
+// A package's queue begins its next task from the end of the one before, so that task looks like a leftover of the cleanup's last turn.
+// Such strays are therefore no cleanup. This holds only if no other cleanup runs, because the queued task may be that cleanup's.
+/** @import { TimerContext } from './policy.js' */
+/** @import { PendingStep } from './steps.js' */
+/** @import { Timeout } from './timers.js' */
+import { host, log } from '../host.js'
+import { execution, needRunning } from './execution.js'
+import { drop, holdBack, NativePromise, pending, series, then, throwHeld } from './steps.js'
+import { lastTimer, timers } from './timers.js'
+import { noteFailedCleanup } from './undone.js'
+import { coded, isOwnCancellation } from './values.js'
+
+/** `after` is the latest step of the turn in which the cleanup was asked for. @type {{ begin(): void, after?: number }[]} */
+const deferred = []
+let running = 0
+
+/** Whether the host may have jobs that it counts as cleanup. */
+let hasContext = false
+/** Whether a cleanup runs, or had leftovers after the last turn. Otherwise no code is cleanup. */
+let isOpen = false
+let wasOpenInEntry = false
+
+/** Tasks that each get a turn of their own, straight after this one. @type {(() => void)[]} */
+const nextTurns = []
+
+const newTurn = () => ({
+  stepsBefore: execution.lastStep,
+  timersBefore: lastTimer,
+  hasBegun: false,
+  hasEnded: false,
+  /** Whether other code has called `fetch`, whose step begins some promise jobs later. */
+  hasRequest: false,
+  isOfStray: false
+})
+let turn = newTurn()
+
+/** The host passes this on to the promise jobs that the task leads to (../../machine/cleanup-context.ts). @type {(isCleanup: boolean, task: () => unknown) => unknown} */
+const runAs = (isCleanup, task) => {
+  const outer = host('cleanup', isCleanup)
+  try {
+    return task()
+  } finally {
+    host('cleanup', outer)
+  }
+}
+
+export const isInCleanup = () => {
+  if (isOpen) return host('cleanup')
+  // A job of a cleanup that is over must not pass its context on, or the next cleanup would adopt it.
+  if (hasContext) host('cleanup', false)
+  return false
+}
+
+export const isInRunningCleanup = () => running > 0 && isInCleanup()
+
+export const hasCleanups = () => running + deferred.length > 0
+
+export const isSettling = () => series.size > 0 || pending.values().some(({ isCleanup }) => !isCleanup)
+
+/** The oldest call or request outside of cleanup that has no response. Waits and streamed bodies may take days, so they do not count. */
+const oldestInFlight = () => {
+  const step = pending
+    .values()
+    .find(({ isCleanup, isWait, hasOutcome }) => !isCleanup && !isWait && !hasOutcome)
+  let oldest = step?.id ?? Number.POSITIVE_INFINITY
+  for (const first of series.values()) oldest = Math.min(oldest, first ?? oldest)
+  return oldest
+}
+
+const hasToWait = () =>
+  execution.cancellation
+    ? !execution.isCancellationThrown && isSettling()
+    : deferred.length > 0 || turn.hasRequest || oldestInFlight() <= execution.lastStep
+
+export const noteRequest = () => {
+  turn.hasRequest = true
+}
+
+/** @param {string} message */
+const abandoned = (message, stack = '') => Object.assign(coded('CLEANUP_ABANDONED', message), { stack })
+
+/** @param {unknown} thrown by a cleanup */
+const noteThrown = (thrown) => {
+  if (!execution.cancellation) return noteFailedCleanup(thrown)
+  const message =
+    'a cleanup has ended with RUN_CANCELLED; it has used a comet.signal, a wait or a queue from outside of comet.cleanup'
+  execution.hiddenFailure ??= {
+    thrown: isOwnCancellation(thrown) ? abandoned(message, Object(thrown).stack) : thrown
+  }
+}
+
+/** The cancellation refuses this step. @param {PendingStep} step */
+export const noteIfStray = (step) => {
+  if (!step.isStray && !turn.isOfStray) return
+  execution.isCutShort = true
+  const label = `${step.kind} ${step.name}`.trim()
+  noteFailedCleanup(
+    abandoned(`${label} was refused, because it was begun at the end of a cleanup, which has not awaited it`)
+  )
+}
+
+/** @param {string[]} messages of the promises that were rejected in this entry, and that nothing has handled */
+export const noteRejections = ([message]) => {
+  if (wasOpenInEntry && message !== undefined)
+    noteFailedCleanup(
+      abandoned(`during a cleanup, nothing has awaited a promise, which was rejected with "${message}"`)
+    )
+  wasOpenInEntry = false
+}
+
+/** @param {unknown} task */
+export const cleanup = (task) =>
+  new NativePromise((resolve, reject) => {
+    needRunning('comet.cleanup()')
+    if (typeof task !== 'function') throw new TypeError('comet.cleanup() needs a function')
+    // The outer cleanup may handle the error of an inner one.
+    const isNested = isInRunningCleanup()
+    /** @param {() => void} settle */
+    const end = (settle) => {
+      turn.hasEnded = true
+      // The caller's next cleanup would hide the strays of this one.
+      if (--running === 0 && !turn.hasBegun) nextTurns.push(settle)
+      else settle()
+    }
+    /** @param {unknown} thrown */
+    const fail = (thrown) => {
+      if (!isNested) noteThrown(thrown)
+      end(() => reject(thrown))
+    }
+    /** @param {unknown} result */
+    const succeed = (result) => end(() => resolve(result))
+    const begin = () => {
+      running++
+      hasContext = isOpen = turn.hasBegun = true
+      runAs(true, () => then.call(new NativePromise((adopt) => adopt(task())), succeed, fail))
+    }
+    execution.hasCleanedUp = execution.cancellation !== undefined
+    if (!isNested && hasToWait()) deferred.push({ begin })
+    else begin()
+  })
+
+export const beginDeferred = (count = deferred.length) => {
+  for (const { begin } of deferred.splice(0, count)) begin()
+}
+
+/** @returns {TimerContext} */
+export const timerContext = () => ({
+  isCleanup: isInCleanup(),
+  run(task, { isCleanup, isStray }) {
+    turn.isOfStray = isStray === true
+    return isCleanup ? runAs(true, task) : task()
+  }
+})
+
+const dismissStrays = () => {
+  const stray = { isCleanup: false, isStray: true }
+  for (const [id, timer] of timers) if (id > turn.timersBefore && timer.isCleanup) Object.assign(timer, stray)
+  const steps = [...pending.values()].filter(({ id, isCleanup }) => id > turn.stepsBefore && isCleanup)
+  for (const step of steps) Object.assign(step, stray)
+  if (!execution.cancellation || steps.length === 0) return
+  for (const step of steps) {
+    noteIfStray(step)
+    drop(step)
+    holdBack(step)
+  }
+  if (execution.isCancellationThrown) nextTurns.unshift(throwHeld)
+}
+
+/** @returns {(PendingStep | Timeout)[]} strays too */
+const leftovers = () =>
+  hasContext
+    ? [...pending.values(), ...timers.values().filter(({ isUnreferenced }) => !isUnreferenced)].filter(
+        ({ isCleanup, isStray }) => isCleanup || isStray
+      )
+    : []
+
+/** @param {PendingStep | Timeout} left */
+const isEndless = (left) =>
+  'kind' in left ? left.kind === 'receive' && left.until === undefined : left.every !== undefined
+
+/** Returns the task of the next turn, if one has to follow at once. */
+export const continueCleanups = () => {
+  wasOpenInEntry ||= isOpen
+  if (isOpen && running === 0) {
+    if (turn.hasEnded && !turn.hasBegun) dismissStrays()
+    isOpen = leftovers().some(({ isCleanup }) => isCleanup)
+  }
+  turn = newTurn()
+  for (let at = deferred.length - 1; at >= 0 && deferred[at].after === undefined; at--)
+    deferred[at].after = execution.lastStep
+  if (nextTurns.length > 0 || deferred.length === 0 || execution.cancellation) return nextTurns.shift()
+  const oldest = oldestInFlight()
+  const ready = deferred.findLastIndex(({ after = 0 }) => after < oldest) + 1
+  return ready > 0 ? () => beginDeferred(ready) : undefined
+}
+
+/** Whether the run may end. It waits for the leftovers that end by themselves, and reports the others. */
+export const haveCleanupsEnded = () => {
+  if (hasCleanups()) return false
+  const left = leftovers()
+  if (!left.every(isEndless)) return false
+  if (left.length === 0) return true
+  const message =
+    'a cleanup has left an interval, or a comet.receive without a timeout, which ends with the run'
+  log(message)
+  noteFailedCleanup(abandoned(message))
+  return true
+}
