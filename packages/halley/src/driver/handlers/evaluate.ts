@@ -487,22 +487,21 @@ function eventOf(
   return translated
 }
 
-/** The other fields are for the nodes. */
-const SHOWN_OF_CALLER: ReadonlySet<string> = new Set<keyof Caller>([
-  'id',
-  'address',
-  'coordinates',
-  'object',
-  'capability',
-  'user',
-  'request',
-  'watching',
-  'connection'
+/** These fields are for the nodes. */
+const HIDDEN_OF_CALLER: ReadonlySet<string> = new Set<keyof Caller>([
+  'depth',
+  'proof',
+  'attempt',
+  'login',
+  'quorum',
+  'declined',
+  'isInDoubt',
+  'unknownFields'
 ])
 
 function shownOf(caller: Caller): Mutable<NonNullable<SandboxEvent['caller']>> {
   const shown: Record<string, unknown> = {}
-  for (const name in caller) if (SHOWN_OF_CALLER.has(name)) shown[name] = caller[name as keyof Caller]
+  for (const name in caller) if (!HIDDEN_OF_CALLER.has(name)) shown[name] = caller[name as keyof Caller]
   return shown as unknown as Caller
 }
 
