@@ -55,7 +55,7 @@ export class Clock {
 
   /** The world's time at which the monotonic clock has reached `at`. It is rounded up, so that nothing happens too early. */
   worldTimeOf(at: Millis): Millis {
-    return (at - STEADY_MS) / (1 + this.#options.drift) + this.#suspendedMs + 0.01
+    return (Math.ceil(at) - STEADY_MS) / (1 + this.#options.drift) + this.#suspendedMs + 0.01
   }
 }
 
