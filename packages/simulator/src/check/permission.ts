@@ -24,18 +24,19 @@ export const permission: Checker = ({ only, byCall }, plan) => {
     violations.push({ check: 'permission', message, at })
   /** Requests that were handed to a coordinator, by `node message`. */
   const handed = new Map<string, ClientRequest>()
-  /** Requests for which a coordinator has asked for permission, by `node coordinator message`. */
-  const wanted = new Map<string, ClientRequest>()
+  /** The keys in `handed` of the requests for which a coordinator has asked for permission, by `node coordinator message`. */
+  const wanted = new Map<string, string>()
+  /** The keys of those that were declined. A paused node receives that answer before it has granted the permission. */
+  const declined = new Set<string>()
   /** The coordinator that has permission. */
   const granted = new Map<ClientRequest, NodeId>()
   for (const event of only('received', 'sent')) {
-    if (event.type === 'received' && event.message.type === 'confirm') {
-      const request = handed.get(`${event.node} ${event.message.request}`)
-      if (request !== undefined) wanted.set(`${event.node} ${event.from} ${event.message.id}`, request)
-    }
+    if (event.type === 'received' && event.message.type === 'confirm')
+      wanted.set(`${event.node} ${event.from} ${event.message.id}`, `${event.node} ${event.message.request}`)
     if (event.type === 'received' && event.message.type === 'response' && !event.message.response.ok) {
       const request = handed.get(`${event.node} ${event.message.id}`)
       const isDeclined = event.message.response.failure.details?.declined !== undefined
+      if (isDeclined) declined.add(`${event.node} ${event.message.id}`)
       if (request !== undefined && isDeclined && granted.get(request) === event.from) granted.delete(request)
     }
     if (event.type !== 'sent') continue
@@ -46,10 +47,11 @@ export const permission: Checker = ({ only, byCall }, plan) => {
       if (other !== undefined)
         report(`${node} asks ${to} to ${message.request.op}, although ${other} has permission to write`, at)
     } else if (message.type === 'confirmed') {
-      const request = wanted.get(`${node} ${to} ${message.id}`)
+      const key = wanted.get(`${node} ${to} ${message.id}`) ?? ''
+      const request = handed.get(key)
       const other = request === undefined ? undefined : granted.get(request)
       if (other !== undefined) report(`${node} gives ${to} permission to write, although ${other} has it`, at)
-      if (request !== undefined) granted.set(request, to)
+      if (request !== undefined && !declined.has(key)) granted.set(request, to)
     }
   }
   for (const attempts of Map.groupBy(byCall.values(), ({ id, call }) => id ?? call).values())
