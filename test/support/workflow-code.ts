@@ -23,7 +23,8 @@ export default async function approve(euros: number) {
   await ledger.add('paid')
   return { by, euros }
 }
-${more}`
+${more}
+export const rules = '0.5'`
 }
 
 export type Approve = (euros: number) => Promise<{ by: string; euros: number }>
