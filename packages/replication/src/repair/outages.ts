@@ -185,15 +185,17 @@ export class Outages {
 
   /** Whether an object under this key may exist at nodes that are missing. */
   doubts(key: Key): boolean {
-    const { n, w } = this.#init.options.quorum
+    const { n } = this.#init.options.quorum
     const listOf = ({ homes }: View): Word[] =>
       nearestTo(positionOf(key).high, [...homes.keys()], (word) => word)
     const restart = this.#isRestarting ? this.#restart : undefined
     const near = restart === undefined ? [] : listOf(restart).slice(0, REPLICAS)
-    if (near.filter((word) => restart?.homes.get(word) === 'missing').length >= w) return true
+    if (near.filter((word) => restart?.homes.get(word) === 'missing').length >= this.#enoughMissing)
+      return true
     return this.#views.some((view) => {
       const isMissing = (word: Word): boolean => view.homes.get(word) === 'missing'
-      if (this.#isWary(view) && listOf(view).slice(0, n).filter(isMissing).length >= w) return true
+      if (this.#isWary(view) && listOf(view).slice(0, n).filter(isMissing).length >= this.#enoughMissing)
+        return true
       if (!this.#isOutage(view)) return false
       const list = listOf(view)
       const machine = this.#machines.get(list[0] as Word)
@@ -301,11 +303,17 @@ export class Outages {
     return view.missing.size >= quorum.n && this.#ageOf(view) < outageMs
   }
 
+  /** How many missing nodes may have taken a write since this one stopped. With R + W <= N, the operator has accepted that reads miss writes. */
+  get #enoughMissing(): number {
+    const { n, r, w } = this.#init.options.quorum
+    return r + w > n ? w : n
+  }
+
   #isWary(view: View): boolean {
     const { now, options } = this.#init
     const isRecent =
       now() < (view.waryUntil ?? Number.NEGATIVE_INFINITY) && this.#ageOf(view) < options.outageMs
-    return isRecent && view.missing.size >= options.quorum.w
+    return isRecent && view.missing.size >= this.#enoughMissing
   }
 
   /** Whether the view may put some key in doubt. */
@@ -314,10 +322,10 @@ export class Outages {
   }
 
   get #isRestarting(): boolean {
-    const { quorum, outageMs } = this.#init.options
+    const { outageMs } = this.#init.options
     const view = this.#restart
     if (view === undefined) return false
-    if (view.missing.size < quorum.w || this.#ageOf(view) >= Math.min(RESTART_MS, outageMs))
+    if (view.missing.size < this.#enoughMissing || this.#ageOf(view) >= Math.min(RESTART_MS, outageMs))
       this.#restart = undefined
     return this.#restart !== undefined
   }
