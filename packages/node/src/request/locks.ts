@@ -59,6 +59,7 @@ interface Lock {
 /** The locks that a turn holds, or waits for. */
 interface Held {
   readonly key: Key
+  readonly need: Need | undefined
   loan?: { readonly from: NodeId; readonly id: MessageId }
   /** With conditions: the turn must not begin its write later, because the lender is about to take its lock back. */
   writesUntil?: Millis
@@ -82,7 +83,7 @@ export class Locks {
   readonly #init: LocksInit
   readonly #locks = new TransitMap<Key, Lock>()
   readonly #turns = new TransitMap<number, Held>()
-  readonly #returnedAt = new LruMap<Key, Millis>(LENT_KEYS)
+  readonly #returned = new LruMap<Key, { readonly at: Millis; firstTurn?: number }>(LENT_KEYS)
   readonly #checks = new Deadlines<Lock>()
 
   constructor(init: LocksInit) {
@@ -94,7 +95,7 @@ export class Locks {
   /** `release` has to follow. @param done gets the node that has to decide instead, if that one lends no lock */
   acquire(turn: number, key: Key, need: Need | undefined, done: (decider?: NodeId) => void): void {
     const { self, replication, now } = this.#init
-    const held: Held = { key }
+    const held: Held = { key, need }
     this.#turns.set(turn, held)
     const takeOwn = (): void => this.#claim(key, { node: self, id: turn, granted: done })
     if (need === undefined) return takeOwn()
@@ -117,13 +118,19 @@ export class Locks {
     return true
   }
 
-  /** Whether another node may have coordinated the key just before the turn. Its write need not be in this node's copy yet. */
+  /**
+   * Whether the turn has to read all homes, because another node may have coordinated the key just before it. That node's write need not be
+   * in this node's copy yet. Without conditions only the first turn does: such reads are slow, and on a busy key they would cause more loans.
+   */
   followsAnother(turn: number): boolean {
     const held = this.#turns.get(turn)
     if (held === undefined) return false
+    if (held.loan !== undefined) return true
     const { now, options } = this.#init
-    const returnedAt = this.#returnedAt.get(held.key) ?? Number.NEGATIVE_INFINITY
-    return held.loan !== undefined || now() - returnedAt < options.requestTimeoutMs
+    const returned = this.#returned.get(held.key)
+    if (returned === undefined || now() - returned.at >= options.requestTimeoutMs) return false
+    returned.firstTurn ??= turn
+    return returned.firstTurn === turn || held.need === 'conditions'
   }
 
   release(turn: number): void {
@@ -248,7 +255,7 @@ export class Locks {
   /** The node that has waited longest gets the lock, for all its claims. */
   #pass(lock: Lock): void {
     const { key, waiting } = lock
-    if (lock.holder !== this.#init.self) this.#returnedAt.set(key, this.#init.now())
+    if (lock.holder !== this.#init.self) this.#returned.set(key, { at: this.#init.now() })
     const next = waiting[0]?.node
     if (next === undefined) return void this.#locks.delete(key)
     lock.holder = next
