@@ -32,7 +32,8 @@ export function isLimit({ code, details }: Failure): boolean {
 
 /** Whether another node may serve the request. */
 export function isNodesOwn(failure: Failure): boolean {
-  return causeOf(failure) !== undefined || isLimit(failure)
+  // The read has looked for the context's versions at all homes, so the next node would only look again.
+  return (causeOf(failure) !== undefined && failure.code !== 'CONTEXT_AHEAD') || isLimit(failure)
 }
 
 const LIMIT_OPTIONS = [
