@@ -58,7 +58,7 @@ describe('a coordinator that is late', () => {
   for (const request of [GET, { op: 'delete', key: 'k' } as const]) {
     it(`gets one ping, and no other node gets the same ${request.op}`, () => {
       const { node, at, answer } = forwarded(request, ['B', 'C'])
-      assert.deepEqual([at(249), at(250), at(1_200)], [[], ['ping to B'], ['ping to C']])
+      assert.deepEqual([at(249), at(250), at(1_200)], [[], ['ping to B'], []])
       assert.deepEqual(answer('B'), ['answer'])
       assert.equal(node.load.routes, 0)
     })
@@ -72,13 +72,6 @@ describe('a coordinator that is late', () => {
       ['request to C']
     )
     assert.deepEqual([confirm('B'), answer('B'), answer('C')], [['failed to B'], [], ['answer']])
-  })
-
-  it('is passed over together with the other homes that are silent', () => {
-    const { at } = forwarded(GET, ['B', 'C', 'D', 'E'])
-    assert.deepEqual([at(250), at(500)], [['ping to B'], ['ping to C', 'ping to D']])
-    const requests = [...at(1_250), ...at(1_500)].filter((line) => line.startsWith('request'))
-    assert.equal(requests.at(-1), 'request to E')
   })
 
   it('gets no ping once it has permission to write, which is given once', () => {

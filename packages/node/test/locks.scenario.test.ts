@@ -28,24 +28,6 @@ function scenario(text: string): void {
   })
 }
 
-it('two silent lenders are passed over within one second', () => {
-  scenario(`
-    > acquire 1
-      locate k
-    > located k BCA
-      to B: lock 1
-      to B: ping 2
-      to C: ping 3
-    > at 1000
-      silent B
-      silent C
-    > down C
-    > down B
-      to B: unlock 1
-      locked 1
-  `)
-})
-
 it('a turn with conditions does not write once the lender may have taken its lock back', () => {
   scenario(`
     > acquire 1

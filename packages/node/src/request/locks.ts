@@ -144,8 +144,7 @@ export class Locks {
   /** @param earlier the nodes that precede this one in the key's list */
   #borrow(held: Held, earlier: readonly NodeId[], need: Need, done: (decider?: NodeId) => void): void {
     const { replication, options, isDown, lendsLocks, now } = this.#init
-    const up = earlier.filter((node) => !isDown(node))
-    const [lender] = up
+    const lender = earlier.find((node) => !isDown(node))
     if (lender === undefined) return done()
     const passOver = (): void => this.#borrow(held, earlier.slice(earlier.indexOf(lender) + 1), need, done)
     if (!lendsLocks(lender)) {
@@ -170,8 +169,7 @@ export class Locks {
       }
     })
     // The lender may take long to answer. If the ping times out, the lender is suspected, and that ends the wait (Rpcs.silent).
-    // The next lenders are pinged now too, so that slow ones do not take a second each.
-    for (const node of up) this.#ping(node, () => {})
+    this.#ping(lender, () => {})
   }
 
   #giveBack(held: Held): void {
