@@ -183,7 +183,10 @@ export class Node {
         now: () => this.#now,
         emit: (effect) => this.#onStanding(effect)
       })
-    const standings = this.standing ?? TRUSTED_MEMBERS
+    const standings = this.standing ?? {
+      ...TRUSTED_MEMBERS,
+      wasMember: (node: NodeId) => this.membership?.members.some(({ id }) => id === node) === true
+    }
     this.#replication = new Replication({
       standings,
       self,

@@ -24,6 +24,8 @@ export interface Standings {
   mayVanish(node: NodeId): boolean
   /** The same for nodes that fail together. */
   machineOf(node: NodeId): string
+  /** Only in a ring: whether the node is a member, or was one. */
+  wasMember?(node: NodeId): boolean
 }
 
 /** In a ring, an operator has chosen the members. */

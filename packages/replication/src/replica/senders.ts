@@ -208,7 +208,8 @@ export class Senders {
     if (verdict === 'proved') return this.#hasStored(from)
     if (verdict === 'forged' || isWithheld) return false
     if (verdict === 'unguarded') return true
-    if (!list.includes(from) && !standings.leaving.includes(from)) return false
+    // A member that leaves a ring is on no list, and cannot finish before it has handed over.
+    if (!list.includes(from) && !standings.leaving.includes(from)) return standings.wasMember?.(from) === true
     const isEarly = record.siblings.every(({ writtenAt }) => writtenAt < (this.#apartUntil ?? 0))
     return this.#missed.peek(from) !== undefined || (isEarly && record.siblings.length > 0)
   }
