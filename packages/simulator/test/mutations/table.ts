@@ -157,10 +157,11 @@ const REQUESTS: readonly Mutation[] = [
   },
   {
     what: 'changes a signed get on its way',
-    caughtBy: 180,
+    caughtBy: 8,
     file: 'node/src/request/origin.ts',
-    find: "{ via: 'checked' })",
-    replace: "{ via: 'checked', request: { ...request, alone: true } })"
+    find: '(knows === undefined ? {} : { knows })',
+    replace:
+      "(route.caller.proof && request.op === 'get' ? { request: { ...request, alone: true } } : knows && { knows })"
   },
   {
     what: 'never frees the room of a large write',
@@ -254,7 +255,7 @@ const REPLICATION: readonly Mutation[] = [
   },
   {
     what: 'acknowledges a write that the disk refused',
-    caughtBy: 293,
+    caughtBy: 2,
     file: 'replication/src/replica/replica.ts',
     find: 'for (const { writer } of refused) writer.refused(failure)',
     replace: 'for (const { writer, dots } of refused) writer.stored((entry.durable as Copy).record, dots)'
@@ -302,7 +303,7 @@ const REPLICATION: readonly Mutation[] = [
   },
   {
     what: 'drops a hint although a newer copy was kept meanwhile',
-    caughtBy: 180,
+    caughtBy: 5,
     file: 'replication/src/hints/hints.ts',
     find: 'sent === undefined || sent.isOutdated',
     replace: 'sent === undefined'
@@ -436,7 +437,7 @@ const OBJECTS: readonly Mutation[] = [
   },
   {
     what: 'runs two events of an object at a time',
-    caughtBy: 293,
+    caughtBy: 1,
     file: 'objects/src/mailbox.ts',
     find: 'if (inside !== undefined ||',
     replace: 'if (inside === turn ||'
