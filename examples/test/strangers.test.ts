@@ -49,18 +49,18 @@ test('a stranger’s access log is not merged with the real one, even with a for
   assert.deepEqual(await answersTo(''), ['a fake', 'real'])
 })
 
-test('a stranger’s code beside an object sees its local', async (t) => {
-  const { maker, stranger, answersTo } = await splitAfter(t, { code: accessLog, value: { value: 'real' } })
+test('a stranger’s code beside an object does not see its local', async (t) => {
+  const { stranger, answersTo } = await splitAfter(t, { code: accessLog, value: { value: 'real' } })
   await stranger.put('k', { code: 'export default { onGet() { return local.log?.[0].who ?? "nobody" } }' })
   await answersTo('')
-  assert.deepEqual(await answersTo(''), [maker.id, 'real'])
+  assert.deepEqual(await answersTo(''), ['nobody', 'real'])
 })
 
-test('of two versions with different code, a get uses up only one', async (t) => {
+test('of two versions with different code, a get uses up both', async (t) => {
   const { stranger, answersTo } = await splitAfter(t, { code: oneTime, value: { value: 'once' } })
   await stranger.put('k', { code: `${oneTime}// other`, value: { value: 'once' } })
   assert.deepEqual(await answersTo(''), ['once', 'once'])
-  assert.deepEqual(await answersTo(''), [null, 'once'])
+  assert.deepEqual(await answersTo(''), [null, null])
 })
 
 test('with strict, a stranger can make no second version', async (t) => {
