@@ -23,6 +23,8 @@ const released = recordingOf('be430ab1')
 const SOURCE = read('streams.ts').toString()
 const TODAY = await classCode(SOURCE)
 const FIXED = await classCode(SOURCE.replace('boolean = false', 'boolean = true'))
+/** Without this line, a file keeps the rules of the version that it replaces. */
+const NAMED = await classCode(`${SOURCE}\nexport const rules = '0.4'`)
 
 const STANDARD_ORDER = 'read written doubled aborted piped, code 20'
 const STANDARD = [STANDARD_ORDER, STANDARD_ORDER]
@@ -71,6 +73,7 @@ test('runs of 0.3.0 keep their streams after a deploy and a resume, and a new ru
   assert.deepEqual(await finish('waiting'), released.result)
   await run('failed').resume()
   assert.deepEqual(await run('failed').result(), released.result)
+  await deploy(NAMED)
   await run('new').start()
   assert.deepEqual(await finish('new'), STANDARD)
   for (const code of [TODAY, released.code])
@@ -90,7 +93,7 @@ test('runs of 0.4.0 replay, continue and resume with the standard streams', asyn
 
 test('each round of a run has the rules of the code that it restarts with', async (t) => {
   const { deploy, run, send, finish } = await restored(t)
-  await deploy(TODAY)
+  await deploy(NAMED)
   await run('new').start()
   await send('waiting', 'restart')
   await deploy(released.code)
@@ -103,7 +106,7 @@ test('each round of a run has the rules of the code that it restarts with', asyn
 
 test('a run keeps the standard streams if it is resumed with a bundle of 0.3.0', async (t) => {
   const { deploy, run, send } = await restored(t)
-  await deploy(TODAY)
+  await deploy(NAMED)
   await run('new').start()
   await send('new', 'fail')
   await deploy(released.code.replace('IS_FIXED=false', 'IS_FIXED=true'))
