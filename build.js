@@ -9,11 +9,11 @@
 //   lab.js                    the same, but a part of `program`, whose threads and processes it starts
 //   client.js                 the same, and all in one file, so that a web page can load it
 //   packages, sandbox         their modules, in the folders of their sources
-//   program                   all that the command runs, its dependencies included, in few files (packages/cli/bin/cached-bundle.js says why)
+//   program                   all that the command runs, its dependencies included, in few files (packages/tools/cli/bin/cached-bundle.js says why)
 //
 // In a checkout all these entries re-export the sources, so that importing `halley-dht` there runs the current code. npm calls this script
 // (`prepare`) after installing a checkout, and when it builds a package, by `npm pack` or from a git URL. A checkout also gets a Node that
-// can run it and its tests (packages/cli/bin/recent-node.js). `npm test` calls this script too: the checkout may have been installed with
+// can run it and its tests (packages/tools/cli/bin/recent-node.js). `npm test` calls this script too: the checkout may have been installed with
 // `--ignore-scripts`, or may still lack that Node.
 //
 // Plain JavaScript, so that any Node can run it.
@@ -28,47 +28,47 @@ import {
   rmSync,
   writeFileSync
 } from 'node:fs'
-import { dirname, join, posix, sep } from 'node:path'
+import { dirname, join, posix, relative, sep } from 'node:path'
 import process from 'node:process'
 import { fileURLToPath } from 'node:url'
 
 const ROOT = fileURLToPath(new URL('.', import.meta.url))
 const DIST = join(ROOT, 'dist')
 
-const COMMAND = 'packages/cli/bin/halley.js'
+const COMMAND = 'packages/tools/cli/bin/halley.js'
 const ENTRIES = {
-  client: 'packages/client/src/index',
-  index: 'packages/halley/src/index',
-  lab: 'packages/lab/src/library',
-  object: 'packages/aso/src/index',
-  react: 'packages/client/src/react/index',
+  client: 'packages/interfaces/client/src/index',
+  index: 'packages/interfaces/library/src/index',
+  lab: 'packages/measuring/lab/src/library',
+  object: 'packages/dht/aso/src/index',
+  react: 'packages/interfaces/client/src/react/index',
   sandbox: 'sandbox/src/index',
-  steps: 'packages/client/src/steps/caller',
-  'steps-server': 'packages/client/src/steps/server',
-  testing: 'packages/testing/src/index',
-  vite: 'packages/project/src/vite/plugin',
-  yjs: 'packages/client/src/yjs/provider',
-  'yjs-object': 'packages/client/src/yjs/document'
+  steps: 'packages/interfaces/client/src/steps/caller',
+  'steps-server': 'packages/interfaces/client/src/steps/server',
+  testing: 'packages/measuring/testing/src/index',
+  vite: 'packages/tools/project/src/vite/plugin',
+  yjs: 'packages/interfaces/client/src/yjs/provider',
+  'yjs-object': 'packages/interfaces/client/src/yjs/document'
 }
 
 /** What the program reads or starts besides its modules. */
 const FILES = [
   COMMAND,
-  'packages/cli/bin/hang-up.js',
-  'packages/cli/bin/recent-node.js',
-  'packages/cli/template',
+  'packages/tools/cli/bin/hang-up.js',
+  'packages/tools/cli/bin/recent-node.js',
+  'packages/tools/cli/template',
   'sandbox/src/guest',
-  'packages/aso/src/guest',
-  'packages/lab/experiments',
-  'packages/bittorrent/src/feed/feed.aso.js',
-  'packages/bittorrent/src/items/item.aso.js',
-  'packages/bittorrent/src/swarm/swarm.aso.js',
+  'packages/dht/aso/src/guest',
+  'packages/measuring/lab/experiments',
+  'packages/applications/bittorrent/src/feed/feed.aso.js',
+  'packages/applications/bittorrent/src/items/item.aso.js',
+  'packages/applications/bittorrent/src/swarm/swarm.aso.js',
   'examples/greeting/greeting.aso.js',
   'examples/lifetimes/lifetimes.aso.js',
   'examples/self-destruct/self-destruct.aso.js',
   'examples/tracker/tracker.aso.js',
   // The objects and pages of `halley serve`.
-  'packages/servers/src'
+  'packages/applications/servers/src'
 ]
 
 // npm also calls this script in an installed package, when that is linked to or packed again. Its `dist` could not be rebuilt there.
@@ -89,10 +89,10 @@ if (isPacked()) {
   run('node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json')
   // Of the lab, only the types are needed here.
   for (const name of readdirSync(DIST, { recursive: true, encoding: 'utf8' }))
-    if (/^packages.lab.+\.js(?:\.map)?$/.test(name)) rmSync(join(DIST, name))
+    if (/^packages.measuring.lab.+\.js(?:\.map)?$/.test(name)) rmSync(join(DIST, name))
     else if (/\.[jt]s$/.test(name)) importByPath(name.split(sep).join('/'))
   await includeYamux()
-  run('packages/cli/bin/bundle.js', join(DIST, 'program'), DIST)
+  run('packages/tools/cli/bin/bundle.js', join(DIST, 'program'), DIST)
   for (const file of FILES) cpSync(join(ROOT, file), join(DIST, file), { recursive: true, filter: isShipped })
   writeEntries('.', 'js')
   writeFileSync(join(DIST, 'lab.js'), "export * from './program/lab.mjs'\n")
@@ -108,7 +108,7 @@ if (isPacked()) {
  */
 async function includeYamux() {
   const { build } = await import('esbuild')
-  const file = join(DIST, 'packages/network/src/libp2p/muxer.js')
+  const file = join(DIST, 'packages/dht/network/src/libp2p/muxer.js')
   const external = ['@libp2p/interface', '@libp2p/utils', 'uint8arraylist']
   const options = { bundle: true, format: 'esm', platform: 'node', sourcemap: true, sourcesContent: false }
   await build({ ...options, entryPoints: [file], outfile: file, allowOverwrite: true, external })
@@ -138,7 +138,9 @@ function isInstalled() {
 }
 
 async function ensureNode() {
-  const { installNode, isRecent, NEEDED, NEEDED_BY_TESTS } = await import('./packages/cli/bin/recent-node.js')
+  const { installNode, isRecent, NEEDED, NEEDED_BY_TESTS } = await import(
+    './packages/tools/cli/bin/recent-node.js'
+  )
   if (isRecent(process.versions.node, NEEDED_BY_TESTS)) return
   try {
     await installNode()
@@ -185,12 +187,13 @@ function importByPath(file) {
   const text = readFileSync(join(DIST, file), 'utf8')
   const paths = text
     .replace(
-      /(?<=\b(?:from |import |import\()['"])(?:@halley\/)?(\w+)(?:\/(\w+))?(?=['"])/g,
+      /(?<=\b(?:from |import |import\()['"])(?:@halley\/)?([\w-]+)(?:\/(\w+))?(?=['"])/g,
       (name, folder, part) => {
         if (!name.startsWith('@') && folder !== 'halley') return name
         // A class's bundle gets its own version of this module, which the bundler knows by name.
         if (name === '@halley/aso' && /\/(?:yjs|steps)\//.test(file)) return 'halley-dht/object'
-        const home = folder === 'sandbox' ? folder : `packages/${folder}`
+        const linked = join(ROOT, 'node_modules', folder === 'halley' ? folder : `@halley/${folder}`)
+        const home = relative(realpathSync(ROOT), realpathSync(linked)).split(sep).join('/')
         const { exports } = JSON.parse(readFileSync(join(ROOT, home, 'package.json'), 'utf8'))
         const source = posix.join(home, exports[part === undefined ? '.' : `./${part}`] ?? exports)
         return posix.relative(dirname(file), source.replace(/\.ts$/, '.js')).replace(/^(?!\.)/, './')

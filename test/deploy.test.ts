@@ -7,7 +7,7 @@ import { describe, it } from 'node:test'
 import { startGateway } from '@halley/gateway'
 import { validate as validateDockerfile } from 'dockerfile-utils'
 import { createNode } from 'halley'
-import { createProgram } from '../packages/cli/src/program.ts'
+import { createProgram } from '../packages/tools/cli/src/program.ts'
 import { temporaryFolder } from './support/folder.ts'
 import { nonEmpty } from './support/non-empty.ts'
 
@@ -23,7 +23,7 @@ const queries = alerts + dashboard.replaceAll('\\"', '"')
 describe('deploy', () => {
   it('gives all packages the version of the whole', () => {
     const versionOf = (path: string) => JSON.parse(readFileSync(path, 'utf8')).version
-    for (const path of nonEmpty(globSync(join(FOLDER, '../packages/*/package.json'))))
+    for (const path of nonEmpty(globSync(join(FOLDER, '../packages/*/*/package.json'))))
       assert.equal(versionOf(path), versionOf(join(FOLDER, '../package.json')), path)
   })
 

@@ -12,8 +12,8 @@ import { ping } from '@libp2p/ping'
 import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { createLibp2p } from 'libp2p'
-import { keyPosition, nearest, nodePosition } from '../packages/network/src/overlay/nearest.ts'
-import { OVERLAY_DEFAULTS, Overlay } from '../packages/simulator/src/world/network/overlay.ts'
+import { keyPosition, nearest, nodePosition } from '../packages/dht/network/src/overlay/nearest.ts'
+import { OVERLAY_DEFAULTS, Overlay } from '../packages/measuring/simulator/src/world/network/overlay.ts'
 
 const NODES = 12
 /** Smaller than the number of nodes, so that lookups are not trivial. */

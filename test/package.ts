@@ -22,7 +22,7 @@ import { delimiter, dirname, join, relative, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import examples from '../examples/package.json' with { type: 'json' }
 import manifest from '../package.json' with { type: 'json' }
-import template from '../packages/cli/template/app/package.json' with { type: 'json' }
+import template from '../packages/tools/cli/template/app/package.json' with { type: 'json' }
 import { checkLinks } from './architecture/documents.ts'
 import { assertNone } from './architecture/packages.ts'
 import { pageOf, ROOT } from './pages/blocks.ts'
@@ -89,7 +89,7 @@ try {
   if (!isOnlyTarball) checkFromGit(oldest, home, checkout)
   const tarball = pack(recent, checkout)
   checkFromTarball(oldest, home, tarball)
-  const muxer = readFileSync(join(home, INSTALLED, 'dist/packages/network/src/libp2p/muxer.js'), 'utf8')
+  const muxer = readFileSync(join(home, INSTALLED, 'dist/packages/dht/network/src/libp2p/muxer.js'), 'utf8')
   assert.doesNotMatch(muxer, /from ['"]@libp2p\/yamux/, "yamux would use the project's @libp2p/utils")
   checkManual(oldest, home)
   // The optional peers come last, to show that everything above works without them.

@@ -1,10 +1,10 @@
-// Checks out an earlier commit of this repository, so that its nodes can be measured beside the current ones. It shares the installed
-// dependencies, so it needs no installation of its own.
+// Checks out an earlier commit of this repository, so that its nodes can be measured beside the current ones.
 import { spawnSync } from 'node:child_process'
-import { mkdir, mkdtemp, readdir, readlink, rm, symlink } from 'node:fs/promises'
+import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
+import { checkOut as checkOutInto, packageIn } from '../../test/upgrade/checkout.ts'
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 
@@ -25,10 +25,7 @@ export async function checkOut(
   const folder = await mkdtemp(join(tmpdir(), 'halley-bench-checkout-'))
   const remove = () => rm(folder, { recursive: true, force: true })
   try {
-    const archive = join(folder, 'archive.tar')
-    git('archive', `--output=${archive}`, title.split(' ', 1)[0] as string)
-    run('tar', '-xf', archive, '-C', folder)
-    await linkModules(join(ROOT, 'node_modules'), join(folder, 'node_modules'))
+    await checkOutInto(commit, folder)
   } catch (error) {
     await remove()
     throw error
@@ -36,27 +33,13 @@ export async function checkOut(
   return { folder, title, [Symbol.asyncDispose]: remove }
 }
 
-/** Imports a package of a checkout, by default of this one. @param name of its folder in `packages` */
+/** Imports a package of a checkout, by default of this one. */
 export function importPackage<Module>(name: string, checkout = ROOT): Promise<Module> {
-  return import(pathToFileURL(join(checkout, 'packages', name, 'src/index.ts')).href)
-}
-
-// The links to the packages of this repository are relative, so their copies lead to the packages of the other commit.
-async function linkModules(from: string, to: string): Promise<void> {
-  await mkdir(to)
-  for (const entry of await readdir(from, { withFileTypes: true })) {
-    const [here, there] = [join(from, entry.name), join(to, entry.name)]
-    if (entry.name.startsWith('@')) await linkModules(here, there)
-    else await symlink(entry.isSymbolicLink() ? await readlink(here) : here, there)
-  }
+  return import(pathToFileURL(join(packageIn(checkout, name), 'src/index.ts')).href)
 }
 
 function git(...words: readonly string[]): string {
-  return run('git', '-C', ROOT, ...words)
-}
-
-function run(program: string, ...words: readonly string[]): string {
-  const { status, stdout, stderr, error } = spawnSync(program, words, { encoding: 'utf8' })
+  const { status, stdout, stderr, error } = spawnSync('git', words, { cwd: ROOT, encoding: 'utf8' })
   if (error !== undefined) throw error
   if (status !== 0) throw new RangeError(stderr.trim())
   return stdout.trim()

@@ -36,7 +36,10 @@ test('a wrong name or input ends the program before it measures anything', () =>
 test('suites that the lab has taken over name their experiments, which are there', () => {
   assert.match(run('hops=1000').stderr, /^hops is an experiment of the lab: npx halley lab run lookups/)
   for (const name of Object.values(EXPERIMENTS))
-    assert.ok(existsSync(join(import.meta.dirname, `../../packages/lab/experiments/${name}.yaml`)), name)
+    assert.ok(
+      existsSync(join(import.meta.dirname, `../../packages/measuring/lab/experiments/${name}.yaml`)),
+      name
+    )
 })
 
 test('the page on performance and its chart agree with the results; npm run bench -- page renews them', async (t) => {

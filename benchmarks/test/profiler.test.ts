@@ -5,9 +5,9 @@ import { partOf } from '../src/network/profiler.ts'
 
 test('a sample belongs to the part whose function was running', () => {
   const of = (url: string, functionName = 'f') => partOf({ functionName, url })
-  assert.equal(of('file:///x/packages/replication/src/reads.ts'), 'replication')
-  assert.equal(of('file:///x/packages/model/src/wire/reader.ts'), 'encoding of messages and records')
-  assert.equal(of('file:///x/packages/model/src/collections/lru-map.ts'), 'versions, keys, values')
+  assert.equal(of('file:///x/packages/dht/replication/src/reads.ts'), 'replication')
+  assert.equal(of('file:///x/packages/dht/model/src/wire/reader.ts'), 'encoding of messages and records')
+  assert.equal(of('file:///x/packages/dht/model/src/collections/lru-map.ts'), 'versions, keys, values')
   assert.equal(of('file:///x/node_modules/@libp2p/utils/dist/index.js'), 'libp2p')
   assert.equal(of('node:internal/crypto/cipher'), 'encryption')
   assert.equal(of('', 'writeBuffer'), 'writing to sockets')

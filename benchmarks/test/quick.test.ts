@@ -28,7 +28,10 @@ test('an earlier commit runs with the packages of its own, and the dependencies 
     folder = checkout.folder
     assert.match(checkout.title, /^[0-9a-f]{7,} ./)
     const modules = join(realpathSync(folder), 'node_modules')
-    assert.equal(realpathSync(join(modules, 'halley')), join(realpathSync(folder), 'packages/halley'))
+    assert.equal(
+      realpathSync(join(modules, 'halley')),
+      join(realpathSync(folder), 'packages/interfaces/library')
+    )
     assert.equal(realpathSync(join(modules, 'lmdb')), realpathSync('node_modules/lmdb'))
   }
   assert.ok(!existsSync(folder))

@@ -2,7 +2,7 @@
 //
 //   npx node examples/rendezvous/serve.ts --listen HOST:PORT [--data FOLDER] [--bootstrap ADDRESS]... [--copies COUNT]
 //
-// The code is in packages/servers/src/rendezvous.
+// The code is in packages/applications/servers/src/rendezvous.
 import { loadApplication, runAlone } from '@halley/servers'
 
 await runAlone(await loadApplication('rendezvous'))

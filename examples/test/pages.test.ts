@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { readObject } from 'halley-dht/object'
 import type { Page } from 'playwright-core'
-import { running } from '../../packages/cli/test/captured.ts'
-import { NO_BROWSER, servePage, startBrowser } from '../../packages/client/test/browser.ts'
+import { NO_BROWSER, servePage, startBrowser } from '../../packages/interfaces/client/test/browser.ts'
+import { running } from '../../packages/tools/cli/test/captured.ts'
 import { temporaryFolder } from '../../test/support/folder.ts'
 
 /** A node with the tokens that the example's README names. Returns its URL. */

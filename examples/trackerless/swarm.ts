@@ -11,7 +11,7 @@ import { Internet } from './internet.ts'
 import type { World } from './world.ts'
 
 const INFO_HASH = Buffer.alloc(20, 'trackerless')
-const CODE = new URL('../../packages/bittorrent/src/swarm/swarm.aso.js', import.meta.url)
+const CODE = new URL('../../packages/applications/bittorrent/src/swarm/swarm.aso.js', import.meta.url)
 /** Time between the starts of two peers. */
 const ARRIVAL_MS = 50
 

@@ -3,7 +3,7 @@
 //   npx node examples/web-cache/serve.ts --listen HOST:PORT --site NAME=URL... [--dns HOST:PORT] [--megabytes COUNT]
 //     [--purge-seconds COUNT] [--timeout-seconds COUNT] [--data FOLDER] [--bootstrap ADDRESS]... [--copies COUNT]
 //
-// The code is in packages/servers/src/web-cache.
+// The code is in packages/applications/servers/src/web-cache.
 import { loadApplication, runAlone } from '@halley/servers'
 
 await runAlone(await loadApplication('web-cache'))

@@ -45,7 +45,7 @@ describe('the architecture', () => {
       shippedFiles()
         .filter((path) => read(path).includes('setFlagsFromString'))
         .sort(),
-      ['packages/cli/src/node/heap.ts', 'packages/servers/src/archive/application.ts']
+      ['packages/applications/servers/src/archive/application.ts', 'packages/tools/cli/src/node/heap.ts']
     ))
   it('has an index.ts in each package for other packages only', () => assertNone(checkIndexImports(sources)))
   it('has no function of 200 lines', () =>

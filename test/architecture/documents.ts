@@ -25,7 +25,7 @@ const COMMENT = /^\s*(?:\/\/|\/?\*).*| \/\/ .*/
 const FILE = /(?<![\w@./*-])(?:\.\.?\/)*((?:[a-z][a-z\d-]*\/)*[a-z][a-z\d-]*(?:\.test)?\.(?:tsx?|md))\b/g
 
 /**
- * Comments abbreviate paths: `objects/chains.ts` stands for packages/objects/src/chains.ts. So a name counts as existing if some file has that
+ * Comments abbreviate paths: `objects/chains.ts` stands for packages/dht/objects/src/chains.ts. So a name counts as existing if some file has that
  * name, and has the named folders in its path.
  *
  * @param files all paths from the root of the repository

@@ -49,22 +49,22 @@ function isSharedByTests(home: Package, target: string): boolean {
 
 /** The files that are imported by themselves, because the index brings too much: Node.js into a browser, or the bundler or interpreter into a node. */
 export const SUBPATHS: ReadonlyMap<string, string> = new Map([
-  ['@halley/aso/construction', 'packages/aso/src/classes/construction.ts'],
-  ['@halley/aso/remote', 'packages/aso/src/remote.ts'],
-  ['@halley/aso/room', 'packages/aso/src/rooms/handle.ts'],
-  ['@halley/aso/run', 'packages/aso/src/workflows/run.ts'],
-  ['@halley/model/arguments', 'packages/model/src/arguments.ts'],
+  ['@halley/aso/construction', 'packages/dht/aso/src/classes/construction.ts'],
+  ['@halley/aso/remote', 'packages/dht/aso/src/remote.ts'],
+  ['@halley/aso/room', 'packages/dht/aso/src/rooms/handle.ts'],
+  ['@halley/aso/run', 'packages/dht/aso/src/workflows/run.ts'],
+  ['@halley/model/arguments', 'packages/dht/model/src/arguments.ts'],
   // Its short names, such as `text` and `list`, would crowd the index.
-  ['@halley/model/codecs', 'packages/model/src/wire/codecs.ts'],
-  ['@halley/model/entries', 'packages/model/src/entries.ts'],
-  ['@halley/model/recovery', 'packages/model/src/recovery.ts'],
-  ['@halley/model/retries', 'packages/model/src/retries.ts'],
-  ['@halley/model/sessions', 'packages/model/src/sessions.ts'],
-  ['@halley/model/spelling', 'packages/model/src/spelling.ts'],
+  ['@halley/model/codecs', 'packages/dht/model/src/wire/codecs.ts'],
+  ['@halley/model/entries', 'packages/dht/model/src/entries.ts'],
+  ['@halley/model/recovery', 'packages/dht/model/src/recovery.ts'],
+  ['@halley/model/retries', 'packages/dht/model/src/retries.ts'],
+  ['@halley/model/sessions', 'packages/dht/model/src/sessions.ts'],
+  ['@halley/model/spelling', 'packages/dht/model/src/spelling.ts'],
   ['@halley/sandbox/values', 'sandbox/src/values/value.ts'],
-  ['@halley/testing/trial', 'packages/testing/src/trial/index.ts'],
+  ['@halley/testing/trial', 'packages/measuring/testing/src/trial/index.ts'],
   // Not in the index, because that is the public interface, which every new question to a leader would change.
-  ['halley/ordered', 'packages/halley/src/api/ordered.ts']
+  ['halley/ordered', 'packages/interfaces/library/src/api/ordered.ts']
 ])
 
 function packageImport({ home, isTest }: Source, specifier: string): Reason | undefined {

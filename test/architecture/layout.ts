@@ -2,7 +2,7 @@
 import { type Complaint, isRelative, resolve, type Source } from './packages.ts'
 
 const RULE = 'layout'
-const LIBRARY = 'packages/halley/src/'
+const LIBRARY = 'packages/interfaces/library/src/'
 
 /** The library's folders, the lowest first. A file may use types from any folder, but code only from its own level and lower ones. */
 const LEVELS = [['auth'], ['driver', 'health'], ['backup'], ['api'], ['start']]
@@ -14,10 +14,10 @@ const MANUAL = ['start', 'build', 'operate', 'reference', 'more', 'internals']
 
 /** What exists once for each kind of object: the file name, and its folders for always-writable and for ordered objects. */
 const TWINS = [
-  ['receipts.ts', 'packages/node/src/request', 'packages/order/src/objects'],
-  ['sources.ts', 'packages/halley/src/driver/disk', 'packages/order/src/objects'],
-  ['timers.ts', 'packages/objects/src/events', 'packages/order/src/objects'],
-  ['watchers.ts', 'packages/node/src', 'packages/order/src/origin']
+  ['receipts.ts', 'packages/dht/request-path/src/request', 'packages/ordered/order/src/objects'],
+  ['sources.ts', 'packages/interfaces/library/src/driver/disk', 'packages/ordered/order/src/objects'],
+  ['timers.ts', 'packages/dht/objects/src/events', 'packages/ordered/order/src/objects'],
+  ['watchers.ts', 'packages/dht/request-path/src', 'packages/ordered/order/src/origin']
 ] as const
 
 function levelOf(path: string): number {

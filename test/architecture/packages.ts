@@ -13,42 +13,42 @@ export interface Package {
   readonly pure: boolean
 }
 
-function inPackages(name: string, layer: number, pure: boolean): Package {
-  const folder = `packages/${name}`
-  return { name: name === 'halley' ? name : `@halley/${name}`, folder, layer, pure }
+function inPackages(path: `${string}/${string}`, layer: number, pure: boolean): Package {
+  const [, name] = path.split('/')
+  return { name: name === 'library' ? 'halley' : `@halley/${name}`, folder: `packages/${path}`, layer, pure }
 }
 
 /** The lowest layer first. */
 export const PACKAGES: readonly Package[] = [
-  inPackages('model', 1, true),
-  inPackages('clock', 1, false),
-  inPackages('drawing', 1, true),
-  inPackages('replication', 2, true),
-  inPackages('membership', 2, true),
-  inPackages('objects', 2, true),
-  inPackages('order', 2, true),
-  inPackages('node', 3, true),
-  inPackages('network', 4, false),
-  inPackages('storage', 4, false),
+  inPackages('dht/model', 1, true),
+  inPackages('dht/clock', 1, false),
+  inPackages('measuring/drawing', 1, true),
+  inPackages('dht/replication', 2, true),
+  inPackages('dht/membership', 2, true),
+  inPackages('dht/objects', 2, true),
+  inPackages('ordered/order', 2, true),
+  inPackages('dht/request-path', 3, true),
+  inPackages('dht/network', 4, false),
+  inPackages('dht/storage', 4, false),
   { name: '@halley/sandbox', folder: 'sandbox', layer: 4, pure: false },
-  inPackages('aso', 4, false),
-  inPackages('requests', 5, false),
-  inPackages('classes', 6, false),
-  inPackages('halley', 7, false),
-  inPackages('simulator', 7, true),
-  inPackages('lab', 8, false),
-  inPackages('client', 9, false),
-  inPackages('gateway', 9, false),
-  inPackages('bittorrent', 9, false),
-  inPackages('testing', 9, false),
-  inPackages('shell', 9, false),
-  inPackages('servers', 10, false),
-  inPackages('project', 10, false),
-  inPackages('console', 10, false),
-  inPackages('exports', 11, false),
+  inPackages('dht/aso', 4, false),
+  inPackages('dht/local-client', 5, false),
+  inPackages('ordered/classes', 6, false),
+  inPackages('interfaces/library', 7, false),
+  inPackages('measuring/simulator', 7, true),
+  inPackages('measuring/lab', 8, false),
+  inPackages('interfaces/client', 9, false),
+  inPackages('interfaces/gateway', 9, false),
+  inPackages('applications/bittorrent', 9, false),
+  inPackages('measuring/testing', 9, false),
+  inPackages('tools/cli-kit', 9, false),
+  inPackages('applications/servers', 10, false),
+  inPackages('tools/project', 10, false),
+  inPackages('tools/console', 10, false),
+  inPackages('tools/exports', 11, false),
   { name: '@halley/examples', folder: 'examples', layer: 11, pure: false },
   { name: '@halley/benchmarks', folder: 'benchmarks', layer: 11, pure: false },
-  inPackages('cli', 12, false)
+  inPackages('tools/cli', 12, false)
 ]
 
 export interface Source {

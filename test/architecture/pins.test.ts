@@ -4,8 +4,8 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { exists, read, readAllManifests } from './repository.ts'
 
-const NETWORK = 'packages/network/test'
-const STORAGE = 'packages/storage/test'
+const NETWORK = 'packages/dht/network/test'
+const STORAGE = 'packages/dht/storage/test'
 
 /** Each library, with the tests that check what is assumed of it. Run them before you change its version. */
 const PINNED: Readonly<Record<string, readonly string[]>> = {
@@ -15,12 +15,12 @@ const PINNED: Readonly<Record<string, readonly string[]>> = {
     `${NETWORK}/libraries.test.ts`,
     'test/libp2p/plain-peers.test.ts'
   ],
-  '@libp2p/tcp': ['packages/lab/test/local.test.ts'],
+  '@libp2p/tcp': ['packages/measuring/lab/test/local.test.ts'],
   '@libp2p/yamux': [`${NETWORK}/muxer.test.ts`, `${NETWORK}/heartbeats.test.ts`, `${NETWORK}/routes.test.ts`],
   'udx-native': [`${NETWORK}/udp-socket.test.ts`],
   lmdb: [`${STORAGE}/lmdb-internals.test.ts`, `${STORAGE}/full.test.ts`, `${STORAGE}/exclusive.test.ts`],
   'web-streams-polyfill': ['sandbox/test/http.test.ts', 'sandbox/test/streams.test.ts'],
-  'prom-client': ['packages/gateway/test/health.test.ts']
+  'prom-client': ['packages/interfaces/gateway/test/health.test.ts']
 }
 
 const { packages: locked } = JSON.parse(read('package-lock.json'))

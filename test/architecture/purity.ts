@@ -2,7 +2,7 @@
 //
 // 1. Pure packages do none of this. Their results depend on their inputs alone, so the simulator can run them with any time, any randomness
 //    and any order of events. This also holds for the simulator itself, except for its command line.
-// 2. Of the other packages, only packages/clock reads clocks. Elsewhere it is easy to measure an interval with the wall clock, which waits
+// 2. Of the other packages, only packages/dht/clock reads clocks. Elsewhere it is easy to measure an interval with the wall clock, which waits
 //    for hours if the clock is set. Tests, examples and benchmarks are free.
 import { isProperty } from './imports.ts'
 import type { Complaint, Source } from './packages.ts'
@@ -55,10 +55,10 @@ const MODULES: Readonly<Record<string, readonly string[] | 'all'>> = {
 }
 
 /** The command line of the simulator. */
-const STARTERS = /^packages\/simulator\/src\/(main\.ts|cli\/.*)$/
+const STARTERS = /^packages\/measuring\/simulator\/src\/(main\.ts|cli\/.*)$/
 
 /** The codecs of values and of index keys convert dates. They may name the type, but not read the clock with it. */
-const CODECS = /^packages\/model\/src\/(values|indexes)\//
+const CODECS = /^packages\/dht\/model\/src\/(values|indexes)\//
 
 export function checkPurity(sources: readonly Source[]): Complaint[] {
   const held = sources.filter(({ home, isTest, path }) => home.pure && !isTest && !STARTERS.test(path))
@@ -109,10 +109,10 @@ function complain(path: string, line: number, found: string, instead: string): C
 }
 
 /** Folders that may read clocks. The servers use only the public API, which has no clock. */
-const FREE = new Set(['packages/clock', 'packages/servers', 'examples', 'benchmarks'])
+const FREE = new Set(['packages/dht/clock', 'packages/applications/servers', 'examples', 'benchmarks'])
 const CLOCK = "use wallMs() for a time of day and steadyMs() for an interval, from '@halley/clock'"
 
-/** Only packages/clock reads clocks. `new Date(ms)` does not read one. */
+/** Only packages/dht/clock reads clocks. `new Date(ms)` does not read one. */
 export function checkClocks(sources: readonly Source[]): Complaint[] {
   const held = sources.filter(({ home, isTest }) => !isTest && !home.pure && !FREE.has(home.folder))
   return held.flatMap(({ path, tokens }) =>

@@ -27,7 +27,7 @@ export function exists(path: string): boolean {
 export function readAllSources(): Source[] {
   const paths = PACKAGES.flatMap(({ folder }) => find(`${folder}/**/*.{ts,tsx}`))
   // The template of `halley init` is a project of its own.
-  const own = paths.filter((path) => !path.startsWith('packages/cli/template/'))
+  const own = paths.filter((path) => !path.startsWith('packages/tools/cli/template/'))
   return own.flatMap((path) => readSource(path, read(path)) ?? [])
 }
 
@@ -41,7 +41,7 @@ export function programFiles(): string[] {
 export function shippedFiles(): string[] {
   const program = programFiles().filter((path) => !path.startsWith('benchmarks/'))
   const exampleHelpers = find('examples/test/!(*.test).ts')
-  return ['build.js', ...program, ...exampleHelpers, ...find('packages/cli/template/**/*.test.ts')]
+  return ['build.js', ...program, ...exampleHelpers, ...find('packages/tools/cli/template/**/*.test.ts')]
 }
 
 /** The tests in `test/`, which belong to no package. */

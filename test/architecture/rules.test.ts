@@ -96,71 +96,73 @@ describe('layers', () => {
     complaints(checkLayers, { [path]: `import '${specifier}'` }).length
 
   it('imports from lower layers are allowed, from the same or a higher layer not', () => {
-    assert.equal(one('packages/node/src/a.ts', '@halley/objects'), 0)
-    assert.equal(one('packages/model/src/a.ts', '@halley/node'), 1)
-    assert.equal(one('packages/objects/src/a.ts', '@halley/replication'), 1)
-    assert.equal(one('packages/storage/src/a.ts', '@halley/network'), 1)
+    assert.equal(one('packages/dht/request-path/src/a.ts', '@halley/objects'), 0)
+    assert.equal(one('packages/dht/model/src/a.ts', '@halley/request-path'), 1)
+    assert.equal(one('packages/dht/objects/src/a.ts', '@halley/replication'), 1)
+    assert.equal(one('packages/dht/storage/src/a.ts', '@halley/network'), 1)
     assert.equal(one('sandbox/src/a.ts', '@halley/storage'), 1)
-    assert.equal(one('packages/halley/src/a.ts', '@halley/simulator'), 1)
+    assert.equal(one('packages/interfaces/library/src/a.ts', '@halley/simulator'), 1)
     assert.equal(one('examples/src/a.ts', 'halley'), 0)
   })
   it('the simulator imports pure packages only, and the command line may import the gateway', () => {
-    assert.equal(one('packages/simulator/src/a.ts', '@halley/node'), 0)
-    assert.equal(one('packages/simulator/src/a.ts', '@halley/storage'), 1)
-    assert.equal(one('packages/cli/src/a.ts', '@halley/gateway'), 0)
-    assert.equal(one('packages/gateway/src/a.ts', '@halley/cli'), 1)
+    assert.equal(one('packages/measuring/simulator/src/a.ts', '@halley/request-path'), 0)
+    assert.equal(one('packages/measuring/simulator/src/a.ts', '@halley/storage'), 1)
+    assert.equal(one('packages/tools/cli/src/a.ts', '@halley/gateway'), 0)
+    assert.equal(one('packages/interfaces/gateway/src/a.ts', '@halley/cli'), 1)
   })
   it('imports of types count', () => {
     assert.equal(
-      checkLayers(readSources({ 'packages/model/src/a.ts': "import type { A } from '@halley/node'" })).length,
+      checkLayers(
+        readSources({ 'packages/dht/model/src/a.ts': "import type { A } from '@halley/request-path'" })
+      ).length,
       1
     )
   })
   it('relative imports stay in their package, and sources do not import tests', () => {
-    assert.equal(one('packages/node/src/a.ts', './deep/b.ts'), 0)
-    assert.equal(one('packages/node/src/a.ts', '../../model/src/key.ts'), 1)
-    assert.equal(one('packages/node/test/a.test.ts', '../../model/src/key.ts'), 1)
-    assert.equal(one('packages/node/src/a.ts', '../test/words.ts'), 1)
-    assert.equal(one('packages/node/test/a.test.ts', '../../model/test/words.ts'), 0)
-    assert.equal(one('packages/model/test/a.test.ts', '../../node/test/words.ts'), 1)
-    assert.equal(one('packages/node/src/a.ts', '../../model/test/words.ts'), 1)
-    assert.equal(one('packages/node/test/a.test.ts', '../src/a.ts'), 0)
-    assert.equal(one('packages/node/src/a.ts', '@halley/model/src/key.ts'), 1)
+    assert.equal(one('packages/dht/request-path/src/a.ts', './deep/b.ts'), 0)
+    assert.equal(one('packages/dht/request-path/src/a.ts', '../../model/src/key.ts'), 1)
+    assert.equal(one('packages/dht/request-path/test/a.test.ts', '../../model/src/key.ts'), 1)
+    assert.equal(one('packages/dht/request-path/src/a.ts', '../test/words.ts'), 1)
+    assert.equal(one('packages/dht/request-path/test/a.test.ts', '../../model/test/words.ts'), 0)
+    assert.equal(one('packages/dht/model/test/a.test.ts', '../../request-path/test/words.ts'), 1)
+    assert.equal(one('packages/dht/request-path/src/a.ts', '../../model/test/words.ts'), 1)
+    assert.equal(one('packages/dht/request-path/test/a.test.ts', '../src/a.ts'), 0)
+    assert.equal(one('packages/dht/request-path/src/a.ts', '@halley/model/src/key.ts'), 1)
   })
   it('tests may import packages of the same layer, and their own package by its name', () => {
-    assert.equal(one('packages/objects/test/a.test.ts', '@halley/replication'), 0)
-    assert.equal(one('packages/objects/test/a.test.ts', '@halley/node'), 1)
-    assert.equal(one('packages/objects/test/a.test.ts', '@halley/objects'), 0)
-    assert.equal(one('packages/objects/src/a.ts', '@halley/objects'), 1)
+    assert.equal(one('packages/dht/objects/test/a.test.ts', '@halley/replication'), 0)
+    assert.equal(one('packages/dht/objects/test/a.test.ts', '@halley/request-path'), 1)
+    assert.equal(one('packages/dht/objects/test/a.test.ts', '@halley/objects'), 0)
+    assert.equal(one('packages/dht/objects/src/a.ts', '@halley/objects'), 1)
   })
 })
 
 describe('cycles', () => {
   it('are found across files, through types, and through index.ts', () => {
     const found = complaints(checkCycles, {
-      'packages/model/src/a.ts': "import { b } from './b.ts'",
-      'packages/model/src/b.ts': "\nimport type { C } from './deep/c.ts'",
-      'packages/model/src/deep/c.ts': "export * from '../a.ts'"
+      'packages/dht/model/src/a.ts': "import { b } from './b.ts'",
+      'packages/dht/model/src/b.ts': "\nimport type { C } from './deep/c.ts'",
+      'packages/dht/model/src/deep/c.ts': "export * from '../a.ts'"
     })
-    const [a, b, c] = ['a', 'b', 'deep/c'].map((name) => `packages/model/src/${name}.ts`)
+    const [a, b, c] = ['a', 'b', 'deep/c'].map((name) => `packages/dht/model/src/${name}.ts`)
     assert.deepEqual(found, [`${c}:1 a cycle: ${a} → ${b} → ${c} → ${a}`])
     assert.equal(
       complaints(checkCycles, {
-        'packages/node/src/index.ts': "export * from './a.ts'",
-        'packages/node/src/a.ts': "import '@halley/node'"
+        'packages/dht/request-path/src/index.ts': "export * from './a.ts'",
+        'packages/dht/request-path/src/a.ts': "import '@halley/request-path'"
       }).length,
       1
     )
   })
   it('two ways to one file are not a cycle', () => {
     const files = { 'a.ts': "import './b.ts'; import './c.ts'", 'b.ts': "import './c.ts'", 'c.ts': '' }
-    const entries = Object.entries(files).map(([name, text]) => [`packages/model/src/${name}`, text])
+    const entries = Object.entries(files).map(([name, text]) => [`packages/dht/model/src/${name}`, text])
     assert.deepEqual(complaints(checkCycles, Object.fromEntries(entries)), [])
   })
 })
 
 describe('purity', () => {
-  const found = (text: string, path = 'packages/objects/src/a.ts') =>
+  const found = (text: string, path = 'packages/dht/objects/src/a.ts') =>
     complaints(checkPurity, { [path]: text }).length
 
   const impure = [
@@ -198,64 +200,64 @@ describe('purity', () => {
   for (const text of pure) it(`accepts: ${text}`, () => assert.equal(found(text), 0))
 
   it('lets the codecs of values convert a Date, but not read the clock', () => {
-    const path = 'packages/model/src/values/a.ts'
+    const path = 'packages/dht/model/src/values/a.ts'
     assert.equal(found('x instanceof Date; new Date(5)', path), 0)
     assert.equal(found('Date.now(); new Date()', path), 2)
   })
 
   it('applies to the simulator without its command line, and not to tests and other packages', () => {
-    assert.equal(found('await x', 'packages/simulator/src/world.ts'), 1)
-    assert.equal(found('await x', 'packages/simulator/src/main.ts'), 0)
-    assert.equal(found('await x', 'packages/simulator/src/cli/print.ts'), 0)
-    assert.equal(found('await x', 'packages/node/test/a.test.ts'), 0)
-    assert.equal(found('await x', 'packages/storage/src/a.ts'), 0)
+    assert.equal(found('await x', 'packages/measuring/simulator/src/world.ts'), 1)
+    assert.equal(found('await x', 'packages/measuring/simulator/src/main.ts'), 0)
+    assert.equal(found('await x', 'packages/measuring/simulator/src/cli/print.ts'), 0)
+    assert.equal(found('await x', 'packages/dht/request-path/test/a.test.ts'), 0)
+    assert.equal(found('await x', 'packages/dht/storage/src/a.ts'), 0)
   })
 })
 
-it('only packages/clock reads clocks, and a Date of a given time does not read one', () => {
+it('only packages/dht/clock reads clocks, and a Date of a given time does not read one', () => {
   const text =
     'Date.now()\nnew Date()\nnew Date\nperformance.now()\nprocess.hrtime()\nnew Date(5)\nx.Date\nlet d: Date'
   const found = complaints(checkClocks, {
-    'packages/storage/src/a.ts': text,
-    'packages/storage/test/a.test.ts': text,
-    'packages/clock/src/index.ts': text,
+    'packages/dht/storage/src/a.ts': text,
+    'packages/dht/storage/test/a.test.ts': text,
+    'packages/dht/clock/src/index.ts': text,
     'examples/a.ts': text
   })
   assert.deepEqual(
     found.map((one) => one.split(' ')[0]),
-    [1, 2, 3, 4, 5].map((line) => `packages/storage/src/a.ts:${line}`)
+    [1, 2, 3, 4, 5].map((line) => `packages/dht/storage/src/a.ts:${line}`)
   )
 })
 
 describe('index.ts and unused exports', () => {
   it('a package does not import its own index.ts', () => {
     const files = {
-      'packages/node/src/deep/a.ts': "import { x } from '../index.ts'",
-      'packages/node/src/b.ts': "import { x } from './deep/index.ts'",
-      'packages/node/test/a.test.ts': "import { x } from '../src/index.ts'"
+      'packages/dht/request-path/src/deep/a.ts': "import { x } from '../index.ts'",
+      'packages/dht/request-path/src/b.ts': "import { x } from './deep/index.ts'",
+      'packages/dht/request-path/test/a.test.ts': "import { x } from '../src/index.ts'"
     }
     assert.deepEqual(complaints(checkIndexImports, files), [
-      "packages/node/src/deep/a.ts:1 imports the index of its own package '../index.ts'"
+      "packages/dht/request-path/src/deep/a.ts:1 imports the index of its own package '../index.ts'"
     ])
   })
   it('an export is unused if no test, no index.ts and no signature needs it', () => {
     const found = complaints(checkUnusedExports, {
-      'packages/node/src/a.ts': `export const used = 1
+      'packages/dht/request-path/src/a.ts': `export const used = 1
         export const tested = 1
         export const offered = 1
         export const dead = 1
         export interface Dead {}
         export interface Told {}
         export const told: Told = {}`,
-      'packages/node/src/b.ts': "import { told, used } from './a.ts'",
-      'packages/node/src/index.ts': "export { offered } from './a.ts'\nexport const ofBarrel = 1",
-      'packages/node/test/a.test.ts': "import { tested } from '../src/a.ts'",
-      'packages/node/src/all.ts': 'export const all = 1',
-      'packages/node/src/c.ts': "export * from './all.ts'"
+      'packages/dht/request-path/src/b.ts': "import { told, used } from './a.ts'",
+      'packages/dht/request-path/src/index.ts': "export { offered } from './a.ts'\nexport const ofBarrel = 1",
+      'packages/dht/request-path/test/a.test.ts': "import { tested } from '../src/a.ts'",
+      'packages/dht/request-path/src/all.ts': 'export const all = 1',
+      'packages/dht/request-path/src/c.ts': "export * from './all.ts'"
     })
     assert.deepEqual(found, [
-      "packages/node/src/a.ts:4 nobody imports 'dead'",
-      "packages/node/src/a.ts:5 nobody imports 'Dead'"
+      "packages/dht/request-path/src/a.ts:4 nobody imports 'dead'",
+      "packages/dht/request-path/src/a.ts:5 nobody imports 'Dead'"
     ])
   })
 })
@@ -263,11 +265,11 @@ describe('index.ts and unused exports', () => {
 describe('documents and dependencies', () => {
   it('a path between backticks has to exist', () => {
     const text =
-      'See `packages/node/src/a.ts`.\n`docs/gone.md`, `docs/here.md:12`, `sandbox/`, `npm run test`, packages/x\n'
+      'See `packages/dht/request-path/src/a.ts`.\n`docs/gone.md`, `docs/here.md:12`, `sandbox/`, `npm run test`, packages/x\n'
     const exists = (path: string) => path === 'docs/here.md' || path === 'sandbox'
     assert.deepEqual(
       checkPaths('README.md', text, exists).map(({ line, found }) => `${line} ${found}`),
-      ['1 `packages/node/src/a.ts` does not exist', '2 `docs/gone.md` does not exist']
+      ['1 `packages/dht/request-path/src/a.ts` does not exist', '2 `docs/gone.md` does not exist']
     )
   })
   it('a file that a comment names has to exist', () => {
@@ -277,7 +279,7 @@ describe('documents and dependencies', () => {
       ' * (node/chains.ts, docs/gone.md)'
     ].join('\n')
     assert.deepEqual(
-      checkComments('a.ts', text, ['packages/objects/src/chains.ts']).map(
+      checkComments('a.ts', text, ['packages/dht/objects/src/chains.ts']).map(
         ({ line, found }) => `${line} ${found}`
       ),
       ['2 gone.ts does not exist', '3 node/chains.ts does not exist', '3 docs/gone.md does not exist']
@@ -297,7 +299,7 @@ describe('documents and dependencies', () => {
   })
   it('each dependency needs a reason, and each reason a dependency', () => {
     const manifest = readManifest(
-      'packages/node/package.json',
+      'packages/dht/request-path/package.json',
       '{ "dependencies": { "@halley/model": "*", "lmdb": "1", "zod": "1" }, "devDependencies": { "mocha": "1" } }'
     )
     const list =
@@ -309,19 +311,22 @@ describe('documents and dependencies', () => {
   it('a package has to declare what it imports, and import what it declares', () => {
     const manifests = [
       readManifest('package.json', '{ "devDependencies": { "fast-check": "1" } }'),
-      readManifest('packages/node/package.json', '{ "dependencies": { "@halley/model": "*", "lmdb": "1" } }')
+      readManifest(
+        'packages/dht/request-path/package.json',
+        '{ "dependencies": { "@halley/model": "*", "lmdb": "1" } }'
+      )
     ]
     const sources = readSources({
-      'packages/node/src/a.ts':
+      'packages/dht/request-path/src/a.ts':
         "import 'lmdb/deep'; import '@halley/objects'; import 'fast-check'; import 'node:fs'",
-      'packages/node/test/a.test.ts': "import 'fast-check'; import '@halley/objects'"
+      'packages/dht/request-path/test/a.test.ts': "import 'fast-check'; import '@halley/objects'"
     })
     assert.deepEqual(
       checkDeclared(manifests, sources).map(({ found }) => found),
       [
-        "'@halley/objects' is not declared in packages/node/package.json",
-        "'fast-check' is not declared in packages/node/package.json",
-        "nothing in packages/node imports '@halley/model'"
+        "'@halley/objects' is not declared in packages/dht/request-path/package.json",
+        "'fast-check' is not declared in packages/dht/request-path/package.json",
+        "nothing in packages/dht/request-path imports '@halley/model'"
       ]
     )
   })
@@ -337,10 +342,10 @@ describe('packages and complaints', () => {
     assert.equal(new Set(PACKAGES.map(({ name }) => name)).size, PACKAGES.length)
   })
   it('a complaint names the place, the rule, the problem and a solution', () => {
-    const [complaint] = checkPurity(readSources({ 'packages/model/src/a.ts': '\nDate.now()' }))
+    const [complaint] = checkPurity(readSources({ 'packages/dht/model/src/a.ts': '\nDate.now()' }))
     assert.equal(
       format(complaint!),
-      "packages/model/src/a.ts:2 [purity] 'Date' in a pure package. Instead: take the time as an argument, `now` of the input."
+      "packages/dht/model/src/a.ts:2 [purity] 'Date' in a pure package. Instead: take the time as an argument, `now` of the input."
     )
   })
 })
@@ -348,15 +353,15 @@ describe('packages and complaints', () => {
 describe('the layout', () => {
   it('refuses a loose file in the library, and code from a higher folder', () => {
     const found = complaints(checkLibrary, {
-      'packages/halley/src/index.ts': "export * from './api/a.ts'",
-      'packages/halley/src/loose.ts': '',
-      'packages/halley/src/api/a.ts': "import { b } from '../driver/b.ts'",
-      'packages/halley/src/driver/b.ts':
+      'packages/interfaces/library/src/index.ts': "export * from './api/a.ts'",
+      'packages/interfaces/library/src/loose.ts': '',
+      'packages/interfaces/library/src/api/a.ts': "import { b } from '../driver/b.ts'",
+      'packages/interfaces/library/src/driver/b.ts':
         "import type { A } from '../api/a.ts'\nimport { a } from '../api/a.ts'"
     })
     assert.deepEqual(found, [
-      'packages/halley/src/loose.ts:1 is in no folder of the library',
-      "packages/halley/src/driver/b.ts:2 '../api/a.ts' is in a higher folder"
+      'packages/interfaces/library/src/loose.ts:1 is in no folder of the library',
+      "packages/interfaces/library/src/driver/b.ts:2 '../api/a.ts' is in a higher folder"
     ])
   })
   it('refuses a loose page, and one that the index lacks', () => {

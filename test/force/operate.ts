@@ -2,7 +2,7 @@
 //
 // Operates a cluster under load: injects one fault at a time, and waits until `halley health` allows stopping another node. The result is a
 // table with a row for each fault.
-import { columns } from '../../packages/shell/src/output/print.ts'
+import { columns } from '../../packages/tools/cli-kit/src/output/print.ts'
 import type { Violation } from './check.ts'
 import { Cluster } from './cluster.ts'
 import { type Fault, faultsCalled, OPERATION } from './faults.ts'

@@ -16,7 +16,7 @@ import {
   HalleyError,
   type OwnedResult,
   type RoomHandle
-} from '../../packages/client/src/index.ts'
+} from '../../packages/interfaces/client/src/index.ts'
 import {
   AUTHENTIC,
   FINAL,

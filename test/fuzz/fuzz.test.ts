@@ -50,7 +50,7 @@ describe('the network fuzzer', { concurrency: true, skip: whyNoNetworkNamespaces
     subscribe('http.server.request.start', ({ request }) => {
       if (/^.announce.*=(-1|NaN|null|true)(&|$)/.test(request.url)) throw new Error('planted')
     })
-    await import('${new URL('../../packages/cli/bin/halley.js', import.meta.url)}')`
+    await import('${new URL('../../packages/tools/cli/bin/halley.js', import.meta.url)}')`
     )
     const { code, output } = await fuzz(
       t,

@@ -9,7 +9,11 @@ import { ping } from '@libp2p/ping'
 import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { createLibp2p } from 'libp2p'
-import { HALLEY_PROTOCOL, HANDSHAKE_PROTOCOL, LARGE_PROTOCOL } from '../../packages/network/src/protocol.ts'
+import {
+  HALLEY_PROTOCOL,
+  HANDSHAKE_PROTOCOL,
+  LARGE_PROTOCOL
+} from '../../packages/dht/network/src/protocol.ts'
 import { bytes } from './odd.ts'
 import { meet } from './protocols/greeting.ts'
 import type { Session, Turn } from './session.ts'

@@ -116,7 +116,7 @@ export class Wire {
     this.write(Buffer.concat([length, bytes]), shown)
   }
 
-  /** Writes a message of the protocols in network/src/reach. */
+  /** Writes a message of the protocols in dht/network/src/reach. */
   say(message: unknown): void {
     const { random, place } = this.#turn
     const text = Buffer.from(json(random, message))

@@ -1,6 +1,6 @@
 // Lists the commands of `halley` with their arguments and flags, from commander's definitions.
 import type { Command } from 'commander'
-import { createProgram } from '../../packages/cli/src/program.ts'
+import { createProgram } from '../../packages/tools/cli/src/program.ts'
 
 /** The commands by name. One with commands of its own, such as `lab`, is followed by these: `lab run`. */
 export function commandsOf(parent: Command, prefix = ''): (readonly [name: string, command: Command])[] {

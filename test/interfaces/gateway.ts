@@ -2,11 +2,11 @@
 // metrics.
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { FastifyInstance } from 'fastify'
-import { BittorrentCounts, metricsOf } from '../../packages/bittorrent/src/counts.ts'
-import type { RouteDescription } from '../../packages/gateway/src/routes/description.ts'
-import { startGateway } from '../../packages/gateway/src/start.ts'
-import { FakeNode, GOT } from '../../packages/gateway/test/fake-node.ts'
-import { ask, JSON_BODY } from '../../packages/gateway/test/served.ts'
+import { BittorrentCounts, metricsOf } from '../../packages/applications/bittorrent/src/counts.ts'
+import type { RouteDescription } from '../../packages/interfaces/gateway/src/routes/description.ts'
+import { startGateway } from '../../packages/interfaces/gateway/src/start.ts'
+import { FakeNode, GOT } from '../../packages/interfaces/gateway/test/fake-node.ts'
+import { ask, JSON_BODY } from '../../packages/interfaces/gateway/test/served.ts'
 
 export interface Route {
   readonly method: string

@@ -42,7 +42,7 @@ export async function makeReport({ declared, gateway }: Survey): Promise<string>
  * Error codes that are thrown but not declared in a type. Like all codes that HTTP clients never see, they have status 500 in the report.
  */
 function thrownCodes(): string[] {
-  return globSync('packages/*/src/**/*.ts', { cwd: ROOT }).flatMap((path) => {
+  return globSync('packages/*/*/src/**/*.ts', { cwd: ROOT }).flatMap((path) => {
     const text = readFileSync(join(ROOT, path), 'utf8')
     return [...text.matchAll(/(?:new (?:Halley|Cli|Lab)Error\(\s*|\bcode: )'([A-Z_]+)'/g)].map(
       ([, code = '']) => code

@@ -4,8 +4,17 @@ import { once } from 'node:events'
 import { get } from 'node:http'
 import { buffer } from 'node:stream/consumers'
 import { setTimeout } from 'node:timers/promises'
-import { compactOf, type Endpoint, readCompact } from '../../packages/bittorrent/src/addresses.ts'
-import { type Dictionary, decode, type Encodable, encode } from '../../packages/bittorrent/src/bencode.ts'
+import {
+  compactOf,
+  type Endpoint,
+  readCompact
+} from '../../packages/applications/bittorrent/src/addresses.ts'
+import {
+  type Dictionary,
+  decode,
+  type Encodable,
+  encode
+} from '../../packages/applications/bittorrent/src/bencode.ts'
 import { until } from '../support/wait.ts'
 
 /** The error of a gateway whose nodes did not answer in time (BEP 5). Like a lost packet, it makes a client ask again. */

@@ -5,8 +5,8 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { mkdirSync, openSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { compactOf } from '../../packages/bittorrent/src/addresses.ts'
-import { encode } from '../../packages/bittorrent/src/bencode.ts'
+import { compactOf } from '../../packages/applications/bittorrent/src/addresses.ts'
+import { encode } from '../../packages/applications/bittorrent/src/bencode.ts'
 import { fail, type Need } from '../support/parts.ts'
 
 /** How a client can find peers. */

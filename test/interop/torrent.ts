@@ -1,6 +1,6 @@
 // A torrent of one small file of random bytes.
 import { createHash, randomBytes } from 'node:crypto'
-import { encode } from '../../packages/bittorrent/src/bencode.ts'
+import { encode } from '../../packages/applications/bittorrent/src/bencode.ts'
 
 export const PIECE_BYTES = 32_768
 const PIECES = 8

@@ -211,7 +211,7 @@ it("libp2p's types compile with and without those of a browser, even if librarie
   const root = new URL('../../', import.meta.url)
   for (const lib of ['es2024', 'es2024,dom']) {
     const flags = `--ignoreConfig --noEmit --strict --module nodenext --types node --lib ${lib}`.split(' ')
-    const words = ['node_modules/typescript/bin/tsc', ...flags, 'packages/network/src/libp2p/types.ts']
+    const words = ['node_modules/typescript/bin/tsc', ...flags, 'packages/dht/network/src/libp2p/types.ts']
     const { stdout, status } = spawnSync(process.execPath, words, { cwd: root, encoding: 'utf8' })
     assert.deepEqual([stdout, status], ['', 0])
   }

@@ -12,7 +12,7 @@ export interface Feature {
   readonly except?: Readonly<Record<string, string>>
 }
 
-const testing = (names: string): string => `packages/testing/test/${names}.test.ts`
+const testing = (names: string): string => `packages/measuring/testing/test/${names}.test.ts`
 
 const LIMITS = 'it needs the limits of deployed code'
 const SLOW = 'it takes many seconds, and shorter tests cover the feature'

@@ -1,4 +1,4 @@
-// Owners of classes on an open network. packages/cli/test/owners.test.ts has the commands and the releases.
+// Owners of classes on an open network. packages/tools/cli/test/owners.test.ts has the commands and the releases.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createTestNetwork, type TestNode } from '@halley/testing'

@@ -9,7 +9,7 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import type { Page } from 'playwright-core'
-import { NO_BROWSER, startBrowser } from '../../packages/client/test/browser.ts'
+import { NO_BROWSER, startBrowser } from '../../packages/interfaces/client/test/browser.ts'
 import { commandsOf, pageOf, sectionWith } from './blocks.ts'
 import { NO_SHELL, openCheckout } from './checkout.ts'
 

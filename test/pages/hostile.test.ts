@@ -187,7 +187,7 @@ const TARGETS: Record<string, Target> = {
   },
   tracker: { source: 'tracker/tracker.aso.js', ...TRACKER },
   trigger: {
-    source: '../packages/servers/src/rendezvous/trigger.aso.ts',
+    source: '../packages/applications/servers/src/rendezvous/trigger.aso.ts',
     value: { owner: SIGNER.publicKey },
     puts: [{ owner: '' }],
     gets: [{ listen: 'eve', at: Date.now(), signature: new Uint8Array(64) }],

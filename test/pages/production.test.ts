@@ -13,7 +13,7 @@ test('five commands start three guarded nodes, which outlive one of them', { ski
   const checkout = await openCheckout(t, { NO_COLOR: '1' })
   const app = join(checkout.folder, 'app')
   await mkdir(app)
-  await copyFile(join(ROOT, 'packages/cli/template/app/board.ts'), join(app, 'board.ts'))
+  await copyFile(join(ROOT, 'packages/tools/cli/template/app/board.ts'), join(app, 'board.ts'))
   const attempt = (command: string) => checkout.run(`cd app; ${command}`)
   const succeed = async (command: string): Promise<string> => {
     const { code, out, err } = await attempt(command)

@@ -7,8 +7,8 @@ import { test } from 'node:test'
 import { startGateway } from '@halley/gateway'
 import { createNode } from 'halley'
 import { build } from 'vite'
-import { captured } from '../../packages/cli/test/captured.ts'
-import halleyPlugin from '../../packages/project/src/vite/plugin.ts'
+import { captured } from '../../packages/tools/cli/test/captured.ts'
+import halleyPlugin from '../../packages/tools/project/src/vite/plugin.ts'
 import { temporaryFolder } from '../support/folder.ts'
 
 const LOOPBACK = { host: '127.0.0.1', port: 0 }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ownPeerVersion } from '@halley/model'
 import manifest from '../../package.json' with { type: 'json' }
-import { LATEST_FORMAT } from '../../packages/storage/src/format.ts'
+import { LATEST_FORMAT } from '../../packages/dht/storage/src/format.ts'
 import { pageOf } from './blocks.ts'
 
 test('the table of versions ends with this release, which has a number of its own', () => {

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { decodeValue, encodeValue, type Value } from '@halley/model'
 import type { Invocation, Outcome } from '@halley/objects'
-import { handlersOf, sourceOf } from '../../packages/model/test/words.ts'
-import { contextOf, told, values } from '../../packages/node/test/words.ts'
+import { handlersOf, sourceOf } from '../../packages/dht/model/test/words.ts'
+import { contextOf, told, values } from '../../packages/dht/request-path/test/words.ts'
 import { Cluster, type ClusterOptions } from '../support/cluster.ts'
 
 /** A handler: gets the invocation, with its state and local state decoded. */

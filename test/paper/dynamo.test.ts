@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { merge, recordOverflow, VECTOR_ENTRIES } from '@halley/model'
-import { NODE_DEFAULTS, Ring } from '@halley/node'
-import { Town } from '../../packages/membership/test/words.ts'
-import { record, show, showVector } from '../../packages/model/test/words.ts'
-import { contextOf, told, values } from '../../packages/node/test/words.ts'
+import { NODE_DEFAULTS, Ring } from '@halley/request-path'
+import { Town } from '../../packages/dht/membership/test/words.ts'
+import { record, show, showVector } from '../../packages/dht/model/test/words.ts'
+import { contextOf, told, values } from '../../packages/dht/request-path/test/words.ts'
 import { Cluster } from '../support/cluster.ts'
 
 /** The nodes that hold a copy of the key. */

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { FORMS, sha256 } from '@halley/model'
 import { createTestNetwork, type TestNode } from '@halley/testing'
-import { Catalog } from '../../packages/classes/src/classes/catalog.ts'
-import { PeerVersions } from '../../packages/membership/src/peers/versions.ts'
+import { PeerVersions } from '../../packages/dht/membership/src/peers/versions.ts'
+import { Catalog } from '../../packages/ordered/classes/src/classes/catalog.ts'
 import { classCode } from '../support/class-code.ts'
 
 const NOTES = 20

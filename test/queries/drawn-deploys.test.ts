@@ -5,8 +5,8 @@ import { test } from 'node:test'
 import { createPrng, type Prng } from '@halley/model'
 import { createTestNetwork, type TestNode } from '@halley/testing'
 import { HalleyError } from 'halley'
-import { ShapeChecks } from '../../packages/classes/src/classes/shape-checks.ts'
-import { Census } from '../../packages/order/src/indexes/census.ts'
+import { ShapeChecks } from '../../packages/ordered/classes/src/classes/shape-checks.ts'
+import { Census } from '../../packages/ordered/order/src/indexes/census.ts'
 import { classCode } from '../support/class-code.ts'
 
 interface Edition {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createPrng, type IndexFilter, type IndexQuery, OLDEST_PEER, type Value } from '@halley/model'
 import { createTestNetwork, type TestNode } from '@halley/testing'
-import { PeerVersions } from '../../packages/membership/src/peers/versions.ts'
+import { PeerVersions } from '../../packages/dht/membership/src/peers/versions.ts'
 import { classCode } from '../support/class-code.ts'
 
 const SOURCE = `import { comet, count, indexes, query } from 'halley-dht/object'

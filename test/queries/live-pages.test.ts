@@ -4,15 +4,15 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { setImmediate as settled } from 'node:timers/promises'
 import { createPrng, encodeValue, Indexer, type IndexItem, type IndexQuery, isInSpan } from '@halley/model'
-import { type IndexSource, readPage } from '../../packages/classes/src/classes/index-pages.ts'
-import { HalleyError } from '../../packages/client/src/errors.ts'
+import { HalleyError } from '../../packages/interfaces/client/src/errors.ts'
 import {
   type LivePages,
   type Page,
   PagedList,
   type PageSource
-} from '../../packages/client/src/react/pages.ts'
-import { EMPTY_ANSWER } from '../../packages/order/src/indexes/format.ts'
+} from '../../packages/interfaces/client/src/react/pages.ts'
+import { type IndexSource, readPage } from '../../packages/ordered/classes/src/classes/index-pages.ts'
+import { EMPTY_ANSWER } from '../../packages/ordered/order/src/indexes/format.ts'
 
 const definition = { key: ['team', 'rank'], with: ['open'] }
 const indexer = new Indexer(definition)

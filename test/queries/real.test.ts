@@ -10,12 +10,12 @@ import { startGateway } from '@halley/gateway'
 import { METHOD_RUNS, type MethodRun } from '@halley/model'
 import { build } from 'esbuild'
 import type Lot from '../../examples/auction/lot.ts'
-import { captured } from '../../packages/cli/test/captured.ts'
-import { prove } from '../../packages/client/src/user.ts'
-import { NO_BROWSER, servePage, startBrowser } from '../../packages/client/test/browser.ts'
-import { ask, bearer, fileOf } from '../../packages/gateway/test/served.ts'
-import { IdentityProvider, inSeconds } from '../../packages/halley/test/identity-provider.ts'
-import { Nodes } from '../../packages/halley/test/ordered-nodes.ts'
+import { prove } from '../../packages/interfaces/client/src/user.ts'
+import { NO_BROWSER, servePage, startBrowser } from '../../packages/interfaces/client/test/browser.ts'
+import { ask, bearer, fileOf } from '../../packages/interfaces/gateway/test/served.ts'
+import { IdentityProvider, inSeconds } from '../../packages/interfaces/library/test/identity-provider.ts'
+import { Nodes } from '../../packages/interfaces/library/test/ordered-nodes.ts'
+import { captured } from '../../packages/tools/cli/test/captured.ts'
 import { LIMIT_MS } from '../support/wait.ts'
 
 /** What the page of the test has. */
@@ -187,7 +187,9 @@ test('queries', async (t) => {
   await t.test('a page in a browser watches a function', { skip: NO_BROWSER }, async (t) => {
     const page = await (await startBrowser(t)).newPage()
     await page.goto(origin)
-    const entryPoints = [fileURLToPath(new URL('../../packages/client/src/index.ts', import.meta.url))]
+    const entryPoints = [
+      fileURLToPath(new URL('../../packages/interfaces/client/src/index.ts', import.meta.url))
+    ]
     const { outputFiles } = await build({ entryPoints, bundle: true, format: 'esm', write: false })
     const content = `${outputFiles[0]?.text}\nwindow.client = createClient({ nodes: '${url}', token: 'page' })`
     await page.addScriptTag({ type: 'module', content })

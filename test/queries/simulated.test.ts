@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { createTestNetwork, type TestNode } from '@halley/testing'
 import { HalleyError } from 'halley'
-import { Indexes } from '../../packages/classes/src/classes/indexes.ts'
+import { Indexes } from '../../packages/ordered/classes/src/classes/indexes.ts'
 import { classCode } from '../support/class-code.ts'
 
 const SOURCE = `import { comet, count, indexes, query, Refusal } from 'halley-dht/object'

@@ -1,11 +1,11 @@
-// Unique indexes in the test network. The simulator tries them under faults (packages/simulator/src/ordered/signups.ts).
+// Unique indexes in the test network. The simulator tries them under faults (packages/measuring/simulator/src/ordered/signups.ts).
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { OLDEST_PEER, type Value } from '@halley/model'
 import { createTestNetwork, type TestNetworkOptions, type TestNode } from '@halley/testing'
-import { Catalog } from '../../packages/classes/src/classes/catalog.ts'
-import { Sweeps } from '../../packages/classes/src/classes/sweep.ts'
-import { PeerVersions } from '../../packages/membership/src/peers/versions.ts'
+import { PeerVersions } from '../../packages/dht/membership/src/peers/versions.ts'
+import { Catalog } from '../../packages/ordered/classes/src/classes/catalog.ts'
+import { Sweeps } from '../../packages/ordered/classes/src/classes/sweep.ts'
 import { classCode } from '../support/class-code.ts'
 
 const PLAIN = "byEmail: { key: ['email'] }"

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { OLDEST_PEER } from '@halley/model'
 import { createTestNetwork } from '@halley/testing'
-import { PeerVersions } from '../../packages/membership/src/peers/versions.ts'
+import { PeerVersions } from '../../packages/dht/membership/src/peers/versions.ts'
 import { classCode } from '../support/class-code.ts'
 
 test('a grace period cannot be deployed beside a member of 0.3.0', async (t) => {

@@ -118,7 +118,7 @@ describe('the tiers', () => {
   it('have every test file', () => {
     // The tests of the templates belong to the projects that `halley init` makes.
     const all = globSync('**/*.test.{ts,tsx,js,mjs}', {
-      exclude: ['**/node_modules', 'packages/cli/template']
+      exclude: ['**/node_modules', 'packages/tools/cli/template']
     })
     assert.deepEqual([...new Set(TIERS.flatMap(filesOf))].sort(), all.sort())
   })
@@ -135,7 +135,7 @@ describe('the tiers', () => {
 
   it('have a quick test of every package', () => {
     const quick = filesOf('quick')
-    const tested = globSync('{packages/*/test,sandbox/test,examples,benchmarks}')
+    const tested = globSync('{packages/*/*/test,sandbox/test,examples,benchmarks}')
     assert.deepEqual(
       tested.filter((folder) => !quick.some((file) => file.startsWith(folder))),
       []

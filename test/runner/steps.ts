@@ -16,7 +16,7 @@ export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
   quick: [
     step('types source', TSC, 5),
     // The page has the types of browsers, which other code must not use.
-    step('types page', `${TSC} -p packages/console/src/page`, 5),
+    step('types page', `${TSC} -p packages/tools/console/src/page`, 5),
     // Code that runs inside the sandbox has the types of neither Node.js nor browsers.
     step('types guest', `${TSC} -p tsconfig.guest.json`, 5),
     step('lint', 'node node_modules/@biomejs/biome/bin/biome check --error-on-warnings', 5),
@@ -44,7 +44,7 @@ export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
     simulation('plain', FRESH + 1_000, 1_000),
     simulation('ordered', FRESH, 1_000),
     simulation('dishonest', FRESH, 100),
-    step('faults', 'node packages/simulator/test/mutations/main.ts', 90),
+    step('faults', 'node packages/measuring/simulator/test/mutations/main.ts', 90),
     ...RELEASES.toReversed().map((commit) =>
       step(`upgrade ${commit}`, `node test/upgrade/main.ts ${commit}`, 60)
     ),
@@ -61,7 +61,11 @@ function step(name: string, command: string, minutes: number): Job {
 function simulation(family: 'plain' | 'ordered' | 'dishonest' | 'odd', from: number, count: number): Job {
   const seeds = `${from}..${from + count - 1}`
   const words = `${family === 'plain' ? '' : `--${family} `}--seeds ${seeds} --workers 1`
-  return step(`simulator ${family} ${seeds}`, `node packages/simulator/src/main.ts ${words}`, 5 + count / 20)
+  return step(
+    `simulator ${family} ${seeds}`,
+    `node packages/measuring/simulator/src/main.ts ${words}`,
+    5 + count / 20
+  )
 }
 
 function partsOf(command: keyof typeof PART_NAMES): Job[] {

@@ -9,33 +9,33 @@ import { type Job, jobOfFiles } from './job.ts'
 export const TIERS = ['quick', 'long', 'release'] as const
 export type Tier = (typeof TIERS)[number]
 
-const ALL = '{test,packages/*/test,sandbox/test,examples,benchmarks/test}/**/*.test.ts'
+const ALL = '{test,packages/*/*/test,sandbox/test,examples,benchmarks/test}/**/*.test.ts'
 
 /** What starts a process or opens a socket. */
 const REAL =
   /from '(node:child_process|node:dgram|playwright-core)'|\b(createNode|createLibp2p\w*|start(Gateway|Bittorrent|Tracker|Mainline|LocalNetwork))\(|\.listen\(|new WebSocketServer\(/
 
 /** Files with real nodes that are quick all the same, so that the quick tier touches every part of the product. */
-const SMOKE: readonly string[] = ['packages/cli/test/demo.test.ts']
+const SMOKE: readonly string[] = ['packages/tools/cli/test/demo.test.ts']
 
 /** Files that are long although their sources do not show it: they compute for seconds, or let the product open sockets. */
 const SLOW: readonly string[] = [
   'examples/!(access-log|counter|password|pub-sub|recursive-get|self-destruct|time-release)/simulated.test.ts',
   'examples/{shopping-cart/cart,test/money,test/readmes,test/strangers,trackerless/trackerless}.test.ts',
-  'packages/aso/test/{meaning,packages}.test.ts',
-  'packages/bittorrent/test/{feed,items/items,policy,swarm/{keeper,swarm-object}}.test.ts',
-  'packages/{cli,shell}/test/{arguments,dev,settings}.test.ts',
-  'packages/client/test/rooms/yjs-{overwritten,refusals,size,storage}.test.ts',
-  'packages/lab/test/!(matrix|metrics|read).test.ts',
-  'packages/network/test/{lanes,overlay,udp-socket}.test.ts',
-  'packages/order/test/{hostile,indexes}.test.ts',
-  'packages/servers/test/{archive,topics,web-cache}/simulated.test.ts',
-  'packages/simulator/test/{checkers,determinism,groups,kept,long-absence,long-turns,mutations,seeds,shrink,visitors}.test.ts',
-  'packages/storage/test/{log,logged}.test.ts',
-  'packages/testing/test/{answered-deploys,asking-all,busy-object,caches,call-order,classes,consistency,deploy,deployed-limits}.test.ts',
-  'packages/testing/test/{failed-sends,failing-timers,full-objects,indexes,large-events,largest-inputs,migrations,network}.test.ts',
-  'packages/testing/test/{outbox,outbox-exports,reads/*,released/programs,requests,rooms,rooms-faults,rows,sdks,select}.test.ts',
-  'packages/testing/test/{steps,timers,upgrades,value-types,workflows,workflow-{cancel,endings,faults,marks,races,rentals,replay,rules}}.test.ts',
+  'packages/dht/aso/test/{meaning,packages}.test.ts',
+  'packages/applications/bittorrent/test/{feed,items/items,policy,swarm/{keeper,swarm-object}}.test.ts',
+  'packages/tools/{cli,cli-kit}/test/{arguments,dev,settings}.test.ts',
+  'packages/interfaces/client/test/rooms/yjs-{overwritten,refusals,size,storage}.test.ts',
+  'packages/measuring/lab/test/!(matrix|metrics|read).test.ts',
+  'packages/dht/network/test/{lanes,overlay,udp-socket}.test.ts',
+  'packages/ordered/order/test/{hostile,indexes}.test.ts',
+  'packages/applications/servers/test/{archive,topics,web-cache}/simulated.test.ts',
+  'packages/measuring/simulator/test/{checkers,determinism,groups,kept,long-absence,long-turns,mutations,seeds,shrink,visitors}.test.ts',
+  'packages/dht/storage/test/{log,logged}.test.ts',
+  'packages/measuring/testing/test/{answered-deploys,asking-all,busy-object,caches,call-order,classes,consistency,deploy,deployed-limits}.test.ts',
+  'packages/measuring/testing/test/{failed-sends,failing-timers,full-objects,indexes,large-events,largest-inputs,migrations,network}.test.ts',
+  'packages/measuring/testing/test/{outbox,outbox-exports,reads/*,released/programs,requests,rooms,rooms-faults,rows,sdks,select}.test.ts',
+  'packages/measuring/testing/test/{steps,timers,upgrades,value-types,workflows,workflow-{cancel,endings,faults,marks,races,rentals,replay,rules}}.test.ts',
   'sandbox/test/{attacks/sweep,attempts,batch-lost,caches,chains,faithfulness,fuzz/fuzz,hot,isolation}.test.ts',
   'sandbox/test/{large-states,long-runs,pool-lost,thread-choice}.test.ts',
   'test/comet/{merge-answers,select-replicas}.test.ts',
@@ -48,12 +48,12 @@ const SLOW: readonly string[] = [
 /** Files that take so long that only a release waits for them. */
 const SLOWEST: readonly string[] = [
   'examples/{agent/killed,shared-document/browsers,test/pages}.test.ts',
-  'packages/bittorrent/test/swarm/largest-swarm.test.ts',
-  'packages/cli/test/{dev-app,launcher,long-commands,outbox,undo-books}.test.ts',
-  'packages/client/test/rooms/yjs-size.test.ts',
-  'packages/halley/test/large-classes.test.ts',
-  'packages/lab/test/{local,overlay}.test.ts',
-  'packages/servers/test/{telephone,web-cache}/serve.test.ts',
+  'packages/applications/bittorrent/test/swarm/largest-swarm.test.ts',
+  'packages/tools/cli/test/{dev-app,launcher,long-commands,outbox,undo-books}.test.ts',
+  'packages/interfaces/client/test/rooms/yjs-size.test.ts',
+  'packages/interfaces/library/test/large-classes.test.ts',
+  'packages/measuring/lab/test/{local,overlay}.test.ts',
+  'packages/applications/servers/test/{telephone,web-cache}/serve.test.ts',
   'test/fuzz/fuzz.test.ts',
   'test/pages/{react,three-nodes}.test.ts'
 ]
@@ -63,22 +63,22 @@ const TAGGED = /\[release\]['"`]|\bforReleaseIf\(/
 
 /** Files that use a simulated network with real handlers. */
 const SIMULATED =
-  '{packages/testing/test/**,packages/servers/test/*/simulated.test.ts,examples/*/{simulated,trackerless,cart}.test.ts,test/{comet,differential,queries}/**}'
+  '{packages/measuring/testing/test/**,packages/applications/servers/test/*/simulated.test.ts,examples/*/{simulated,trackerless,cart}.test.ts,test/{comet,differential,queries}/**}'
 
-const CORES = 'packages/{model,membership,objects,order,node,replication,simulator}/test/**'
+const CORES = 'packages/*/{model,membership,objects,order,request-path,replication,simulator}/test/**'
 
 /** The files of each pattern share processes, because loading and warming up their common code takes longer than most tests. */
 const TOGETHER: Readonly<Record<'quick' | 'long', readonly string[]>> = {
   quick: [SIMULATED, 'sandbox/test/**', CORES, ALL],
   long: [
-    'packages/{cli,exports,project,shell}/test/**',
-    'packages/{classes,halley,requests}/test/**',
-    'packages/{lab,servers}/test/**/!(simulated.test.ts)',
-    'packages/bittorrent/test/**',
-    'packages/network/test/**',
-    'packages/gateway/test/**',
-    'packages/storage/test/**',
-    '{benchmarks,packages/aso}/test/**',
+    'packages/tools/{cli,cli-kit,exports,project}/test/**',
+    'packages/*/{classes,library,local-client}/test/**',
+    'packages/*/{lab,servers}/test/**/!(simulated.test.ts)',
+    'packages/applications/bittorrent/test/**',
+    'packages/dht/network/test/**',
+    'packages/interfaces/gateway/test/**',
+    'packages/dht/storage/test/**',
+    '{benchmarks,packages/dht/aso}/test/**',
     SIMULATED,
     'sandbox/test/{attacks/{attacks,sweep},attempts,determinism,fuzz/fuzz}.test.ts',
     'sandbox/test/*',
@@ -88,12 +88,12 @@ const TOGETHER: Readonly<Record<'quick' | 'long', readonly string[]>> = {
 
 /** Files that need a process of their own, because they change or measure it. */
 const ALONE: readonly string[] = [
-  'packages/cli/test/{demo,launcher}.test.ts',
-  'packages/console/test/{console,runs}.test.ts',
-  'packages/halley/test/{budgets-attacks,node,ring}.test.ts',
-  'packages/network/test/{memory,resilience}.test.ts',
-  'packages/simulator/test/mutations.test.ts',
-  'packages/testing/test/released/programs.test.ts',
+  'packages/tools/cli/test/{demo,launcher}.test.ts',
+  'packages/tools/console/test/{console,runs}.test.ts',
+  'packages/interfaces/library/test/{budgets-attacks,node,ring}.test.ts',
+  'packages/dht/network/test/{memory,resilience}.test.ts',
+  'packages/measuring/simulator/test/mutations.test.ts',
+  'packages/measuring/testing/test/released/programs.test.ts',
   'sandbox/test/{caches,faithfulness,long-runs,thread-choice}.test.ts'
 ]
 

@@ -23,10 +23,10 @@ import {
   type PutRequest,
   type Value
 } from '@halley/model'
-import { type Input, Node, type NodeInit, type NodeOptions, type WatchCursor } from '@halley/node'
 import type { Invocation, Outcome } from '@halley/objects'
-import { actor } from '../../packages/model/test/words.ts'
-import type { NodeLike } from '../../packages/simulator/src/world/host.ts'
+import { type Input, Node, type NodeInit, type NodeOptions, type WatchCursor } from '@halley/request-path'
+import { actor } from '../../packages/dht/model/test/words.ts'
+import type { NodeLike } from '../../packages/measuring/simulator/src/world/host.ts'
 import { PerfectWorld } from './world.ts'
 
 export interface ClusterOptions extends Partial<NodeOptions> {

@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url'
 import { LIMIT_MS } from './wait.ts'
 
 /** The command `halley` of this checkout, as a script for Node. */
-export const LAUNCHER = fileURLToPath(new URL('../../packages/cli/bin/halley.js', import.meta.url))
+export const LAUNCHER = fileURLToPath(new URL('../../packages/tools/cli/bin/halley.js', import.meta.url))
 
 /** Characters of stderr that are kept at least. A node may log for hours. */
 const KEPT_STDERR = 1_000_000

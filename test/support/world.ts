@@ -2,16 +2,16 @@
 
 import assert from 'node:assert/strict'
 import { createPrng, type Millis, type NodeId } from '@halley/model'
-import type { NodeOptions } from '@halley/node'
-import { Agenda } from '../../packages/simulator/src/world/agenda.ts'
-import { EPOCH_MS } from '../../packages/simulator/src/world/clock.ts'
-import { Disk, type DiskOptions, type Store } from '../../packages/simulator/src/world/disk.ts'
-import type { Build } from '../../packages/simulator/src/world/host.ts'
-import { exactly } from '../../packages/simulator/src/world/latency.ts'
-import { OVERLAY_DEFAULTS } from '../../packages/simulator/src/world/network/overlay.ts'
-import type { Handle } from '../../packages/simulator/src/world/sandbox.ts'
-import { Trace, type TraceEvent } from '../../packages/simulator/src/world/trace.ts'
-import { SIMULATED_DEFAULTS, World } from '../../packages/simulator/src/world/world.ts'
+import type { NodeOptions } from '@halley/request-path'
+import { Agenda } from '../../packages/measuring/simulator/src/world/agenda.ts'
+import { EPOCH_MS } from '../../packages/measuring/simulator/src/world/clock.ts'
+import { Disk, type DiskOptions, type Store } from '../../packages/measuring/simulator/src/world/disk.ts'
+import type { Build } from '../../packages/measuring/simulator/src/world/host.ts'
+import { exactly } from '../../packages/measuring/simulator/src/world/latency.ts'
+import { OVERLAY_DEFAULTS } from '../../packages/measuring/simulator/src/world/network/overlay.ts'
+import type { Handle } from '../../packages/measuring/simulator/src/world/sandbox.ts'
+import { Trace, type TraceEvent } from '../../packages/measuring/simulator/src/world/trace.ts'
+import { SIMULATED_DEFAULTS, World } from '../../packages/measuring/simulator/src/world/world.ts'
 
 const INSTANT = exactly(0)
 

@@ -8,7 +8,8 @@ import { join } from 'node:path'
 import type { Started } from '../force/processes.ts'
 import { freePorts, LAUNCHER, Programs } from '../support/program.ts'
 import { startServed } from '../support/served.ts'
-import { checkoutOf, launcherIn } from './released.ts'
+import { launcherIn, packageIn } from './checkout.ts'
+import { checkoutOf } from './released.ts'
 
 type Ask = (machine: number, method: string, path: string, body?: string, headers?: object) => Promise<string>
 
@@ -57,7 +58,7 @@ export async function upgradeApplications(checkout: string): Promise<string[]> {
   const present = Object.entries(APPLICATIONS).filter(([name]) =>
     existsSync(join(checkout, 'examples', name))
   )
-  const hasCommand = existsSync(join(checkout, 'packages/cli/src/commands/serve.ts'))
+  const hasCommand = existsSync(join(packageIn(checkout, '@halley/cli'), 'src/commands/serve.ts'))
   for (const [name, { store, check }] of present) {
     const folder = mkdtempSync(join(tmpdir(), 'halley-applications-'))
     try {

@@ -2,7 +2,7 @@
 //
 //   node test/upgrade/checkout.ts COMMIT FOLDER      for the commands that record what a release does
 import { execFile, spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, realpathSync, rmSync, symlinkSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 
@@ -34,6 +34,14 @@ export async function checkOut(name: string, folder: string, signal?: AbortSigna
   const flags = ['--no-audit', '--no-fund', '--loglevel=error', '--prefer-offline', '--fetch-timeout=60000']
   await run('npm', ['ci', ...flags], { ...options, shell: process.platform === 'win32' })
 }
+
+/** The folder of one of a checkout's own packages, such as `halley` or `@halley/cli`. Releases keep them in different places. */
+export function packageIn(checkout: string, name: string): string {
+  return realpathSync(join(checkout, 'node_modules', name))
+}
+
+export const launcherIn = (checkout: string): string =>
+  join(packageIn(checkout, '@halley/cli'), 'bin/halley.js')
 
 /** Links the release to the packages of this checkout, which is far cheaper than `npm ci`. Returns false if any of them differs. */
 function linkPackages(folder: string): boolean {

@@ -9,7 +9,8 @@ import type { Processes, Started } from '../force/processes.ts'
 import { classCode } from '../support/class-code.ts'
 import { LAUNCHER } from '../support/program.ts'
 import { eventually } from '../support/wait.ts'
-import { prepareFolder } from './released.ts'
+import { packageIn } from './checkout.ts'
+import { checkoutOf, prepareFolder } from './released.ts'
 
 /** It gets the default timer. */
 const DEPLOYED = 'export default { onGet() { return 1 }, onTimer() {} }'
@@ -98,7 +99,7 @@ export async function downgradeFields(
 
 /** The objects and sends of this test, as a version reads them from a folder. It runs apart, because a process can load only one LMDB. */
 async function contentOf(launcher: string, folder: string): Promise<string> {
-  const library = pathToFileURL(join(launcher, '../../../halley/src/index.ts'))
+  const library = pathToFileURL(join(packageIn(checkoutOf(launcher), 'halley'), 'src/index.ts'))
   const script = `const { readCopies, readSends } = await import(${JSON.stringify(library)})
     const folders = [${JSON.stringify(folder)}]
     for await (const object of readCopies(folders, ['early-object', 'late-object', 'early/one', 'late/one'])) console.log(JSON.stringify(object))

@@ -15,7 +15,7 @@ import { Processes } from '../force/processes.ts'
 import { LAUNCHER } from '../support/program.ts'
 import { LIMIT_MS, until } from '../support/wait.ts'
 import { upgradeApplications } from './applications.ts'
-import { checkOut } from './checkout.ts'
+import { checkOut, launcherIn } from './checkout.ts'
 import { Classes } from './classes.ts'
 import { Clients, type Tally } from './clients.ts'
 import { downgradeFields } from './fields.ts'
@@ -26,7 +26,7 @@ import { load } from './load.ts'
 import { Network } from './network.ts'
 import { skipReleases } from './outdated.ts'
 import { Pace } from './pace.ts'
-import { hasClasses, hasCurrentFormat, isModern, launcherIn } from './released.ts'
+import { hasClasses, hasCurrentFormat, isModern } from './released.ts'
 import { RELEASES } from './releases.ts'
 import { Runs } from './runs.ts'
 import { sessionTurns } from './sessions.ts'
@@ -186,10 +186,10 @@ async function main(signal: AbortSignal): Promise<boolean> {
     const processes = await Processes.create()
     try {
       const checkout = processes.folderOf('release')
-      const released: Version = [commit, launcherIn(checkout)]
       // Compiled code is cached by its path, so that of the release would only fill the cache of this checkout.
       process.env.NODE_COMPILE_CACHE = processes.folderOf('compiled')
       await Promise.race([checkOut(commit, checkout, signal), interrupted])
+      const released: Version = [commit, launcherIn(checkout)]
       if (values.applications)
         for (const name of await upgradeApplications(checkout)) say(`${commit}: ${name} has all its data`)
       for (const name of placements) {

@@ -1,12 +1,12 @@
 // How the releases differ. A release is known by the launcher in its checkout (checkout.ts).
 import { existsSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, sep } from 'node:path'
 import { SHARED_CODE_CHARACTERS } from '@halley/model'
 import type { Processes } from '../force/processes.ts'
+import { packageIn } from './checkout.ts'
 
-export const launcherIn = (checkout: string): string => join(checkout, 'packages/cli/bin/halley.js')
-
-export const checkoutOf = (launcher: string): string => join(launcher, '../../../..')
+export const checkoutOf = (launcher: string): string =>
+  launcher.slice(0, launcher.lastIndexOf(`${sep}packages${sep}`))
 
 function isAtLeast(launcher: string, wanted: string): boolean {
   const { version } = JSON.parse(readFileSync(join(checkoutOf(launcher), 'package.json'), 'utf8'))
@@ -20,7 +20,7 @@ export const isModern = (launcher: string): boolean => isAtLeast(launcher, '0.3.
 export const hasCurrentFormat = (launcher: string): boolean => isAtLeast(launcher, '0.4.0')
 
 export function hasClasses(launcher: string): boolean {
-  return existsSync(join(launcher, '../../../gateway/src/routes/classes.ts'))
+  return existsSync(join(packageIn(checkoutOf(launcher), '@halley/gateway'), 'src/routes/classes.ts'))
 }
 
 /** Does what the manual asks for before a version starts on a node's folder. */

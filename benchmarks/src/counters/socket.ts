@@ -1,5 +1,5 @@
 // Loads Halley with its own client library, which has one WebSocket to each node.
-import { createClient } from '../../../packages/client/src/index.ts'
+import { createClient } from '../../../packages/interfaces/client/src/index.ts'
 import type { Counter } from '../../../test/support/class-code.ts'
 import { quantile } from '../figures.ts'
 import type { Load, Rate } from './loads.ts'

@@ -4,7 +4,7 @@
 // throughput, and a latency is the caller's wait. In an open loop, each request has a scheduled time from which its latency counts, so a
 // system that stalls is not rewarded with fewer requests (no coordinated omission).
 import { setTimeout } from 'node:timers/promises'
-import { createPrng, type Prng } from '../../../packages/model/src/prng.ts'
+import { createPrng, type Prng } from '../../../packages/dht/model/src/prng.ts'
 import type { System } from '../systems/system.ts'
 
 /** Objects under the keys PREFIX-0 to PREFIX-(count - 1). */

@@ -7,7 +7,7 @@ import { Processes, type Started } from '../../../test/force/processes.ts'
 import { classCode } from '../../../test/support/class-code.ts'
 import { eventually, LIMIT_MS, until } from '../../../test/support/wait.ts'
 
-const Y_DOCUMENT = join(import.meta.dirname, '../../../packages/client/src/yjs/document.ts')
+const Y_DOCUMENT = join(import.meta.dirname, '../../../packages/interfaces/client/src/yjs/document.ts')
 
 const CLASSES = {
   cursors: "import { Room } from 'halley-dht/object'\nexport default class extends Room {}",

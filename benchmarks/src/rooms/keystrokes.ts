@@ -1,7 +1,7 @@
 // The CPU time of a keystroke in Yjs documents of several sizes, with the compactions that the keystrokes cause.
 import { setTimeout } from 'node:timers/promises'
 import * as Y from 'yjs'
-import { HalleyProvider } from '../../../packages/client/src/yjs/provider.ts'
+import { HalleyProvider } from '../../../packages/interfaces/client/src/yjs/provider.ts'
 import { until } from '../../../test/support/wait.ts'
 import { figure } from '../figures.ts'
 import { watch } from '../network/usage.ts'

@@ -2,7 +2,7 @@
 // start` with default flags are called through halley-dht/client.
 import { setTimeout } from 'node:timers/promises'
 import type { ClassStatus, Status } from 'halley'
-import { type Client, createClient } from '../../../packages/client/src/index.ts'
+import { type Client, createClient } from '../../../packages/interfaces/client/src/index.ts'
 import { Cluster } from '../../../test/force/cluster.ts'
 import { type Counter, counterCode } from '../../../test/support/class-code.ts'
 import { eventually } from '../../../test/support/wait.ts'

@@ -5,15 +5,13 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { checkOut } from '../../../test/upgrade/checkout.ts'
+import { checkOut, launcherIn } from '../../../test/upgrade/checkout.ts'
 import { type Contender, untilServing } from '../counters/contender.ts'
 import { startHalley } from '../counters/halley.ts'
 import { CASES, type Case, type Load } from '../counters/loads.ts'
 import { type CallFor, connectClients } from '../counters/slices.ts'
 import { figure, median, quantile, table } from '../figures.ts'
 import { usageOf } from '../network/usage.ts'
-
-const LAUNCHER = 'packages/cli/bin/halley.js'
 
 /**
  * By `settledMs`, an idle node has freed the memory of its start. V8 compiles by the number of calls, but a lone client would need minutes
@@ -72,9 +70,9 @@ export async function bench(input = 'HEAD,.', isShort = false): Promise<CompareR
 
 /** @param folder where a commit is checked out */
 async function launcherOf(version: string, folder: string): Promise<string> {
-  if (existsSync(resolve(version, LAUNCHER))) return resolve(version, LAUNCHER)
+  if (existsSync(resolve(version, 'node_modules'))) return launcherIn(version)
   await checkOut(version, folder)
-  return join(folder, LAUNCHER)
+  return launcherIn(folder)
 }
 
 class Trial {

@@ -1,6 +1,6 @@
 // Benchmarks a call that reads another instance, beside a client that makes both calls itself. Three processes of `halley start` with
 // default flags are called through halley-dht/client.
-import { type Client, createClient } from '../../../packages/client/src/index.ts'
+import { type Client, createClient } from '../../../packages/interfaces/client/src/index.ts'
 import { Processes } from '../../../test/force/processes.ts'
 import { classCode } from '../../../test/support/class-code.ts'
 import { eventually } from '../../../test/support/wait.ts'

@@ -5,7 +5,7 @@
 import { execFileSync } from 'node:child_process'
 import { loadavg } from 'node:os'
 import { setTimeout } from 'node:timers/promises'
-import { createClient } from '../../../packages/client/src/index.ts'
+import { createClient } from '../../../packages/interfaces/client/src/index.ts'
 import { acquainted, Processes, type Started } from '../../../test/force/processes.ts'
 import { enterNamespace, isolated } from '../../../test/interop/namespace.ts'
 import type { Counter } from '../../../test/support/class-code.ts'

@@ -1,7 +1,7 @@
 // Measures what it costs to add a row to a small object and to a large one. All traffic between the nodes passes the proxies, so their own
 // writes tell it from the nodes' writes to the disk.
 import { setTimeout } from 'node:timers/promises'
-import { LOG_WAIT_MS } from '../../../packages/storage/src/limits.ts'
+import { LOG_WAIT_MS } from '../../../packages/dht/storage/src/limits.ts'
 import { count, figure, table } from '../figures.ts'
 import { usageOf } from '../network/usage.ts'
 import { type Shelves, startShelves } from './shelves.ts'

@@ -1,6 +1,6 @@
 // What the suites about rows measure: three programs, `halley start`, with a class whose instances fill up with rows. They are asked through
 // halley-dht/client.
-import { createClient } from '../../../packages/client/src/index.ts'
+import { createClient } from '../../../packages/interfaces/client/src/index.ts'
 import { Cluster } from '../../../test/force/cluster.ts'
 import { classCode } from '../../../test/support/class-code.ts'
 import { eventually } from '../../../test/support/wait.ts'

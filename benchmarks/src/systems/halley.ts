@@ -8,7 +8,7 @@ import { importPackage } from '../checkout.ts'
 import { withReadBeforeWrite } from './read-before-write.ts'
 import { absent, type Start } from './system.ts'
 
-type Gateway = typeof import('../../../packages/gateway/src/index.ts')
+type Gateway = typeof import('../../../packages/interfaces/gateway/src/index.ts')
 
 export const start: Start = async ({ bootstrap, data, quorum, checkout }) => {
   const { createNode } = await importPackage<typeof import('halley')>('halley', checkout)
@@ -33,7 +33,7 @@ export const start: Start = async ({ bootstrap, data, quorum, checkout }) => {
     },
     messagesSent: () => node.status().counters.messagesSent ?? 0,
     async serve() {
-      const { startGateway } = await importPackage<Gateway>('gateway', checkout)
+      const { startGateway } = await importPackage<Gateway>('@halley/gateway', checkout)
       const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
       stops.push(() => gateway.stop())
       return gateway.url

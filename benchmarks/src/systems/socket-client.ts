@@ -2,10 +2,10 @@
 import { importPackage } from '../checkout.ts'
 import { absent, type Start } from './system.ts'
 
-type Library = typeof import('../../../packages/client/src/index.ts')
+type Library = typeof import('../../../packages/interfaces/client/src/index.ts')
 
 export const start: Start = async ({ bootstrap: [url = ''], checkout }) => {
-  const { createClient } = await importPackage<Library>('client', checkout)
+  const { createClient } = await importPackage<Library>('@halley/client', checkout)
   const client = createClient({ nodes: url })
   return {
     addresses: [],

@@ -1,7 +1,7 @@
 // Halley with the workflows of the suite `workflows`: `halley start` with default flags, and one destination.
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { createClient } from '../../../packages/client/src/index.ts'
+import { createClient } from '../../../packages/interfaces/client/src/index.ts'
 import { acquainted, Processes, type Started } from '../../../test/force/processes.ts'
 import { classCode } from '../../../test/support/class-code.ts'
 import { eventually } from '../../../test/support/wait.ts'

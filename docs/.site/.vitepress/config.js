@@ -16,7 +16,10 @@ const sidebar = index
     }))
   }))
 
-const icon = readFileSync(new URL('../../../packages/console/src/page/icon.svg', import.meta.url), 'base64')
+const icon = readFileSync(
+  new URL('../../../packages/tools/console/src/page/icon.svg', import.meta.url),
+  'base64'
+)
 
 /** The manual's code and tables are wider than the theme's column. */
 const WIDER = `html:root { --vp-layout-max-width: 1640px; --vp-code-font-size: 0.82em }

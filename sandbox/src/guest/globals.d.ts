@@ -1,5 +1,5 @@
 // The globals that guest code finds in the interpreter, besides those of the language. Authors see a narrower `comet`, with comments
-// (packages/aso/src/comet.ts). Here its parameters are unknown, because any code may call it.
+// (packages/dht/aso/src/comet.ts). Here its parameters are unknown, because any code may call it.
 
 declare var comet: Comet
 declare var local: unknown
@@ -63,7 +63,7 @@ interface Rows {
   within(prefix: unknown): Rows
 }
 
-/** Who has caused the event (packages/aso/src/object.ts). */
+/** Who has caused the event (packages/dht/aso/src/object.ts). */
 interface Caller {
   id?: string
   address?: string
@@ -94,7 +94,7 @@ type Signature = [
 /** Makes a request a step of the workflow. `take` gets each part of the response, until one lacks `more`, or until `abort` is called. */
 type PerformRequest = (request: HttpRequest, take: (part: HttpResponsePart) => void) => () => void
 
-/** `RequestOptions`, in packages/model/src/http.ts. */
+/** `RequestOptions`, in packages/dht/model/src/http.ts. */
 interface HttpRequest {
   url: string
   method: string

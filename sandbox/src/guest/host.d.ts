@@ -10,7 +10,7 @@ export function quietly<Result>(task: () => Result): Result
 /** Unguessable bytes. @param what names the caller in the error of an event that must be deterministic */
 export function random(what: string, length: number): Uint8Array
 
-/** The revision of the rules that the code runs under (packages/model/src/rules.ts). */
+/** The revision of the rules that the code runs under (packages/dht/model/src/rules.ts). */
 export const rules: number
 
 /** A DOMException. Under the first rules it is an ordinary error with this name. */

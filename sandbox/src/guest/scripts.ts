@@ -1,5 +1,5 @@
 // The scripts that run inside the interpreter. Each is a module of this folder with its imports, as one function
-// (packages/model/src/link.ts).
+// (packages/dht/model/src/link.ts).
 import { linkScript } from '@halley/model'
 import { readGuestFile } from './files.ts'
 

@@ -1,4 +1,4 @@
-// What both translators know about CBOR (RFC 8949), in the form that nodes write (packages/model/src/values/value.ts).
+// What both translators know about CBOR (RFC 8949), in the form that nodes write (packages/dht/model/src/values/value.ts).
 import { isAscii } from 'node:buffer'
 import type { Sink } from '../values/sink.ts'
 

@@ -19,7 +19,7 @@ const GROUPS = [
 
 /**
  * These groups would change what stored code means, so a bundle asks for them by name, in a comment that the bundler writes
- * (packages/model/src/bundle.ts). Later ones may use earlier ones.
+ * (packages/dht/model/src/bundle.ts). Later ones may use earlier ones.
  */
 const ON_REQUEST = [
   ...['intl', 'random', 'subtle', 'scope', 'events', 'encoding', 'url'],
@@ -42,7 +42,7 @@ export interface Globals {
   readonly hasStandardStreams: boolean
 }
 
-/** The globals that the code mentions or asks for, under the rules that it declares (packages/model/src/rules.ts). */
+/** The globals that the code mentions or asks for, under the rules that it declares (packages/dht/model/src/rules.ts). */
 export function globalsFor(code: string): Globals {
   const mentioned = GROUPS.filter(([names]) => names.test(code)).map(([, script]) => script)
   const requested = REQUEST.exec(code)?.[1]?.split(' ') ?? []

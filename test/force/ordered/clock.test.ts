@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { createClient, createUser } from '../../../packages/client/src/index.ts'
+import { createClient, createUser } from '../../../packages/interfaces/client/src/index.ts'
 import { until } from '../../support/wait.ts'
 import { acquainted, Processes, type Started } from '../processes.ts'
 

@@ -1,6 +1,6 @@
 // Dial-back: the fuzzer asks the node to dial it, and answers when the node asks.
-import { DIAL_BACK_PROTOCOL } from '../../../packages/network/src/protocol.ts'
-import { endpointOf } from '../../../packages/network/src/reach/own-networks.ts'
+import { DIAL_BACK_PROTOCOL } from '../../../packages/dht/network/src/protocol.ts'
+import { endpointOf } from '../../../packages/dht/network/src/reach/own-networks.ts'
 import { odd } from '../odd.ts'
 import { addressOf } from '../peers.ts'
 import type { Prepare } from '../session.ts'

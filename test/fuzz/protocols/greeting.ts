@@ -1,8 +1,8 @@
 // The greeting by which two nodes decide whether they belong to one cluster, and the proofs of its secret.
 import type { Connection } from '@libp2p/interface'
 import { PING_PROTOCOL } from '@libp2p/ping'
-import { keyOf, prove } from '../../../packages/network/src/cluster/secret.ts'
-import { HANDSHAKE_PROTOCOL } from '../../../packages/network/src/protocol.ts'
+import { keyOf, prove } from '../../../packages/dht/network/src/cluster/secret.ts'
+import { HANDSHAKE_PROTOCOL } from '../../../packages/dht/network/src/protocol.ts'
 import { json, odd, rarelyDamaged } from '../odd.ts'
 import type { Host } from '../peers.ts'
 import type { Prepare, Turn } from '../session.ts'

@@ -1,11 +1,11 @@
 // The messages about groups of ordered objects, which travel in the message `ordered` (node.ts sends it). The fuzzer invites the node into
 // groups, learns its members from the answers, and then plays their leader, their follower and their client.
 import { encodeValue, type Message, orderedKey, type Prng } from '@halley/model'
-import type { GroupMessage, GroupMessageBody } from '../../../packages/order/src/group-messages.ts'
-import { NONCE_DIGITS } from '../../../packages/order/src/raft/members.ts'
-import type { RaftMessage } from '../../../packages/order/src/raft/messages.ts'
-import { decodePacket, encodePackets } from '../../../packages/order/src/wire/group-messages.ts'
-import { savedRequests } from '../../../packages/order/test/odd-messages.ts'
+import type { GroupMessage, GroupMessageBody } from '../../../packages/ordered/order/src/group-messages.ts'
+import { NONCE_DIGITS } from '../../../packages/ordered/order/src/raft/members.ts'
+import type { RaftMessage } from '../../../packages/ordered/order/src/raft/messages.ts'
+import { decodePacket, encodePackets } from '../../../packages/ordered/order/src/wire/group-messages.ts'
+import { savedRequests } from '../../../packages/ordered/order/test/odd-messages.ts'
 import { bytes, odd, rarelyDamaged } from '../odd.ts'
 import type { Turn } from '../session.ts'
 

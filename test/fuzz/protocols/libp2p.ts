@@ -2,8 +2,8 @@
 // peer has moved, and connections that end, after which the node dials.
 import { PING_PROTOCOL } from '@libp2p/ping'
 import { multiaddr } from '@multiformats/multiaddr'
-import { KAD_PROTOCOL, MOVED_PROTOCOL } from '../../../packages/network/src/protocol.ts'
-import { endpointOf } from '../../../packages/network/src/reach/own-networks.ts'
+import { KAD_PROTOCOL, MOVED_PROTOCOL } from '../../../packages/dht/network/src/protocol.ts'
+import { endpointOf } from '../../../packages/dht/network/src/reach/own-networks.ts'
 import { bytes, fieldsOf, isRecord, odd, rarelyDamaged, textOf } from '../odd.ts'
 import { addressOf, type Host } from '../peers.ts'
 import type { Prepare, Turn } from '../session.ts'

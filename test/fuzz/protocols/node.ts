@@ -2,9 +2,9 @@
 // the fuzzer's hosts are homes of the keys that HTTP clients use meanwhile.
 import { wallMs } from '@halley/clock'
 import { decodeMessage, encodeMessage, type Member, type Message, ModelError, sha256 } from '@halley/model'
-import { MESSAGES } from '../../../packages/model/test/messages.ts'
-import { record } from '../../../packages/model/test/words.ts'
-import { HALLEY_PROTOCOL, LARGE_PROTOCOL } from '../../../packages/network/src/protocol.ts'
+import { MESSAGES } from '../../../packages/dht/model/test/messages.ts'
+import { record } from '../../../packages/dht/model/test/words.ts'
+import { HALLEY_PROTOCOL, LARGE_PROTOCOL } from '../../../packages/dht/network/src/protocol.ts'
 import { keyIn, SOURCES } from '../objects.ts'
 import { bytes, damaged, isRecord, odd } from '../odd.ts'
 import { addressOf, type Host } from '../peers.ts'

@@ -1,9 +1,9 @@
 // Hole punching: the conversation over a relayed connection, begun by either side, and the packets to the node's UDP socket.
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
-import { PUNCH_PROTOCOL, RELAYED_PROTOCOL } from '../../../packages/network/src/protocol.ts'
-import { endpointOf } from '../../../packages/network/src/reach/own-networks.ts'
-import { StreamConnection } from '../../../packages/network/src/reach/stream-connection.ts'
+import { PUNCH_PROTOCOL, RELAYED_PROTOCOL } from '../../../packages/dht/network/src/protocol.ts'
+import { endpointOf } from '../../../packages/dht/network/src/reach/own-networks.ts'
+import { StreamConnection } from '../../../packages/dht/network/src/reach/stream-connection.ts'
 import { bytes, damaged, odd, oddText, textOf } from '../odd.ts'
 import { addressOf, keyFrom } from '../peers.ts'
 import type { Prepare, Turn } from '../session.ts'

@@ -1,20 +1,20 @@
 // Generates docs/reference/errors.md from each package's table of error codes.
 
-import { SOURCE_ERRORS } from '../../../packages/aso/src/errors.ts'
-import { BITTORRENT_ERRORS } from '../../../packages/bittorrent/src/errors.ts'
-import { CLIENT_ERRORS } from '../../../packages/client/src/errors.ts'
-import { STEP_ERRORS } from '../../../packages/client/src/steps/errors.ts'
-import { GATEWAY_ERRORS } from '../../../packages/gateway/src/errors/errors.ts'
-import { STATUSES } from '../../../packages/gateway/src/errors/statuses.ts'
-import { LAB_ERRORS } from '../../../packages/lab/src/errors.ts'
-import { MODEL_ERRORS } from '../../../packages/model/src/errors.ts'
-import { FAILURES } from '../../../packages/model/src/failure.ts'
-import { type Effect, effectOf, RETRIES, retryOf } from '../../../packages/model/src/retries.ts'
-import { NETWORK_ERRORS } from '../../../packages/network/src/errors.ts'
-import { CALL_ERRORS } from '../../../packages/objects/src/errors.ts'
-import { LIBRARY_ERRORS } from '../../../packages/requests/src/errors.ts'
-import { CLI_ERRORS } from '../../../packages/shell/src/errors.ts'
-import { STORAGE_ERRORS } from '../../../packages/storage/src/errors.ts'
+import { BITTORRENT_ERRORS } from '../../../packages/applications/bittorrent/src/errors.ts'
+import { SOURCE_ERRORS } from '../../../packages/dht/aso/src/errors.ts'
+import { LIBRARY_ERRORS } from '../../../packages/dht/local-client/src/errors.ts'
+import { MODEL_ERRORS } from '../../../packages/dht/model/src/errors.ts'
+import { FAILURES } from '../../../packages/dht/model/src/failure.ts'
+import { type Effect, effectOf, RETRIES, retryOf } from '../../../packages/dht/model/src/retries.ts'
+import { NETWORK_ERRORS } from '../../../packages/dht/network/src/errors.ts'
+import { CALL_ERRORS } from '../../../packages/dht/objects/src/errors.ts'
+import { STORAGE_ERRORS } from '../../../packages/dht/storage/src/errors.ts'
+import { CLIENT_ERRORS } from '../../../packages/interfaces/client/src/errors.ts'
+import { STEP_ERRORS } from '../../../packages/interfaces/client/src/steps/errors.ts'
+import { GATEWAY_ERRORS } from '../../../packages/interfaces/gateway/src/errors/errors.ts'
+import { STATUSES } from '../../../packages/interfaces/gateway/src/errors/statuses.ts'
+import { LAB_ERRORS } from '../../../packages/measuring/lab/src/errors.ts'
+import { CLI_ERRORS } from '../../../packages/tools/cli-kit/src/errors.ts'
 import { SANDBOX_ERRORS } from '../../../sandbox/src/machine/outcome.ts'
 import { REWRITE_ERRORS } from '../../../sandbox/src/wasm/errors.ts'
 import { anchor, MADE, sentence, table } from './markdown.ts'
@@ -25,7 +25,7 @@ interface Explanation {
   readonly means: string
   /** What to do, in whole sentences. */
   readonly advice: string
-  /** Whether the same step may succeed later. For the codes of requests, packages/model/src/retries.ts says that. */
+  /** Whether the same step may succeed later. For the codes of requests, packages/dht/model/src/retries.ts says that. */
   readonly retry?: boolean
 }
 

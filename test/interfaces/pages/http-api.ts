@@ -1,8 +1,11 @@
 // Generates docs/reference/http-api.md from the description that each route of the gateway carries.
 
-import { RIGHTS } from '../../../packages/gateway/src/admission/tokens.ts'
-import { STATUSES } from '../../../packages/gateway/src/errors/statuses.ts'
-import { ERRORS_OF, type RouteDescription } from '../../../packages/gateway/src/routes/description.ts'
+import { RIGHTS } from '../../../packages/interfaces/gateway/src/admission/tokens.ts'
+import { STATUSES } from '../../../packages/interfaces/gateway/src/errors/statuses.ts'
+import {
+  ERRORS_OF,
+  type RouteDescription
+} from '../../../packages/interfaces/gateway/src/routes/description.ts'
 import type { Route } from '../gateway.ts'
 import { anchor, MADE, sentence, table } from './markdown.ts'
 import { ROOMS_ON_A_WEBSOCKET } from './room-protocol.ts'
@@ -20,7 +23,9 @@ export function httpApiPage(routes: readonly Route[], lines: readonly string[]):
   })
   const missing = [...lines.flatMap((line) => undescribed(line, routes)), ...unexplainedCodes(described)]
   if (missing.length > 0)
-    throw new Error(`add to the description beside the route, in packages/gateway/src: ${missing.join(', ')}`)
+    throw new Error(
+      `add to the description beside the route, in packages/interfaces/gateway/src: ${missing.join(', ')}`
+    )
   return `# HTTP API
 
 ${MADE}

@@ -6,8 +6,8 @@ import {
   type Field,
   fieldsByPath,
   PHASE_FIELDS
-} from '../../../packages/lab/src/experiment/settings.ts'
-import { METRICS } from '../../../packages/lab/src/results/metrics.ts'
+} from '../../../packages/measuring/lab/src/experiment/settings.ts'
+import { METRICS } from '../../../packages/measuring/lab/src/results/metrics.ts'
 import { anchor, table } from './markdown.ts'
 
 /** The page with the present lists. */

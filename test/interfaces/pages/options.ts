@@ -1,10 +1,10 @@
 // Generates docs/reference/options.md from the flags' `--help` texts and the doc comments of the libraries' options.
 import { type OptionTable, TUNING_OPTIONS } from '@halley/model'
-import { NODE_DEFAULTS } from '@halley/node'
+import { NODE_DEFAULTS } from '@halley/request-path'
 import { DEFAULT_LIMITS, MAXIMAL_LIMITS } from '@halley/sandbox'
 import type { Command, Option } from 'commander'
-import { createProgram } from '../../../packages/cli/src/program.ts'
-import { ENVIRONMENT } from '../../../packages/shell/src/settings/variables.ts'
+import { createProgram } from '../../../packages/tools/cli/src/program.ts'
+import { ENVIRONMENT } from '../../../packages/tools/cli-kit/src/settings/variables.ts'
 import { commandsOf } from '../commands.ts'
 import type { DeclaredOption } from '../types.ts'
 import { anchor, MADE, sentence, table } from './markdown.ts'

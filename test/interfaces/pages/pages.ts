@@ -1,8 +1,8 @@
 // Generates all reference pages in docs, from the same survey as the report.
 import { join } from 'node:path'
 import { Command } from 'commander'
-import { withStartFlags } from '../../../packages/cli/src/commands/start.ts'
-import { settingsSchema } from '../../../packages/shell/src/settings/settings.ts'
+import { withStartFlags } from '../../../packages/tools/cli/src/commands/start.ts'
+import { settingsSchema } from '../../../packages/tools/cli-kit/src/settings/settings.ts'
 import type { Survey } from '../report.ts'
 import { DECLARATIONS } from './declarations.ts'
 import { errorsPage } from './errors.ts'

@@ -1,5 +1,5 @@
 // The section of docs/reference/http-api.md about the messages of rooms, which no route describes.
-import { GATEWAY_LIMITS } from '../../../packages/gateway/src/limits.ts'
+import { GATEWAY_LIMITS } from '../../../packages/interfaces/gateway/src/limits.ts'
 import { table } from './markdown.ts'
 
 export const ROOMS_ON_A_WEBSOCKET = `## Rooms on a WebSocket

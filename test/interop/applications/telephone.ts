@@ -2,7 +2,7 @@
 import { mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { serveDns } from '../../../packages/servers/src/web-cache/dns.ts'
+import { serveDns } from '../../../packages/applications/servers/src/web-cache/dns.ts'
 import { hostAt, nameOf } from '../namespace.ts'
 import { HESITATION_MS, type Scene } from './scene.ts'
 

@@ -17,7 +17,7 @@ const released = <Module>(path: string): Promise<Module> => import(pathToFileURL
 const { createTestNetwork } = await released<typeof import('@halley/testing')>('dist/testing.js')
 const { createSandbox } = await released<typeof import('@halley/sandbox')>('dist/sandbox.js')
 const { replayJournal, TRIAL_SANDBOX } = await released<typeof import('@halley/testing/trial')>(
-  'packages/testing/src/trial/index.ts'
+  'node_modules/@halley/testing/src/trial/index.ts'
 )
 const { classCode } = await released<typeof import('../../support/class-code.ts')>(
   'test/support/class-code.ts'

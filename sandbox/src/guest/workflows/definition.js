@@ -7,7 +7,7 @@ import { millisOf } from './values.js'
  * @property {string} name
  * @property {Signature} signature
  * @property {Function | undefined} allow
- * @property {number | undefined} rules the revision that it names (packages/model/src/rules.ts)
+ * @property {number | undefined} rules the revision that it names (packages/dht/model/src/rules.ts)
  * @property {string | undefined} unknownRules what it exports as `rules` instead, for the warning of a deploy
  * @property {number} retentionMs how long a run is kept after its end
  */

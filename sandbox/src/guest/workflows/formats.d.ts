@@ -9,10 +9,10 @@ export interface Run {
   caller: Starter
   /** If that was another run: the index of the start entry of its journal at the time. Absent under the first rules. */
   callerRound?: number
-  /** The version of the code. The node writes it (packages/objects/src/events/runs.ts). */
+  /** The version of the code. The node writes it (packages/dht/objects/src/events/runs.ts). */
   version?: number
   /**
-   * The revision of the rules that the journal follows (packages/model/src/rules.ts). The node loads the code under it. Release 0.3.0 writes
+   * The revision of the rules that the journal follows (packages/dht/model/src/rules.ts). The node loads the code under it. Release 0.3.0 writes
    * none, and neither has a run that is restarting.
    */
   rules?: number
@@ -82,7 +82,7 @@ export interface Run {
   /** The node gives the next event the latest code. */
   isRestarting?: true
 
-  /** Why this event's first attempt failed. The node adds it (packages/classes/src/workflows/events.ts), and it is never stored. */
+  /** Why this event's first attempt failed. The node adds it (packages/ordered/classes/src/workflows/events.ts), and it is never stored. */
   stopped?: CodedFailure & Place & { isThrown: boolean }
 }
 

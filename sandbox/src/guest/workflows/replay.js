@@ -139,7 +139,7 @@ export const catchUp = (run, fresh) => {
 }
 
 /**
- * Replays one entry that comes from elsewhere than the rows, and reports in the state (packages/testing/src/trial/replay.ts).
+ * Replays one entry that comes from elsewhere than the rows, and reports in the state (packages/measuring/testing/src/trial/replay.ts).
  * @param {object} report @param {ExportedEntry} exported
  */
 export const replayExported = (report, { began = [], isEnd, isNew, ...entry }) => {

@@ -2,7 +2,7 @@
 // same transaction (dispatch.js). The run then waits, restarts or ends.
 //
 // An event that fails through the author's code runs once more, with the failure in the field `stopped`, and then records it
-// (packages/classes/src/workflows/events.ts). So a run can also fail by a limit, which no code can catch.
+// (packages/ordered/classes/src/workflows/events.ts). So a run can also fail by a limit, which no code can catch.
 /** @import { Arguments, Entry, Input, Run } from './formats.js' */
 import { host, log, rules } from '../host.js'
 import { workflow } from './definition.js'
@@ -75,7 +75,7 @@ const restart = (run, args) => {
   delete run.rules
   appendStart(run, args)
   for (const { type, name, value, caller } of signals) append(run, { type, name, value, caller })
-  // The next event gives the run the latest code (packages/objects/src/events/runs.ts), and a fresh heap.
+  // The next event gives the run the latest code (packages/dht/objects/src/events/runs.ts), and a fresh heap.
   Object.assign(run, {
     state: 'running',
     isRestarting: true,

@@ -63,7 +63,7 @@ export const held = []
 
 /**
  * The series of requests that are under way, by their Idempotency-Key, each with the number of its first step. A series is a step in the
- * author's process (packages/client/src/steps/caller.ts). Once its first request has been sent, it counts as one call in flight.
+ * author's process (packages/interfaces/client/src/steps/caller.ts). Once its first request has been sent, it counts as one call in flight.
  * @type {Map<string | undefined, number | undefined>}
  */
 export const series = new Map()

@@ -1,0 +1,189 @@
+// Queries Mainline DHT nodes for their routing tables, as a read-only node (BEP 43). Used by the crawler in packages/measuring/lab.
+import { randomBytes } from 'node:crypto'
+import { lookup } from 'node:dns/promises'
+import { steadyMs } from '@halley/clock'
+import {
+  COMPACT_BYTES,
+  canonicalIp,
+  isLocal,
+  isUnicast,
+  parseEndpoint,
+  readCompact,
+  showEndpoint
+} from '../addresses.ts'
+import { decode, encode } from '../bencode.ts'
+import { BittorrentError } from '../errors.ts'
+import { listenUdp } from '../udp.ts'
+import { bytesOf, isBytes } from './krpc.ts'
+import { ID_BYTES } from './node-id.ts'
+
+export interface WalkedNode {
+  /** In hexadecimal. */
+  readonly id: string
+  readonly addresses: readonly string[]
+}
+
+export interface WalkedVisit {
+  /** Milliseconds until the node's first reply. Undefined if it never replied. */
+  readonly ms?: number
+  /** The client name and version that the node reports. */
+  readonly agent?: string
+  readonly contacts: readonly WalkedNode[]
+  readonly requests: number
+  readonly timeouts: number
+}
+
+export interface MainlineWalker extends AsyncDisposable {
+  readonly start: readonly WalkedNode[]
+  positionOf(id: string): Uint8Array
+  visit(node: WalkedNode, signal: AbortSignal): Promise<WalkedVisit>
+}
+
+const TIMEOUT_MS = 2_000
+/** The number of a node's buckets to query. An answer has 8 nodes. */
+const BUCKETS = 24
+/** After this many consecutive answers without a new node, the remaining buckets are assumed to be empty. */
+const EMPTY = 2
+/** How the crawler names itself in each packet: HL, and its version. */
+const VERSION = Buffer.from([0x48, 0x4c, 0, 2])
+
+interface Answer {
+  readonly id: Uint8Array
+  readonly agent?: string
+  readonly nodes: readonly WalkedNode[]
+}
+
+/**
+ * @param address HOST:PORT of a node
+ * @throws BittorrentError ADDRESS_INVALID, PORT_IN_USE, LISTEN_FAILED
+ */
+export async function walkMainline(address: string): Promise<MainlineWalker> {
+  const { host, port } = parseEndpoint(address)
+  const found = await lookup(host, 4).catch((error: Error) => {
+    throw new BittorrentError('ADDRESS_INVALID', `cannot find ${host}: ${error.message}`, { address })
+  })
+  const first = { ip: canonicalIp(found.address), port }
+  // Nodes may return addresses in the crawler's local network. Those are only queried if the crawl started there.
+  const scope = scopeOf(first.ip)
+  const own = randomBytes(ID_BYTES)
+  const waiting = new Map<string, (answer: Answer | undefined) => void>()
+  const socket = await listenUdp(
+    { ip: scope === 'loopback' ? '127.0.0.1' : '0.0.0.0', port: 0 },
+    (packet, from) => {
+      const transaction = transactionOf(packet)
+      const answered = waiting.get(`${transaction} ${showEndpoint({ ip: from.address, port: from.port })}`)
+      answered?.(readAnswer(packet))
+    },
+    (error) => process.emitWarning(error as Error)
+  )
+  const ask = (node: string, target: Uint8Array, signal: AbortSignal): Promise<Answer | undefined> =>
+    new Promise((resolve) => {
+      const transaction = randomBytes(4)
+      const name = `${transaction.toString('hex')} ${node}`
+      const end = (answer?: Answer): void => {
+        clearTimeout(timer)
+        signal.removeEventListener('abort', stopped)
+        waiting.delete(name)
+        resolve(answer)
+      }
+      const stopped = (): void => end()
+      const timer = setTimeout(stopped, TIMEOUT_MS)
+      signal.addEventListener('abort', stopped)
+      waiting.set(name, end)
+      const query = { a: { id: own, target }, q: 'find_node', ro: 1, t: transaction, v: VERSION, y: 'q' }
+      const { host: ip, port } = parseEndpoint(node)
+      socket.send(encode(query), { ip, port })
+    })
+  const hello = await ask(showEndpoint(first), own, AbortSignal.timeout(TIMEOUT_MS))
+  const id = Buffer.from(hello?.id ?? own).toString('hex')
+  return {
+    start: [{ id, addresses: [showEndpoint(first)] }],
+    positionOf: (id) => Buffer.from(id, 'hex'),
+    visit: async ({ id, addresses: [node = ''] }, signal) => {
+      const contacts = new Map<string, WalkedNode>()
+      const visit: { -readonly [K in keyof WalkedVisit]: WalkedVisit[K] } = {
+        contacts: [],
+        requests: 0,
+        timeouts: 0
+      }
+      const position = Buffer.from(id, 'hex')
+      for (let bucket = 0, empty = 0; bucket < BUCKETS && empty < EMPTY && !signal.aborted; bucket++) {
+        visit.requests++
+        const began = steadyMs()
+        const answer = await ask(node, inBucket(position, bucket), signal)
+        if (answer === undefined) {
+          visit.timeouts++
+          break
+        }
+        visit.ms ??= steadyMs() - began
+        if (answer.agent !== undefined) visit.agent = answer.agent
+        const before = contacts.size
+        for (const contact of answer.nodes) {
+          const { host: ip } = parseEndpoint(contact.addresses[0] as string)
+          if (isUnicast(ip) && scopeOf(ip) === scope) contacts.set(contact.id, contact)
+        }
+        empty = contacts.size === before ? empty + 1 : 0
+      }
+      contacts.delete(id)
+      // Some clients ignore the read-only flag, and list the crawler as a node.
+      contacts.delete(own.toString('hex'))
+      return { ...visit, contacts: [...contacts.values()] }
+    },
+    [Symbol.asyncDispose]: () => socket.close()
+  }
+}
+
+function scopeOf(ip: string): 'loopback' | 'private' | 'public' {
+  if (!isLocal(ip)) return 'public'
+  return ip.startsWith('127.') ? 'loopback' : 'private'
+}
+
+/** A position that shares exactly `bits` leading bits with this one. */
+function inBucket(position: Uint8Array, bits: number): Buffer {
+  const other = Buffer.from(position)
+  other[bits >> 3] = (other[bits >> 3] as number) ^ (0x80 >> (bits & 7))
+  return other
+}
+
+function transactionOf(packet: Buffer): string | undefined {
+  const transaction = fieldsOf(packet)?.get('t')
+  return isBytes(transaction) ? Buffer.from(transaction).toString('hex') : undefined
+}
+
+function readAnswer(packet: Buffer): Answer | undefined {
+  const message = fieldsOf(packet)
+  const values = message?.get('r')
+  if (!(values instanceof Map)) return undefined
+  const id = bytesOf(values, 'id', ID_BYTES)
+  if (id === undefined) return undefined
+  const [nodes, version] = [values.get('nodes'), message?.get('v')]
+  const agent = isBytes(version) && version.length > 0 ? { agent: nameOf(version) } : {}
+  return { id, nodes: isBytes(nodes) ? readNodes(nodes) : [], ...agent }
+}
+
+function fieldsOf(packet: Buffer) {
+  try {
+    const message = decode(packet)
+    return message instanceof Map ? message : undefined
+  } catch {
+    // A malformed packet is ignored.
+    return undefined
+  }
+}
+
+/** `UT 176.72`: two letters for the program, and its version. */
+function nameOf(version: Uint8Array): string {
+  const letters = Buffer.from(version.subarray(0, 2)).toString('latin1')
+  const numbers = [...version.subarray(2, 8)].join('.')
+  return /^[!-~]{2}$/.test(letters)
+    ? `${letters} ${numbers}`.trim()
+    : Buffer.from(version.subarray(0, 8)).toString('hex')
+}
+
+function readNodes(bytes: Uint8Array): WalkedNode[] {
+  const each = ID_BYTES + COMPACT_BYTES[4]
+  return Array.from({ length: Math.floor(bytes.length / each) }, (_, at) => {
+    const id = Buffer.from(bytes.subarray(at * each, at * each + ID_BYTES)).toString('hex')
+    return { id, addresses: [showEndpoint(readCompact(bytes, at * each + ID_BYTES, 4))] }
+  })
+}

@@ -1,0 +1,322 @@
+// Bundles an object's files and packages into one module, with esbuild.
+//
+//   // halley bundle of class Seats       the header (packages/dht/model/src/bundle.ts)
+//   var Seats=class{…};export{…};         the code, with its names but without spaces
+//   // halley rules: 2                    the revision of the sandbox's rules, if it has the next line (packages/dht/model/src/rules.ts)
+//   // halley globals: intl               the globals that it asks the sandbox for, if any
+//   // halley warning: …                  what a deploy reports, if anything
+//   //# sourceMappingURL=data:…           the places in the author's files, for errors
+//
+// The bundle is the same in every folder, because hashes identify code. esbuild derives names from paths, and settings from the
+// tsconfig.json and package.json above a file. So the author's files are in a namespace of their own, under relative names, and get only
+// the settings that change their meaning (typescript.ts).
+import { realpath } from 'node:fs/promises'
+import { isBuiltin } from 'node:module'
+import { basename, dirname, resolve } from 'node:path'
+import {
+  type BundleWarning,
+  bundleHeader,
+  FILTERS_LINE,
+  globalsLine,
+  limitsLine,
+  linkScript,
+  RULES,
+  upgradeLine,
+  warningLines,
+  withRules,
+  workflowUnder
+} from '@halley/model'
+import { type BuildFailure, build, type Loader, type Message, type PluginBuild, transform } from 'esbuild'
+import MagicString from 'magic-string'
+import { compileClass } from '../classes/compile.ts'
+import { mistakeAt, SourceError } from '../errors.ts'
+import { isTypeScript, packageOf } from '../files.ts'
+import { GUEST_CONSTANTS } from '../guest/constants.ts'
+import { readGuestFile } from '../guest/files.ts'
+import { compileWorkflow, WORKFLOW_BANNER, WORKFLOW_COMET, workflowGroups } from '../workflows/compile.ts'
+import { MARKS_BANNER, withMarks } from '../workflows/marked/marks.ts'
+import { groupsIn, takesReads } from './globals.ts'
+import { parseOutput } from './module.ts'
+import { withoutNeedlessNames } from './names.ts'
+import { checkOutput } from './output.ts'
+import { choosePackageBuilds, NODE_ENV } from './package-builds.ts'
+import { CLOCK_PRELUDE, withPackageClock } from './package-clock.ts'
+import { sectionsOf } from './sections.ts'
+import { sloppyWarnings } from './sloppy.ts'
+import { inlineMap } from './source-map.ts'
+import { Sources } from './sources.ts'
+import { nearest } from './tsconfig.ts'
+import { configured, IS_GENERATED, TARGET, verbatimImports } from './typescript.ts'
+
+/** The namespaces of the author's files, and of generated modules. */
+const OWN = 'own'
+const GENERATED = 'generated'
+
+const OUTPUT = {
+  format: 'esm',
+  target: TARGET,
+  legalComments: 'none',
+  sourcesContent: false,
+  logLevel: 'silent'
+} as const
+
+interface Built {
+  readonly className: string | undefined
+  readonly code: string
+  readonly map: string
+}
+
+/** @throws SourceError */
+export async function bundle(file: string, text: string, onImport?: (path: string) => void): Promise<string> {
+  // esbuild resolves links, and must arrive at the same path if a file imports the main one. Text from a pipe has no file.
+  const main = await realpath(file).catch(() => resolve(file))
+  const [verbatim, sources] = [new Sources(main, text, onImport), new Sources(main, text, onImport)]
+  const full = await buildFrom(verbatim, true).catch((error: unknown) => {
+    if (verbatim.verbatim.length === 0) throw error
+  })
+  if (full !== undefined && verbatim.verbatim.length === 0) return textOf(full, verbatim.warnings)
+
+  // Most imports that only verbatimModuleSyntax keeps are meant for types. They must not prevent a deploy.
+  const lean = await buildFrom(sources, false)
+  if (lean.code === full?.code) return textOf(lean, sources.warnings)
+  const imports = `${verbatim.verbatim.sort().join(', ')}, as verbatimModuleSyntax in tsconfig.json demands; write "import type" for types`
+  return full === undefined
+    ? textOf(lean, [...sources.warnings, { kind: 'warning', message: `the bundle cannot run ${imports}` }])
+    : textOf(full, [...verbatim.warnings, { kind: 'change', message: `the bundle now runs ${imports}` }])
+}
+
+function textOf({ className, code, map }: Built, warnings: readonly BundleWarning[]): string {
+  return bundleHeader(className) + code + warningLines(warnings) + inlineMap(map, ownName)
+}
+
+async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> {
+  let className: string | undefined
+  let classLines = ''
+  let isWorkflow = false
+  let rules: number = RULES.standards
+  const setup = (bundler: PluginBuild) => {
+    const api = () =>
+      readGuestFile('object.js').replace('globalThis.comet', isWorkflow ? WORKFLOW_COMET : '$&')
+    generate(bundler, api, async () => {
+      const workflow = await compileWorkflow(sources, bundler)
+      className = workflow?.name
+      isWorkflow = workflow !== undefined
+      rules = workflow?.rules ?? rules
+      if (workflow !== undefined) return workflow.entry
+      const compiled = await compileClass(sources, bundler)
+      className = compiled?.name
+      classLines = limitsLine(compiled?.limits ?? {}) + upgradeLine(compiled?.upgrade)
+      if (compiled?.hasFilters) classLines += FILTERS_LINE
+      return compiled?.entry ?? "export { default } from 'halley:main'"
+    })
+    recordImporters(bundler, sources)
+    loadSources(bundler, sources, isVerbatim)
+    choosePackageBuilds(bundler, sources)
+  }
+  // esbuild finds the `paths` of each tsconfig.json by itself, but not those of a file that one refers to.
+  const tsconfig = (await sources.tsconfigs.of(sources.main))?.path
+  const { outputFiles } = await build({
+    ...OUTPUT,
+    ...(tsconfig === undefined || tsconfig === nearest(sources.main, 'tsconfig.json') ? {} : { tsconfig }),
+    entryPoints: ['halley:entry'],
+    absWorkingDir: sources.root,
+    bundle: true,
+    write: false,
+    platform: 'browser',
+    define: NODE_ENV,
+    keepNames: true,
+    sourcemap: 'inline',
+    plugins: [{ name: 'halley', setup }]
+  }).catch((error: BuildFailure) => explained(error, sources))
+  const portable = withCometId(withNodeDefaults(outputFiles[0]?.text ?? '')).replace(WRAPPER_NAME, '$1"')
+  const program = parseOutput(portable)
+  checkOutput(portable, program, sources, ownName, className !== undefined && !isWorkflow)
+  const sections = sectionsOf(portable, program)
+  for (const message of sloppyWarnings(portable, program, sections, fileName))
+    sources.warnings.push({ kind: 'warning', message })
+  const plain = withPackageClock(withoutNeedlessNames(portable, program), program, sections)
+  const isMarked = isWorkflow && rules === RULES.standards
+  const hasStacks = isWorkflow && plain.includes('DisposableStack')
+  const text = isMarked ? withMarks(plain, (source) => ownName(source) !== undefined) : plain
+  const { code, map } = await transform(text, {
+    ...OUTPUT,
+    banner:
+      (isWorkflow ? WORKFLOW_BANNER : classLines) +
+      (isMarked ? MARKS_BANNER + (await preludeOf('marked-async.js')) : '') +
+      PRELUDES.flatMap(([sign, prelude]) =>
+        text.includes(sign) || (hasStacks && sign.startsWith('Symbol.')) ? prelude : []
+      ).join('') +
+      (hasStacks ? await preludeOf('disposable.js') : ''),
+    minifyWhitespace: true,
+    treeShaking: true,
+    sourcemap: 'external'
+  })
+  const groups = groupsIn(program)
+  if (className !== undefined && !isWorkflow && takesReads(program)) groups.push('reads')
+  const asking = code + globalsLine(isWorkflow ? workflowGroups(groups) : groups)
+  return { className, code: (isWorkflow ? workflowUnder : withRules)(asking, rules), map }
+}
+
+/** A file of ../guest, as a statement on one line. */
+async function preludeOf(file: string): Promise<string> {
+  const { code } = await transform(`(${linkScript(file, readGuestFile)})()`, { minifyWhitespace: true })
+  return code.trim()
+}
+
+/** The function around a CommonJS or lazily loaded module is named after its path, which depends on where packages are installed. */
+const WRAPPER_NAME = /(?<=__(?:commonJS|esm)\(\{\n)( +(?:async )?)"[^"\n]*node_modules\//g
+
+/**
+ * The default import of a CommonJS module with `__esModule` is `module.exports` in Node.js, and `exports.default` in bundlers. Programs are
+ * written for either. A module without `exports.default`, and a program that reads `.default` itself, can only mean the first.
+ */
+function withNodeDefaults(code: string): string {
+  return code
+    .replace('isNodeMode || !mod || !mod.__esModule', '$& || !("default" in mod)')
+    .replace(/\b(import_[\w$]+) = __toESM\(require_[\w$]+\(\)(?=\))/g, (call, name) =>
+      code.includes(`${name}.default.default`) ? `${call}, 1` : call
+    )
+}
+
+/** Workflows, and nodes of 0.3.0, have no `comet.id`. So a bundle that reads it from the imported `comet` brings its own. */
+function withCometId(code: string): string {
+  const getter = "get id() { const key = this.getASOKey(); return key?.slice(key.indexOf('/') + 1) }"
+  return code.replace(/^var (comet\d*) = (globalThis[.[].*);$/m, (line, name, comet) =>
+    new RegExp(`\\b${name}\\.id\\b|\\bid\\b[^{};]*\\} = ${name}\\b`).test(code)
+      ? `var ${name} = { __proto__: ${comet}, ${getter} };`
+      : line
+  )
+}
+
+/** Code that runs first, if the bundle contains the text beside it. */
+const PRELUDES = [
+  CLOCK_PRELUDE,
+  // zod compiles each schema when it is first used. Every event starts from a fresh heap, so every event would pay for that again.
+  ['__zod_globalConfig', 'globalThis.__zod_globalConfig={jitless:true};'],
+  // The sandbox's engine lacks the symbols that `using` looks for.
+  ...['dispose', 'asyncDispose'].map(
+    (name) =>
+      [`Symbol.${name}`, `globalThis.Symbol.${name}??=globalThis.Symbol.for("Symbol.${name}");`] as const
+  )
+] as const
+
+function ownName(source: string): string | undefined {
+  return source.startsWith(`${OWN}:`) ? source.slice(OWN.length + 1) : undefined
+}
+
+/** The file of a package is named from the package on, wherever that is installed. */
+function fileName(source: string): string {
+  return ownName(source) ?? source.replace(/^.*node_modules\//, '')
+}
+
+/** Supplies the modules that are not the author's: the entry, 'halley-dht/object', and the files of ../guest as `halley:guest/FILE`. */
+function generate(bundler: PluginBuild, api: () => string, entry: () => Promise<string>): void {
+  const generated = (path: string) => ({ path, namespace: GENERATED })
+  bundler.onResolve({ filter: /^halley:(?:entry|guest\/\w+\.js)$/ }, ({ path }) =>
+    generated(path.replace(/^.*[:/]/, ''))
+  )
+  bundler.onResolve({ filter: /^\.\//, namespace: GENERATED }, ({ path }) => generated(path.slice(2)))
+  bundler.onResolve({ filter: IS_GENERATED }, () => generated('halley-dht/object'))
+  bundler.onLoad({ filter: /./, namespace: GENERATED }, async ({ path }) => {
+    if (path === 'entry') return { contents: await entry() }
+    if (path === 'halley-dht/object') return { contents: api() }
+    return { contents: path === 'host.js' ? HOST_MODULE : readGuestFile(path) }
+  })
+}
+
+const HOST_MODULE = Object.entries(GUEST_CONSTANTS)
+  .map(([name, value]) => `export const ${name} = ${JSON.stringify(value)}`)
+  .join('\n')
+
+function recordImporters(bundler: PluginBuild, { importers }: Sources): void {
+  bundler.onResolve({ filter: /^[^./]/ }, ({ path, importer }) => {
+    const name = packageOf(`node_modules/${path}`) ?? ''
+    if (importer !== '')
+      importers.set(name, (importers.get(name) ?? new Set<string>()).add(packageOf(importer) ?? ''))
+    return undefined
+  })
+}
+
+function loadSources(bundler: PluginBuild, sources: Sources, isVerbatim: boolean): void {
+  const own = (path: string) => ({ path: sources.nameOf(path), namespace: OWN })
+  const rewritten = (path: string, source: string) => {
+    const text = sources.rewritten.get(path)
+    return text && `${text}\n//# sourceMappingURL=${text.generateMap({ source, hires: true }).toUrl()}`
+  }
+  bundler.onResolve({ filter: /^halley:main$/ }, () => own(sources.main))
+  bundler.onResolve({ filter: /./, namespace: OWN }, async ({ path, kind, resolveDir }) => {
+    const found = await bundler.resolve(path, { kind, resolveDir, namespace: 'file' })
+    if (found.external) return { errors: [{ text: `cannot bundle "${path}": install it as a package` }] }
+    return found.namespace === 'file' && sources.isOwn(found.path) ? own(found.path) : undefined
+  })
+  bundler.onLoad({ filter: /./, namespace: OWN }, async ({ path: name }) => {
+    const path = sources.pathOf(name)
+    const source = `${OWN}:${name}`
+    if (isVerbatim && isTypeScript(path)) await keepImports(sources, path).catch(explained)
+    const text = rewritten(path, source) ?? (await sources.text(path))
+    const contents = await configured(sources, path, text, source).catch(explained)
+    return { contents, loader: loaderOf(path), resolveDir: dirname(path) }
+  })
+  bundler.onLoad({ filter: /./, namespace: 'file' }, ({ path }) => {
+    const contents = rewritten(path, basename(path))
+    return contents === undefined ? undefined : { contents, loader: loaderOf(path) }
+  })
+}
+
+async function keepImports(sources: Sources, path: string): Promise<void> {
+  for (const { from, at } of await verbatimImports(sources, path)) {
+    const text = sources.rewritten.get(path) ?? new MagicString(await sources.text(path))
+    sources.rewritten.set(path, text.appendLeft(at, `import ${from};`))
+    sources.verbatim.push(`${from} for ${sources.nameOf(path)}`)
+  }
+}
+
+function loaderOf(path: string): Loader {
+  if (isTypeScript(path)) return 'ts'
+  return /\.json$/i.test(path) ? 'json' : 'js'
+}
+
+function explained(error: BuildFailure, sources?: Sources): never {
+  throw error.errors?.[0] === undefined ? error : explain(error.errors[0], sources)
+}
+
+function explain({ text, location, detail }: Message, sources: Sources | undefined): SourceError {
+  if (detail instanceof SourceError) return detail
+  if (location === null || location.file.startsWith(`${GENERATED}:`)) {
+    const lacksDefault = text.startsWith('No matching export')
+    return new SourceError(
+      'CODE_INVALID',
+      lacksDefault ? 'the module has no default export; write: export default class { … }' : text
+    )
+  }
+  const file = ownName(location.file) ?? location.file
+  // esbuild counts columns in bytes.
+  const column = Buffer.from(location.lineText).subarray(0, location.column).toString().length + 1
+  return mistakeAt({ file, line: location.line, column }, reword(text, importerOf(file, sources)))
+}
+
+/** Also names the package that the author has imported, because that is the one to replace. */
+function importerOf(file: string, sources: Sources | undefined): string {
+  const name = packageOf(file)
+  if (name === undefined) return 'this file'
+  const chain = new Set([name])
+  for (const link of chain) {
+    const importers = [...(sources?.importers.get(link) ?? [])].sort()
+    if (importers.includes('') && link !== name) return `the package ${name}, which ${link} needs,`
+    if (importers.includes('')) break
+    for (const importer of importers) chain.add(importer)
+  }
+  return `the package ${name}`
+}
+
+function reword(text: string, importer: string): string {
+  if (text.startsWith('No loader is configured for ".wasm"'))
+    return `${importer} imports WebAssembly, which objects cannot run`
+  if (text.startsWith('No loader is configured for ".node"'))
+    return `${importer} imports a native addon, which objects cannot run`
+  const missing = /^Could not resolve "(.*)"$/.exec(text)?.[1]
+  if (missing === undefined) return text.replaceAll(`"${OWN}:`, '"')
+  if (isBuiltin(missing))
+    return `${importer} imports "${missing}", but objects cannot use Node's modules; use code that also runs in browsers`
+  return `${importer} imports "${missing}", which ${/^[./]/.test(missing) ? 'does not exist' : 'is not installed'}`
+}

@@ -1,0 +1,695 @@
+// Implements call, get, put, delete, watch and the other requests of the library (api.ts): validates and encodes each request, hands it to the
+// local node, and decodes the response into a result or a HalleyError.
+import { randomBytes } from 'node:crypto'
+import {
+  type Attempt,
+  type Caller,
+  type ClientRequest,
+  type ClientResponse,
+  CONDITION_CONTEXTS,
+  type Conditions,
+  capabilityOf,
+  codeTooLarge,
+  decodeContext,
+  decoderOf,
+  decodeValue,
+  durationMs,
+  type EncodedValue,
+  encodeContext,
+  encodeValue,
+  type FailedResponse,
+  fromLegacyElapsed,
+  type GetRequest,
+  IDEMPOTENCY_KEY_CHARACTERS,
+  type InstanceTerms,
+  isOrdered,
+  isOwnKey,
+  isPlainObject,
+  type Key,
+  type Login,
+  type Millis,
+  type Mutable,
+  mayTakeEffect,
+  NO_USAGE,
+  OBJECT_LIMITS,
+  type ObjectLimits,
+  PAYLOAD_BYTES,
+  PLAIN_VALUE_BYTES,
+  type PutRequest,
+  parseKey,
+  parsePin,
+  parseQuorum,
+  type Quorum,
+  REQUEST_ID_CHARACTERS,
+  type ResultDecoder,
+  readsOf,
+  restoreRequest,
+  type SeenRead,
+  SIGNATURE_CHARACTERS,
+  sha256,
+  showDot,
+  type Value,
+  type VersionVector,
+  WAIT_MS,
+  type WriteResponse,
+  withUnknownOutcome
+} from '@halley/model'
+import type { WatchCursor } from '@halley/request-path'
+import { abortable } from './abortable.ts'
+import { callerOf, NO_PROVIDER } from './callers.ts'
+import type { CallOptions, CallResult } from './calls/options.ts'
+import { isOutOfTurn, type MethodCall, resultOf } from './calls/request.ts'
+import type { Counters } from './counters.ts'
+import { checked, errorOf, HalleyError } from './errors.ts'
+import { type ExportedVersion, recordOf } from './export-format.ts'
+import { checkGuards } from './guards.ts'
+import type {
+  Change,
+  DeleteOptions,
+  DeployOptions,
+  GetOptions,
+  GetResult,
+  Inspection,
+  ObjectSource,
+  PutOptions,
+  SetOptions,
+  WatchOptions,
+  WriteResult
+} from './options.ts'
+
+/** These flags remain in the type only for programs written for earlier versions. They are never set, and nodes ignore them. */
+interface AskedGet extends GetRequest {
+  readonly direct?: true
+  readonly hedged?: true
+  readonly seconded?: true
+}
+
+/** A client's request, as logs name it. */
+export interface RequestName {
+  readonly id: string
+  /** The client has asked for a trace. */
+  readonly isTraced: boolean
+}
+
+/** The node that the client sends its requests to. */
+export interface Asked {
+  /**
+   * Resolves with the response.
+   *
+   * @param waitMs how long a caller with a capability waits for a later reply
+   * @param name the request's name in logs
+   * @param signal aborts when the caller stops waiting
+   * @param onWaiting called when the object has taken the request, and the wait for its reply begins
+   */
+  request(
+    request: AskedGet | Exclude<ClientRequest, GetRequest>,
+    caller: Caller,
+    waitMs?: number,
+    name?: RequestName,
+    signal?: AbortSignal,
+    onWaiting?: () => void
+  ): Promise<ClientResponse>
+  /**
+   * Waits for a state of an object that a watcher has not seen. If absent, objects cannot be watched here.
+   *
+   * @param seen the previous result of this function. Without it, the current state is returned
+   * @returns undefined if the node stops, or if the signal aborts
+   */
+  next?(request: AskedGet, caller: Caller, seen?: unknown, signal?: AbortSignal): Promise<unknown>
+  /** The node's time in milliseconds since the epoch. */
+  now(): Millis
+}
+
+/** The identity provider of a node (sign-in/provider.ts). */
+export interface SignIn {
+  /** @throws HalleyError JWT_INVALID, JWT_EXPIRED, JWT_KEYS_UNAVAILABLE */
+  verify(jwt: string): Promise<{ readonly login: Login }>
+  /** Rejects as soon as `verify` would. Resolves when the signal aborts. */
+  follow(jwt: string, signal: AbortSignal): Promise<void>
+}
+
+/** A state of a watch. That of a method names the other instances that the method has read, if any. */
+export type MethodChange = Change & { readonly reads?: readonly SeenRead[] }
+
+type SendOptions = PutOptions & Pick<CallOptions, 'after' | 'onWaiting'>
+
+/** A node's own reads of instances (dht/model/src/reads.ts). They are no methods of `Client`, which programs also get. */
+interface InstanceReads {
+  read(request: GetRequest, object: string): Promise<ClientResponse>
+  /** The response to a read, and again after each change of the instance. @param reader its address only pays for the watch */
+  follow(
+    request: GetRequest,
+    reader: Pick<Caller, 'object' | 'address'>,
+    signal: AbortSignal
+  ): AsyncGenerator<ClientResponse, void, void>
+}
+
+export let readsThrough: (client: Client) => InstanceReads
+
+/** Counts a call that has failed before it reached `Client.call`. */
+export let countUnsentCall: (client: Client) => void
+
+export class Client {
+  readonly #node: Asked
+  readonly #self: string
+  readonly #quorum: Quorum
+  readonly #limits: ObjectLimits
+  readonly #instanceLimits: ((key: Key) => ObjectLimits | undefined) | undefined
+  /** Checks a key, and marks it if it is that of an ordered object. */
+  readonly #key: (key: string) => Key
+  readonly #counters: Pick<Counters, 'add'>
+  readonly #signIn: SignIn
+
+  /**
+   * @param quorum N, R and W for puts that name only some of them
+   * @param inSpace maps a key into this client's key space: always-writable (the default) or ordered
+   * @param instanceLimits the limits that `inspect` shows for a key, if it belongs to a deployed class
+   */
+  constructor(
+    node: Asked,
+    self: string,
+    quorum: Quorum,
+    counters: Pick<Counters, 'add'>,
+    limits: ObjectLimits = OBJECT_LIMITS,
+    inSpace = (key: Key): Key => key,
+    signIn: SignIn = NO_PROVIDER,
+    instanceLimits?: (key: Key) => ObjectLimits | undefined
+  ) {
+    this.#instanceLimits = instanceLimits
+    this.#signIn = signIn
+    this.#key = (key) => inSpace(parseKey(key))
+    this.#limits = limits
+    this.#node = node
+    this.#self = self
+    this.#quorum = quorum
+    this.#counters = counters
+  }
+
+  async put(key: string, options: PutOptions): Promise<WriteResult> {
+    this.#counters.add('puts')
+    const request = checked(() =>
+      putRequest(this.#key(key), options, this.#quorum, this.#limits, () => this.#node.now())
+    )
+    return toWriteResult(request.key, await this.#send(request, options))
+  }
+
+  async set(key: string, value: Value, options: SetOptions = {}): Promise<WriteResult> {
+    this.#counters.add('puts')
+    const request = checked(() => {
+      const { ttl, ...others } = options
+      const putOptions = ttl === 'keep' ? others : options
+      const put = putRequest(this.#key(key), { ...putOptions, value }, this.#quorum, this.#limits, () =>
+        this.#node.now()
+      )
+      return {
+        // A put with `over` always has conditions, even if they are empty, because 0.3.0 reads `over` only with them (dht/model/src/legacy/conditions.ts).
+        conditions: {},
+        ...put,
+        ...(ttl === 'keep' ? { keeps: 'lifetime' as const } : {}),
+        over: 'set' as const
+      }
+    })
+    return toWriteResult(request.key, await this.#send(request, options))
+  }
+
+  async deploy(key: string, { dryRun = false, ...options }: DeployOptions): Promise<WriteResult> {
+    this.#counters.add('puts')
+    const request = checked(() => {
+      checkCode(options.code, this.#limits)
+      const put = putRequest(this.#key(key), options, this.#quorum, this.#limits, () => this.#node.now())
+      return { conditions: {}, ...put, over: dryRun ? ('rehearse' as const) : ('deploy' as const) }
+    })
+    return toWriteResult(request.key, await this.#send(request, options))
+  }
+
+  /** Calls a method of an instance. calls/calls.ts finds the class for it. */
+  async call(
+    key: string,
+    { payload, instance, connection }: MethodCall,
+    options: CallOptions = {}
+  ): Promise<CallResult> {
+    this.#counters.add('methodCalls')
+    const { request, waitMs } = checked(() => {
+      checkGuards(options)
+      return {
+        request: { op: 'call' as const, key: this.#key(key), payload, instance },
+        waitMs: options.wait === undefined ? undefined : checkedWaitMs(options.wait)
+      }
+    })
+    const response = await this.#ask(request, options, waitMs, connection)
+    if (!response.ok) throw this.#errorOf(request, options, response)
+    if (response.op !== 'get') throw wrongResponse(response)
+    return resultOf(response, isOrdered(request.key), decoderOf(options))
+  }
+
+  /** @param instance has the get upgrade or remove an instance of a class. It is not among the options, so that only classes/ can pass it */
+  async get(
+    key: string,
+    { payload, wait, pin, ownCopy, ...options }: GetOptions = {},
+    instance?: InstanceTerms
+  ): Promise<GetResult> {
+    this.#counters.add('gets')
+    checkGuards(options)
+    const request = checked(() => {
+      return {
+        op: 'get' as const,
+        key: this.#key(key),
+        ...payloadOf(payload),
+        ...pinOf(pin),
+        ...(instance && { instance })
+      }
+    })
+    if (ownCopy === true) {
+      checkOwnCopy(request, wait)
+      const response = await this.#send({ ...request, ownCopy }, options)
+      return { ...toGetResult(request.key, response, decoderOf(options)), mayBeStale: true }
+    }
+    const waitMs = wait === undefined ? undefined : checked(() => checkedWaitMs(wait))
+    return toGetResult(request.key, await this.#send(request, options, waitMs), decoderOf(options))
+  }
+
+  watch(
+    key: string,
+    { payload, pin, signal, ...others }: WatchOptions = {},
+    instance?: InstanceTerms
+  ): AsyncGenerator<Change, void, void> {
+    this.#counters.add('watches')
+    checkGuards(others)
+    const request = checked(() => {
+      // A watched method changes nothing, not even for its first result.
+      const extra = instance && { instance, watching: true as const }
+      return { op: 'get' as const, key: this.#key(key), ...payloadOf(payload), ...pinOf(pin), ...extra }
+    })
+    const caller = callerOf(this.#self, others)
+    const { jwt } = others
+    const decode = decoderOf(others)
+    return abortable(
+      (aborted) =>
+        jwt === undefined
+          ? this.#changes(request, caller, decode, aborted)
+          : this.#changesWhileValid(request, caller, jwt, decode, aborted),
+      signal
+    )
+  }
+
+  /** The changes for a user who has signed in. They end with an error as soon as the JWT is no longer valid. */
+  async *#changesWhileValid(
+    request: GetRequest,
+    caller: Caller,
+    jwt: string,
+    decode: ResultDecoder,
+    signal: AbortSignal
+  ): AsyncGenerator<Change, void, void> {
+    const { login } = await this.#signIn.verify(jwt)
+    const jwtEnded = new AbortController()
+    const signals = AbortSignal.any([signal, jwtEnded.signal])
+    this.#signIn.follow(jwt, signals).catch((error) => jwtEnded.abort(error))
+    try {
+      yield* this.#changes(request, { ...caller, login }, decode, signals)
+      jwtEnded.signal.throwIfAborted()
+    } finally {
+      jwtEnded.abort()
+    }
+  }
+
+  async *#changes(
+    request: GetRequest,
+    caller: Caller,
+    decode: ResultDecoder,
+    signal: AbortSignal
+  ): AsyncGenerator<MethodChange, void, void> {
+    const { key } = request
+    let state: Change = { ...ABSENT, context: encodeContext(key, {}), coordinator: this.#self }
+    for await (const { response, isRefused } of this.#cursors(request, caller, signal)) {
+      if (isRefused && !response.ok) throw errorOf(response.failure)
+      if (response.ok) state = toGetResult(key, response, decode)
+      const change = response.ok ? state : { ...state, error: errorOf(response.failure) }
+      const reads = readsOf(response)
+      yield reads === undefined ? change : { ...change, reads }
+    }
+  }
+
+  async *#cursors(request: GetRequest, caller: Caller, signal: AbortSignal): AsyncGenerator<WatchCursor> {
+    if (this.#node.next === undefined) throw new TypeError('objects cannot be watched here')
+    for (let seen: WatchCursor | undefined; ; ) {
+      seen = (await this.#node.next(request, caller, seen, signal)) as WatchCursor | undefined
+      if (seen === undefined) return
+      yield seen
+    }
+  }
+
+  static {
+    countUnsentCall = (client) => {
+      for (const name of ['methodCalls', 'failedMethodCalls', 'failures'] as const) client.#counters.add(name)
+    }
+    readsThrough = (client) => ({
+      read: (request, object) => client.#node.request(request, { id: client.#self, object }),
+      async *follow(request, reader, signal) {
+        const caller = { ...reader, id: client.#self }
+        for await (const { response } of client.#cursors(request, caller, signal)) yield response
+      }
+    })
+  }
+
+  async delete(
+    key: string,
+    { payload, context, ...options }: DeleteOptions = {}
+  ): Promise<WriteResult & { found: boolean }> {
+    this.#counters.add('deletes')
+    checkGuards(options, 'pin', 'dryRun')
+    const request = checked(() => {
+      return {
+        op: 'delete' as const,
+        key: this.#key(key),
+        ...payloadOf(payload),
+        ...decodedContext(this.#key(key), context),
+        ...conditionsOf(this.#key(key), options)
+      }
+    })
+    const result = toWriteResult(request.key, await this.#send(request, options))
+    return { ...result, found: result.versions.length > 0 }
+  }
+
+  /** Stores versions from an export. @param staged the token of the object's rows, if they were uploaded beforehand (rows.ts) */
+  async restore(
+    key: string,
+    versions: readonly ExportedVersion[],
+    { ifAbsent = false, dryRun = false }: { readonly ifAbsent?: boolean; readonly dryRun?: boolean } = {},
+    staged?: string
+  ): Promise<WriteResult> {
+    if (!dryRun) this.#counters.add('puts')
+    const request = checked(() => {
+      if (versions.length === 0 && staged === undefined)
+        throw new HalleyError('REQUEST_INVALID', 'there are no versions to store')
+      const record = recordOf(versions, this.#quorum, this.#node.now(), staged)
+      return restoreRequest(this.#key(key), record, ifAbsent ? { noneMatch: '*' } : {})
+    })
+    if (dryRun || request.restored?.siblings.length === 0)
+      return {
+        versions: [],
+        context: encodeContext(request.key, {}),
+        usage: NO_USAGE,
+        coordinator: this.#self
+      }
+    return toWriteResult(request.key, await this.#send(request))
+  }
+
+  async inspect(key: string): Promise<Inspection> {
+    this.#counters.add('inspections')
+    const response = await this.#send(checked(() => ({ op: 'inspect' as const, key: this.#key(key) })))
+    if (response.op !== 'inspect') throw wrongResponse(response)
+    const { coordinator, versions, replicas, quorum, spent, outbox, context } = response
+    return {
+      coordinator,
+      versions,
+      replicas,
+      quorum,
+      spent,
+      ...(outbox === undefined ? {} : { outbox }),
+      limits: this.#instanceLimits?.(this.#key(key)) ?? this.#limits,
+      ...encodedContext(this.#key(key), context)
+    }
+  }
+
+  async source(key: string): Promise<ObjectSource[]> {
+    this.#counters.add('gets')
+    const response = await this.#send(checked(() => ({ op: 'get', key: this.#key(key), source: true })))
+    if (response.op !== 'get') throw wrongResponse(response)
+    return response.replies.map(({ value, dot }) => {
+      const source = String(decodeValue(value, 'the source', PLAIN_VALUE_BYTES))
+      return { version: showDot(dot), hash: sha256(source), source }
+    })
+  }
+
+  /** @throws HalleyError unless the JWT is valid */
+  async userOf(jwt: string): Promise<string> {
+    return (await this.#signIn.verify(jwt)).login.user
+  }
+
+  async #send(
+    request: ClientRequest,
+    options: SendOptions = {},
+    waitMs?: number
+  ): Promise<Exclude<ClientResponse, FailedResponse>> {
+    const response = await this.#ask(request, options, waitMs)
+    if (response.ok) return response
+    throw this.#errorOf(request, options, response)
+  }
+
+  #ask(
+    request: ClientRequest,
+    options: SendOptions,
+    waitMs?: number,
+    connection?: MethodCall['connection']
+  ): Promise<ClientResponse> {
+    const { jwt, idempotencyKey } = options
+    if (options.after !== undefined && idempotencyKey === undefined)
+      throw new HalleyError('REQUEST_INVALID', 'a call that follows another one needs an idempotency key')
+    const caller = callerOf(this.#self, options)
+    if (connection !== undefined) caller.connection = connection
+    return jwt === undefined
+      ? this.#askAs(caller, request, options, waitMs)
+      : this.#askSignedIn(jwt, caller, request, options, waitMs)
+  }
+
+  async #askSignedIn(
+    jwt: string,
+    caller: Caller,
+    request: ClientRequest,
+    options: SendOptions,
+    waitMs: number | undefined
+  ): Promise<ClientResponse> {
+    const { login } = await this.#signIn.verify(jwt)
+    return this.#askAs({ ...caller, login }, request, options, waitMs)
+  }
+
+  #askAs(
+    caller: Mutable<Caller>,
+    request: ClientRequest,
+    options: SendOptions,
+    waitMs: number | undefined
+  ): Promise<ClientResponse> {
+    const { requestId, traced = false, signal, idempotencyKey } = options
+    if (idempotencyKey !== undefined) caller.attempt = attemptOf(idempotencyKey, options)
+    if (waitMs !== undefined) caller.capability = this.#capability(waitMs)
+    // The driver notices only later aborts.
+    if (signal?.aborted) throw new HalleyError('TIMEOUT', 'the client has stopped waiting; nothing was done')
+    const name = requestId === undefined ? undefined : { id: checkedId(requestId), isTraced: traced }
+    return this.#node.request(request, caller, waitMs, name, signal, options.onWaiting)
+  }
+
+  #errorOf(
+    request: ClientRequest,
+    { after, idempotencyKey }: SendOptions,
+    { failure }: FailedResponse
+  ): HalleyError {
+    // The node reads its own objects, such as the catalog of classes, for many requests at once or for none.
+    const isOwnRead = isOwnKey(request.key) && (request.op === 'get' || request.op === 'inspect')
+    if (!isOwnRead) this.#counters.add('failures')
+    if (request.op === 'call' && !isOutOfTurn(failure, after)) this.#counters.add('failedMethodCalls')
+    // Clients retry a TIMEOUT unless it has an `outcome`: with the request's id, or without one for a get that they know to be harmless.
+    const isChange = request.op === 'get' ? request.instance !== undefined : mayTakeEffect(request)
+    if (failure.code === 'TIMEOUT' && isOrdered(request.key) && isChange && idempotencyKey === undefined)
+      return errorOf(withUnknownOutcome(failure))
+    return errorOf(failure)
+  }
+
+  #capability(waitMs: Millis): string {
+    return capabilityOf(this.#self, randomBytes(16).toString('hex'), this.#node.now() + waitMs)
+  }
+}
+
+const ABSENT = { found: false, usage: NO_USAGE }
+
+function attemptOf(
+  id: string,
+  { idempotencyScope: scope = '', elapsedMs, ttl, after }: SendOptions
+): Attempt {
+  if (id === '' || ![id, scope, after ?? ''].every(isShortAscii)) {
+    const message = `an idempotency key has 1 to ${IDEMPOTENCY_KEY_CHARACTERS} printable ASCII characters, and its scope no more`
+    throw new HalleyError('REQUEST_INVALID', message)
+  }
+  if (elapsedMs !== undefined && !(Number.isSafeInteger(elapsedMs) && elapsedMs >= 0))
+    throw new HalleyError(
+      'REQUEST_INVALID',
+      'the time since the first attempt is a whole number of milliseconds'
+    )
+  const attempt: Mutable<Attempt> = { id, scope }
+  if (elapsedMs !== undefined) attempt.elapsedMs = fromLegacyElapsed(id, elapsedMs)
+  if (after !== undefined) attempt.after = after
+  if (ttl !== undefined && ttl !== 'keep') attempt.ttlMs = checked(() => durationMs(ttl))
+  return attempt
+}
+
+const PRINTABLE = /^[ -~]*$/
+const VISIBLE = /^[!-~]+$/
+
+function isShortAscii(text: unknown): boolean {
+  return typeof text === 'string' && text.length <= IDEMPOTENCY_KEY_CHARACTERS && PRINTABLE.test(text)
+}
+
+function checkedId(id: string): string {
+  if (VISIBLE.test(id) && id.length <= REQUEST_ID_CHARACTERS) return id
+  const message = `a requestId has 1 to ${REQUEST_ID_CHARACTERS} printable ASCII characters, without spaces`
+  throw new HalleyError('REQUEST_INVALID', message)
+}
+
+function checkOwnCopy({ key, payload }: GetRequest, wait: GetOptions['wait']): void {
+  if (isOrdered(key))
+    throw new HalleyError(
+      'REQUEST_INVALID',
+      'an ordered object is never read stale: its get has no "ownCopy"'
+    )
+  // An object that counts wrong passwords could not count them here, so a client could guess without limit.
+  if (payload !== undefined || wait !== undefined)
+    throw new HalleyError(
+      'REQUEST_INVALID',
+      'a get with "ownCopy" takes neither "payload" nor "wait", because the object could not record them'
+    )
+}
+
+function checkedWaitMs(wait: string | number): number {
+  const ms = durationMs(wait)
+  if (ms <= WAIT_MS) return ms
+  throw new HalleyError('DURATION_INVALID', `a wait of ${ms} ms; at most ${WAIT_MS} are allowed`)
+}
+
+function putRequest(
+  key: Key,
+  { code, signature, value, context, n, r, w, ttl, pin, update, ...conditions }: PutOptions,
+  base: Quorum,
+  limits: ObjectLimits,
+  now: () => Millis
+): PutRequest {
+  checkGuards(conditions, 'dryRun')
+  if (code === undefined && value === undefined)
+    throw new HalleyError('REQUEST_INVALID', 'a put needs code, or a value, or both')
+  if (update === true && (conditions.ifAbsent || conditions.ifNoneMatch === '*'))
+    throw new HalleyError(
+      'REQUEST_INVALID',
+      'an update changes an object that is there; it cannot ask for none'
+    )
+  if (code !== undefined) checkCode(code, limits)
+  if (signature !== undefined) checkSignature(code, signature)
+  if (code !== undefined && value !== undefined && !isPlainObject(value)) {
+    throw new HalleyError(
+      'REQUEST_INVALID',
+      'the value of an active object sets properties of its state: give an object with named properties'
+    )
+  }
+  const lifetime = ttl === undefined ? undefined : durationMs(ttl)
+  const chosen = n !== undefined || r !== undefined || w !== undefined
+  return {
+    op: 'put',
+    key,
+    ...(code === undefined ? {} : { code }),
+    ...(signature === undefined ? {} : { signature }),
+    ...(value === undefined
+      ? {}
+      : {
+          value: encodeValue(value, 'the value', code === undefined ? PLAIN_VALUE_BYTES : limits.stateBytes)
+        }),
+    ...decodedContext(key, context),
+    ...pinOf(pin),
+    ...(update === true ? { update } : {}),
+    ...conditionsOf(key, conditions),
+    ...(chosen ? { quorum: parseQuorum({ n, r, w }, base) } : {}),
+    ...(lifetime === undefined ? {} : { expiresAt: now() + lifetime })
+  }
+}
+
+function checkCode(code: unknown, limits: ObjectLimits): void {
+  if (typeof code !== 'string')
+    throw new HalleyError('CODE_INVALID', `code is the text of an ES module, not ${typeof code}`)
+  if (!code.isWellFormed())
+    throw new HalleyError('CODE_INVALID', 'the code has a lone surrogate, which UTF-8 cannot hold')
+  const failure = codeTooLarge(code, limits)
+  if (failure !== undefined) throw new HalleyError(failure.code, failure.message, failure.details)
+}
+
+function checkSignature(code: unknown, signature: string): void {
+  if (code === undefined)
+    throw new HalleyError('REQUEST_INVALID', 'a signature is of code, and there is none')
+  if (typeof signature === 'string' && signature.length <= SIGNATURE_CHARACTERS) return
+  const message = `a signature is text of at most ${SIGNATURE_CHARACTERS} characters, as halley sign prints it`
+  throw new HalleyError('REQUEST_INVALID', message)
+}
+
+function decodedContext(key: Key, context: string | undefined): { context?: VersionVector } {
+  return context === undefined ? {} : { context: decodeContext(key, context) }
+}
+
+function conditionsOf(
+  key: Key,
+  { ifAbsent, ifMatch, ifNoneMatch }: Pick<PutOptions, 'ifAbsent' | 'ifMatch' | 'ifNoneMatch'>
+): { conditions?: Conditions } {
+  const [match, noneMatch] = [matchOf(key, ifMatch), ifAbsent ? '*' : matchOf(key, ifNoneMatch)]
+  if (match === undefined && noneMatch === undefined) return {}
+  return {
+    conditions: {
+      ...(match === undefined ? {} : { match }),
+      ...(noneMatch === undefined ? {} : { noneMatch })
+    }
+  }
+}
+
+function matchOf(key: Key, given: string | readonly string[] | undefined): Conditions['match'] {
+  if (given === undefined || given === '*') return given
+  const contexts = typeof given === 'string' ? [given] : given
+  if (contexts.length <= CONDITION_CONTEXTS) return contexts.map((context) => decodeContext(key, context))
+  const message = `a condition names ${contexts.length} contexts; at most ${CONDITION_CONTEXTS} are allowed`
+  throw new HalleyError('REQUEST_INVALID', message)
+}
+
+function payloadOf(payload: Value | undefined): { payload?: EncodedValue } {
+  return payload === undefined ? {} : { payload: encodeValue(payload, 'the payload', PAYLOAD_BYTES) }
+}
+
+function pinOf(pin: string | undefined): { pin?: string } {
+  return pin === undefined ? {} : { pin: parsePin(pin) }
+}
+
+/** The context of an ordered object has one entry, which is its revision. */
+function encodedContext(key: Key, vector: VersionVector): Pick<GetResult, 'context' | 'revision'> {
+  const [revision] = isOrdered(key) ? Object.values(vector) : []
+  return { context: encodeContext(key, vector), ...(revision === undefined ? {} : { revision }) }
+}
+
+function toGetResult(
+  key: Key,
+  response: Exclude<ClientResponse, FailedResponse>,
+  decode: ResultDecoder
+): GetResult {
+  if (response.op !== 'get') throw wrongResponse(response)
+  const { coordinator, usage, context } = response
+  const answer = { ...encodedContext(key, context), usage, coordinator }
+  const replies = response.replies.map(({ value, dot }) => ({
+    value: decode(value, 'the reply'),
+    version: showDot(dot)
+  }))
+  const last = replies.at(-1)
+  if (last === undefined) return { ...answer, found: false }
+  return { ...answer, found: true, ...last, ...(replies.length > 1 ? { siblings: replies } : {}) }
+}
+
+function toWriteResult(key: Key, response: Exclude<ClientResponse, FailedResponse>): WriteResult {
+  if (response.op !== 'put' && response.op !== 'delete') throw wrongResponse(response)
+  const { dots, context, usage, coordinator, signed, value, code, codeKept, concurrent }: WriteResponse =
+    response
+  return {
+    versions: dots.map(showDot),
+    ...encodedContext(key, context),
+    usage,
+    coordinator,
+    ...(signed === undefined ? {} : { signed }),
+    ...(value === undefined ? {} : { value: decodeValue(value, 'the answer') }),
+    ...(code === undefined ? {} : { code }),
+    ...(codeKept ? { codeKept } : {}),
+    ...(concurrent === undefined ? {} : { concurrent: concurrent.map(showDot) })
+  }
+}
+
+// A peer's response belongs to another kind of request.
+function wrongResponse({ op, coordinator }: { op: string; coordinator: string }): HalleyError {
+  return new HalleyError('TIMEOUT', `the coordinator ${coordinator} answered another kind of request (${op})`)
+}

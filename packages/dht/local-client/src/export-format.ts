@@ -1,0 +1,326 @@
+// The export format of objects: everything that belongs to an object, without the metadata of its copies. Its versions are plain values, so
+// that other programs can read and write them, too.
+import {
+  type Actor,
+  CONTENT_FIELDS,
+  decodeRecord,
+  decodeValue,
+  distinctSiblings,
+  type ExportedRow,
+  encodeRecord,
+  encodeValue,
+  exportedHandlers,
+  fromLegacyCode,
+  type Key,
+  liveSiblings,
+  type Millis,
+  ModelError,
+  type NodeId,
+  type ObjectRecord,
+  PLAIN_VALUE_BYTES,
+  parseQuorum,
+  type Quorum,
+  REPLICAS,
+  type Send,
+  type SendError,
+  type Sibling,
+  type Timer,
+  toJson,
+  type Value,
+  WireError
+} from '@halley/model'
+import type { Network } from '@halley/network'
+import type { Collected, Collection } from '@halley/request-path'
+import { HalleyError } from './errors.ts'
+
+/** One version of an object. */
+export interface ExportedVersion {
+  /** The state. */
+  readonly value: Value
+  readonly code?: string
+  /** The names of the handlers in `code`, and the marks in parentheses that every release imports. */
+  readonly handlers?: readonly string[]
+  readonly signature?: string
+  readonly timers?: readonly Timer[]
+  /** N, R and W, if the object has its own. */
+  readonly n?: number
+  readonly r?: number
+  readonly w?: number
+  /** The node whose client put it. */
+  readonly owner?: string
+  /** Milliseconds since 1970. */
+  readonly expiresAt?: number
+  /** The version's tagged fields, in hex. */
+  readonly fields?: string
+}
+
+/** The rows of an ordered object, or a part of them (rows.ts). */
+export interface ExportedRows {
+  readonly rows?: readonly ExportedRow[] | undefined
+  /** If the rows take several entries: what these have in common, and the number of this one. The last one has the versions. */
+  readonly series?: string | undefined
+  readonly part?: number | undefined
+}
+
+export interface ExportedObject extends ExportedRows {
+  readonly key: string
+  /** The object is in the ordered key space. */
+  readonly ordered?: true
+  /** Several, if there are concurrent ones. None in a part of the rows. */
+  readonly versions: readonly ExportedVersion[]
+}
+
+/** A message or a webhook that waits, or is kept because it has failed. It is JSON: values are written as in the HTTP API. */
+export interface ExportedSend {
+  /** Its id. For a webhook, this is the Idempotency-Key. With a `failure`, it follows `failed:`. */
+  readonly send: string
+  readonly kind: Send['kind']
+  /** The key of the sender, and whether that is an instance of a class. */
+  readonly from: string
+  readonly isInstance: boolean
+  readonly to: string
+  readonly method: string
+  /** Of a message. */
+  readonly args?: unknown
+  /** The options of `comet.send` or `comet.webhook`. */
+  readonly options: unknown
+  /** The sender is alive, and has an onAnswer. */
+  readonly wantsAnswer: boolean
+  /** How many further sends it may cause. */
+  readonly allowance: number
+  readonly sentAt: number
+  /** Attempts that have failed. */
+  readonly attempts: number
+  /** Present if it has been delivered, and only the sender's onAnswer is left. */
+  readonly answer?: { readonly status?: number; readonly value?: unknown; readonly error?: SendError }
+  /** The sender has been told that it failed, and is not told so again. */
+  readonly hasFailedBefore?: true
+  /** Present if it has failed for good. An import keeps it for an operator, and does not send it. */
+  readonly failure?: SendError & { readonly at: number }
+}
+
+export interface ExportPage {
+  /** In no meaningful order. */
+  readonly objects: readonly ExportedObject[]
+  /** Keys that are missing, because a copy could not be read. */
+  readonly unread: readonly string[]
+  /** Nodes that did not answer, so that objects may be missing. */
+  readonly silent: readonly string[]
+  /** On the last pages of ordered objects: the messages and webhooks that wait. */
+  readonly sends?: readonly ExportedSend[]
+  /** On the very last one: why sends may be lost or repeated when the export is imported. */
+  readonly flaw?: string
+  /** On that one too: the highest revision of any group. */
+  readonly revision?: number
+  /** Present if there is another page: the cursor to pass for it. */
+  readonly next?: string
+}
+
+/** The object as JSON, as `halley export` writes it in a line. */
+export function exportLine({ versions, rows, ...name }: ExportedObject): object {
+  const shown = versions.map(({ value, ...version }) => ({ value: toJson(value), ...version }))
+  const listed = rows && { rows: rows.map((row) => ({ ...row, value: toJson(row.value) })) }
+  return { ...name, ...(shown.length > 1 ? { versions: shown } : shown[0]), ...listed }
+}
+
+// ── pages ──
+
+/** The nodes that one lookup finds: Kademlia's k. A node that knows fewer has no full bucket, and so knows all. */
+const NEAREST = 20
+
+/** Lookups in flight. */
+const LOOKUPS = 8
+
+/**
+ * In a large network a node knows only some of the others, and an export would lack the objects of the rest. This looks up keys all over the
+ * key space, until as many lookups as there are known nodes have found no new one.
+ */
+export async function discoverAllNodes(network: Pick<Network, 'peers' | 'closest'>): Promise<void> {
+  let known = network.peers().length
+  for (let [probe, fruitless] = [0, 0]; known >= NEAREST && fruitless < known; ) {
+    await Promise.all(Array.from({ length: LOOKUPS }, () => network.closest(`export ${probe++}`, NEAREST)))
+    const found = network.peers().length
+    fruitless = found > known ? 0 : fruitless + LOOKUPS
+    known = Math.max(known, found)
+  }
+}
+
+/** The cursor: what a page has to know about the earlier pages. */
+interface Cursor {
+  /** Nodes index their objects by N, the number of copies. These are the values of N for which objects remain. */
+  readonly ns: readonly number[]
+  readonly after: Key
+  /** Nodes that did not answer before: they are not waited for again. */
+  readonly silent: readonly NodeId[]
+  /** How many other nodes answered. Absent in the cursors of older versions. */
+  readonly answered?: number
+}
+
+const EVERY_N = Array.from({ length: REPLICAS }, (_, at) => at + 1)
+
+/**
+ * Which nodes to ask for the page at the cursor `next`, and for which objects.
+ * @throws ModelError REQUEST_INVALID; HalleyError NO_REPLICA
+ */
+export function pageQuery(next: string | undefined, peers: readonly NodeId[]): Collection {
+  if (next === undefined) return { nodes: peers, ns: EVERY_N }
+  const { ns, after, silent, answered = 0 } = readCursor(next)
+  const nodes = peers.filter((peer) => !silent.includes(peer))
+  if (nodes.length >= answered) return { nodes, ns, after }
+  // This happens after a restart, for example. The objects of the other nodes would silently be missing.
+  throw new HalleyError(
+    'NO_REPLICA',
+    `this node knows ${nodes.length} of the ${answered} other nodes that the export was reading`
+  )
+}
+
+function readCursor(text: string): Cursor {
+  try {
+    const cursor = JSON.parse(Buffer.from(text, 'base64url').toString()) as Cursor
+    const isCursor =
+      typeof cursor.after === 'string' &&
+      Array.isArray(cursor.silent) &&
+      cursor.ns.every((n) => EVERY_N.includes(n))
+    if (isCursor) return cursor
+  } catch {
+    // Not a cursor: the error below says so.
+  }
+  throw new ModelError('REQUEST_INVALID', 'the next page is asked for with the "next" of the page before')
+}
+
+/**
+ * Converts the records that the nodes sent into a page of the export.
+ * @param before the cursor with which this page was requested
+ * @param asked how many other nodes were asked
+ */
+export function exportPage(page: Collected, before: string | undefined, now: Millis, asked = 0): ExportPage {
+  const { objects, unread, ns, more } = page
+  const silent = [...(before === undefined ? [] : readCursor(before).silent), ...page.silent]
+  const next =
+    more === undefined
+      ? undefined
+      : JSON.stringify({ ns, after: more, silent, answered: asked - page.silent.length } satisfies Cursor)
+  return {
+    objects: objects.flatMap(({ key, record }) => exported(key, record, now) ?? []),
+    unread,
+    silent,
+    ...(next === undefined ? {} : { next: Buffer.from(next).toString('base64url') })
+  }
+}
+
+export function exported(key: Key, record: ObjectRecord, now: Millis): ExportedObject | undefined {
+  const versions = distinctSiblings(liveSiblings(record, now)).map(versionOf)
+  return versions.length === 0 ? undefined : { key, versions }
+}
+
+function versionOf(sibling: Sibling): ExportedVersion {
+  const { state, code, timers, quorum, owner, expiresAt } = sibling
+  const fields = CONTENT_FIELDS.toHex(sibling)
+  return {
+    value: decodeValue(state, 'the state', PLAIN_VALUE_BYTES),
+    ...(code === undefined ? {} : { code: code.source, handlers: exportedHandlers(code) }),
+    ...(code?.signature === undefined ? {} : { signature: code.signature }),
+    ...(timers === undefined ? {} : { timers }),
+    ...quorum,
+    ...(owner === undefined ? {} : { owner }),
+    ...(expiresAt === undefined ? {} : { expiresAt }),
+    ...(fields === undefined ? {} : { fields })
+  }
+}
+
+// ── import ──
+
+/** A placeholder actor. The versions get their real dots when they are written. */
+const ACTOR: Actor = '0000000000000001'
+
+/**
+ * The versions as a record, without those that have expired.
+ * @param staged the token under which the object's rows were uploaded beforehand (rows.ts). It is passed in place of the incarnation id.
+ * @throws ModelError if a part of them is wrong
+ */
+export function recordOf(
+  versions: readonly ExportedVersion[],
+  base: Quorum,
+  now: Millis,
+  staged?: string
+): ObjectRecord {
+  const siblings = versions
+    .map((version) => siblingOf(version, base))
+    .filter(({ expiresAt }) => expiresAt === undefined || expiresAt > now)
+    .map((sibling, at) => ({
+      ...sibling,
+      born: staged ?? sibling.born,
+      dot: { actor: ACTOR, counter: at + 1 }
+    }))
+  const context = siblings.length === 0 ? {} : { [ACTOR]: siblings.length }
+  try {
+    // Reading it back checks every limit.
+    return decodeRecord(encodeRecord({ context, siblings }))
+  } catch (error) {
+    throw error instanceof ModelError ? invalid(error.message) : error
+  }
+}
+
+function siblingOf(version: ExportedVersion, base: Quorum): Omit<Sibling, 'dot'> {
+  const { value, code, handlers, signature, timers, n, r, w, owner, expiresAt, fields } = version
+  for (const [name, text] of Object.entries({ code, signature, owner, fields }))
+    if (text !== undefined && typeof text !== 'string') throw invalid(`"${name}" has to be a string`)
+  if (expiresAt !== undefined && !isTime(expiresAt))
+    throw invalid('"expiresAt" has to be in milliseconds since 1970')
+  if (code !== undefined && !(Array.isArray(handlers) && handlers.every((name) => typeof name === 'string')))
+    throw invalid('"code" needs "handlers", the list of their names; halley put stores code without it')
+  if (timers !== undefined && !(Array.isArray(timers) && timers.every(isTimer)))
+    throw invalid('"timers" has to be a list as in an export')
+  const isQuorum = n !== undefined || r !== undefined || w !== undefined
+  return {
+    ...(fields === undefined ? {} : fieldsIn(fields)),
+    kind: 'value',
+    state: encodeValue(value, 'the value', PLAIN_VALUE_BYTES),
+    ...(code === undefined || handlers === undefined
+      ? {}
+      : {
+          code: fromLegacyCode({
+            source: code,
+            hash: '',
+            handlers,
+            ...(signature === undefined ? {} : { signature })
+          })
+        }),
+    ...(timers === undefined ? {} : { timers }),
+    ...(isQuorum ? { quorum: parseQuorum({ n, r, w }, base) } : {}),
+    born: ACTOR,
+    ...(owner === undefined ? {} : { owner }),
+    writtenAt: 0,
+    ...(expiresAt === undefined ? {} : { expiresAt })
+  }
+}
+
+function fieldsIn(hex: string): Partial<Sibling> {
+  try {
+    return CONTENT_FIELDS.fromHex(hex)
+  } catch (error) {
+    throw error instanceof WireError ? invalid(`"fields" has to be as in an export: ${error.message}`) : error
+  }
+}
+
+function isTimer(timer: Timer): boolean {
+  const { name, due, every, on, failures, scheduled, given = true, unknownFields = '' } = timer ?? {}
+  return (
+    typeof name === 'string' &&
+    isTime(due) &&
+    (every === undefined || isTime(every)) &&
+    (failures === undefined || isTime(failures)) &&
+    (scheduled === undefined || (isTime(scheduled) && every !== undefined)) &&
+    given === true &&
+    typeof unknownFields === 'string' &&
+    (on === 'primary' || on === 'replica')
+  )
+}
+
+function isTime(ms: unknown): boolean {
+  return Number.isSafeInteger(ms) && Number(ms) >= 0
+}
+
+function invalid(message: string): ModelError {
+  return new ModelError('REQUEST_INVALID', message)
+}

@@ -1,0 +1,346 @@
+// The standing of nodes in the overlay: which are visitors, how long the homes have been there, and what this node itself is. A visitor
+// takes part, but is the home of no key and the member of no group. Most nodes of an open network stay only briefly, and would take their
+// objects along.
+//
+//   probation ──► home ──► leaving
+//   visitor
+//
+//   probation   A newcomer to an established network is a visitor for `probationMs`, or until the network runs short of homes.
+//               One with another quorum would keep the wrong copies, so it waits until the network cannot do without it.
+//   leaving     A visitor again, while it hands over what it holds.
+//   visitor     Its operator has said so.
+//
+// Placement follows only the roles that nodes declare (packages/dht/network/src/cluster/roles.ts), because all nodes have to agree on it. How
+// long this node has known another decides only what it may decide alone: when to drop an old copy, when to move a group that it leads,
+// and how many nodes to ask before it says that an object does not exist.
+import {
+  type Deadline,
+  HANDOVER_AT_MOST_MS,
+  LruMap,
+  type Millis,
+  type NodeId,
+  type PeerRules,
+  type Quorum,
+  type QuorumSettings,
+  sha256
+} from '@halley/model'
+
+export interface StandingOptions {
+  /** Milliseconds for which a newcomer to an open network waits before it stores, and for which a new home is not relied on. */
+  readonly probationMs: number
+}
+
+export type Role = 'home' | 'probation' | 'leaving' | 'visitor'
+
+export type StandingEffect =
+  /** The network has to declare this node's new role. Answered by the input `placement.role`. */
+  | { readonly type: 'placement.declare'; readonly stores: boolean }
+  /** No node can dial a visitor, so it has to look for new homes itself. */
+  | { readonly type: 'placement.explore' }
+  /** Hand over, and count what is left. Answered by `vacated`. */
+  | { readonly type: 'vacate' }
+  /** Tell these nodes that all is handed over, so that they do not wait for this one. */
+  | { readonly type: 'farewell'; readonly nodes: readonly NodeId[] }
+  /** Answers `placement.leave`: the node may stop. It could not hand over `left` copies and memberships of groups. */
+  | { readonly type: 'placement.left'; readonly left: number }
+
+export interface StandingInit {
+  readonly self: NodeId
+  readonly options: StandingOptions & PeerRules & { readonly quorum: Quorum; readonly isVisitor?: boolean }
+  readonly isDown: (node: NodeId) => boolean
+  readonly now: () => Millis
+  readonly emit: (effect: StandingEffect) => void
+}
+
+/** A network is established once N homes have been there for this part of `probationMs`. Nodes that start together need no probation. */
+const ESTABLISHED_AFTER = 1 / 5
+
+/** A home that has been there for this multiple of `probationMs` is treated like a node of a private cluster. */
+const FIXTURE_AFTER = 6
+
+/**
+ * A network is short of homes with fewer than N, or once it has shrunk below this multiple of N. With no more than N, all objects are on the
+ * same nodes, and no stand-in can take a copy when one of them fails.
+ */
+const RESERVE = 2
+
+/**
+ * How long a shortage of homes has to last before it ends a probation. A node that has waited longer reacts sooner, so the others usually
+ * see that it has, and keep waiting.
+ */
+const SHORTAGE_MS = { least: 2_000, most: 12_000 }
+
+/** The same while a home that leaves waits for its successor. */
+const SUCCESSION_MS = { least: 200, most: 1_500 }
+
+/** The homes that this node meets within this time of the first one were there before it, or came with it. */
+const ARRIVAL_MS = 5_000
+
+/** How often a visitor looks for new homes: during the first part of a shortage, and otherwise. */
+const EXPLORE_MS = { short: 1_000, usual: 30_000 }
+
+/**
+ * A handover is given up when nothing has moved for `stalled`, or for `lonely` without N other homes, or after `most` in all. One that the
+ * operator has asked for may take any time, and stall for `most`.
+ */
+const HANDOVER_MS = { every: 100, lonely: 4_000, stalled: 10_000, most: HANDOVER_AT_MOST_MS }
+
+/** As many as a node may have connections. */
+const VISITORS = 8_192
+
+const NOBODY: readonly NodeId[] = []
+
+/** Successors may know no node but the one that leaves. It stays for their second lookup, by which they find each other. */
+const INTRODUCTION_MS = 2_000
+
+interface Handover {
+  /** The operator has asked for it. */
+  readonly isForGood: boolean
+  readonly until: Millis
+  checkAt: Millis
+  /** The lowest count so far, and when it was reached. */
+  left: number
+  movedAt: Millis
+  /** When a node on probation last became a home. */
+  succeededAt?: Millis
+}
+
+export class Standing {
+  #role: Role
+  readonly #init: StandingInit
+  /** The homes that this node knows, itself included, and since when. */
+  #since = new Map<NodeId, Millis>()
+  #machines = new Map<NodeId, string | undefined>()
+  readonly #visitors = new LruMap<NodeId, true>(VISITORS)
+  /** Connected visitors that were not homes before, and so may be on probation. */
+  readonly #candidates = new Set<NodeId>()
+  /** Connected homes that have become visitors, and until when their handover may last. */
+  readonly #leaving = new Map<NodeId, Millis>()
+  #metHomesAt: Millis | undefined
+  #probationEndsAt: Millis = 0
+  #shortSince: Millis | undefined
+  #homesNeeded = 0
+  #outvotedBy: QuorumSettings | undefined
+  #exploreAt: Millis = 0
+  #handover: Handover | undefined
+
+  constructor(init: StandingInit) {
+    this.#init = init
+    this.#role = init.options.isVisitor === true ? 'visitor' : 'home'
+  }
+
+  get role(): Role {
+    return this.#role
+  }
+
+  /** Whether the node has declared that it stores nothing. */
+  isVisitor(node: NodeId): boolean {
+    return node === this.#init.self ? this.#role !== 'home' : this.#visitors.get(node) === true
+  }
+
+  /** Whether the node was among the last `neighbours`. */
+  isHome(node: NodeId): boolean {
+    return this.#since.has(node)
+  }
+
+  /** Whether the node has become a home so lately, as far as this one has seen, that its keys may still be at their former homes. */
+  isNew(node: NodeId): boolean {
+    return !this.#isKnownFor(node, this.#init.options.probationMs)
+  }
+
+  /** Whether the node is new, and not merely because this one is. */
+  isLatecomer(node: NodeId): boolean {
+    const since = this.#since.get(node) ?? Number.POSITIVE_INFINITY
+    return this.isNew(node) && since > (this.#metHomesAt ?? since) + ARRIVAL_MS
+  }
+
+  /** The other nodes that are handing over their copies. */
+  get leaving(): readonly NodeId[] {
+    if (this.#leaving.size === 0) return NOBODY
+    const now = this.#init.now()
+    return [...this.#leaving].flatMap(([node, until]) => (now < until ? node : []))
+  }
+
+  /** Whether the node is likely to stay. In a private cluster an operator vouches for that. */
+  hasProved(node: NodeId): boolean {
+    // An outvoted home cannot tell which copies the others expect of it, so it relies on nobody, and keeps them all.
+    if (this.#outvotedBy !== undefined && this.#role === 'home') return false
+    return !this.#isOpen || !this.isNew(node)
+  }
+
+  /** Whether the node is more likely gone than restarting, if it falls silent. */
+  mayVanish(node: NodeId): boolean {
+    return this.#isOpen && !this.#isKnownFor(node, FIXTURE_AFTER * this.#init.options.probationMs)
+  }
+
+  /** The same for nodes that fail together. */
+  machineOf(node: NodeId): string {
+    return this.#machines.get(node) ?? node
+  }
+
+  /** Whether a newcomer has to wait. A node on probation passes on what it was told, because others may join through it. */
+  get isEstablished(): boolean {
+    const { probationMs, quorum } = this.#init.options
+    if (this.#role === 'probation') return true
+    const settled = this.#homesUp.filter((node) => this.#isKnownFor(node, ESTABLISHED_AFTER * probationMs))
+    return this.#isOpen && probationMs > 0 && settled.length >= quorum.n
+  }
+
+  /** The homes that the overlay knows now. Returns whether it has forgotten one that is down. */
+  neighbours(neighbours: readonly { readonly id: NodeId; readonly machine?: string }[]): boolean {
+    const { self, now, isDown } = this.#init
+    this.#machines = new Map(neighbours.map(({ id, machine }) => [id, machine]))
+    const homes = [...this.#machines.keys()]
+    if (homes.some((node) => node !== self)) this.#metHomesAt ??= now()
+    const before = this.#since
+    this.#since = new Map(homes.map((node) => [node, before.get(node) ?? now()]))
+    this.countHomes()
+    return before.keys().some((node) => !this.#since.has(node) && isDown(node))
+  }
+
+  /** A node has declared its role. If this one has become a visitor without asking, the network has found itself established. */
+  declared(node: NodeId, stores: boolean): void {
+    const { self, options, now } = this.#init
+    if (node !== self) return this.#peerDeclared(node, stores)
+    if (stores || this.#role !== 'home') return
+    this.#role = 'probation'
+    this.#probationEndsAt = now() + options.probationMs
+    this.countHomes()
+  }
+
+  #peerDeclared(node: NodeId, stores: boolean): void {
+    if (stores) {
+      if (this.#handover !== undefined && this.#candidates.has(node))
+        this.#handover.succeededAt = this.#init.now()
+      this.#visitors.delete(node)
+      this.disconnected(node)
+    } else if (!this.isVisitor(node)) {
+      this.#visitors.set(node, true)
+      if (this.isHome(node)) this.#leaving.set(node, this.#init.now() + HANDOVER_MS.most)
+      else this.#candidates.add(node)
+    }
+    this.countHomes()
+  }
+
+  disconnected(node: NodeId): void {
+    this.#candidates.delete(node)
+    this.#leaving.delete(node)
+  }
+
+  /** The network has another quorum than this node. Undefined if that is over. */
+  outvoted(usual: QuorumSettings | undefined): void {
+    this.#outvotedBy = usual
+    this.countHomes()
+  }
+
+  /** To be called when a node goes down or comes up. */
+  countHomes(): void {
+    const { options, now } = this.#init
+    if (!this.#isWaiting) return
+    const [homes, { n }] = [this.#homesUp.length, options.quorum]
+    const usual = this.#outvotedBy
+    this.#homesNeeded =
+      usual === undefined
+        ? Math.max(n, this.#homesNeeded, Math.min(homes, RESERVE * n))
+        : Math.max(usual[1], usual[2], Math.min(usual[0], n))
+    if (homes >= this.#homesNeeded) this.#shortSince = undefined
+    else if (this.#shortSince === undefined) this.#shortSince = this.#exploreAt = now()
+  }
+
+  /**
+   * This node is about to stop, and may not come back. With fewer than N other homes, only a node on probation can take its place.
+   * @param isForGood it certainly stays away, and so hands over in any network, for as long as that makes progress
+   */
+  leave(isForGood = false): void {
+    const { options, now, emit } = this.#init
+    const hasSuccessor = this.#otherHomesUp >= options.quorum.n || this.#candidates.size > 0
+    if (this.#role !== 'home' || !(isForGood || (this.#isOpen && hasSuccessor)))
+      return emit({ type: 'placement.left', left: 0 })
+    this.#role = 'leaving'
+    const until = isForGood ? Number.POSITIVE_INFINITY : now() + HANDOVER_MS.most
+    this.#handover = { isForGood, until, checkAt: now(), left: Number.POSITIVE_INFINITY, movedAt: now() }
+    emit({ type: 'placement.declare', stores: false })
+  }
+
+  /** Answers `vacate`. */
+  vacated(left: number): void {
+    const handover = this.#handover
+    const now = this.#init.now()
+    if (handover === undefined) return
+    if (left < handover.left) Object.assign(handover, { left, movedAt: now })
+    const homes = this.#otherHomesUp
+    const hasSuccessor = homes >= this.#init.options.quorum.n
+    // A large group takes long to move, and shows no progress meanwhile.
+    const stalled = handover.isForGood ? HANDOVER_MS.most : HANDOVER_MS.stalled
+    const patience = hasSuccessor ? stalled : HANDOVER_MS.lonely
+    const { until, movedAt, succeededAt = Number.NEGATIVE_INFINITY } = handover
+    const isLate = now >= Math.min(until, Math.max(movedAt, succeededAt) + patience)
+    const isAwaited = now < succeededAt + INTRODUCTION_MS || (!hasSuccessor && this.#candidates.size > 0)
+    // When all nodes stop together, nobody is left to take anything.
+    if (!isLate && (isAwaited || (left > 0 && homes > 0))) return
+    this.#handover = undefined
+    const { self, isDown, emit } = this.#init
+    const others = [...this.#since.keys(), ...this.#candidates].filter(
+      (node) => node !== self && !isDown(node)
+    )
+    if (left === 0) emit({ type: 'farewell', nodes: others })
+    emit({ type: 'placement.left', left: hasSuccessor || handover.isForGood ? left : 0 })
+  }
+
+  deadline(): Deadline | undefined {
+    if (this.#role === 'probation' && this.#homeAt <= this.#exploreAt)
+      return { at: this.#homeAt, reason: 'probation ends' }
+    if (this.#isWaiting) return { at: this.#exploreAt, reason: 'look for new homes' }
+    return this.#handover && { at: this.#handover.checkAt, reason: 'see what is left here' }
+  }
+
+  tick(now: Millis): void {
+    const { emit } = this.#init
+    if (this.#role === 'probation' && now >= this.#homeAt) {
+      this.#role = 'home'
+      emit({ type: 'placement.declare', stores: true })
+    }
+    if (this.#isWaiting && now >= this.#exploreAt) {
+      const isUrgent = now < (this.#shortSince ?? Number.NEGATIVE_INFINITY) + SHORTAGE_MS.most
+      this.#exploreAt = now + (isUrgent ? EXPLORE_MS.short : EXPLORE_MS.usual)
+      emit({ type: 'placement.explore' })
+    }
+    if (this.#handover === undefined || now < this.#handover.checkAt) return
+    this.#handover.checkAt = now + HANDOVER_MS.every
+    emit({ type: 'vacate' })
+  }
+
+  get #homeAt(): Millis {
+    const [endsAt, shortSince] = [this.#probationEndsAt, this.#shortSince]
+    const { least, most } = this.#leaving.size > 0 ? SUCCESSION_MS : SHORTAGE_MS
+    // After all others that wait, and in the order of their hashes, so that no more step in than are needed.
+    if (this.#outvotedBy !== undefined) {
+      const share = Number.parseInt(sha256(this.#init.self).slice(0, 4), 16) / 0x10000
+      return Math.ceil((shortSince ?? Number.POSITIVE_INFINITY) + most + share * (most - least))
+    }
+    if (shortSince === undefined) return endsAt
+    const remaining = (endsAt - shortSince) / this.#init.options.probationMs
+    return Math.min(endsAt, Math.ceil(shortSince + least + remaining * (most - least)))
+  }
+
+  get #isWaiting(): boolean {
+    return this.#role === 'probation' || this.#role === 'visitor'
+  }
+
+  get #isOpen(): boolean {
+    return this.#init.options.guardsCopies === true
+  }
+
+  get #homesUp(): NodeId[] {
+    return [...this.#since.keys()].filter((node) => !this.#init.isDown(node) && !this.isVisitor(node))
+  }
+
+  get #otherHomesUp(): number {
+    return this.#homesUp.filter((node) => node !== this.#init.self).length
+  }
+
+  #isKnownFor(node: NodeId, ms: Millis): boolean {
+    const now = this.#init.now()
+    return now - (this.#since.get(node) ?? now) >= ms
+  }
+}

@@ -1,0 +1,52 @@
+// The version that a node announces to a peer when they connect: its release, and its protocol level.
+//
+//   halley/0.5.0 forms/37
+//
+// A release has one protocol level, which it raises if it adds formats of messages or records ("forms"). A node uses the new formats only
+// once all members of its cluster have that level (packages/dht/membership/src/peers/versions.ts). It refuses peers before OLDEST_PEER,
+// so only one earlier level has to be served.
+
+export interface PeerVersion {
+  readonly version: string
+  /** The protocol level: the peer reads all forms up to this number. */
+  readonly forms: number
+}
+
+/** The first release (commit 2a835b8). Its nodes say only `halley`. */
+export const FIRST_RELEASE: PeerVersion = { version: '0.1.0', forms: 1 }
+
+/** The oldest release that may be in a cluster with this one. It works beside all releases before it. */
+export const OLDEST_PEER: PeerVersion = { version: '0.3.0', forms: 35 }
+
+/** The protocol level that introduced a feature. */
+export const FORMS = {
+  /** Ordered objects. Only the command line asks, because it also talks to the nodes of earlier releases. */
+  ordered: 14,
+  /** Tagged optional fields in records and messages. This is the level of release 0.4.0. */
+  fields: 36,
+  /** The messages `lock` and `unlock`, and the tags 2 to 4 of a caller. This is the level of release 0.5.0. */
+  locks: 37
+} as const
+
+export const OWN_FORMS: number = FORMS.locks
+
+export function ownPeerVersion(version: string): PeerVersion {
+  return { version, forms: OWN_FORMS }
+}
+
+/** Why a node that announces this text is too old for a cluster with this release, or undefined. */
+export function whyOutdated(announced: string): string | undefined {
+  const { version, forms } = parsePeerVersion(announced)
+  if (forms >= OLDEST_PEER.forms) return undefined
+  return `it runs Halley ${version}, which is too old for a cluster with this node; install ${OLDEST_PEER.version} there first`
+}
+
+export function formatPeerVersion({ version, forms }: PeerVersion): string {
+  return `halley/${version} forms/${forms}`
+}
+
+/** Reads what `formatPeerVersion` wrote. A node that says anything else counts as one of the first release. */
+export function parsePeerVersion(text: string): PeerVersion {
+  const [, version, forms] = /^halley\/([\w.+-]{1,64}) forms\/(\d{1,9})$/.exec(text) ?? []
+  return version === undefined ? FIRST_RELEASE : { version, forms: Number(forms) }
+}

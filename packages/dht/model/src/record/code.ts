@@ -1,0 +1,44 @@
+// The code of an object, as its versions store it (record.ts).
+import { HANDLER_CHARACTERS, HANDLERS, PLAIN_VALUE_BYTES, REMOVED_FIELDS } from '../limits.ts'
+import { BOOLEAN, list, optional, PRESENCE, struct, text } from '../wire/codecs.ts'
+import { type Extensible, TaggedFields } from '../wire/fields.ts'
+
+/** The handlers of an object, as its author wrote them. */
+export interface Code extends Extensible {
+  readonly source: string
+  /** The SHA-256 of the source's UTF-8 bytes, in hex. With it, a client can require exactly this code (`pin`). */
+  readonly hash: string
+  /** The names of the handlers that the source defines. With them, no sandbox is needed to find out that an event has no handler. */
+  readonly handlers: readonly string[]
+  /** The signature of an operator who vouches for the code. */
+  readonly signature?: string
+  /** The source is left out, and empty here. Only on the disk and in messages (sources.ts). */
+  readonly isOmitted?: true
+  /** An operator has deployed the code in a private cluster (dht/objects/src/budgets/trust.ts). */
+  readonly isDeployed?: true
+  /** For the code of a class: the fields that only the object's earlier code had (../upgrade.ts). */
+  readonly removed?: RemovedFields
+}
+
+export interface RemovedFields {
+  /** The oldest first. */
+  readonly fields: readonly RemovedField[]
+  /** Further names, which 0.3.0 had no room for (../legacy/removed-filter.ts). */
+  readonly filter?: string | undefined
+}
+
+export interface RemovedField {
+  readonly name: string
+  /** Whether the field had a value when it left the class. Otherwise a method had used it up. */
+  readonly hadValue: boolean
+}
+
+const REMOVED = struct({
+  fields: list(struct({ name: text(PLAIN_VALUE_BYTES), hadValue: BOOLEAN }), REMOVED_FIELDS),
+  filter: optional(text(HANDLERS * HANDLER_CHARACTERS))
+})
+
+export const CODE_FIELDS = new TaggedFields<Code>({
+  isDeployed: { tag: 1, codec: PRESENCE },
+  removed: { tag: 2, codec: REMOVED }
+})

@@ -1,0 +1,92 @@
+// How an owned key (../entries.ts) is stored and sent: as an ordinary record with one version, whose state is the list of entries. So hints,
+// anti-entropy, watches, backups and exports need not know of it.
+//
+// Nobody signs a record, so every other field is derived from the entries, and a receiver derives it again. The dot is a hash of the state.
+// Two records that differ therefore look concurrent, and only packages/dht/replication/src/owned decides what supersedes what.
+import { ownerOf, parseEntries, rulesOf, type SignedEntry, standingOf } from '../entries.ts'
+import { ModelError } from '../errors.ts'
+import { type Key, sha256 } from '../key.ts'
+import { PLAIN_VALUE_BYTES } from '../limits.ts'
+import { decodeValue, type EncodedValue, encodeValue } from '../values/value.ts'
+import { EMPTY_RECORD, type ObjectRecord, type Sibling } from './record.ts'
+
+/**
+ * Inside a node, an owned key has this prefix. It is no control character, as for ordered keys, because earlier versions have to read the
+ * listings of anti-entropy, and the disk after a downgrade. A key with the prefix is an ordinary one unless a public key follows.
+ */
+const OWNED = 'halley:owned:'
+
+/** The incarnation id of all owned records: "owned" in ASCII. */
+const BORN = '6f776e6564000000'
+
+/** In the year 2100. A sequence number is usually a time, but may be far higher. */
+const LATEST_TIME = 4_102_444_800_000
+
+export function isOwned(key: Key): boolean {
+  return key.startsWith(OWNED) && ownerOf(signedKey(key)) !== undefined
+}
+
+/** @param key as clients write it: `OWNER/NAME` */
+export function ownedKey(key: string): Key {
+  return OWNED + key
+}
+
+/** The inverse of `ownedKey`. */
+export function signedKey(key: Key): string {
+  return key.slice(OWNED.length)
+}
+
+export function isOwnedRecord({ siblings }: ObjectRecord): boolean {
+  return siblings[0]?.born === BORN
+}
+
+/** @param entries as `latestEntries` orders them */
+export function ownedRecord(key: Key, entries: readonly SignedEntry[]): ObjectRecord {
+  if (entries.length === 0) return EMPTY_RECORD
+  const { state, hash, writtenAt } = ownedState(entries)
+  return ownedRecordOf(key, state, hash, writtenAt)
+}
+
+/** @param entries at least one, as `latestEntries` orders them */
+export function ownedState(entries: readonly SignedEntry[]) {
+  const state = encodeValue(entries, 'the entries', PLAIN_VALUE_BYTES)
+  return { state, hash: sha256(state), writtenAt: Math.min(entries.at(-1)?.seq ?? 0, LATEST_TIME) }
+}
+
+/** @param hash the SHA-256 of the state */
+export function ownedRecordOf(key: Key, state: EncodedValue, hash: string, writtenAt: number): ObjectRecord {
+  const dot = { actor: hash.slice(0, 16), counter: 1 }
+  const owner = ownerOf(signedKey(key)) as string
+  return {
+    context: { [dot.actor]: 1 },
+    siblings: [{ dot, kind: 'value', born: BORN, writtenAt, state, owner }]
+  }
+}
+
+const guestBytes = new WeakMap<EncodedValue, number>()
+
+/** The part of an owned record's state that the entries of guests take. 0 for any other version. */
+export function bytesOfGuests({ born, owner, state }: Sibling): number {
+  if (born !== BORN) return 0
+  let bytes = guestBytes.get(state)
+  if (bytes !== undefined) return bytes
+  // Only the owner's part of the key matters here.
+  const key = `${owner}/key`
+  const entries = decodeEntries(ownedKey(key), state) ?? []
+  const rules = rulesOf(entries)
+  const members = entries.filter((entry) => standingOf(key, rules, entry) === 'member')
+  const hasGuests = members.length < entries.length
+  bytes = hasGuests ? state.length - encodeValue(members, 'the entries', PLAIN_VALUE_BYTES).length : 0
+  guestBytes.set(state, bytes)
+  return bytes
+}
+
+/** Undefined if the state is not a list of well-formed entries. */
+export function decodeEntries(key: Key, state: EncodedValue): SignedEntry[] | undefined {
+  try {
+    return parseEntries(signedKey(key), decodeValue(state, 'the entries', PLAIN_VALUE_BYTES))
+  } catch (error) {
+    if (error instanceof ModelError) return undefined
+    throw error
+  }
+}

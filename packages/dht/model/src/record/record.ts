@@ -1,0 +1,282 @@
+// A record is all that a replica knows of an object: a version vector, and the siblings, which are the versions that have not been
+// superseded (version.ts).
+//
+// `merge` joins the knowledge of two records. It is associative, commutative and idempotent. So replicas may receive versions in any order
+// and any number of times, and still converge on the same record.
+import { VALUE_BYTES, VECTOR_LATEST } from '../limits.ts'
+import { isLargeObject } from '../object-limits.ts'
+import type { Quorum } from '../quorum.ts'
+import type { Millis } from '../time.ts'
+import { type Extensible, TaggedFields } from '../wire/fields.ts'
+import type { Code } from './code.ts'
+import { isLater, joinTimes, prune, touch } from './pruning.ts'
+import type { Timer } from './timer.ts'
+import {
+  type Actor,
+  compareDots,
+  covers,
+  type Dot,
+  descends,
+  EMPTY_VECTOR,
+  type EntryTimes,
+  join,
+  sameDot,
+  type VersionVector,
+  withDot
+} from './version.ts'
+
+/** One version of an object: a value, or a tombstone, which marks that the object was deleted. With code it is an active object. */
+export interface Content extends Extensible {
+  readonly kind: 'value' | 'tombstone'
+  /** Absent for a plain value. */
+  readonly code?: Code
+  /** The encoded state; see values/value.ts. Empty for a tombstone. */
+  readonly state: Uint8Array
+  /** In the order of their names. Absent if there are none. */
+  readonly timers?: readonly Timer[]
+  /** The object's own (N, R, W), if it chose them. */
+  readonly quorum?: Quorum
+  /**
+   * The id of the object's incarnation, which lasts from its creation to its deletion or expiry: 16 hex digits. Replica-local
+   * state belongs to one incarnation, so a later object with the same key does not see it. No client learns it, because it proves that a node has held a copy
+   * (packages/dht/replication/src/replica/senders.ts).
+   */
+  readonly born: string
+  /** The node whose client put the version. Disk space and the cost of handlers are charged to it. */
+  readonly owner?: string
+  /** When the version was written, in milliseconds since 1970, by the clock of the coordinator. It is never used to order versions. */
+  readonly writtenAt: number
+  /** From this time on the version counts as absent, in milliseconds since 1970. */
+  readonly expiresAt?: number
+}
+
+/** A new field of a version is declared here, as in code.ts. It is then stored, replicated, counted and exported with the version. */
+export const CONTENT_FIELDS = new TaggedFields<Content>({})
+
+/** A version with the dot, or id, of the write that made it. */
+export interface Sibling extends Content {
+  readonly dot: Dot
+}
+
+export interface ObjectRecord {
+  /** All writes that this record knows. Clients get it in encoded form, as the context of their next put. */
+  readonly context: VersionVector
+  /** The times of the entries in `context`. They only decide which entries may be pruned. */
+  readonly times?: EntryTimes
+  /** In the order of `compareDots`. */
+  readonly siblings: readonly Sibling[]
+}
+
+/** Whether the record has a value or code above the default limits of handlers. */
+export function hasLargeValue({ siblings }: { readonly siblings: readonly Content[] }): boolean {
+  for (const { state, code } of siblings)
+    if (state.length > VALUE_BYTES || isLargeObject(code?.source, state)) return true
+  return false
+}
+
+/** The writes that a record knows, without the contents of its versions. */
+export interface CausalHistory {
+  readonly context: VersionVector
+  readonly siblings: readonly { readonly dot: Dot }[]
+}
+
+export const EMPTY_RECORD: ObjectRecord = Object.freeze({
+  context: EMPTY_VECTOR,
+  siblings: Object.freeze([]) as readonly Sibling[]
+})
+
+/** A change to a record: it removes the versions with these dots, and adds a new one unless `content` is absent. */
+export interface Edit {
+  readonly supersedes: readonly Dot[]
+  readonly content?: Content
+  /** For the write of a retry: the entry that it leaves in the vector (receipts.ts). */
+  readonly receipt?: Dot
+}
+
+/** Merges two records: the result knows every write that either of them knows. */
+export function merge(a: ObjectRecord, b: ObjectRecord): ObjectRecord {
+  if (a === b || subsumes(a, b)) return a
+  if (subsumes(b, a)) return b
+  const survivors = new Map<string, Sibling>()
+  for (const sibling of a.siblings) {
+    if (!covers(b.context, sibling.dot) || hasSibling(b, sibling.dot))
+      survivors.set(dotKey(sibling.dot), sibling)
+  }
+  for (const sibling of b.siblings) {
+    if (!covers(a.context, sibling.dot) || hasSibling(a, sibling.dot))
+      survivors.set(dotKey(sibling.dot), sibling)
+  }
+  const siblings = [...survivors.values()].sort(bySiblingDot)
+  const times = joinTimes(a.times, b.times)
+  return prune({ ...withTimes(times), context: join(a.context, b.context), siblings }, SIZE_PRUNING)
+}
+
+/** Keeps a merged vector small enough to be stored and sent. */
+const SIZE_PRUNING = { keep: VECTOR_LATEST, graceMs: 0 }
+
+function subsumes(a: ObjectRecord, b: ObjectRecord): boolean {
+  return includes(a, b) && isLater(a.times, b.times)
+}
+
+function withTimes(times: EntryTimes): { times?: EntryTimes } {
+  return Object.keys(times).length > 0 ? { times } : {}
+}
+
+/** Whether `a` knows all that `b` knows, so that merging `b` into `a` would change nothing. */
+export function includes(a: CausalHistory, b: CausalHistory): boolean {
+  if (!descends(a.context, b.context)) return false
+  // If `b` knows the dot of a sibling but lacks the sibling, it was superseded, and `a` does not know that.
+  for (const sibling of a.siblings)
+    if (covers(b.context, sibling.dot) && !hasSibling(b, sibling.dot)) return false
+  return true
+}
+
+/** Whether the record knows no write: nobody has ever written the key, as far as this replica knows. */
+export function isEmptyRecord({ context }: CausalHistory): boolean {
+  for (const _ in context) return false
+  return true
+}
+
+/** Whether both records have the same versions and know the same writes. */
+export function sameRecord(a: ObjectRecord, b: ObjectRecord): boolean {
+  return a === b || (includes(a, b) && includes(b, a))
+}
+
+/** The dot for the next version that `actor` writes. */
+export function nextDot(record: ObjectRecord, actor: Actor): Dot {
+  return { actor, counter: (record.context[actor] ?? 0) + 1 }
+}
+
+/** The record after `edits` at `now`. Each new version gets the next dot of `actor`. */
+export function applyEdits(
+  record: ObjectRecord,
+  actor: Actor,
+  edits: readonly Edit[],
+  now: Millis = 0
+): ObjectRecord {
+  let { context } = record
+  const touched = new Set<Actor>()
+  let siblings = [...record.siblings]
+  for (const edit of edits) {
+    siblings = siblings.filter(({ dot }) => {
+      const isSuperseded = edit.supersedes.some((named) => sameDot(named, dot))
+      if (isSuperseded) touched.add(dot.actor)
+      return !isSuperseded
+    })
+    if (edit.receipt !== undefined) {
+      context = withDot(context, edit.receipt)
+      touched.add(edit.receipt.actor)
+    }
+    if (edit.content === undefined) continue
+    const dot = nextDot({ context, siblings }, actor)
+    context = withDot(context, dot)
+    touched.add(actor)
+    siblings.push({ ...edit.content, dot })
+  }
+  return { ...withTimes(touch(record.times, touched, now)), context, siblings: siblings.sort(bySiblingDot) }
+}
+
+/** The (N, R, W) that the object chose, if it did. With several versions, the last one by dot decides. */
+export function ownQuorum({ siblings }: ObjectRecord): Quorum | undefined {
+  return siblings.at(-1)?.quorum
+}
+
+/** The versions that a reader sees at `now`: without tombstones and expired versions. */
+export function liveSiblings(record: ObjectRecord, now: number): readonly Sibling[] {
+  return record.siblings.filter(
+    ({ kind, expiresAt }) => kind === 'value' && !(expiresAt !== undefined && expiresAt <= now)
+  )
+}
+
+/**
+ * When the last version of the object was deleted or expires, in milliseconds since 1970. From then on a reader sees nothing. Undefined if
+ * a version never expires, or if there are no versions.
+ */
+export function endOfLife({ siblings }: ObjectRecord): number | undefined {
+  let latest: number | undefined
+  for (const { kind, writtenAt, expiresAt } of siblings) {
+    const at = kind === 'tombstone' ? writtenAt : expiresAt
+    if (at === undefined) return undefined
+    latest = Math.max(latest ?? at, at)
+  }
+  return latest
+}
+
+/**
+ * The siblings as a reader sees them: only one of several equal ones. Equal siblings arise if a put is retried through a second
+ * coordinator, or if two clients write the same. The record keeps all of them, because a later write may know only one of them. If `merge`
+ * removed the others, its result would depend on the order of merging, and a write could be lost.
+ */
+export function distinctSiblings(siblings: readonly Sibling[]): readonly Sibling[] {
+  if (siblings.length < 2) return siblings
+  return siblings.filter(
+    (sibling, at) => !siblings.some((other, later) => later > at && sameContent(sibling, other))
+  )
+}
+
+/** The dots of all siblings with the same content as `sibling`, its own dot included. */
+export function dotsOfEquals(siblings: readonly Sibling[], sibling: Sibling): readonly Dot[] {
+  return siblings.filter((other) => other === sibling || sameContent(sibling, other)).map(({ dot }) => dot)
+}
+
+/**
+ * The groups of versions that the object's onMerge may merge, each with at least two versions. Only versions with the same code are in one
+ * group: with different code, it is not clear whose onMerge should run. Groups and versions are in the order of the dots.
+ */
+export function mergeGroups(versions: readonly Sibling[]): readonly (readonly Sibling[])[] {
+  if (versions.length < 2) return []
+  const byCode = new Map<string, Sibling[]>()
+  for (const version of versions) {
+    const { code } = version
+    if (code === undefined || !code.handlers.includes('onMerge')) continue
+    byCode.set(code.hash, [...(byCode.get(code.hash) ?? []), version])
+  }
+  return [...byCode.values()].filter((group) => group.length > 1)
+}
+
+/**
+ * Whether the record has versions at `now` that onMerge should merge. Equal versions count as one. So if two coordinators merge the same
+ * versions, their equal results are not merged again.
+ */
+export function needsMerge(record: ObjectRecord, now: number): boolean {
+  return record.siblings.length > 1 && mergeGroups(distinctSiblings(liveSiblings(record, now))).length > 0
+}
+
+function sameContent(a: Sibling, b: Sibling): boolean {
+  return (
+    a.kind === b.kind &&
+    a.code?.hash === b.code?.hash &&
+    a.code?.signature === b.code?.signature &&
+    a.quorum?.n === b.quorum?.n &&
+    a.quorum?.r === b.quorum?.r &&
+    a.quorum?.w === b.quorum?.w &&
+    a.expiresAt === b.expiresAt &&
+    sameBytes(a.state, b.state)
+  )
+}
+
+function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
+  return a === b || Buffer.compare(a, b) === 0
+}
+
+function hasSibling(record: CausalHistory, dot: Dot): boolean {
+  for (const sibling of record.siblings) if (sameDot(sibling.dot, dot)) return true
+  return false
+}
+
+function bySiblingDot(a: Sibling, b: Sibling): number {
+  return compareDots(a.dot, b.dot)
+}
+
+function dotKey(dot: Dot): string {
+  return `${dot.actor}:${dot.counter}`
+}
+
+/** The version that the content becomes with this dot. */
+export function versionOf(content: Content, dot: Dot): Sibling {
+  // All versions get the shape that the reader gives them.
+  const { kind, born, writtenAt, state } = content
+  const version = Object.assign({ dot, kind, born, writtenAt, state }, content)
+  version.dot = dot
+  return version
+}

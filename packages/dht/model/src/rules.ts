@@ -1,0 +1,65 @@
+// The revisions of the rules by which the sandbox runs a bundle. A release cannot change what deployed code does, or how a journal replays.
+// So a change that code could notice becomes a new revision, which only bundles that declare it get (docs/internals/workflows.md#rules).
+import { FORMS } from './peer-version.ts'
+
+export const RULES = {
+  /** Up to release 0.3.0. */
+  first: 1,
+  /** Streams and `DOMException` follow the web's standards. */
+  standards: 2,
+  /** A workflow declares its cleanup. Only workflows have this revision. */
+  declaredCleanup: 3
+} as const
+
+export const LATEST_RULES: number = RULES.declaredCleanup
+
+/** What a workflow exports as `rules`, from revision 1 on. */
+export const RULE_NAMES: readonly string[] = ['0.3', '0.4', '0.5']
+
+export function rulesNamed(name: string): number | undefined {
+  return RULE_NAMES.indexOf(name) + 1 || undefined
+}
+
+export function nameOfRules(rules: number): string {
+  return RULE_NAMES[rules - 1] ?? `revision ${rules}`
+}
+
+/** The latest revision that nodes of this protocol level have. */
+export function rulesOfLevel(level: number): number {
+  if (level >= FORMS.locks) return RULES.declaredCleanup
+  return level >= FORMS.fields ? RULES.standards : RULES.first
+}
+
+/** The declaration is the line before the one that asks for globals (bundle.ts). Releases up to 0.3.0 wrote none, and ignore it. */
+const DECLARATION = /^(?:\/\/ halley rules: (\d{1,4})\n)?(?=\/\/ halley globals: )/m
+
+/** The revision that the code declares. Code that asks for no globals has nothing that a revision could break, so it gets the standards. */
+export function declaredRules(code: string): number {
+  const found = DECLARATION.exec(code)
+  return found === null ? RULES.standards : Number(found[1] ?? RULES.first)
+}
+
+/** The same bundle under other rules. Its top level may keep or extend a global, so the rules cannot change once it is loaded. */
+export function withRules(code: string, rules: number): string {
+  return declaredRules(code) === rules ? code : code.replace(DECLARATION, `// halley rules: ${rules}\n`)
+}
+
+/** Earlier releases would begin a run under their own rules, in which it could not clean up. This keeps them from loading the code. */
+const GUARD = `if(!globalThis[Symbol.for("halley.run")].comet.cleanup)throw new Error("a workflow with rules = '0.5' needs Halley 0.5.0 or later");\n`
+
+/** A workflow's bundle as it is deployed with these rules. */
+export function workflowUnder(code: string, rules: number): string {
+  const revised = withRules(code, rules)
+  const needsGuard = rules >= RULES.declaredCleanup && !code.includes(GUARD)
+  return needsGuard ? revised.replace(DECLARATION, (declaration) => GUARD + declaration) : revised
+}
+
+/** Whether a workflow's bundle has the marks that revision 2 needs (packages/dht/aso/src/workflows/marked/marks.ts). */
+export function hasWorkflowMarks(code: string): boolean {
+  return /^.*\n\/\/ halley workflow\nvar comet=[^;]*;var __halley=/.test(code)
+}
+
+/** Whether the bundle runs under any rules, and has only those that a bundler gives by default. */
+export function mayInheritRules(code: string): boolean {
+  return hasWorkflowMarks(code) && declaredRules(code) === RULES.standards
+}

@@ -1,0 +1,660 @@
+// Admission control: decides which peers may talk to this node. Two nodes that connect first run a handshake. The dialler opens a stream,
+// and each side sends a greeting that describes its cluster.
+//
+//   A ── greeting ─────────────────► B        greeting.ts decides whether the two are in the same cluster
+//   A ◄───────────────── greeting ── B
+//   A ── proofs ───────────────────► B        only if both have a secret (secret.ts)
+//   A ◄─────────────────── proofs ── B
+//
+// All other streams wait until both sides have agreed. If the peer is refused, they fail and the connection is closed. Only libp2p's
+// identify protocol is open to everybody. Pings wait too, because the overlay adds any peer that answers one to its routing table.
+//
+// The protocols of a program wait only if the node requires a secret. Without one, any plain libp2p peer is admitted anyway.
+//
+// Admission only opens the streams. A peer influences this node's cluster id and settings only after it has answered the probe, a test read
+// that shows that it stores objects (`enrol`, ../peers/probe.ts, dht/model/src/quorum-vote.ts).
+//
+// No greeting is sent before identify has told the peer's version. A Halley node that is too old is refused without one, so it cannot take
+// this node for a member. A libp2p peer without the handshake is admitted as a stranger, unless this node requires a secret.
+//
+// When this node's cluster id changes, it repeats the handshake with its peers. So the nodes of a new cluster converge on one id, in
+// whatever order they start. It does the same when its role changes (roles.ts).
+import { randomBytes } from 'node:crypto'
+import { setTimeout as pause } from 'node:timers/promises'
+import { steadyMs } from '@halley/clock'
+import { type QuorumSettings, QuorumVote, quorumsDiffer, type Vote } from '@halley/model'
+import type { Connection, PeerId, Stream } from '@libp2p/interface'
+import { hangUp } from '../faults.ts'
+import type { Host } from '../libp2p/host.ts'
+import type { NetworkTuning } from '../options.ts'
+import type { ClusterClash, ClusterView, NetworkEvents, NodeId } from '../port.ts'
+import {
+  HALLEY_PROTOCOL,
+  HANDSHAKE_PROTOCOL,
+  isOwnProtocol,
+  OPEN_PROTOCOLS,
+  STREAMS_PER_CONNECTION,
+  streamLimit
+} from '../protocol.ts'
+import { Exchange } from './exchange.ts'
+import {
+  type ClusterOptions,
+  compareGreetings,
+  explainMismatch,
+  explainOutdated,
+  FIRST_RELEASE_CLUSTER_ID,
+  type Greeting,
+  type GreetingMismatch,
+  hasOutdatedId,
+  isSameCluster,
+  type MismatchKind,
+  type MismatchText,
+  readGreeting,
+  type StoredCluster,
+  showQuorum
+} from './greeting.ts'
+import { isVisitorBy, type OwnRole } from './roles.ts'
+import { isProven, keyOf, prove, readProofs, type Transcript } from './secret.ts'
+
+export interface GateEvents extends Required<Pick<NetworkEvents, 'onMismatch' | 'onExcluded'>> {
+  /** The peer has become a visitor, or has ceased to be one. */
+  onRole(connection: Connection): void
+}
+
+/** Networks without cluster options are all in one cluster. */
+const ANY_CLUSTER: ClusterOptions = {
+  kept: { id: FIRST_RELEASE_CLUSTER_ID, former: [], isShared: true },
+  placement: 'any',
+  known: new Set(),
+  isEmpty: () => true,
+  keep: () => {}
+}
+
+/** Earlier ids that a node remembers. */
+const MAX_FORMER = 8
+/** Bootstrap addresses that a node remembers. */
+const MAX_MET_AT = 16
+/** A cluster mismatch is reported again if it recurs after this long. */
+const REPORT_AGAIN_MS = 600_000
+/** The maximum number of mismatches that are remembered. Further ones are not reported. */
+const MAX_MISMATCHES = 100
+/** The time for a refused peer to read the reason, before the connection is closed. */
+const CLOSE_DELAY_MS = 1_000
+/** The minimum time that a new node waits to learn its cluster's id before it generates one. */
+const EXPECT_ID_MS = 1_000
+const POLL_MS = 100
+
+/** The state of the handshake on one connection. */
+interface PeerState {
+  /** Resolves when there is a verdict, or the connection is closed. */
+  readonly decided: Promise<void>
+  readonly decide: (isAdmitted: boolean) => void
+  /** Resolves to whether the peer speaks the node protocol, once identify has completed. False if the connection is closed first. */
+  readonly speaksHalley: PromiseWithResolvers<boolean>
+  /** Whether the peer is admitted. */
+  verdict?: boolean
+  /** The peer's greeting. Undefined if it has not sent one. */
+  greeting?: Greeting
+  /** Whether the peer has proved that it knows the secret. */
+  knowsSecret: boolean
+  /** Whether a handshake has begun, which shows that the peer supports it and it can be repeated. */
+  hasHandshake: boolean
+  /** Whether it has answered the probe (peers/probe.ts). */
+  isParticipant: boolean
+  isVisitor: boolean
+  /** Whether it takes this node for a visitor. */
+  seesVisitor: boolean
+}
+
+export class Gate {
+  readonly #host: Host
+  readonly #self: NodeId
+  readonly #tuning: NetworkTuning
+  readonly #options: ClusterOptions
+  readonly #events: GateEvents
+  readonly #role: OwnRole
+  readonly #keys: readonly Uint8Array[]
+  /** Undefined if the node has no quorum. */
+  readonly #vote: QuorumVote | undefined
+  readonly #peerStates = new WeakMap<Connection, PeerState>()
+  /** The recent mismatches by peer and kind, and when each last occurred. */
+  readonly #mismatches = new Map<string, ClusterClash & { readonly at: number }>()
+  /** The peers that were found at bootstrap addresses, by address. */
+  readonly #bootstrapPeers = new Map<string, NodeId>()
+  #stored: StoredCluster
+  /** Is kept with `#stored`, but its changes concern no handshake in progress. */
+  #metAt: readonly string[]
+  #founding: NodeJS.Timeout | undefined
+  /** While this node has no cluster id: the node that will generate it, and when a peer last reported that it is waiting too. */
+  #founder: NodeId
+  #lastWaiterAt = steadyMs()
+  /** Whether any peer has been enrolled since this node started. */
+  #hasParticipant = false
+  /** Why the cluster that this node wants to join has refused it. */
+  #refusal: ClusterClash | undefined
+  #exclusionReason: string | undefined
+  #stopped = false
+
+  constructor(
+    host: Host,
+    tuning: NetworkTuning,
+    events: GateEvents,
+    role: OwnRole,
+    options: ClusterOptions = ANY_CLUSTER
+  ) {
+    this.#role = role
+    this.#host = host
+    this.#self = host.peerId.toString()
+    this.#founder = this.#self
+    this.#tuning = tuning
+    this.#options = options
+    this.#events = events
+    this.#stored = options.kept
+    this.#metAt = options.kept.metAt ?? []
+    this.#vote = options.quorum && new QuorumVote(this.#self, options.quorum, options.isOpen === true)
+    this.#keys = (options.secrets ?? []).map(keyOf)
+  }
+
+  /** To be called before the host starts. */
+  async guard(): Promise<void> {
+    // One middleware serves all protocols, because a program's `use(protocol, …)` replaces the middleware of that protocol.
+    this.#host.use(async (stream, connection, next) => {
+      if (!this.#guards(stream.protocol)) return next(stream, connection)
+      // A stream that nobody reads would buffer 4 MB.
+      const mustWait = this.#stateOf(connection).verdict !== true && stream.readStatus === 'readable'
+      if (mustWait) stream.pause()
+      await this.passed(connection)
+      if (stream.readStatus === 'paused') stream.resume()
+      next(stream, connection)
+    })
+    const handshake = (stream: Stream, connection: Connection): Promise<void> =>
+      this.#handshake(stream, connection, 1)
+    await this.#host.handle(HANDSHAKE_PROTOCOL, handshake, streamLimit(STREAMS_PER_CONNECTION))
+  }
+
+  #guards(protocol: string): boolean {
+    return isOwnProtocol(protocol) ? !OPEN_PROTOCOLS.has(protocol) : this.#requiresSecret
+  }
+
+  get #requiresSecret(): boolean {
+    return this.#keys.length > 0 && this.#options.secretOptional !== true
+  }
+
+  /** Resolves to whether the peer may use the protocols of the program. */
+  async admitsToProgram(connection: Connection): Promise<boolean> {
+    return !this.#requiresSecret || (await this.decisionOn(connection)) === true
+  }
+
+  /** Resolves when the peer is admitted. @throws Error if it is refused */
+  async passed(connection: Connection): Promise<void> {
+    if ((await this.decisionOn(connection)) !== true)
+      throw new Error('the peer was refused: it is not a node of this cluster')
+  }
+
+  /** Resolves to whether the peer is admitted, or to undefined if the connection ended before that was decided. */
+  async decisionOn(connection: Connection): Promise<boolean | undefined> {
+    const peerState = this.#stateOf(connection)
+    await peerState.decided
+    return peerState.verdict
+  }
+
+  /**
+   * Resolves to whether the peer is admitted, when that is decided. Rejects if the handshake was interrupted; the caller should then retry.
+   * @param protocols those that the peer speaks
+   * @param agent its agent string
+   */
+  async admits(connection: Connection, protocols: readonly string[], agent: string): Promise<boolean> {
+    const peerState = this.#stateOf(connection)
+    const speaksHalley = protocols.includes(HALLEY_PROTOCOL)
+    const outdated = speaksHalley ? this.#options.whyOutdated?.(agent) : undefined
+    peerState.speaksHalley.resolve(speaksHalley)
+    if (outdated !== undefined) this.#refuseOutdated(connection, outdated)
+    else if (!protocols.includes(HANDSHAKE_PROTOCOL)) this.#decideStranger(connection)
+    else {
+      // The dialler starts the handshake. If that handshake fails at this end only, this node starts another.
+      const isListener = connection.direction === 'inbound'
+      if (isListener)
+        await Promise.race([peerState.decided, pause(this.#tuning.dialTimeoutMs, undefined, { ref: false })])
+      if (connection.status === 'open' && (peerState.verdict ?? peerState.greeting) === undefined)
+        await this.#startHandshake(connection)
+    }
+    return (await this.decisionOn(connection)) === true
+  }
+
+  /** Records that the peer answered at a bootstrap address, which the operator configured. */
+  named(address: string, peer: NodeId): void {
+    this.#bootstrapPeers.set(address, peer)
+    for (const [{ remotePeer }, { isParticipant }] of this.#connections())
+      if (isParticipant && remotePeer.toString() === peer) this.#rememberAddressesOf(peer)
+    this.#checkExclusion()
+  }
+
+  /** Counts an admitted peer as a node of the cluster, once it has answered the probe. */
+  enrol(connection: Connection): void {
+    const peerState = this.#stateOf(connection)
+    peerState.isParticipant = true
+    this.#hasParticipant = true
+    this.#refusal = undefined
+    this.#mismatches.delete(`${connection.remotePeer} version`)
+    const { greeting } = peerState
+    if (greeting !== undefined) this.#agreeOnId(connection, greeting)
+    this.#rememberAddressesOf(connection.remotePeer.toString())
+    this.#checkExclusion()
+  }
+
+  /**
+   * Generates a cluster id if this node has none. A node that joins others waits for their id. If all of them are new, the one with the
+   * smallest peer id generates it, because two ids would mean two clusters.
+   * @param hasTriedAll whether every bootstrap node was dialled once; undefined if there are none
+   */
+  expectId(hasTriedAll?: () => boolean): void {
+    if (this.#stored.id !== undefined) return
+    if (hasTriedAll === undefined) return this.#foundCluster()
+    const since = steadyMs()
+    this.#founding = setInterval(() => {
+      const now = steadyMs()
+      const isQuiet = now - Math.max(since, this.#lastWaiterAt) >= EXPECT_ID_MS && hasTriedAll()
+      const haveAllGreeted = this.#connections().every(
+        ([, { verdict, greeting }]) => (verdict ?? greeting) !== undefined
+      )
+      // The node that was to generate the id may be gone.
+      const isLate = now - since >= 6 * this.#tuning.joinTimeoutMs
+      if ((isQuiet && haveAllGreeted && this.#founder === this.#self) || isLate) this.#foundCluster()
+    }, POLL_MS).unref()
+  }
+
+  /** Whether the peer is connected, and has declared that it is a visitor. */
+  isVisitor(peer: PeerId): boolean {
+    return this.#host.getConnections(peer).some((connection) => this.#stateOf(connection).isVisitor)
+  }
+
+  /** Tells this node's role to the peers that believe otherwise. */
+  declareRole(): void {
+    this.#repeatHandshakes(
+      ({ verdict, seesVisitor }) => verdict === true && seesVisitor !== this.#role.isVisitor
+    )
+  }
+
+  view(): ClusterView {
+    const { name, secretOptional = false } = this.#options
+    const admitted = this.#connections().filter(([, { verdict }]) => verdict === true)
+    const withoutSecret = new Set(
+      admitted.flatMap(([{ remotePeer }, { knowsSecret, greeting }]) =>
+        knowsSecret || greeting === undefined ? [] : [remotePeer.toString()]
+      )
+    )
+    return {
+      ...(this.#stored.id === undefined ? {} : { id: this.#stored.id }),
+      ...(name === undefined ? {} : { name }),
+      ...(this.#keys.length === 0
+        ? {}
+        : { secret: secretOptional ? 'optional' : 'required', withoutSecret: withoutSecret.size }),
+      ...(this.#exclusionReason === undefined ? {} : { misfit: this.#exclusionReason })
+    }
+  }
+
+  /** Why peers were lately refused as too old, unless they have been upgraded since. */
+  outdatedPeers(): string[] {
+    this.#forgetOldMismatches()
+    return [...this.#mismatches.values()].flatMap(({ clash, reason }) => (clash === 'version' ? reason : []))
+  }
+
+  stop(): void {
+    this.#stopped = true
+    clearInterval(this.#founding)
+  }
+
+  // ── the handshake ──
+
+  async #startHandshake(connection: Connection): Promise<void> {
+    const signal = AbortSignal.timeout(this.#tuning.dialTimeoutMs)
+    const stream = await connection.newStream(HANDSHAKE_PROTOCOL, { signal })
+    await this.#handshake(stream, connection, 0)
+  }
+
+  /** @param side 0 if this node started the handshake */
+  async #handshake(stream: Stream, connection: Connection, side: 0 | 1): Promise<void> {
+    const late = setTimeout(
+      () => stream.abort(new Error('the handshake took too long')),
+      this.#tuning.dialTimeoutMs
+    )
+    try {
+      const peerState = this.#stateOf(connection)
+      peerState.hasHandshake = true
+      const peer = connection.remotePeer.toString()
+      const exchange = new Exchange(stream)
+      const speaksHalley = await peerState.speaksHalley.promise
+      if (peerState.verdict === false) return
+      const before = this.#stored
+      const own = this.#greeting(connection)
+      const ownText = exchange.send(own)
+      const [otherText, other] = await exchange.receive((text) => [text, readGreeting(text)] as const)
+      const comparison = compareGreetings(own, other)
+      peerState.seesVisitor = isVisitorBy(own, other)
+      this.#noteRole(connection, isVisitorBy(other, own) || this.#isUnfitAsHome(peer, other))
+      if (comparison.is === 'refused') return this.#refuse(connection, side, comparison.clash, own, other)
+      const inOrder = (mine: string, its: string): [string, string] =>
+        side === 0 ? [mine, its] : [its, mine]
+      const transcript = { ids: inOrder(this.#self, peer), greetings: inOrder(ownText, otherText) }
+      const isSecretCommon = own.secret !== undefined && other.secret !== undefined
+      const knowsSecret = isSecretCommon && (await this.#exchangeProofs(exchange, transcript, side))
+      if (isSecretCommon && !knowsSecret && [own.secret, other.secret].includes('required'))
+        return this.#refuse(connection, side, 'secret', own, other)
+      const isOwnCluster = isSameCluster(own, other)
+      // A peer that is not a Halley node is admitted like one without a greeting. This node neither adopts its id nor waits for one from
+      // it.
+      if (!isOwnCluster && !speaksHalley) return peerState.decide(true)
+      // A concurrent handshake has changed this node's cluster. That also started a new handshake on this connection, which will decide.
+      if (this.#stored !== before) return
+      peerState.greeting = other
+      peerState.knowsSecret = knowsSecret
+      if (comparison.is === 'waiting') return this.#wait(other.founder)
+      peerState.decide(true)
+      if (!this.#role.isDecided && own.role === 'newcomer') {
+        // Before the role changes, so that even the shortest probation does not end.
+        this.#vote?.joined(other.agreed)
+        this.#checkExclusion()
+      }
+      this.#role.greeted(own, other)
+      if (peerState.seesVisitor !== this.#role.isVisitor) this.#repeatHandshakes((one) => one === peerState)
+      // A joining node cannot wait for the probe: until it has an id, it would admit nodes of two different clusters.
+      if (comparison.adoptsId && !isOwnCluster) this.#adoptId(other, peerState)
+      else if (peerState.isParticipant) this.#agreeOnId(connection, other)
+      this.#checkExclusion()
+      if (own.quorum?.join() !== other.quorum?.join())
+        this.#reportMismatch(connection, 'quorum', explainMismatch('quorum', own, other, nameOf(connection)))
+    } finally {
+      clearTimeout(late)
+      // If that fails, the stream is gone already.
+      stream.close().catch(() => {})
+    }
+  }
+
+  /** A stranger that runs 0.4.0 or earlier would coordinate with its own quorum, and does not step back by itself. */
+  #isUnfitAsHome(peer: NodeId, { quorum, abstains }: Greeting): boolean {
+    return abstains === undefined && quorumsDiffer(quorum, this.#vote?.agreed) && !this.#isTrusted(peer)
+  }
+
+  #noteRole(connection: Connection, isVisitor: boolean): void {
+    if (this.#stateOf(connection).isVisitor === isVisitor) return
+    // Two nodes that dial each other at the same moment have two connections.
+    for (const one of [connection, ...this.#host.getConnections(connection.remotePeer)])
+      this.#stateOf(one).isVisitor = isVisitor
+    this.#events.onRole(connection)
+  }
+
+  #greeting({ direction, remotePeer }: Connection): Greeting {
+    const { name, placement, quorum, secretOptional, known, isEmpty, canMerge } = this.#options
+    const { id, former, isShared, maker, isFounder } = this.#stored
+    const { agreed, abstains = false } = this.#vote ?? {}
+    const reclaims = this.#addressesOf(remotePeer.toString()).some((address) => this.#metAt.includes(address))
+    // A node that has always been alone joins another cluster only if it dialled that cluster, or has no objects. Otherwise a wrong address
+    // configured on some other node would be enough to merge this node's objects into that cluster.
+    const isJoining = id === undefined || direction === 'outbound' || isEmpty()
+    // A node that was upgraded from the first release has no id, and follows a node that it knew before.
+    const isFollowing = id === FIRST_RELEASE_CLUSTER_ID && known.has(remotePeer.toString())
+    return {
+      ...(id === undefined ? {} : { id }),
+      former,
+      isFree: isShared ? isFollowing : isJoining,
+      ...(isFounder && canMerge?.() ? { isReclaimable: true } : {}),
+      ...(reclaims ? { reclaims } : {}),
+      ...(name === undefined ? {} : { name }),
+      placement,
+      ...(quorum === undefined ? {} : { quorum, abstains }),
+      ...(agreed === undefined ? {} : { agreed }),
+      ...(id === undefined ? { founder: this.#founder } : {}),
+      ...(maker === undefined ? {} : { maker }),
+      ...(this.#keys.length === 0 ? {} : { secret: secretOptional === true ? 'optional' : 'required' }),
+      ...this.#role.claimFor(remotePeer.toString()),
+      nonce: randomBytes(16).toString('hex')
+    }
+  }
+
+  /** Resolves to whether the peer knows a secret that this node knows, too. */
+  async #exchangeProofs(exchange: Exchange, transcript: Transcript, side: 0 | 1): Promise<boolean> {
+    if (side === 0) exchange.send(prove(this.#keys, transcript, 0))
+    const other = side === 0 ? 1 : 0
+    const isKnown = isProven(this.#keys, transcript, other, await exchange.receive(readProofs))
+    if (side === 1) exchange.send(isKnown ? prove(this.#keys, transcript, 1) : [])
+    return isKnown
+  }
+
+  /** Decides about a peer that has no handshake, and so cannot prove a secret. */
+  #decideStranger(connection: Connection): void {
+    if (this.#greeting(connection).secret === 'required') this.#disconnect(connection, 0)
+    else this.#stateOf(connection).decide(true)
+  }
+
+  #refuseOutdated(connection: Connection, why: string): void {
+    this.#noteRefusal(
+      connection,
+      this.#reportMismatch(connection, 'version', explainOutdated(why, nameOf(connection)))
+    )
+    // A node of 0.1.0 redials as soon as the connection ends, so it ends only after the delay.
+    this.#disconnect(connection, 1)
+  }
+
+  #refuse(
+    connection: Connection,
+    side: 0 | 1,
+    clash: GreetingMismatch,
+    own: Greeting,
+    other: Greeting
+  ): void {
+    const mismatch = this.#reportMismatch(
+      connection,
+      clash,
+      explainMismatch(clash, own, other, nameOf(connection))
+    )
+    if (own.isFree || isSameCluster(own, other)) this.#noteRefusal(connection, mismatch)
+    this.#disconnect(connection, side)
+  }
+
+  /**
+   * A refusal counts as the verdict of this node's cluster only if it concerns a trusted peer that this node dialled. Dialling alone is not
+   * enough: an attacker can get itself dialled through the overlay.
+   */
+  #noteRefusal({ direction }: Connection, mismatch: ClusterClash): void {
+    if (direction !== 'outbound' || !this.#isTrusted(mismatch.peer) || this.#hasParticipant) return
+    this.#refusal = mismatch
+    this.#checkExclusion()
+  }
+
+  /** Closes the connection. The side that started the handshake closes first, once it has received everything. */
+  #disconnect(connection: Connection, side: 0 | 1): void {
+    this.#stateOf(connection).decide(false)
+    const close = (): void =>
+      void connection.close().catch((error: Error) => hangUp(connection, error.message))
+    if (side === 0) close()
+    else setTimeout(close, CLOSE_DELAY_MS).unref()
+  }
+
+  // ── the id ──
+
+  /** Records that this node and a peer are both waiting for a cluster id. */
+  #wait(founder: NodeId = this.#self): void {
+    this.#lastWaiterAt = steadyMs()
+    if (founder >= this.#founder) return
+    this.#founder = founder
+    this.#repeatHandshakes((peer) => peer.verdict === undefined && peer.greeting?.founder !== founder)
+  }
+
+  #foundCluster(): void {
+    clearInterval(this.#founding)
+    if (this.#stored.id !== undefined || this.#stopped) return
+    this.#store({ ...this.#stored, id: randomBytes(8).toString('hex'), maker: this.#self, isFounder: true })
+  }
+
+  /**
+   * Adopts the id of a node of this cluster if it is newer. That peer may itself be adopting a third node's id right now, so an id counts
+   * as shared only once the peer reports having it.
+   */
+  #agreeOnId(connection: Connection, other: Greeting): void {
+    const own = this.#greeting(connection)
+    if (!isSameCluster(own, other)) return
+    if (hasOutdatedId(own, other)) this.#adoptId(other, this.#stateOf(connection))
+    else {
+      const learned = this.#stored.maker === undefined && own.id === other.id ? this.#makerIn(other) : {}
+      if (!this.#stored.isShared || 'maker' in learned)
+        this.#store({ ...this.#stored, ...learned, isShared: true })
+    }
+  }
+
+  /**
+   * Only the maker (the node that generated the cluster id) may create the Raft groups of ordered objects. A node never learns from a peer
+   * that it is the maker itself: if it has forgotten that, it may also have forgotten that it created the groups.
+   */
+  #makerIn({ maker }: Greeting): Pick<StoredCluster, 'maker'> {
+    return maker === undefined || maker === this.#self ? {} : { maker }
+  }
+
+  /** Adopts a peer's cluster id, and repeats the handshake to announce that. */
+  #adoptId(other: Greeting, from: PeerState): void {
+    const id = other.id as string
+    clearInterval(this.#founding)
+    const { id: before, former } = this.#stored
+    const earlier = before === undefined ? former : [before, ...former]
+    const others = earlier.filter((one) => one !== id && one !== FIRST_RELEASE_CLUSTER_ID)
+    const hasWaitedWithMaker =
+      before === undefined && this.#founder !== this.#self && other.maker === this.#founder
+    this.#store({
+      id,
+      former: others.slice(0, MAX_FORMER),
+      isShared: true,
+      ...this.#makerIn(other),
+      ...(hasWaitedWithMaker && { isFounder: true })
+    })
+    this.#repeatHandshakes((peer) => peer === from)
+  }
+
+  /** Persists a change, and repeats the handshake with peers whose verdict may now differ. */
+  #store(kept: StoredCluster): void {
+    const isNewId = kept.id !== this.#stored.id
+    this.#stored = kept
+    this.#keep()
+    this.#repeatHandshakes(
+      ({ verdict, greeting }) => verdict === undefined || (isNewId && verdict && greeting?.id !== kept.id)
+    )
+  }
+
+  #keep(): void {
+    this.#options.keep({ ...this.#stored, ...(this.#metAt.length > 0 && { metAt: this.#metAt }) })
+  }
+
+  /** The bootstrap addresses at which the peer has answered. */
+  #addressesOf(peer: NodeId): string[] {
+    return [...this.#bootstrapPeers].flatMap(([address, found]) => (found === peer ? address : []))
+  }
+
+  /** The peer is a node of this cluster. If another node founds a cluster at its address, this one reclaims it (greeting.ts). */
+  #rememberAddressesOf(peer: NodeId): void {
+    const added = this.#addressesOf(peer).filter((address) => !this.#metAt.includes(address))
+    if (added.length === 0) return
+    this.#metAt = [...this.#metAt, ...added].slice(-MAX_MET_AT)
+    this.#keep()
+  }
+
+  #repeatHandshakes(isWanted: (peer: PeerState) => boolean): void {
+    for (const [connection, peer] of this.#connections())
+      if (peer.hasHandshake && isWanted(peer))
+        this.#startHandshake(connection).catch((error: Error) => hangUp(connection, error.message))
+  }
+
+  // ── reports to operators ──
+
+  #reportMismatch({ remotePeer }: Connection, clash: MismatchKind, text: MismatchText): ClusterClash {
+    const mismatch = { peer: remotePeer.toString(), clash, ...text }
+    const name = `${mismatch.peer} ${clash}`
+    this.#forgetOldMismatches()
+    const isKnown = this.#mismatches.has(name)
+    if (isKnown || this.#mismatches.size < MAX_MISMATCHES) {
+      this.#mismatches.set(name, { ...mismatch, at: steadyMs() })
+      if (!isKnown && !this.#stopped) this.#events.onMismatch(mismatch)
+    }
+    return mismatch
+  }
+
+  #forgetOldMismatches(): void {
+    const now = steadyMs()
+    for (const [name, { at }] of this.#mismatches)
+      if (now - at > REPORT_AGAIN_MS) this.#mismatches.delete(name)
+  }
+
+  /**
+   * A node should not coordinate writes that others would not see: if the cluster has refused it, or if most of its peers have another
+   * quorum.
+   */
+  #checkExclusion(): void {
+    const usual = this.#countVotes()
+    const outvoted =
+      usual &&
+      `its quorum is ${showQuorum(this.#options.quorum)}, and that of most nodes ${showQuorum(usual)}`
+    const misfit = this.#refusal?.reason ?? outvoted
+    if (misfit === this.#exclusionReason || this.#stopped) return
+    this.#exclusionReason = misfit
+    this.#events.onExcluded(misfit, usual)
+  }
+
+  /** Returns the quorum that this node has to yield to, if any. */
+  #countVotes(): QuorumSettings | undefined {
+    const vote = this.#vote
+    if (vote === undefined) return undefined
+    const votes = new Map<NodeId, Vote>()
+    for (const [{ remotePeer }, peerState] of this.#connections()) {
+      const { verdict, isParticipant, isVisitor, greeting, knowsSecret } = peerState
+      if (verdict !== true || !isParticipant || isVisitor) continue
+      const [node, quorum] = [remotePeer.toString(), greeting?.abstains ? undefined : greeting?.quorum]
+      votes.set(node, { node, quorum, isTrusted: knowsSecret || this.#isTrusted(node) })
+    }
+    const hasAbstained = vote.abstains
+    vote.count([...votes.values()], !this.#role.isVisitor)
+    if (hasAbstained && !vote.abstains && !this.#stopped)
+      this.#repeatHandshakes(({ verdict }) => verdict === true)
+    return vote.outvotedBy
+  }
+
+  #isTrusted(peer: NodeId): boolean {
+    return this.#options.known.has(peer) || [...this.#bootstrapPeers.values()].includes(peer)
+  }
+
+  // ── connections ──
+
+  #connections(): [Connection, PeerState][] {
+    const open = this.#host.getConnections().filter(({ status }) => status === 'open')
+    return open.map((connection) => [connection, this.#stateOf(connection)])
+  }
+
+  #stateOf(connection: Connection): PeerState {
+    const known = this.#peerStates.get(connection)
+    if (known !== undefined) return known
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const peerState: PeerState = {
+      decided: promise,
+      decide: (isAdmitted) => {
+        peerState.verdict = isAdmitted
+        resolve()
+      },
+      speaksHalley: Promise.withResolvers(),
+      knowsSecret: false,
+      hasHandshake: false,
+      isParticipant: false,
+      isVisitor: false,
+      seesVisitor: false
+    }
+    this.#peerStates.set(connection, peerState)
+    connection.addEventListener('close', () => {
+      resolve()
+      peerState.speaksHalley.resolve(false)
+      this.#checkExclusion()
+    })
+    return peerState
+  }
+}
+
+/** The peer's id and address, for operators. */
+function nameOf({ remotePeer, remoteAddr, direction }: Connection): string {
+  // An inbound peer's port is ephemeral, so it is omitted. For a relayed peer, only the relay's address is known.
+  const rest = direction === 'outbound' ? /\/p2p\/.*/ : /\/(tcp|p2p-circuit)\/.*/
+  return `${remotePeer} at ${remoteAddr.toString().replace(rest, '')}`
+}

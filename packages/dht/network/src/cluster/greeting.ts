@@ -1,0 +1,283 @@
+// The greeting, in which a node describes its cluster during the handshake (gate.ts), and the rule that decides from two greetings whether
+// their nodes belong to one cluster. Each cluster has a random id. Both nodes compare the same two greetings, so they reach the same
+// result.
+//
+//   their ids                                              result
+//   equal, or one is an earlier id of the other's          one cluster
+//   one node has none, or was always alone with its id     that node adopts the other's id, if it wants to join
+//   one has founded its cluster at a bootstrap address     the founder has lost its folder. It adopts the other's id, and its
+//   where the other used to meet its own cluster           cluster follows
+//   neither has one                                        both wait until another node, or one of them, has one
+//   otherwise                                              refused: these are two clusters
+//
+// A node is also refused if its name, placement or secret does not match.
+import type { QuorumSettings } from '@halley/model'
+
+/** The id of a cluster that began with the first release, whose nodes have none. Only a name tells such clusters apart. */
+export const FIRST_RELEASE_CLUSTER_ID = 'none'
+
+/** What a node remembers of its cluster from one start to the next. */
+export interface StoredCluster {
+  /** Undefined if the node has joined no cluster yet, and started none. */
+  readonly id?: string
+  /** Earlier ids of this node's cluster. A node that still has one of them belongs to it. */
+  readonly former: readonly string[]
+  /** Whether another node has had the id, too. */
+  readonly isShared: boolean
+  /** The node that generated the id. Undefined if that was a version which did not record it. */
+  readonly maker?: string
+  /** Whether this node was there when the id was generated. */
+  readonly isFounder?: true
+  /** The bootstrap addresses at which this node has met nodes of its cluster. */
+  readonly metAt?: readonly string[]
+}
+
+/** See peers/probe.ts. */
+export interface ProbeFrames {
+  readonly request: Uint8Array
+  readonly answer: Uint8Array
+  /** Whether a frame answers the request. */
+  readonly isAnswer: (frame: Uint8Array) => boolean
+}
+
+export interface ClusterOptions {
+  /** What the node remembers of its cluster. */
+  readonly kept: StoredCluster
+  readonly name?: string
+  /** Secrets of the cluster. A peer has to know one of them. */
+  readonly secrets?: readonly string[]
+  /** Whether peers without a secret are admitted anyway. */
+  readonly secretOptional?: boolean
+  /** How keys are assigned to nodes: the same text at all nodes of a cluster. */
+  readonly placement: string
+  /** N, R and W for objects without their own. */
+  readonly quorum?: QuorumSettings
+  /** Whether strangers may join the overlay. Default: false. */
+  readonly isOpen?: boolean
+  /** What a peer has to answer before it counts as a node. Default: it is enough to speak the protocol. */
+  readonly probe?: ProbeFrames
+  /** Why a node with this agent string is too old to be admitted, or undefined. Default: none is. */
+  readonly whyOutdated?: (agent: string) => string | undefined
+  /** Nodes that this one knew at its last stop. */
+  readonly known: ReadonlySet<string>
+  /** Whether the node has no objects. */
+  readonly isEmpty: () => boolean
+  /** Whether the cluster could still become part of another. Two sets of Raft groups cannot be merged, nor can two rings. Default: no. */
+  readonly canMerge?: () => boolean
+  /** Stores what the node has to remember. */
+  readonly keep: (kept: StoredCluster) => void
+}
+
+/** A node's description of its cluster, sent in the handshake. */
+export interface Greeting {
+  readonly id?: string
+  readonly former: readonly string[]
+  /** Whether the node is willing to adopt the peer's id. */
+  readonly isFree: boolean
+  /** Whether it is willing if the peer `reclaims` it: it has founded its cluster, perhaps only because it has lost its folder. */
+  readonly isReclaimable?: true
+  /** Whether the node used to meet its own cluster at the bootstrap address where it has now found the peer. */
+  readonly reclaims?: true
+  readonly name?: string
+  /** How keys are assigned to nodes, such as `xor` or `ring 4096`. */
+  readonly placement: string
+  readonly quorum?: QuorumSettings
+  /** In an open network: the quorum that the homes have agreed on, if any (dht/model/src/quorum-vote.ts). */
+  readonly agreed?: QuorumSettings
+  /** Whether `quorum` is no vote. Absent up to 0.4.0, whose nodes heed neither `agreed` nor the quorum of a caller. */
+  readonly abstains?: boolean
+  /** Whether the node knows a secret, and what it expects of others. */
+  readonly secret?: 'optional' | 'required'
+  /** For a node without a cluster id: the smallest peer id among the nodes that are waiting for one, as far as it knows. */
+  readonly founder?: string
+  /** For a node with a cluster id: the node that generated it, if known. */
+  readonly maker?: string
+  /** Absent: the node is a home (roles.ts). */
+  readonly role?: 'visitor' | 'newcomer'
+  /** Whether the peer has to wait before it becomes a home, if it is a newcomer. */
+  readonly isEstablished?: true
+  /** A random nonce, so that a proof cannot be replayed in another handshake. */
+  readonly nonce: string
+}
+
+/** The ways in which two greetings can disagree. */
+export type GreetingMismatch = 'cluster' | 'name' | 'placement' | 'secret' | 'quorum'
+
+/** The kind of a cluster mismatch. `version`: the peer is too old to be greeted. */
+export type MismatchKind = GreetingMismatch | 'version'
+
+export type Comparison =
+  /** The same cluster. With `adoptsId`, this node adopts the peer's id. */
+  | { readonly is: 'one'; readonly adoptsId: boolean }
+  | { readonly is: 'waiting' }
+  | { readonly is: 'refused'; readonly clash: GreetingMismatch }
+
+export function compareGreetings(own: Greeting, other: Greeting): Comparison {
+  const isOne = isSameCluster(own, other)
+  const isEitherFree = isFreeFor(own, other) || isFreeFor(other, own)
+  if (!isOne && !isEitherFree) return { is: 'refused', clash: 'cluster' }
+  // While a cluster is being given a name, some of its nodes have none yet. A joining node must have the same name as the others.
+  const isNameKnown = own.name !== undefined && other.name !== undefined
+  if (own.name !== other.name && (isNameKnown || !isOne)) return { is: 'refused', clash: 'name' }
+  if (own.placement !== other.placement) return { is: 'refused', clash: 'placement' }
+  if (lacksSecret(own, other) || lacksSecret(other, own)) return { is: 'refused', clash: 'secret' }
+  if (own.id === undefined && other.id === undefined) return { is: 'waiting' }
+  return { is: 'one', adoptsId: isOne ? hasOutdatedId(own, other) : shouldAdoptId(own, other) }
+}
+
+/** Whether two greetings already belong to one cluster, before any id is adopted. */
+export function isSameCluster(own: Greeting, other: Greeting): boolean {
+  if (own.id === undefined || other.id === undefined) return false
+  return own.id === other.id || isFormer(own.id, other) || isFormer(other.id, own)
+}
+
+function isFormer(id: string, { former }: Greeting): boolean {
+  return former.includes(id)
+}
+
+/** Whether the cluster has changed its id, and this node does not know it yet. If each has the other's former id, the smaller id stays. */
+export function hasOutdatedId(own: Greeting, other: Greeting): boolean {
+  const [ownId, otherId] = [own.id as string, other.id as string]
+  if (ownId === otherId || !isFormer(ownId, other)) return false
+  return !isFormer(otherId, own) || otherId < ownId
+}
+
+function shouldAdoptId(own: Greeting, other: Greeting): boolean {
+  if (own.id === undefined || other.id === undefined) return own.id === undefined
+  return isFreeFor(own, other) && (!isFreeFor(other, own) || other.id < own.id)
+}
+
+function isFreeFor(node: Greeting, peer: Greeting): boolean {
+  return node.isFree || (node.isReclaimable === true && peer.reclaims === true)
+}
+
+function lacksSecret(node: Greeting, other: Greeting): boolean {
+  return node.secret === undefined && other.secret === 'required'
+}
+
+/** The description of a mismatch for operators. */
+export interface MismatchText {
+  readonly message: string
+  readonly remedy: string
+  /** The message without the names of the clusters, for clients. */
+  readonly reason: string
+}
+
+/**
+ * Describes a mismatch. Both nodes get the same text, with the roles swapped.
+ * @param peer the id and the address of the other node
+ */
+export function explainMismatch(
+  clash: GreetingMismatch,
+  own: Greeting,
+  other: Greeting,
+  peer: string
+): MismatchText {
+  const explained = (reason: string, remedy: string): MismatchText => ({
+    message: `${reason}. That node is of ${clusterOf(other)}, this one of ${clusterOf(own)}`,
+    remedy,
+    reason
+  })
+  const refused = `refused the node ${peer}`
+  switch (clash) {
+    case 'cluster':
+      return explained(
+        `${refused}: it belongs to another cluster`,
+        'Correct --bootstrap at the node that has the wrong address. To move a node to another cluster, start it on an empty data folder'
+      )
+    case 'name':
+      return explained(
+        `${refused}: its cluster has another name`,
+        'Start all nodes of a cluster with the same --cluster'
+      )
+    case 'placement':
+      return explained(
+        `${refused}: it has the placement ${other.placement}, and this node ${own.placement}`,
+        'Start all nodes of a cluster with the same --placement, and the same number of partitions'
+      )
+    case 'secret':
+      return explained(
+        `${refused}: ${secretMismatch(own, other)}`,
+        'Start all nodes of a cluster with the same --secret-file'
+      )
+    case 'quorum':
+      return explained(
+        `the node ${peer} has the quorum ${showQuorum(other.quorum)}, and this node ${showQuorum(own.quorum)}`,
+        'Start all nodes of a cluster with the same --n, --r, --w and --strict. Until then, the nodes with the rarer quorum leave requests to the others. In an open network, a newcomer with another quorum also stores nothing'
+      )
+  }
+}
+
+/** @param peer the id and the address of the other node */
+export function explainOutdated(why: string, peer: string): MismatchText {
+  const reason = `refused the node ${peer}: ${why}`
+  const remedy =
+    'Upgrade a running cluster one release at a time, or stop all its nodes and upgrade them together'
+  return { message: reason, remedy, reason }
+}
+
+function secretMismatch(own: Greeting, other: Greeting): string {
+  if (own.secret === undefined) return 'it requires a secret, and this node has none'
+  if (other.secret === undefined) return 'it has no secret, and this node requires one'
+  return 'it has another secret'
+}
+
+/** A cluster as operators see it. */
+function clusterOf({ id, name }: Pick<Greeting, 'id' | 'name'>): string {
+  const called = name === undefined ? 'a cluster without a name' : `the cluster "${name}"`
+  return `${called} (id ${id ?? 'not known yet'})`
+}
+
+export function showQuorum([n, r, w, ...strict]: QuorumSettings = [0, 0, 0]): string {
+  return [`N=${n} R=${r} W=${w}`, ...strict].join(' ')
+}
+
+/** The maximum number of characters of a name, which other nodes show in their logs. */
+export const CLUSTER_NAME_CHARACTERS = 100
+const MAX_FORMER = 16
+
+/** Parses and validates a peer's greeting. @throws Error if it is invalid */
+export function readGreeting(text: string): Greeting {
+  const parsed = (JSON.parse(text) ?? {}) as Partial<Record<keyof Greeting, unknown>>
+  const { former, quorum, agreed, abstains, secret, role } = parsed
+  if (!Array.isArray(former) || former.length > MAX_FORMER)
+    throw new Error('the greeting has no list of former ids')
+  const id = readName(parsed.id)
+  const name = readName(parsed.name)
+  const founder = readName(parsed.founder)
+  const maker = readName(parsed.maker)
+  return {
+    ...(id === undefined ? {} : { id }),
+    ...(name === undefined ? {} : { name }),
+    ...(founder === undefined ? {} : { founder }),
+    ...(maker === undefined ? {} : { maker }),
+    former: former.map((word) => readName(word) ?? ''),
+    isFree: parsed.isFree === true,
+    ...(parsed.isReclaimable === true ? { isReclaimable: true } : {}),
+    ...(parsed.reclaims === true ? { reclaims: true } : {}),
+    placement: readName(parsed.placement) ?? '',
+    ...(isQuorum(quorum) ? { quorum } : {}),
+    ...(isQuorum(agreed) ? { agreed } : {}),
+    ...(typeof abstains === 'boolean' ? { abstains } : {}),
+    ...(secret === 'optional' || secret === 'required' ? { secret } : {}),
+    ...(role === 'visitor' || role === 'newcomer' ? { role } : {}),
+    ...(parsed.isEstablished === true ? { isEstablished: true } : {}),
+    nonce: readName(parsed.nonce) ?? ''
+  }
+}
+
+function readName(parsed: unknown): string | undefined {
+  if (parsed === undefined) return undefined
+  if (typeof parsed === 'string' && isClusterName(parsed)) return parsed
+  throw new Error('the greeting has a word that is too long, or not printable')
+}
+
+/** Whether a text can be the name of a cluster. It is shown in logs, so it has no control characters. */
+export function isClusterName(text: string): boolean {
+  return text.length <= CLUSTER_NAME_CHARACTERS && /^[^\p{C}\p{Zl}\p{Zp}]+$/u.test(text)
+}
+
+function isQuorum(parsed: unknown): parsed is QuorumSettings {
+  if (!Array.isArray(parsed) || parsed.length < 3 || parsed.length > 4) return false
+  return parsed.every((term, at) => (at === 3 ? term === 'strict' : Number.isSafeInteger(term) && term > 0))
+}

@@ -1,0 +1,85 @@
+// The pings on each connection, between two real hosts.
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { type TestContext, test } from 'node:test'
+import type { Stream } from '@libp2p/interface'
+import { PING_PROTOCOL } from '@libp2p/ping'
+import { eventually } from '../../../../test/support/wait.ts'
+import { ping } from '../src/libp2p/heartbeats.ts'
+import { tuned } from '../src/options.ts'
+import { startHost } from './world.ts'
+
+/** A connection whose far end counts the pings, and answers them while `peer.answers`. */
+async function connect(t: TestContext, dialTimeoutMs: number) {
+  const near = await startHost(t, { tuning: { ...tuned({}), heartbeatMs: 20, dialTimeoutMs } })
+  const far = await startHost(t, { tuning: { ...tuned({}), heartbeatMs: 2 ** 30 } })
+  const connection = await near.dial(far.getMultiaddrs())
+  const peer = { pings: 0, answers: true }
+  await eventually(async () => assert.equal(far.getConnections().length, 1))
+  const { muxer } = far.getConnections()[0] as unknown as { muxer: { handlePing(header: unknown): void } }
+  const answer = muxer.handlePing.bind(muxer)
+  muxer.handlePing = (header) => {
+    peer.pings++
+    if (peer.answers) answer(header)
+  }
+  return { connection, peer }
+}
+
+test('pings measure the round trip, and keep the connection when the wall clock is set back', async (t) => {
+  const { connection, peer } = await connect(t, 60_000)
+  await eventually(async () => assert.ok(peer.pings >= 2))
+  const [now, before] = [Date.now, peer.pings]
+  t.mock.method(Date, 'now', () => now() - 7_200_000)
+  await eventually(async () => assert.ok(peer.pings >= before + 5))
+  assert.equal(connection.status, 'open')
+  assert.ok((connection.rtt as number) >= 0)
+})
+
+test('a peer that does not answer a ping is disconnected', async (t) => {
+  const { connection, peer } = await connect(t, 3_000)
+  peer.answers = false
+  const [{ error }] = await once(connection, 'close', { signal: AbortSignal.timeout(60_000) })
+  assert.match(error.message, /^no answer to a ping/)
+})
+
+test('a ping waits for as long as other bytes arrive', async (t) => {
+  const [near, far] = [await startHost(t), await startHost(t)]
+  const connection = await near.dial(far.getMultiaddrs())
+  const accepted = Promise.withResolvers<Stream>()
+  await far.handle('/slow/1.0.0', accepted.resolve)
+  await connection.newStream('/slow/1.0.0')
+  const stream = await accepted.promise
+  // The first heartbeat has to be over, because pings share an answer.
+  await ping(connection, 60_000)
+  Object.assign(Reflect.get(far.getConnections()[0] as object, 'muxer'), { handlePing() {} })
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  let arrivals = 0
+  const pinged = ping(connection, 1_000, () => arrivals++)
+  for (let count = 1; count <= 3; count++) {
+    t.mock.timers.tick(900)
+    stream.send(Uint8Array.of(1))
+    await Promise.race([pinged, once(connection.streams.at(-1) as Stream, 'message')])
+  }
+  assert.ok(arrivals >= 3)
+  t.mock.timers.tick(1_000)
+  t.mock.timers.reset()
+  await assert.rejects(pinged, /silent/)
+})
+
+test('yamux knows the round trip long before the first heartbeat', async (t) => {
+  const tuning = { ...tuned({}), heartbeatMs: 2 ** 30 }
+  const [near, far] = [await startHost(t, { tuning }), await startHost(t, { tuning })]
+  const { muxer } = (await near.dial(far.getMultiaddrs())) as unknown as { muxer: { getRTT(): number } }
+  await eventually(async () => assert.ok(muxer.getRTT() >= 0))
+})
+
+test('a connection whose multiplexer has no pings is checked with a stream', async (t) => {
+  const [near, far] = [await startHost(t), await startHost(t)]
+  const connection = await near.dial(far.getMultiaddrs())
+  Object.assign(Reflect.get(connection, 'muxer'), { ping: undefined })
+  for (let count = 0; count < 10; count++) await ping(connection, 60_000)
+  await far.unhandle(PING_PROTOCOL)
+  await ping(connection, 60_000)
+  await far.stop()
+  await assert.rejects(ping(connection, 60_000))
+})

@@ -1,0 +1,46 @@
+// Guards against clock skew. A node whose clock is wrong cannot tell whether an object has expired or a timer is due. It refuses such
+// events, so that another coordinator takes them. Once most nodes confirm that its clock is wrong, it runs no handler at all, because any
+// of them may read the clock.
+import type { Content, Edit, Failure, Millis, ObjectRecord } from '@halley/model'
+import type { TurnRequest } from './turn-request.ts'
+
+/**
+ * A failure if this node's clock is too far off to coordinate the event.
+ *
+ * @param aheadMs by how much the clocks that most nodes agree on are ahead of this node's (see dht/membership/src/peers/clocks.ts)
+ */
+export function clockFailure(
+  aheadMs: Millis,
+  request: TurnRequest,
+  { siblings }: Pick<ObjectRecord, 'siblings'>
+): Failure | undefined {
+  if (aheadMs === 0) return undefined
+  const isTimed =
+    request.op === 'tick' ||
+    (request.op === 'put' && request.expiresAt !== undefined) ||
+    siblings.some(dependsOnTime)
+  return isTimed ? clockOff(aheadMs) : undefined
+}
+
+/** Ends a tick at a node that has just started. Timers that were due meanwhile would otherwise run before any peer has told its time. */
+export const CLOCK_UNCHECKED: Failure = {
+  code: 'CLOCK_OFF',
+  message: 'this node has not yet compared its clock with those of other nodes'
+}
+
+/** Like `clockFailure`, for an event in which the object gets a lifetime or a timer from its code. */
+export function lifetimeFailure(aheadMs: Millis, edits: readonly Edit[]): Failure | undefined {
+  if (aheadMs === 0) return undefined
+  const isTimed = edits.some(({ content }) => content !== undefined && dependsOnTime(content))
+  return isTimed ? clockOff(aheadMs) : undefined
+}
+
+function dependsOnTime({ expiresAt, timers }: Content): boolean {
+  return expiresAt !== undefined || timers !== undefined
+}
+
+export function clockOff(aheadMs: Millis): Failure {
+  const [seconds, side] = [Math.round(Math.abs(aheadMs) / 1_000), aheadMs > 0 ? 'behind' : 'ahead of']
+  const message = `the clock of this node is ${seconds} s ${side} those of most other nodes, so it leaves handlers, lifetimes and timers to them; set its clock`
+  return { code: 'CLOCK_OFF', message, details: { aheadMs: -aheadMs } }
+}

@@ -1,0 +1,121 @@
+// Builds the write that an event commits. An edit supersedes some versions of an object, named by their dots (the ids of their writes), and
+// may add a new version. See dht/model/src/record/record.ts.
+import {
+  type Content,
+  covers,
+  type Dot,
+  dotsOfEquals,
+  type Edit,
+  type EncodedValue,
+  includesDot,
+  type Millis,
+  type Mutable,
+  type ObjectRecord,
+  packLocal,
+  receiptsIn,
+  type Sibling,
+  type Ticks,
+  type VersionVector,
+  withDot
+} from '@halley/model'
+import { applyTimerActions } from './events/timers.ts'
+import type { Succeeded } from './invocation.ts'
+import type { EventContext } from './step.ts'
+
+/**
+ * The dots that an edit of a live version supersedes: those of all versions that are equal to it, or of the versions that it was merged
+ * from.
+ */
+export function dotsOf(
+  { record, made }: Pick<EventContext, 'record' | 'made'>,
+  sibling: Sibling
+): readonly Dot[] {
+  return made.get(sibling) ?? dotsOfEquals(record.siblings, sibling)
+}
+
+/** The edit with the handler's changes to its object, or with what a merge made. Undefined if nothing has changed. */
+export function ownEdit(ctx: EventContext, sibling: Sibling, outcome: Succeeded): Edit | undefined {
+  if (!outcome.deleteSelf && !outcome.stateChanged && (outcome.timers ?? outcome.attached) === undefined)
+    return mergeEdit(ctx, sibling)
+  const supersedes = dotsOf(ctx, sibling)
+  if (outcome.deleteSelf) return { supersedes, content: tombstone(ctx.now, sibling) }
+  const { timers } = sibling
+  const content = contentOf(sibling)
+  content.state = outcome.state
+  content.writtenAt = ctx.now
+  if ((timers ?? outcome.timers) !== undefined)
+    Object.assign(content, applyTimerActions(timers, outcome.timers, ctx))
+  return { supersedes, content }
+}
+
+function contentOf({ dot: _dot, timers: _timers, ...content }: Sibling): Mutable<Content> {
+  return content
+}
+
+/** The edit that stores a version which onMerge made. Undefined for other versions. */
+export function mergeEdit({ made }: EventContext, sibling: Sibling): Edit | undefined {
+  const supersedes = made.get(sibling)
+  if (supersedes === undefined) return undefined
+  const { dot: _, ...content } = sibling
+  return { supersedes, content }
+}
+
+/** The tombstone of a deleted version. */
+export function tombstone(
+  now: Millis,
+  { quorum, born, owner }: Pick<Sibling, 'quorum' | 'born' | 'owner'>
+): Content {
+  return {
+    kind: 'tombstone',
+    state: new Uint8Array(0),
+    born,
+    ...(owner === undefined ? {} : { owner }),
+    writtenAt: now,
+    ...(quorum === undefined ? {} : { quorum })
+  }
+}
+
+const INCARNATION_DIGITS = 16
+
+/**
+ * The incarnation id for an object that this event creates. It tells the object from earlier ones with the same key. Each version stores it
+ * as `born`.
+ */
+export function newIncarnation({ seed }: EventContext): string {
+  return seed().slice(0, INCARNATION_DIGITS)
+}
+
+/**
+ * `local` as it is stored: tagged with the object's current incarnation, or with the one that this commit creates. Null deletes it, and
+ * undefined leaves it as it is.
+ */
+export function packedLocal(
+  { live, ticks: before }: EventContext,
+  edits: readonly Edit[],
+  local: EncodedValue | null | undefined,
+  ticks: Ticks = before
+): { local?: Uint8Array | null } {
+  if (local === undefined) return {}
+  if (local === null) return { local }
+  const born =
+    (live.findLast(({ code }) => code !== undefined) ?? live.at(-1))?.born ?? edits.at(-1)?.content?.born
+  return born === undefined ? {} : { local: packLocal(born, local, ticks) }
+}
+
+/**
+ * The context that a client may pass on after its write: what it knew, what it has written, and the receipts, which name no versions.
+ *
+ * A version vector cannot name one write of a node without all its earlier writes, so it might cover a version that the client has never
+ * seen. Then the context is only what the client knew before. The next put may make a needless sibling, but never loses a version.
+ */
+export function contextAfter(
+  known: VersionVector,
+  record: ObjectRecord,
+  dots: readonly Dot[]
+): VersionVector {
+  const context = dots.reduce(withDot, known)
+  let hasUnseen = false
+  for (const { dot } of record.siblings)
+    hasUnseen ||= covers(context, dot) && !covers(known, dot) && !includesDot(dots, dot)
+  return receiptsIn(record.context).reduce(withDot, hasUnseen ? known : context)
+}

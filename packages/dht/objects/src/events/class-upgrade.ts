@@ -1,0 +1,123 @@
+// Upgrades one version of an object to the code of a class, in three runs of the sandbox:
+//
+//   [trial of the former code] ──► [trial of the new code] ──► [upgrade]
+//
+// A trial runs the constructor, to learn the fields and their initial values. Its rows, timers and sends are dropped, because they happened
+// when the instance was created. dht/model/src/upgrade.ts decides from both trials which fields are new.
+import {
+  type Code,
+  classFieldsOf,
+  classNameOf,
+  encodeValue,
+  type Failure,
+  HEDGE_DECLINED,
+  hasRunHandlers,
+  MIGRATIONS_FIELD,
+  NOT_THE_HANDLERS_FAULT,
+  parseStub,
+  planUpgrade,
+  type Sibling,
+  TRIAL_PAYLOAD,
+  upgradeInput
+} from '@halley/model'
+import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
+import { type EventContext, invoke, propertiesOf, type Step } from '../step.ts'
+import { stateToUpgrade, withEarlierProgress } from './migrations.ts'
+
+export interface Upgraded {
+  readonly outcome: Outcome
+  /** How many of the event's outcomes the upgrade has used. */
+  readonly runs: number
+}
+
+const TRIAL = { isTrial: true, payload: encodeValue(TRIAL_PAYLOAD), incoming: encodeValue({}) } as const
+
+/** @param from the index of the upgrade's first outcome */
+export function classUpgrade(
+  ctx: EventContext,
+  version: Sibling,
+  code: Omit<Code, 'handlers'>,
+  from: number
+): { readonly next: Step } | Upgraded {
+  const step = nextUpgradeRun(ctx.outcomes.slice(from), version, code)
+  return 'outcome' in step ? step : { next: invoke(ctx, step.code, 'upgrade', step.parts) }
+}
+
+/** The run that follows those with these outcomes, or the result. A dry run of a deploy takes the same steps, outside of any event. */
+export function nextUpgradeRun(
+  outcomes: readonly Outcome[],
+  version: Pick<Sibling, 'code' | 'state' | 'timers'>,
+  code: Omit<Code, 'handlers'>
+): { readonly code: Omit<Code, 'handlers'>; readonly parts: Partial<Invocation> } | Upgraded {
+  const { code: formerCode } = version
+  const hasFormer = formerCode !== undefined && isClass(formerCode)
+  const [former, trial, upgrade] = hasFormer ? outcomes : [undefined, ...outcomes]
+  const ended = (outcome: Outcome, runs: number): Upgraded => ({ outcome, runs: runs + Number(hasFormer) })
+
+  if (hasFormer && former === undefined) return { code: formerCode, parts: TRIAL }
+  // Faulty or missing former code must not block the deploy that replaces it.
+  if (former?.ok === false && isTransient(former.failure) && former.failure.details?.source !== 'gone')
+    return ended(former, 0)
+  if (former?.ok && former.decision !== 'refuse' && formerCode && isSameCode(formerCode, code)) {
+    const { removed } = formerCode
+    return ended({ ...former, state: version.state, ...(removed && { removed }) }, 0)
+  }
+  if (trial === undefined) return { code, parts: TRIAL }
+  if (!trial.ok) return ended(trial, 1)
+
+  const incoming = stateToUpgrade(version, former)
+  const fields = classFieldsOf(trial.reply)
+  // An earlier release has compiled this code, and it plans the upgrade itself.
+  if (fields === undefined) return upgrade === undefined ? { code, parts: { incoming } } : ended(upgrade, 2)
+  const { [MIGRATIONS_FIELD]: _, ...previous } = propertiesOf(version) ?? {}
+  const { plan, removed } = planUpgrade(
+    Object.keys(previous),
+    formerCode?.removed,
+    former?.ok ? classFieldsOf(former.reply) : undefined,
+    fields
+  )
+  if (fields.failure !== undefined && plan.added.length > 0) {
+    const message = `the new field ${plan.added[0]} has no initial value, because ${fields.failure}`
+    return ended({ ok: false, failure: { code: 'HANDLER_THREW', message }, usage: trial.usage }, 1)
+  }
+  if (upgrade === undefined) {
+    const state = upgradeInput(previous, trial.state, plan, fields)
+    return { code, parts: { incoming, state, payload: encodeValue(plan) } }
+  }
+  return ended(withEarlierProgress(incoming, upgrade.ok && removed ? { ...upgrade, removed } : upgrade), 2)
+}
+
+/**
+ * Whether only the number of the version changes, as in a rollback for an instance that the bad version has not reached. Its onUpgrade has
+ * run already. A run of a workflow restarts and resumes by its upgrade.
+ */
+function isSameCode(former: Code, { source }: Pick<Code, 'source'>): boolean {
+  const hash = parseStub(source)?.hash
+  return hash !== undefined && hash === parseStub(former.source)?.hash && !hasRunHandlers(former.handlers)
+}
+
+export function isClass({ source }: Pick<Code, 'source'>): boolean {
+  return (parseStub(source) ?? classNameOf(source)) !== undefined
+}
+
+/** Whether the failure says nothing about the code. */
+export function isTransient({ code }: Failure): boolean {
+  return NOT_THE_HANDLERS_FAULT.has(code) || code === HEDGE_DECLINED
+}
+
+/** The outcome without its effects, if it is that of a trial, or of an upgrade that was refused. The event continues after both. */
+export function withoutVoidEffects({ event, isTrial, local }: Invocation, outcome: Outcome): Outcome {
+  if (event !== 'upgrade' || !outcome.ok || (isTrial !== true && outcome.decision !== 'refuse'))
+    return outcome
+  const {
+    replies: _,
+    timers: __,
+    attached: ___,
+    sends: ____,
+    broadcasts: _____,
+    ...rest
+  }: Succeeded = outcome
+  return { ...rest, deleteSelf: false, local: local ?? NO_LOCAL_STATE, localChanged: false }
+}
+
+const NO_LOCAL_STATE = encodeValue({})

@@ -1,0 +1,249 @@
+// The event of an instance of a class (dht/model/src/instance.ts). It runs a method, with up to two stages in front:
+//
+//   no instance      ──[put]──────┐
+//   an older version ──[upgrade]──┼──► [merge] ──► [get]: the method ──► one edit for all of it
+//   this version, or a later one ─┘
+// Brackets are runs in the sandbox; [upgrade] takes three (class-upgrade.ts).
+// `terms` names the version of the class that the instance should have.
+//
+// - An instance exists from its first change. If the method changes nothing, what [put] made is dropped.
+// - If [upgrade] fails, the instance keeps its version, and the method runs on that.
+// - Other events of an instance, such as a tick or a merge, begin with the same [upgrade].
+import {
+  type ClassVersion,
+  type Dot,
+  type Failure,
+  type GetOrCall,
+  type InstanceTerms,
+  isRead,
+  parseStub,
+  type Sibling,
+  sha256,
+  stubOf,
+  UNSTORED
+} from '@halley/model'
+import { dotsOf, newIncarnation, tombstone } from '../edits.ts'
+import { hasSideEffects, type Succeeded } from '../invocation.ts'
+import { type EventContext, invoke, localChange, refused, type Step } from '../step.ts'
+import { deploys, isForWatcher, type TurnRequest } from '../turn-request.ts'
+import { classUpgrade, isTransient } from './class-upgrade.ts'
+import { getStep } from './get.ts'
+import { mergeStep, storeMergedStep } from './merge.ts'
+import { keepsCode, stateWith } from './runs.ts'
+import { firstTimers, upgradedTimers } from './timers.ts'
+
+type Context = EventContext<GetOrCall>
+
+export function isInstance({ code }: Sibling): boolean {
+  return parseStub(code?.source) !== undefined
+}
+
+/** Whether the event may have to create or upgrade the instance. */
+export function isBehind(live: readonly Sibling[], terms: ClassVersion): boolean {
+  for (const version of live) if (isOlder(version, terms)) return true
+  return live.length === 0
+}
+
+function isOlder({ code }: Sibling, { version }: ClassVersion): boolean {
+  return (parseStub(code?.source)?.version ?? version) < version
+}
+
+export function instanceStep(original: Context, terms: InstanceTerms): Step {
+  // A put that met no replica may have left a plain value beside the instance.
+  const ctx = original.live.every(isInstance)
+    ? original
+    : { ...original, live: original.live.filter(isInstance) }
+  if (ctx.live.length === 0 && original.live.length > 0) return { do: 'fail', failure: NOT_AN_INSTANCE }
+  if (terms.mode === 'remove') return removeStep(ctx, terms)
+  return isBehind(ctx.live, terms) ? catchUpStep(ctx, terms) : methodStep(ctx, terms)
+}
+
+function catchUpStep(ctx: Context, terms: InstanceTerms): Step {
+  if (ctx.live.length > 0)
+    return upgradeStep(ctx, terms, (upgraded) => methodStep(upgraded, terms), terms.mode === 'upgrade')
+  return terms.mode === 'upgrade' ? storeMergedStep(ctx) : createStep(ctx, terms)
+}
+
+/** Runs an event that is not a call, after the upgrade of an instance that is behind this node's catalog. */
+export function afterUpgrade(ctx: EventContext, event: (ctx: EventContext) => Step): Step {
+  const { target, request } = ctx
+  return target !== undefined && mayUpgrade(request) ? upgradeStep(ctx, target, event) : event(ctx)
+}
+
+/** Events at a single replica cannot change the state, and some requests run no handler of the instance. */
+function mayUpgrade(request: TurnRequest): boolean {
+  switch (request.op) {
+    case 'call':
+      return !request.alone
+    case 'get':
+      return !request.alone && !request.source
+    case 'put':
+      return request.restored === undefined && !deploys(request)
+    case 'tick':
+      return request.on === 'primary'
+    default:
+      return request.op === 'merge' || request.op === 'delete'
+  }
+}
+
+function createStep(ctx: Context, terms: InstanceTerms): Step {
+  const { record, caller, now } = ctx
+  const [created, called] = ctx.outcomes
+  const code = codeOf(terms)
+  if (created === undefined) return invoke(ctx, code, 'put', {})
+  if (!created.ok) return { do: 'fail', failure: created.failure }
+  if (created.decision === 'refuse') return refused('onPut')
+  const { handlers, timers = [] } = created
+  const instance: Sibling = {
+    dot: UNSTORED,
+    kind: 'value',
+    code: { ...code, handlers },
+    // Unlike a single object, an instance does not get the default timer `tick`.
+    ...firstTimers({ handlers, timers }, [], ctx),
+    state: stateWith(created, terms),
+    born: newIncarnation(ctx),
+    owner: caller.id,
+    writtenAt: now
+  }
+  const isStored = called?.ok === true && hasSideEffects(called) && !isForWatcher(ctx.request)
+  if (isStored && terms.mode === 'call-existing') return { do: 'fail', failure: MAY_NOT_CREATE }
+  const made = new Map(isStored ? [[instance, record.siblings.map(({ dot }) => dot)]] : [])
+  return nextStage({ ...ctx, live: [instance], made }, 1, (rest) => methodStep(rest, terms))
+}
+
+/** @param isRequired whether the event fails if the upgrade does */
+function upgradeStep<C extends EventContext>(
+  ctx: C,
+  terms: ClassVersion,
+  event: (ctx: C) => Step,
+  isRequired = false
+): Step {
+  const { live } = ctx
+  const older = live.filter((version) => isOlder(version, terms) && !keepsCode(version, ctx.request))
+  if (older.length === 0) return event(ctx)
+  const made = new Map<Sibling, readonly Dot[]>()
+  const after = [...live]
+  let runs = 0
+  for (const version of older) {
+    const upgrade = classUpgrade(ctx, version, codeOf(terms), runs)
+    if ('next' in upgrade) return upgrade.next
+    runs += upgrade.runs
+    const { outcome } = upgrade
+    const failure = outcome.ok ? (outcome.decision === 'refuse' ? NOT_UPGRADED : undefined) : outcome.failure
+    if (failure !== undefined && (isRequired || isTransient(failure))) return { do: 'fail', failure }
+    if (failure !== undefined) continue
+    const upgraded = upgradedVersion(ctx, version, outcome as Succeeded, terms)
+    after[live.indexOf(version)] = upgraded
+    made.set(upgraded, dotsOf(ctx, version))
+  }
+  const step = nextStage({ ...ctx, live: after, made }, runs, event)
+  const [first] = made.keys()
+  return step.do === 'commit' && first !== undefined ? { ...step, upgradedState: first.state } : step
+}
+
+function upgradedVersion(
+  ctx: EventContext,
+  { timers, ...version }: Sibling,
+  outcome: Succeeded,
+  terms: ClassVersion
+): Sibling {
+  const [{ handlers, removed }, state] = [outcome, stateWith(outcome, terms)]
+  // Pretend that the former code had an onTimer, so that the upgrade does not add the default timer `tick`.
+  const former = {
+    timers,
+    handlers: [...(version.code?.handlers ?? []), 'onTimer'],
+    isInstance: true as const
+  }
+  const code = { ...codeOf(terms), handlers, ...(removed && { removed }) }
+  return { ...version, ...upgradedTimers(outcome, former, ctx), code, state, writtenAt: ctx.now }
+}
+
+/** The rest of the event, on the versions that its first `ran` invocations have made. */
+function nextStage<C extends EventContext>(ctx: C, invocationCount: number, event: (ctx: C) => Step): Step {
+  const local = localChange({ ...ctx, outcomes: ctx.outcomes.slice(0, invocationCount) })
+  // Invocations are seeded by their number, which begins at 0 again.
+  const seed = (): string => `${ctx.seed()}+`
+  const step = event({ ...ctx, ...local, seed, outcomes: ctx.outcomes.slice(invocationCount) })
+  return step.do === 'commit' && step.edits.length > 0 ? { ...local, ...step } : step
+}
+
+function methodStep(ctx: Context, { mode }: InstanceTerms): Step {
+  const merged = ctx.live.length > 1 ? mergeStep(ctx) : undefined
+  if (merged !== undefined && 'next' in merged) return merged.next
+  const rest = merged?.ctx ?? ctx
+  const { outcomes, request } = rest
+  if (isForWatcher(request) && outcomes.some((one) => one.ok && (hasSideEffects(one) || one.broadcasts))) {
+    const failure = isRead(request, ctx.caller) ? READ_WRITES : METHOD_WRITES
+    return { do: 'fail', failure, violation: failure }
+  }
+  if (ctx.caller.connection?.event === 'emit' && outcomes.some((one) => one.ok && hasSideEffects(one)))
+    return { do: 'fail', failure: EMIT_WRITES, violation: EMIT_WRITES }
+  return mode === 'upgrade' ? storeMergedStep(rest) : getStep(rest)
+}
+
+/** Deletes an instance of a removed class. A later version belongs to a new class of the same name, and is left alone. */
+function removeStep(ctx: Context, terms: InstanceTerms): Step {
+  const { now, quorum } = ctx
+  const live = ctx.live.filter((version) => isOlder(version, { ...terms, version: terms.version + 1 }))
+  const supersedes = live.flatMap((version) => dotsOf(ctx, version))
+  const edits = live.slice(-1).map((version) => ({ supersedes, content: tombstone(now, version) }))
+  return { do: 'commit', edits, quorum, answer: ({ context }) => ({ context }) }
+}
+
+function codeOf(terms: ClassVersion): { readonly source: string; readonly hash: string } {
+  const source = stubOf(terms)
+  return { source, hash: sha256(source) }
+}
+
+const NOT_AN_INSTANCE: Failure = {
+  code: 'NOT_AN_INSTANCE',
+  message:
+    'the key of this instance is taken by an object that does not belong to the class. Delete that object; if it was imported before the class was deployed, import it again'
+}
+
+const KEY_OF_A_CLASS: Failure = {
+  code: 'REFUSED',
+  message:
+    'the key is that of an instance of a class, which only its methods create and only a deploy of the class gives code. Call a method, or use a key that does not begin with the name of the class and a slash'
+}
+
+const MAY_NOT_CREATE: Failure = {
+  code: 'TOO_MANY_INSTANCES',
+  message: 'the call would create an instance, and this client has created too many lately; nothing was done'
+}
+
+const METHOD_WRITES: Failure = {
+  code: 'METHOD_WRITES',
+  message: 'the method changes its instance, so it cannot be watched; nothing was changed'
+}
+
+const READ_WRITES: Failure = {
+  code: 'METHOD_WRITES',
+  message:
+    'the method changes its instance, so another class cannot read it; nothing was changed. Send it a message with comet.send'
+}
+
+const EMIT_WRITES: Failure = {
+  code: 'METHOD_WRITES',
+  message:
+    'the method changes its instance, so it must be called, not emitted; nothing was changed or broadcast'
+}
+
+export const NOT_UPGRADED: Failure = {
+  code: 'REFUSED',
+  message: 'the new version refused the state of the instance: its onUpgrade returned null',
+  details: { handler: 'onUpgrade' }
+}
+
+/** Requests that would get around the class: its methods are called only as such, and only a call creates an object under its keys. */
+export function bypassFailure({ request, live, target }: EventContext): Failure | undefined {
+  if (request.op === 'put' && parseStub(request.code) !== undefined)
+    return { code: 'CODE_INVALID', message: 'this is the code of an instance, which only a call can create' }
+  if (request.op === 'put' && request.restored === undefined) {
+    if (target !== undefined && live.length === 0 && !request.update) return KEY_OF_A_CLASS
+    if (request.code !== undefined && !deploys(request) && live.some(isInstance)) return KEY_OF_A_CLASS
+  }
+  const isRaw = request.op === 'get' && request.payload !== undefined && request.instance === undefined
+  if (!isRaw || !live.some(isInstance)) return undefined
+  return { code: 'REFUSED', message: 'an instance of a class takes no payload; call one of its methods' }
+}

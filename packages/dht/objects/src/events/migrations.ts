@@ -1,0 +1,68 @@
+// Guards the progress of an instance's migrations, so that each runs once. It is a field of the state (dht/model/src/migrations.ts), which a
+// handler may replace, and which the code of 0.3.0 drops at a rollback. So the node lets only the steps of migrations change it, and lets
+// nothing remove a migration from it.
+import {
+  type EncodedValue,
+  encodeValue,
+  MIGRATION_TIMER,
+  MIGRATIONS_FIELD,
+  type MigrationProgress,
+  migrationProgressOf,
+  migrationTimerOf,
+  parseStub,
+  type Sibling
+} from '@halley/model'
+import { hasSideEffects, type Invocation, type Outcome } from '../invocation.ts'
+import { propertiesOf } from '../step.ts'
+
+/** The outcome of an event, with the progress that the instance had before it. Upgrades have `withEarlierProgress`. */
+export function withProgressKept({ event, source, state, timer }: Invocation, outcome: Outcome): Outcome {
+  if (!outcome.ok || state === undefined || event === 'upgrade') return outcome
+  // A put could also bring a progress of its own. One that is accepted as it is ends the instance.
+  const isUpdate = event === 'update'
+  if (!(isUpdate ? outcome.decision === 'keep' : hasSideEffects(outcome)) || parseStub(source) === undefined)
+    return outcome
+  if (timer?.name === MIGRATION_TIMER) return withEarlierProgress(state, outcome)
+  const before = migrationProgressOf(state)
+  return before === undefined && !isUpdate ? outcome : withProgress(outcome, before)
+}
+
+/** The outcome of an upgrade or a step. It keeps the progress of the migrations that its code does not declare. */
+export function withEarlierProgress(state: EncodedValue, outcome: Outcome): Outcome {
+  const before = migrationProgressOf(state)
+  if (!outcome.ok || before === undefined) return outcome
+  return withProgress(outcome, { ...before, ...migrationProgressOf(outcome.state) })
+}
+
+/**
+ * The state to upgrade. Release 0.3.0 may have lost its progress. Without the timer, the instance has finished all migrations of its
+ * version, just like a new one.
+ * @param trial of that version's constructor
+ */
+export function stateToUpgrade(
+  { state, timers }: Pick<Sibling, 'state' | 'timers'>,
+  trial: Outcome | undefined
+): EncodedValue {
+  const finished = trial?.ok ? migrationProgressOf(trial.state) : undefined
+  const isLost = finished && !migrationTimerOf(timers) && migrationProgressOf(state) === undefined
+  return isLost ? stateWithProgress(state, finished) : state
+}
+
+function withProgress(outcome: Outcome, progress: MigrationProgress | undefined): Outcome {
+  if (!outcome.ok || isSame(migrationProgressOf(outcome.state), progress)) return outcome
+  return { ...outcome, state: stateWithProgress(outcome.state, progress), stateChanged: true }
+}
+
+function isSame(a: MigrationProgress | undefined, b: MigrationProgress | undefined): boolean {
+  if (a === undefined || b === undefined) return a === b
+  const names = Object.keys(a)
+  return names.length === Object.keys(b).length && names.every((name) => a[name] === b[name])
+}
+
+function stateWithProgress(state: EncodedValue, progress: MigrationProgress | undefined): EncodedValue {
+  const properties = propertiesOf({ state })
+  if (properties === undefined) return state
+  const { [MIGRATIONS_FIELD]: _, ...fields } = properties
+  const restored = progress === undefined ? fields : { ...fields, [MIGRATIONS_FIELD]: progress }
+  return encodeValue(restored, 'the state', Number.POSITIVE_INFINITY)
+}

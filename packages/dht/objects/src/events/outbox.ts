@@ -1,0 +1,190 @@
+// Messages and webhooks, as far as an event is concerned (dht/model/src/mail.ts): what a handler may send, and the events that run onMessage
+// and onAnswer. These are gets with `mail`, so a message creates or upgrades an instance as a call does.
+import {
+  bareKey,
+  checkAnswer,
+  classOfSender,
+  type DestinationUsers,
+  decodeBoxed,
+  type EncodedValue,
+  EVENT_SENDS,
+  encodeValue,
+  type Failure,
+  type GetOrCall,
+  hasRunHandlers,
+  isOrdered,
+  type Mail,
+  ModelError,
+  mayUse,
+  parseStub,
+  RUN_CALL,
+  SEND_ALLOWANCE,
+  SEND_BYTES,
+  type Send,
+  type Sending,
+  VALUE_DEPTH
+} from '@halley/model'
+import { ownEdit } from '../edits.ts'
+import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
+import { allOf } from '../invocation.ts'
+import { type EventContext, handles, invoke, type Step } from '../step.ts'
+import { isDryRun, isForWatcher, type TurnRequest } from '../turn-request.ts'
+import { callOf } from './runs.ts'
+
+export function mailOf(request: TurnRequest): Mail | undefined {
+  return request.op === 'get' ? request.mail : undefined
+}
+
+export function mailStep(ctx: EventContext<GetOrCall>, mail: Mail): Step {
+  const { event, argument, born } = mail
+  const { live, outcomes, quorum, request } = ctx
+  const [version] = live
+  const [outcome] = outcomes
+  if (outcome?.ok === false) return { do: 'fail', failure: outcome.failure }
+  // The instances of a removed class are about to be deleted.
+  if (event === 'message' && request.instance === undefined && parseStub(version?.code?.source) !== undefined)
+    return { do: 'fail', failure: noReceiver(bareKey(request.key), false) }
+  const call = request.instance === undefined ? undefined : callOf(mail)
+  const handler = call !== undefined ? 'onGet' : event === 'message' ? 'onMessage' : 'onAnswer'
+  const hasHandler = version?.code !== undefined && handles(version, handler)
+  // The version that sent it had an onAnswer, so the answer waits for a deploy like one on which onAnswer throws.
+  if (
+    event === 'answer' &&
+    !hasHandler &&
+    version?.born === born &&
+    parseStub(version?.code?.source) !== undefined
+  )
+    return { do: 'fail', failure: NO_ANSWER_HANDLER }
+  // An answer is dropped if its sender has no onAnswer, or has been deleted and created again: `born` is the id of its incarnation.
+  if (event === 'answer' && (!hasHandler || version.born !== born))
+    return { do: 'commit', edits: [], quorum, answer: ({ context }) => ({ context }) }
+  if (!hasHandler) return { do: 'fail', failure: noReceiver(bareKey(request.key), version !== undefined) }
+  if (outcome === undefined && call !== undefined)
+    return invoke(ctx, version.code, 'get', { state: version.state, payload: call, isCall: true })
+  if (outcome === undefined)
+    return invoke(ctx, version.code, event, { state: version.state, incoming: argument })
+  const value = event === 'message' ? outcome.reply : undefined
+  const failure = value && answerFailure(value)
+  if (failure !== undefined) return { do: 'fail', failure }
+  const edit = ownEdit(ctx, version, outcome)
+  const replies = value === undefined ? [] : [{ value, dot: version.dot }]
+  return { do: 'commit', edits: edit ? [edit] : [], quorum, answer: ({ context }) => ({ context, replies }) }
+}
+
+const NO_ANSWER_HANDLER: Failure = {
+  code: 'METHOD_UNKNOWN',
+  message:
+    'this version of the class has no onAnswer. Deploy one that has, or give the answer up with "halley cancel"'
+}
+
+/** An answer that cannot be delivered fails its message. Otherwise the sender would get an error for a message that took effect. */
+function answerFailure(value: EncodedValue): Failure | undefined {
+  return failureOf(() => checkAnswer(decodeBoxed(value, 'the answer to a message', SEND_BYTES)))
+}
+
+function failureOf(check: () => void): Failure | undefined {
+  try {
+    check()
+    return undefined
+  } catch (error) {
+    if (!(error instanceof ModelError)) throw error
+    return { code: error.code, message: error.message }
+  }
+}
+
+function noReceiver(key: string, exists: boolean): Failure {
+  return exists
+    ? {
+        code: 'SENDER_REFUSED',
+        message: `${key} takes no messages: it has no static senders, and no onMessage`
+      }
+    : { code: 'NOT_FOUND', message: `there is no ordered object ${key}; the key of an instance is CLASS/ID` }
+}
+
+/** The outcome, or a failure if its handler may not send what it has sent. */
+export function checkSends(
+  event: Pick<EventContext, 'request' | 'outcomes'>,
+  invocation: Invocation,
+  outcome: Outcome,
+  destinations: DestinationUsers | undefined
+): Outcome {
+  if (!outcome.ok || outcome.sends === undefined) return outcome
+  const failure = sendsFailure(event, invocation, outcome, outcome.sends, destinations)
+  return failure === undefined ? outcome : { ok: false, failure, usage: outcome.usage }
+}
+
+function sendsFailure(
+  { request, outcomes }: Pick<EventContext, 'request' | 'outcomes'>,
+  { key, source }: Invocation,
+  outcome: Succeeded,
+  sends: readonly Send[],
+  destinations: DestinationUsers | undefined
+): Failure | undefined {
+  const sender = classOfSender(bareKey(key), parseStub(source) !== undefined)
+  const forbidden = sends.find(({ kind, to }) => kind === 'webhook' && !mayUse(destinations, to, sender))
+  const isRun = sender !== undefined && hasRunHandlers(outcome.handlers)
+  if (!isRun && sends.some(({ method }) => method.startsWith(RUN_CALL))) return ONLY_RUNS
+  if (!isOrdered(key)) return ONLY_ORDERED
+  if (forbidden !== undefined) return noDestination(forbidden.to, sender)
+  return (
+    allowanceFailure(allOf([...outcomes, outcome], 'sends').length, allowanceOf(request, isRun)) ??
+    sends.map(nestingFailure).find(Boolean)
+  )
+}
+
+/** onMessage and onAnswer get the list of arguments as a field, so it is nested one level deeper there. Each level takes a byte at least. */
+function nestingFailure({ kind, method, content }: Send): Failure | undefined {
+  if (kind !== 'message' || content.length < VALUE_DEPTH) return undefined
+  return failureOf(() => encodeValue({ args: decodeBoxed(content) }, `the message ${method}`))
+}
+
+const ONLY_RUNS: Failure = {
+  code: 'SEND_INVALID',
+  message: `the method of a message cannot begin with "${RUN_CALL}"`
+}
+
+export const ONLY_ORDERED: Failure = {
+  code: 'OUTBOX_UNSUPPORTED',
+  message:
+    'only ordered objects can use comet.send and comet.webhook, because both sides of a partition may run the events of an always-writable one. Put the object with --ordered, or remove onMerge from its class'
+}
+
+function noDestination(name: string, sender: string | undefined): Failure {
+  const who = sender === undefined ? 'objects without a class' : `the class ${sender}`
+  const message = `this node has no destination ${name} for ${who}; the operator names destinations with --webhooks`
+  return { code: 'DESTINATION_UNKNOWN', message }
+}
+
+function allowanceFailure(used: number, left: number): Failure | undefined {
+  const allowed = Math.min(left, EVENT_SENDS)
+  if (used <= allowed) return undefined
+  const message = `the event would send ${used} messages and webhooks, and may send ${allowed}: one request or tick may cause ${SEND_ALLOWANCE}, and each event divides what is left among its sends. Look for a loop, or continue in a timer`
+  return { code: 'SENDS_EXCEEDED', message, details: { used, allowed } }
+}
+
+/** The sends that commit with the step, if there are any. */
+export function sendingOf(
+  ctx: EventContext,
+  { edits, violation }: Step & { do: 'commit' },
+  last: Invocation | undefined
+): Sending | undefined {
+  const { request, outcomes, live } = ctx
+  if (violation !== undefined || isForWatcher(request) || isDryRun(request)) return undefined
+  // Without an edit, an instance that onPut has prepared is dropped.
+  const sends = allOf(edits.length === 0 && live.length === 0 ? [] : outcomes, 'sends')
+  if (sends.length === 0) return undefined
+  const code = edits.at(-1)?.content?.code ?? live.at(-1)?.code
+  const isInstance = parseStub(last?.source) !== undefined
+  return {
+    sends,
+    isInstance,
+    wantsAnswers: code?.handlers.includes('onAnswer') === true,
+    allowance:
+      Math.floor(allowanceOf(request, isInstance && hasRunHandlers(code?.handlers)) / sends.length) - 1
+  }
+}
+
+/** How many sends the event may still cause, directly or through further events. This ends loops of messages. A run is bounded by its journal instead. */
+function allowanceOf(request: TurnRequest, isRun: boolean): number {
+  return (isRun ? undefined : mailOf(request)?.allowance) ?? SEND_ALLOWANCE
+}

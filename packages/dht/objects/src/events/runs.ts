@@ -1,0 +1,48 @@
+// How the run of a workflow differs from other instances (dht/model/src/workflow.ts): it keeps its code, it knows its version, and its messages
+// may call public methods.
+import {
+  type ClassVersion,
+  decodeBoxed,
+  type EncodedValue,
+  encodeValue,
+  hasRunHandlers,
+  isPlainObject,
+  type Mail,
+  PLAIN_VALUE_BYTES,
+  RUN_CALL,
+  type Sibling
+} from '@halley/model'
+import type { Succeeded } from '../invocation.ts'
+import { propertiesOf } from '../step.ts'
+import type { TurnRequest } from '../turn-request.ts'
+
+/** A run gets the latest code only when it restarts, or when an operator resumes it. If resuming fails, so does the upgrade. */
+export function keepsCode(version: Sibling, request: TurnRequest): boolean {
+  if (!hasRunHandlers(version.code?.handlers)) return false
+  const { isRestarting, state } = propertiesOf(version) ?? {}
+  if (state !== 'failed') return isRestarting !== true
+  const call = 'payload' in request && request.payload && decodeBoxed(request.payload, 'the call')
+  return !(Array.isArray(call) && call[0] === 'resume')
+}
+
+/** The state of an instance that has just got this version. Code does not know its own number, and a run reports it. */
+export function stateWith(outcome: Succeeded, { version }: ClassVersion): EncodedValue {
+  if (!hasRunHandlers(outcome.handlers)) return outcome.state
+  return encodeValue({ ...propertiesOf(outcome), version }, 'the state', PLAIN_VALUE_BYTES)
+}
+
+const MARK = Buffer.from(RUN_CALL)
+
+/** The payload of the call, if the message is a run's call of a method. */
+export function callOf({ event, argument }: Mail): EncodedValue | undefined {
+  // Other messages are spared the decoding.
+  if (
+    event !== 'message' ||
+    !Buffer.from(argument.buffer, argument.byteOffset, argument.length).includes(MARK)
+  )
+    return undefined
+  const message = decodeBoxed(argument, 'the message', PLAIN_VALUE_BYTES)
+  const { class: sender, method, args } = isPlainObject(message) ? message : ({} as Record<string, unknown>)
+  if (sender === undefined || typeof method !== 'string' || !method.startsWith(RUN_CALL)) return undefined
+  return Array.isArray(args) ? encodeValue([method.slice(RUN_CALL.length), ...args]) : undefined
+}

@@ -1,0 +1,141 @@
+// Dispatches an object's event to the file in events/ that handles its kind of request (get, put, delete, timer and so on), and makes the
+// checks that precede it. step.ts explains steps.
+import {
+  type CallRequest,
+  covers,
+  descends,
+  type Edit,
+  EMPTY_VECTOR,
+  type Failure,
+  fingerprintOf,
+  includesDot,
+  isOrdered,
+  isRetry,
+  nextReceipt,
+  type ObjectRecord
+} from '@halley/model'
+import { conditionsOf, pinMismatch, preconditionFailure, withImpliedContext } from './events/conditions.ts'
+import { deleteStep } from './events/delete.ts'
+import { deployStep } from './events/deploy.ts'
+import { getStep, sourceStep } from './events/get.ts'
+import { afterUpgrade, bypassFailure, instanceStep } from './events/instance.ts'
+import { mergeStep, storeMergedStep } from './events/merge.ts'
+import { orderedStep } from './events/ordered.ts'
+import { ownCopyStep } from './events/own-copy.ts'
+import { withOwnReplication } from './events/own-replication.ts'
+import { putStep } from './events/put.ts'
+import { restoreStep } from './events/restore.ts'
+import { selectStep } from './events/select.ts'
+import { tickStep } from './events/tick.ts'
+import { timersFull } from './events/timers.ts'
+import type { Answer, EventContext, Step } from './step.ts'
+import { isBackground } from './turn.ts'
+import { deploys, isDryRun, type TurnRequest } from './turn-request.ts'
+
+/** The client has seen versions that no replica knows. */
+export const CONTEXT_AHEAD: Failure = {
+  code: 'CONTEXT_AHEAD',
+  message:
+    'the context names versions of this object that no reachable replica knows, or it is so old that they have forgotten it; try again, or get the object again'
+}
+
+/** Whether the client has seen versions that the record does not know. */
+export function isAhead(request: TurnRequest, record: ObjectRecord): boolean {
+  const context = request.op === 'put' || request.op === 'delete' ? request.context : undefined
+  return context !== undefined && !descends(record.context, context)
+}
+
+/**
+ * Whether the edits need the permission of the client's node, because they must not be applied twice or late.
+ *
+ * They need it if they supersede values that the client's context does not cover. They also need it if a handler has run or the request has
+ * conditions: a second coordinator would find what the first one wrote, and run the handler on that, or tell the client that a condition
+ * failed. Events without a client may be repeated, because their edits supersede exactly what they were made from.
+ */
+export function needsPermission(
+  { request, record, outcomes }: EventContext,
+  edits: readonly Edit[]
+): boolean {
+  if (isBackground(request)) return false
+  if (outcomes.length > 0 || conditionsOf(request) !== undefined) return edits.length > 0
+  const context = ('context' in request ? request.context : undefined) ?? EMPTY_VECTOR
+  const values = record.siblings.filter(({ kind }) => kind === 'value')
+  const unseen = values.filter(({ dot }) => !covers(context, dot))
+  return unseen.some(({ dot }) => edits.some(({ supersedes }) => includesDot(supersedes, dot)))
+}
+
+/** The next step of an event at its object. */
+export function nextStep(ctx: EventContext): Step {
+  const step = isOrdered(ctx.request.key)
+    ? orderedStep(ctx, replicatedStep)
+    : withReceipt(replicatedStep(ctx), ctx)
+  if (step.do !== 'commit') return step
+  for (const { content } of step.edits) {
+    const failure = timersFull(content?.timers)
+    if (failure !== undefined) return { do: 'fail', failure, violation: failure }
+  }
+  return isDryRun(ctx.request) ? dryRunStep(ctx, step) : step
+}
+
+function replicatedStep(ctx: EventContext): Step {
+  const step = stepOf(ctx)
+  return step.do === 'commit' ? withOwnReplication(step, ctx) : step
+}
+
+/** The write of a retry leaves a receipt, so that an attempt which it has overtaken is not carried out (dht/model/src/record/receipts.ts). */
+function withReceipt(step: Step, { caller, record, now }: EventContext): Step {
+  if (step.do !== 'commit' || !isRetry(caller)) return step
+  const receipt = nextReceipt(record, fingerprintOf(caller, caller.attempt), now)
+  if (receipt === undefined) return step
+  return { ...step, edits: step.edits.map((edit, at) => (at === 0 ? { ...edit, receipt } : edit)) }
+}
+
+/** A dry run: writes nothing, and answers with the state that the step would have left (of several versions, the latest). */
+function dryRunStep({ live }: EventContext, { edits, quorum }: Step & { do: 'commit' }): Step {
+  const value = (edits.at(-1)?.content ?? live.at(-1))?.state
+  const answer: Answer = () => ({ context: EMPTY_VECTOR, ...(value === undefined ? {} : { value }) })
+  return { do: 'commit', edits: [], quorum, answer }
+}
+
+function stepOf(ctx: EventContext): Step {
+  const mismatch = preconditionFailure(ctx) ?? pinMismatch(ctx) ?? bypassFailure(ctx)
+  if (mismatch !== undefined) return { do: 'fail', failure: mismatch }
+  return afterUpgrade(ctx, eventStep)
+}
+
+function eventStep(ctx: EventContext): Step {
+  const { request, record } = ctx
+  switch (request.op) {
+    case 'put': {
+      if (request.restored !== undefined) return restoreStep({ ...ctx, request }, request.restored)
+      if (deploys(request)) return deployStep({ ...ctx, request })
+      const step = mergeStep({ ...ctx, request: withImpliedContext(request, record) }, 'onUpdate')
+      return 'next' in step ? step.next : putStep(step.ctx)
+    }
+    case 'call':
+      return instanceStep(ctx as EventContext<CallRequest>, request.instance)
+    case 'get': {
+      if (request.instance !== undefined) return instanceStep({ ...ctx, request }, request.instance)
+      if (request.source) return sourceStep({ ...ctx, request })
+      if (request.ownCopy) return ownCopyStep({ ...ctx, request })
+      if (request.alone) return getStep({ ...ctx, request })
+      const step = mergeStep({ ...ctx, request })
+      return 'next' in step ? step.next : getStep(step.ctx)
+    }
+    case 'merge': {
+      const step = mergeStep({ ...ctx, request })
+      return 'next' in step ? step.next : storeMergedStep(step.ctx)
+    }
+    case 'tick': {
+      if (request.on === 'replica') return tickStep({ ...ctx, request })
+      const step = mergeStep({ ...ctx, request }, 'onTimer')
+      return 'next' in step ? step.next : tickStep(step.ctx)
+    }
+    case 'select':
+      return selectStep({ ...ctx, request })
+    case 'delete':
+      return deleteStep({ ...ctx, request: withImpliedContext(request, record) })
+    case 'inspect':
+      throw new Error('an inspection takes no step')
+  }
+}

@@ -1,0 +1,128 @@
+// Rivals: objects that were created under one key without knowing of each other, such as on both sides of a partition. Each has its own
+// incarnation (`born`). Nobody can tell which is the real one and which a stranger's, so neither has any power over the other:
+//
+//   - Each has a `local` of its own.
+//   - A refusal or an error of one holds only for its own versions. The event fails if all that have run object.
+//   - An event's changes are written for each.
+//
+// In a private cluster, objects with the same code are no rivals: they count as versions of one object.
+import {
+  decodeBoxed,
+  type EncodedValue,
+  encodeValue,
+  incarnationOf,
+  NOT_THE_HANDLERS_FAULT,
+  type PeerRules,
+  type Sibling,
+  sha256,
+  unpackLocal
+} from '@halley/model'
+import type { Outcome } from './invocation.ts'
+
+/** What the functions need of an event's context (step.ts). */
+interface Versions {
+  readonly live: readonly Sibling[]
+  readonly options: Pick<PeerRules, 'guardsCopies'>
+}
+
+export function hasRivals({ live, options }: Versions): boolean {
+  if (live.length < 2) return false
+  const [first, ...others] = live.filter(({ code }) => code !== undefined)
+  const differs = ({ code }: Sibling): boolean => code?.hash !== first?.code?.hash
+  return (
+    others.some(({ born }) => born !== first?.born) && (options.guardsCopies === true || others.some(differs))
+  )
+}
+
+/** Equal for the versions of one object. */
+export function partyOf(ctx: Versions, { born }: Sibling): string {
+  return hasRivals(ctx) ? born : ''
+}
+
+/**
+ * The versions whose object has refused the event or has failed, if a rival may still take it. Otherwise none, and a refusal ends the event.
+ *
+ * @param outcomes those of the first few of `versions`
+ */
+export function overruled(
+  ctx: Versions,
+  versions: readonly Sibling[],
+  outcomes: readonly Outcome[]
+): readonly Sibling[] {
+  if (!hasRivals(ctx) || outcomes.some((one) => !one.ok && NOT_THE_HANDLERS_FAULT.has(one.failure.code)))
+    return []
+  const objects = (outcome: Outcome | undefined): boolean =>
+    outcome !== undefined && (!outcome.ok || outcome.decision === 'refuse')
+  const objecting = new Set(versions.filter((_, at) => objects(outcomes[at])).map(({ born }) => born))
+  if (versions.every(({ born }) => objecting.has(born))) return []
+  return ctx.live.filter(({ born }) => objecting.has(born))
+}
+
+/**
+ * The incarnation and the owner of one version that takes the place of several. Among strangers it must not be a rival's: an incarnation
+ * lets a node past the handlers (dht/replication/src/replica/senders.ts), and so does being the owner.
+ */
+export function asHeirOf<Version extends Pick<Sibling, 'born' | 'owner'>>(
+  heir: Version,
+  versions: readonly Sibling[],
+  { guardsCopies }: Versions['options']
+): Version {
+  const borns = [...new Set(versions.map(({ born }) => born))].sort()
+  if (guardsCopies !== true || borns.length < 2) return heir
+  const { owner: _, ...unowned } = heir
+  const isOwned = versions.every(({ owner }) => owner === versions[0]?.owner)
+  return { ...(isOwned ? heir : unowned), born: sha256(borns.join()).slice(0, heir.born.length) } as Version
+}
+
+// ── `local` ──
+//
+// A replica stores one `local` for a key. While there are rivals, that is a table: [MARK, { incarnation: its encoded local }].
+
+const MARK = '\0 the local states of rivals'
+
+/** What every table begins with. An empty one ends in one more byte. */
+const TABLE_START = encodeValue([MARK, {}]).subarray(0, -1)
+
+type Table = Readonly<Record<string, EncodedValue>>
+
+function tableIn(local: EncodedValue | null): Table | undefined {
+  if (local === null || Buffer.compare(local.subarray(0, TABLE_START.length), TABLE_START) !== 0)
+    return undefined
+  // A handler can give its own `local` this beginning.
+  const [, table] = decodeBoxed(local, 'the local state', Number.POSITIVE_INFINITY) as [string, unknown]
+  const entries = Object.entries(table ?? {}).filter(([, value]) => value instanceof Uint8Array)
+  return Object.fromEntries(entries)
+}
+
+function encoded(table: Table): EncodedValue {
+  return encodeValue([MARK, table], 'the local state', Number.POSITIVE_INFINITY)
+}
+
+/** `local` for an event: the object's own, or the table if there are rivals. */
+export function localFor(ctx: Versions, packed: Uint8Array | null): EncodedValue | null {
+  if (packed === null) return null
+  const [born, { live }] = [incarnationOf(packed), ctx]
+  const stored = unpackLocal([born], packed)
+  const table = tableIn(stored)
+  if (table === undefined && !hasRivals(ctx))
+    return live.some((version) => version.born === born) ? stored : null
+  const all = table ?? (stored === null ? {} : { [born]: stored })
+  const own = Object.entries(all).filter(([name]) =>
+    live.some((version) => version.born === name && version.code)
+  )
+  return hasRivals(ctx) ? encoded(Object.fromEntries(own)) : (own.at(-1)?.[1] ?? null)
+}
+
+/** One rival's part of the table. */
+export function partOf(local: EncodedValue | null, born: string): EncodedValue | null {
+  return tableIn(local)?.[born] ?? null
+}
+
+/** The outcome of a rival's handler, with the whole table in the place of its part. */
+export function withTable(outcome: Outcome, local: EncodedValue | null, born: string | null): Outcome {
+  if (!outcome.ok) return outcome
+  const table = tableIn(local) ?? {}
+  if (born === null || !outcome.localChanged)
+    return { ...outcome, local: encoded(table), localChanged: false }
+  return { ...outcome, local: encoded({ ...table, [born]: outcome.local }) }
+}

@@ -1,0 +1,177 @@
+// Schedules anti-entropy exchanges (exchange.ts). In one round, this node compares its copies with every other replica, in all regions of
+// the key space that both store (are homes of), for each replication factor N in use. A plan describes one such exchange. Urgent exchanges
+// come first.
+//
+// A peer that keeps showing differences, but never has anything new, is lying or broken. After MAX_FRUITLESS such exchanges in a row, it is
+// backed off exponentially.
+import { COMPARED_REGIONS, type Millis, type NodeId, type Range, type Region, regionOf } from '@halley/model'
+import type { ExchangeEnd, ExchangePlan } from './exchange.ts'
+
+const MAX_FRUITLESS = 3
+
+/** A peer waits 2, 4, 8 … exchange periods, and at most this many. */
+const MAX_BACKOFF_PERIODS = 64
+
+interface Backoff {
+  fruitless: number
+  until: Millis
+}
+
+export class ExchangeQueue {
+  readonly #periodMs: number
+  /** By name, in the order in which they run. */
+  #urgent = new Map<string, ExchangePlan>()
+  #plans: ExchangePlan[] = []
+  /** The names of all plans of this round. */
+  #round = new Set<string>()
+  /** In this round a peer was skipped, because it was down or had to wait. */
+  #hasSkipped = false
+  readonly #backoffs = new Map<NodeId, Backoff>()
+
+  constructor(periodMs: number) {
+    this.#periodMs = periodMs
+  }
+
+  /** Begins a new round. Urgent exchanges stay urgent. */
+  startRound(plans: readonly ExchangePlan[]): void {
+    this.#plans = [...plans]
+    this.#hasSkipped = false
+    this.#setRound(plans)
+  }
+
+  /**
+   * The homes have changed. New plans are urgent. Unchanged plans keep their state: if they have run in this round, that counts. Otherwise,
+   * under constant churn, each change would restart the round.
+   */
+  replan(plans: readonly ExchangePlan[]): void {
+    const notYetRun = new Set(this.#plans.map(nameOf))
+    const urgent = new Map<string, ExchangePlan>()
+    this.#plans = plans.filter((plan) => {
+      const name = nameOf(plan)
+      const isUrgent = this.#urgent.has(name) || !this.#round.has(name)
+      if (isUrgent) urgent.set(name, plan)
+      return !isUrgent && notYetRun.has(name)
+    })
+    this.#urgent = urgent
+    this.#setRound(plans)
+  }
+
+  /** The rest of the round becomes urgent. */
+  makeAllUrgent(): void {
+    this.makeUrgent(this.#plans.splice(0))
+  }
+
+  /**
+   * These plans become urgent. Those that already were keep their place in the queue, because a peer may come and go many times before they
+   * run.
+   */
+  makeUrgent(plans: readonly ExchangePlan[]): void {
+    for (const plan of plans) {
+      const name = nameOf(plan)
+      if (!this.#urgent.has(name)) this.#urgent.set(name, plan)
+    }
+  }
+
+  clear(): void {
+    this.#plans = []
+    this.#urgent.clear()
+  }
+
+  /** The next exchange with a peer that is up. Undefined if the round is over. */
+  next(now: Millis, isDown: (peer: NodeId) => boolean): ExchangePlan | undefined {
+    for (;;) {
+      const plan = this.#nextUrgent() ?? this.#plans.shift()
+      if (plan === undefined) return undefined
+      const mustWait = (this.#backoffs.get(plan.peer)?.until ?? 0) > now
+      if (!isDown(plan.peer) && !mustWait) return plan
+      this.#hasSkipped = true
+    }
+  }
+
+  /** Whether no peer was skipped in this round. */
+  get isComplete(): boolean {
+    return !this.#hasSkipped
+  }
+
+  /** Exchanges left of this round. */
+  get size(): number {
+    return this.#plans.length + this.#urgent.size
+  }
+
+  /** Whether an urgent exchange is left. */
+  get isUrgent(): boolean {
+    return this.#urgent.size > 0
+  }
+
+  /**
+   * An exchange has ended. Its peer may be backed off, but not if this node learned something: a busy peer may abort one exchange after
+   * another and still fill this node.
+   */
+  ended({ peer }: ExchangePlan, { hasFailed, hasDiffered, learned }: ExchangeEnd, now: Millis): void {
+    if (learned > 0 || !hasDiffered) {
+      if (learned > 0 || !hasFailed) this.#backoffs.delete(peer)
+      return
+    }
+    const fruitless = (this.#backoffs.get(peer)?.fruitless ?? 0) + 1
+    const periods =
+      fruitless < MAX_FRUITLESS ? 0 : Math.min(MAX_BACKOFF_PERIODS, 2 ** (fruitless - MAX_FRUITLESS + 1))
+    this.#backoffs.set(peer, { fruitless, until: now + periods * this.#periodMs })
+  }
+
+  #nextUrgent(): ExchangePlan | undefined {
+    for (const [name, plan] of this.#urgent) {
+      this.#urgent.delete(name)
+      return plan
+    }
+    return undefined
+  }
+
+  #setRound(plans: readonly ExchangePlan[]): void {
+    this.#round = new Set(plans.map(nameOf))
+    const peers = new Set(plans.map(({ peer }) => peer))
+    for (const peer of this.#backoffs.keys()) if (!peers.has(peer)) this.#backoffs.delete(peer)
+  }
+}
+
+function nameOf({ peer, n, regions }: ExchangePlan): string {
+  return `${peer} ${n} ${regions.join(' ')}`
+}
+
+/** The exchanges of one round for one N: for each other home, COMPARED_REGIONS regions at a time. */
+export function plansOf(self: NodeId, n: number, ranges: readonly Range[]): ExchangePlan[] {
+  const shared = new Map<NodeId, number[]>()
+  for (const { prefix, bits, homes } of ranges) {
+    for (const peer of homes) {
+      if (peer === self) continue
+      const regions = shared.get(peer) ?? []
+      regions.push(regionOf(prefix, bits))
+      shared.set(peer, regions)
+    }
+  }
+  const plans: ExchangePlan[] = []
+  for (const [peer, regions] of shared) {
+    const joined = mergeHalves(regions)
+    for (let at = 0; at < joined.length; at += COMPARED_REGIONS)
+      plans.push({ peer, n, regions: joined.slice(at, at + COMPARED_REGIONS) })
+  }
+  return plans
+}
+
+/** The same part of the key space in as few regions as possible: two halves of a region become that region. @param regions in order */
+function mergeHalves(regions: readonly Region[]): Region[] {
+  const joined: Region[] = []
+  let before: Region | undefined
+  for (const next of regions) {
+    // Ranges that are smaller than the smallest region share one.
+    if (next === before) continue
+    before = next
+    let region = next
+    // An odd region is the upper half of its parent, and the number before it is the lower half (dht/model/src/positions.ts).
+    while (region % 2 === 1 && joined.at(-1) === region - 1) {
+      joined.pop()
+      region = (region - 1) / 2
+    }
+    joined.push(region)
+  }
+  return joined
+}

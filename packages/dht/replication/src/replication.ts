@@ -1,0 +1,467 @@
+// The replication core: routes each input to the part that handles it. The parts request everything external through effects (effects.ts).
+//
+//   the objects core ──► reads ──► a quorum of replicas ──► the merged record
+//                   └──► writes ──► this node's copy and the other replicas, at the same time
+//   another node's RPC ──► background ──► this node's copy
+//   another node's answer ──► rpc.ts ──► the part that asked
+//
+//   coordinate/   quorum reads and writes
+//   replica/      this node's copies
+//   hints/        hinted handoff: copies kept for homes that were down
+//   repair/       anti-entropy, scrubbing and garbage collection
+//   duties/       background events of objects: timers and merges
+//   leases/       extra copies besides those at the homes
+//   owned/        keys whose entries are signed
+//   watch/        notifications of changes
+//
+// Terms. A key's homes are the N nodes that should hold it (preference-lists.ts). A copy is one node's record of a key. A turn is the
+// execution of one event in the objects core; its number matches a read or write to the effect that answers it.
+import {
+  type Actor,
+  type Commit,
+  Counts,
+  type Deadline,
+  earliestOf,
+  type Failure,
+  type Key,
+  type Message,
+  type Millis,
+  type NodeId,
+  type ReadScope
+} from '@halley/model'
+import { Background } from './background.ts'
+import { type OriginKnowledge, Reads } from './coordinate/reads.ts'
+import { SharedReads } from './coordinate/shared-reads.ts'
+import { Writes } from './coordinate/writes.ts'
+import { REPLICATION_COUNTS } from './counts.ts'
+import type { Timers } from './duties/timers.ts'
+import type { ReplicationEffect, UptimeRecord } from './effects.ts'
+import type { HintsState } from './hints/handoff.ts'
+import { ExtraCopies } from './leases/extra-copies.ts'
+import type { ReplicationOptions } from './options.ts'
+import { OwnedCopies } from './owned/copies.ts'
+import { OwnedRequests } from './owned/requests.ts'
+import { EntryVerifier, type EntryVerifierInit, type Verdict } from './owned/verifier.ts'
+import { type PreferenceList, PreferenceLists, type Standings, TRUSTED_MEMBERS } from './preference-lists.ts'
+import type { Copy, Damage } from './replica/copy.ts'
+import { createIsPurgeable } from './replica/grace.ts'
+import { Replica } from './replica/replica.ts'
+import { StoredBytes } from './replica/stored-bytes.ts'
+import { Trees } from './replica/trees.ts'
+import { RemoteCopies, Rpcs } from './rpc.ts'
+import { Subscribers } from './watch/subscribers.ts'
+import { WatchedKeys } from './watch/watched-keys.ts'
+
+export interface ReplicationInit {
+  readonly self: NodeId
+  readonly actor: Actor
+  /** The database's own name (see replica/revision.ts). */
+  readonly database?: Actor | undefined
+  /** The highest epoch that the disk knows of (see model/record/version.ts). */
+  readonly epoch: number
+  /** The stored record of when this node was running. */
+  readonly uptime: UptimeRecord | undefined
+  /** The first message id, chosen at random at each start (see rpc.ts). */
+  readonly boot: number
+  readonly options: ReplicationOptions
+  /** The wall clock (see model/time.ts). */
+  readonly wall: () => Millis
+  /** How far the time that most nodes agree on is ahead of this node's wall clock. */
+  readonly clockAhead?: () => Millis
+  readonly standings?: Standings | undefined
+  /** Default: no signature is valid. */
+  readonly isSigned?: EntryVerifierInit['isSigned'] | undefined
+  readonly emit: (effect: ReplicationEffect) => void
+}
+
+/** Background RPCs wait in a queue at the replica, so their timeout is this many times that of a request. */
+const BACKGROUND_TIMEOUT_FACTOR = 5
+
+export class Replication {
+  readonly counts = new Counts(REPLICATION_COUNTS)
+  /** The parts of this core that the request path (packages/dht/request-path/src/request) also uses. */
+  readonly shared: {
+    readonly rpcs: Rpcs
+    readonly replica: Pick<Replica, 'read' | 'hasWrittenAs'>
+    /** Also makes membership check whether a node that is down has come back. */
+    readonly isDown: (node: NodeId) => boolean
+  }
+  readonly #options: ReplicationOptions
+  readonly #emit: (effect: ReplicationEffect) => void
+  readonly #down = new Set<NodeId>()
+  readonly #replica: Replica
+  readonly #preferences: PreferenceLists
+  readonly #rpcs: Rpcs
+  readonly #reads: Reads
+  readonly #sharedReads: SharedReads
+  readonly #writes: Writes
+  readonly #verifier: EntryVerifier
+  readonly #ownedRequests: OwnedRequests
+  readonly #extraCopies: ExtraCopies
+  readonly #background: Background
+  readonly #subscribers: Subscribers
+  readonly #watchedKeys: WatchedKeys
+  #now: Millis = 0
+  readonly #withDeadlines: Parameters<typeof earliestOf>[0]
+
+  constructor({
+    self,
+    actor,
+    database,
+    epoch,
+    uptime,
+    boot,
+    options,
+    wall,
+    clockAhead = () => 0,
+    standings = TRUSTED_MEMBERS,
+    isSigned = () => false,
+    emit
+  }: ReplicationInit) {
+    this.#options = options
+    this.#emit = emit
+    const { counts } = this
+    const now = (): Millis => this.#now
+    const send = (to: NodeId, message: Message): void => emit({ type: 'message.send', to, message })
+    // Asking about a node that is down has a side effect: membership is told that the node is needed, and probes whether it is back.
+    const isDown = (node: NodeId): boolean => {
+      const isMissing = this.#down.has(node)
+      if (isMissing) emit({ type: 'missed', peer: node })
+      return isMissing
+    }
+    // Tombstones are purged by the clock that most nodes agree on. A clock that is far ahead would purge them at once.
+    const agreedTime = (): Millis => wall() + clockAhead()
+    const isPurgeable = createIsPurgeable(options.graceMs, agreedTime)
+    const trees = new Trees(new StoredBytes(options, counts))
+
+    const replica: Replica = new Replica({
+      self,
+      actor,
+      database,
+      epoch,
+      n: options.quorum.n,
+      vectors: options,
+      trees,
+      isPurgeable,
+      now: agreedTime,
+      changed: (key, record, isOwn) => {
+        this.#subscribers.changed(key, record, isOwn)
+        this.#watchedKeys.changed(key, record, isOwn)
+      },
+      onSiblings: (key) => this.#background.merges.onSiblings(key),
+      timersChanged: (key, dueAt) => this.#background.timers.stored(key, dueAt),
+      localDropped: () => this.counts.add('localsDropped'),
+      overQuota: () => this.#background.overQuota(),
+      mayBeForgotten: (record) => this.#background.mayBeForgotten(record),
+      writeOwned: (key, change, writer) => owned.write(key, change, writer),
+      emit
+    })
+    const verifier = new EntryVerifier({ isSigned, counts, emit })
+    const owned = new OwnedCopies(verifier, replica)
+    const preferences = new PreferenceLists(options, (key, isFull) =>
+      emit({ type: 'locate', key, ...(isFull && { isFull }) })
+    )
+    const rpcs = new Rpcs({ boot, slowMs: options.replicaTimeoutMs, now, send })
+    const rpcDeadline = (): Millis => now() + BACKGROUND_TIMEOUT_FACTOR * options.replicaTimeoutMs
+    const parts = {
+      self,
+      options,
+      counts,
+      replica,
+      preferences,
+      rpcs,
+      isDown,
+      standings,
+      now,
+      wall,
+      send,
+      emit
+    }
+    const backgroundParts = {
+      ...parts,
+      boot,
+      uptime,
+      trees,
+      isPurgeable,
+      rpcDeadline,
+      owned,
+      remote: new RemoteCopies(rpcs, owned, rpcDeadline, true),
+      inFlight: () => this.#reads.size + this.#writes.size
+    }
+    const requestParts = {
+      ...parts,
+      quorum: options.quorum,
+      strict: options.strict,
+      hedgeLeastMs: options.hedgeLeastMs,
+      graceMs: options.graceMs,
+      outsiderOf: (n: number, key: Key) => this.#background.outsiderOf(n, key),
+      remote: new RemoteCopies(rpcs, owned, (until) => Math.min(until, now() + options.replicaTimeoutMs))
+    }
+    this.#replica = replica
+    this.#preferences = preferences
+    this.#rpcs = rpcs
+    this.shared = { rpcs, replica, isDown }
+    this.#background = new Background(backgroundParts)
+    this.#extraCopies = new ExtraCopies(backgroundParts)
+    this.#subscribers = new Subscribers(parts)
+    this.#watchedKeys = new WatchedKeys({
+      ...backgroundParts,
+      isDown: (node) => this.#down.has(node),
+      onChange: (key) => emit({ type: 'news', key })
+    })
+    this.#sharedReads = new SharedReads(emit)
+    this.#reads = new Reads({
+      ...requestParts,
+      emit: (effect) => {
+        if (effect.type !== 'reconciled' && effect.type !== 'unread') emit(effect)
+        else if (!this.#ownedRequests.onRead(effect)) this.#sharedReads.answered(effect)
+      },
+      doubtsAbsence: (key) => this.#background.outages.doubts(key),
+      around: (key) => this.#background.around(key),
+      behind: (key) => this.#writes.behind(key),
+      holders: (key) => this.#extraCopies.holders(key)
+    })
+    this.#verifier = verifier
+    this.#ownedRequests = new OwnedRequests({
+      ...requestParts,
+      verifier,
+      storage: this.#background.storage,
+      handoff: this.#background.handoff,
+      read: (turn, key, scope) => this.read(turn, key, scope, now())
+    })
+    this.#writes = new Writes({
+      ...requestParts,
+      handoff: this.#background.handoff,
+      stored: (key, record) => this.#extraCopies.stored(key, record)
+    })
+    this.#withDeadlines = [this.#rpcs, this.#reads, this.#writes, this.#background, this.#watchedKeys]
+  }
+
+  // ── from this node's clients and objects ──
+
+  /**
+   * The nodes responsible for a key, nearest first.
+   *
+   * @param fresh wait for a lookup if the cached list is old
+   */
+  nodesOf(key: Key, now: Millis, found: (list: PreferenceList) => void, fresh = false): void {
+    this.#now = now
+    this.#preferences.find(key, now, found, fresh)
+  }
+
+  /** What `nodesOf` has found last, without a lookup. */
+  latestNodesOf(key: Key): PreferenceList | undefined {
+    return this.#preferences.latest(key)
+  }
+
+  /** Like `nodesOf`, after other nodes have shown that the list is outdated. */
+  relocate(key: Key, found: (list: PreferenceList) => void): void {
+    this.#preferences.findAnew(key, found)
+  }
+
+  /** For inputs that concern only extra copies: those at nodes that an object's handlers choose. */
+  copies(now: Millis): ExtraCopies {
+    this.#now = now
+    return this.#extraCopies
+  }
+
+  /**
+   * Reads the object from a quorum. Answered by the effect `reconciled` or `unread`.
+   *
+   * @param origin the versions that the request's origin has sent along
+   */
+  read(turn: number, key: Key, scope: ReadScope, now: Millis, origin?: OriginKnowledge): void {
+    this.#now = now
+    const notified = scope.shared ? this.#watchedKeys.copyOf(key) : undefined
+    if (notified !== undefined) return this.#reads.know(turn, key, notified)
+    if (scope.shared && this.#sharedReads.joins(turn, key, now)) return
+    this.#background.requestBegan()
+    this.#reads.read(turn, key, scope, now + this.#options.requestTimeoutMs, origin)
+  }
+
+  /** Reads this node's own copy again. Answered by the effect `refreshed` or `unread`. */
+  refresh(turn: number, key: Key): void {
+    this.#reads.refresh(turn, key)
+  }
+
+  /** Writes to a quorum. Answered by the effect `committed` or `uncommitted`. */
+  write(turn: number, commit: Commit, now: Millis): void {
+    this.#now = now
+    this.#writes.write(turn, commit, now + this.#options.requestTimeoutMs)
+  }
+
+  /** Serves the gets and puts of owned keys. */
+  owned(now: Millis): OwnedRequests {
+    this.#now = now
+    return this.#ownedRequests
+  }
+
+  /** Answers `owned.validate`. */
+  validated(id: number, verdict: Verdict, now: Millis): void {
+    this.#now = now
+    this.#verifier.validated(id, verdict)
+  }
+
+  // ── from other nodes ──
+
+  /** An RPC about this node's copies, or an answer to one of its own RPCs. */
+  receive(from: NodeId, message: Message, now: Millis): void {
+    this.#now = now
+    if (this.#background.receive(from, message, now)) return
+    if (message.type === 'watch') return this.#subscribers.watch(from, message)
+    if (message.type === 'present') this.#watchedKeys.onReport(from, message)
+    this.#rpcs.answer(from, message)
+  }
+
+  /** A node is down. Its pending RPCs fail, so that their callers ask elsewhere. */
+  down(node: NodeId, now: Millis): void {
+    this.#now = now
+    this.#down.add(node)
+    this.#background.down(node, now)
+    this.#rpcs.silent(node)
+    this.#subscribers.down(node)
+    this.#watchedKeys.livenessChanged(node)
+  }
+
+  /** The channel to a node broke, so its pending RPCs fail. */
+  lost(node: NodeId, now: Millis): void {
+    this.#now = now
+    this.#rpcs.lost(node)
+  }
+
+  /** A large message is being transferred to or from the node. The timeouts of its pending RPCs are extended. */
+  transferring(node: NodeId, now: Millis): void {
+    this.#now = now
+    this.#rpcs.postpone(node, now + this.#options.replicaTimeoutMs)
+  }
+
+  /** A node is up, or up again. */
+  up(node: NodeId, now: Millis): void {
+    this.#now = now
+    this.#down.delete(node)
+    this.#background.up(node, now)
+    this.#watchedKeys.livenessChanged(node)
+  }
+
+  // ── from the overlay ──
+
+  /** Nodes joined the overlay, or left it if `lost`. */
+  placementChanged(lost?: boolean): void {
+    this.#preferences.changed(lost)
+  }
+
+  /** The placement of keys has changed: all cached preference lists are invalid. */
+  placementMoved(): void {
+    this.#preferences.forget()
+    this.#watchedKeys.moved()
+  }
+
+  /** Answers `locate`. */
+  located(key: Key, list: PreferenceList, now: Millis): void {
+    this.#now = now
+    this.#preferences.located(key, list, now)
+  }
+
+  // ── from the disk ──
+
+  /** Answers `storage.load`. */
+  loaded(key: Key, copy: Copy, now: Millis): void {
+    this.#now = now
+    this.#background.loaded(key, copy, now)
+  }
+
+  /**
+   * Answers `storage.load`: the disk could not read the copy.
+   *
+   * @param damage present if the disk can never read the copy again
+   */
+  unloaded(key: Key, failure: Failure, now: Millis, damage?: Damage): void {
+    this.#now = now
+    this.counts.add(damage === undefined ? 'loadsRefused' : 'copiesDamaged')
+    if (damage === undefined) this.#replica.unloaded(key, failure)
+    else this.#replica.disown(key, damage.mark, failure)
+  }
+
+  /** Answers `storage.store`. */
+  written(id: number, now: Millis): void {
+    this.#now = now
+    this.#replica.written(id)
+  }
+
+  /** Answers `storage.store`: nothing of it is on the disk. */
+  unwritten(id: number, failure: Failure, now: Millis): void {
+    this.#now = now
+    this.counts.add('storesRefused')
+    this.#replica.unwritten(id, failure)
+  }
+
+  /** A hint that was stored before this start. */
+  hinted(home: NodeId, key: Key, now: Millis): void {
+    this.#now = now
+    this.#background.handoff.restore(home, key)
+  }
+
+  /** For inputs that concern only the background work. */
+  background(now: Millis): Background {
+    this.#now = now
+    return this.#background
+  }
+
+  /** Keys that clients of this node watch. The effect `news` reports their changes. */
+  watchedKeys(now: Millis): WatchedKeys {
+    this.#now = now
+    return this.#watchedKeys
+  }
+
+  /** For inputs that concern only the timers of objects. */
+  timers(now: Millis): Timers {
+    this.#now = now
+    return this.#background.timers
+  }
+
+  /** This node leaves permanently, and hands everything over. Returns how many copies are left here, or may still come. */
+  vacate(now: Millis): number {
+    this.#now = now
+    return this.#background.vacate() + this.#writes.late
+  }
+
+  // ── time ──
+
+  deadline(): Deadline | undefined {
+    return earliestOf(this.#withDeadlines)
+  }
+
+  /** Fails the RPCs that have timed out. */
+  expire(now: Millis): void {
+    this.#now = now
+    for (const peer of this.#rpcs.expire(now)) {
+      this.counts.add('questionsLapsed')
+      this.#emit({ type: 'silent', peer })
+    }
+  }
+
+  tick(now: Millis): void {
+    this.expire(now)
+    this.#reads.tick(now)
+    this.#writes.tick(now)
+    this.#background.tick(now)
+    this.#watchedKeys.tick(now)
+  }
+
+  // ── for operators ──
+
+  /** What is in progress (`questions` are pending RPCs): for metrics, and for the simulator to see that nothing is left behind. */
+  get load(): Record<'reads' | 'writes' | 'questions' | 'hints', number> {
+    return {
+      reads: this.#reads.size,
+      writes: this.#writes.size + this.#writes.late,
+      questions: this.#rpcs.size,
+      hints: this.#background.handoff.size
+    }
+  }
+
+  /** The homes for which copies are kept here. */
+  get hints(): HintsState {
+    return this.#background.handoff.state((node) => this.#down.has(node))
+  }
+}

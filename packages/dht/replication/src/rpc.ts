@@ -1,0 +1,277 @@
+// Pending RPCs to other nodes: which node was asked, the deadline, and the caller that gets the answer. Every message that expects an
+// answer goes through here, so an answer that is late, forged or duplicated finds no pending RPC and is dropped.
+import {
+  type Cancel,
+  type Deadline,
+  Deadlines,
+  type Failure,
+  isOwned,
+  type Key,
+  LruMap,
+  type Message,
+  type MessageId,
+  type Millis,
+  type NodeId,
+  type ObjectRecord,
+  TransitMap,
+  VALUE_BYTES
+} from '@halley/model'
+
+/** The callbacks of an RPC. One of `answered` and `unanswered` is called, once. */
+export interface RpcCaller {
+  /** No request waits for the answer: it belongs to background work. */
+  readonly background?: boolean
+  /** No other node can answer instead, so the wait continues while this one is suspected. */
+  readonly isIrreplaceable?: boolean
+  /** The node asks for permission to write (see packages/dht/request-path/src/request/permission.ts). Returns the new deadline if it is granted. */
+  confirm?(): Millis | undefined
+  answered(answer: Message): void
+  /** The node was lost, or the RPC timed out. */
+  unanswered(): void
+}
+
+interface PendingRpc {
+  readonly id: MessageId
+  readonly to: NodeId
+  readonly askedAt: Millis
+  readonly caller: RpcCaller
+  /** The RPC forwards a client's request. The object may be busy for a long time, so a timeout does not mean that the node is down. */
+  readonly isRequest: boolean
+  /** No other node can answer instead of `to`, because it holds or grants the permission to write. Suspecting it does not end the wait. */
+  isIrreplaceable: boolean
+  until: Millis
+  cancel: Cancel
+}
+
+/** How many failed RPCs, and how many slow nodes, are remembered. */
+const REMEMBERED = 256
+
+export interface RpcsInit {
+  /**
+   * The first id. It is random at each start, so that the answer to an RPC from before a crash is not mistaken for the answer to a new one.
+   */
+  readonly boot: number
+  /** A node that takes longer to answer is slow. */
+  readonly slowMs: Millis
+  readonly now: () => Millis
+  readonly send: (to: NodeId, message: Message) => void
+}
+
+export class Rpcs {
+  readonly #init: RpcsInit
+  readonly #failed = new LruMap<MessageId, Pick<PendingRpc, 'to' | 'askedAt' | 'isRequest'>>(REMEMBERED)
+  readonly #slow = new LruMap<NodeId, true>(REMEMBERED)
+  readonly #pending = new TransitMap<MessageId, PendingRpc>()
+  readonly #byNode = new Map<NodeId, Set<MessageId>>()
+  readonly #deadlines = new Deadlines<MessageId>()
+  #next: number
+  #background = 0
+
+  constructor(init: RpcsInit) {
+    this.#init = init
+    this.#next = init.boot + 1
+  }
+
+  /** Whether the node's last answer was late. Unlike silence, that shows that it is there. */
+  isSlow(node: NodeId): boolean {
+    return this.#slow.get(node) === true
+  }
+
+  /** Sends the message that `message` builds for the RPC's id, and waits for the answer until `until`. */
+  ask(to: NodeId, until: Millis, message: (id: MessageId) => Message, caller: RpcCaller): void {
+    const id = this.#next++
+    const rpc = message(id)
+    const cancel = this.#deadlines.set(until, `${rpc.type} times out`, id)
+    this.#pending.set(id, {
+      id,
+      to,
+      askedAt: this.#init.now(),
+      caller,
+      until,
+      cancel,
+      isRequest: rpc.type === 'request',
+      isIrreplaceable: rpc.type === 'confirm' || caller.isIrreplaceable === true
+    })
+    if (caller.background) this.#background++
+    const ids = this.#byNode.get(to) ?? new Set()
+    this.#byNode.set(to, ids.add(id))
+    this.#init.send(to, rpc)
+  }
+
+  /** An answer arrived. It is ignored if no such RPC is pending, or if another node was asked. */
+  answer(from: NodeId, answer: Message): void {
+    const rpc = this.#pending.get(answer.id)
+    const asked = rpc ?? this.#failed.get(answer.id)
+    if (asked?.to !== from) return
+    if (this.#init.now() - asked.askedAt <= this.#init.slowMs) this.#slow.delete(from)
+    else if (!asked.isRequest) this.#slow.set(from, true)
+    if (rpc === undefined) return
+    this.#close(rpc)
+    rpc.caller.answered(answer)
+  }
+
+  /** The node that was asked wants permission to write. Returns whether the RPC is pending and its caller grants it. */
+  confirm(from: NodeId, id: MessageId): boolean {
+    const rpc = this.#pending.get(id)
+    const until = rpc?.to === from ? rpc.caller.confirm?.() : undefined
+    if (rpc === undefined || until === undefined) return false
+    rpc.isIrreplaceable = true
+    rpc.until = until
+    rpc.cancel()
+    rpc.cancel = this.#deadlines.set(until, 'a permitted write times out', id)
+    return true
+  }
+
+  /** Extends the deadlines of the node's pending RPCs to at least `until`. */
+  postpone(node: NodeId, until: Millis): void {
+    for (const id of this.#byNode.get(node) ?? []) {
+      const rpc = this.#pending.get(id)
+      if (rpc === undefined || rpc.until >= until) continue
+      rpc.cancel()
+      rpc.until = until
+      rpc.cancel = this.#deadlines.set(until, 'an answer is late after a large message', id)
+    }
+  }
+
+  /** The channel to the node broke: all RPCs to it fail. */
+  lost(node: NodeId): void {
+    this.#slow.delete(node)
+    for (const id of [...(this.#byNode.get(node) ?? [])]) this.#fail(id)
+  }
+
+  /** The node is silent: it may be down, or slow. RPCs that only it can answer stay pending; the others fail. */
+  silent(node: NodeId): void {
+    for (const id of [...(this.#byNode.get(node) ?? [])])
+      if (this.#pending.get(id)?.isIrreplaceable === false) this.#fail(id)
+  }
+
+  /** Fails the RPCs that have timed out. Returns the nodes that should have answered. */
+  expire(now: Millis): NodeId[] {
+    return this.#deadlines.due(now).flatMap((id) => this.#fail(id))
+  }
+
+  deadline(): Deadline | undefined {
+    return this.#deadlines.next()
+  }
+
+  /** Pending RPCs that requests wait for. */
+  get size(): number {
+    return this.#pending.size - this.#background
+  }
+
+  #fail(id: MessageId): NodeId[] {
+    const rpc = this.#pending.get(id)
+    if (rpc === undefined) return []
+    this.#close(rpc)
+    this.#failed.set(id, { to: rpc.to, askedAt: rpc.askedAt, isRequest: rpc.isRequest })
+    rpc.caller.unanswered()
+    return rpc.isRequest ? [] : [rpc.to]
+  }
+
+  #close(rpc: PendingRpc): void {
+    rpc.cancel()
+    if (rpc.caller.background) this.#background--
+    this.#pending.delete(rpc.id)
+    const ids = this.#byNode.get(rpc.to)
+    ids?.delete(rpc.id)
+    if (ids?.size === 0) this.#byNode.delete(rpc.to)
+  }
+}
+
+/** The callbacks of a remote read. One of the two is called, once. */
+export interface RemoteReader {
+  /** @param isFull the node has lately refused copies, so this one may be out of date */
+  onCopy(record: ObjectRecord, isFull?: boolean): void
+  /** The node cannot read the copy, was lost, or is too slow. */
+  failed(failure?: Failure): void
+}
+
+/** The callbacks of a remote write. One of the two is called, once. */
+export interface RemoteWriter {
+  /** The copy is durable there. */
+  stored(): void
+  /** The node refused the copy, was lost, or is too slow. The copy may be there nevertheless. */
+  failed(failure?: Failure): void
+}
+
+/** A copy that is sent to another node. With a hint, that node keeps it for the home that the hint names. */
+export interface SentCopy {
+  readonly key: Key
+  readonly record: ObjectRecord
+  readonly hint?: NodeId
+}
+
+/** Verifies the records of owned keys (owned/copies.ts). */
+export interface OwnedRecords {
+  /** Passes on another node's answer to a read, or nothing if it is invalid. That node then counts as one that did not answer. */
+  received(from: NodeId, key: Key, record: ObjectRecord, done: (verified?: ObjectRecord) => void): void
+  /** Joins the versions of a record that a read has merged as if they were concurrent. Other nodes accept only one. */
+  settle(key: Key, record: ObjectRecord, done: (settled: ObjectRecord | Failure) => void): void
+}
+
+/** Reads and writes copies at other nodes, with one RPC each. */
+export class RemoteCopies {
+  readonly #rpcs: Rpcs
+  readonly #rpcDeadline: (until: Millis) => Millis
+  readonly #owned: OwnedRecords
+  readonly #flags: { readonly background?: true }
+
+  /**
+   * @param rpcDeadline the deadline for one replica, given the deadline of the whole request
+   * @param background no request waits for these copies, so requests go first, here and at the other node
+   */
+  constructor(rpcs: Rpcs, owned: OwnedRecords, rpcDeadline: (until: Millis) => Millis, background = false) {
+    this.#owned = owned
+    this.#rpcs = rpcs
+    this.#rpcDeadline = rpcDeadline
+    this.#flags = background ? { background } : {}
+  }
+
+  isSlow(node: NodeId): boolean {
+    return this.#rpcs.isSlow(node)
+  }
+
+  /** @param isIrreplaceable the node has all the time of the request */
+  read(from: NodeId, key: Key, until: Millis, reader: RemoteReader, isIrreplaceable = false): void {
+    const deadline = isIrreplaceable ? until : this.#rpcDeadline(until)
+    this.#rpcs.ask(from, deadline, (id) => ({ type: 'read', id, key, ...this.#flags }), {
+      ...this.#flags,
+      isIrreplaceable,
+      answered: (answer) => {
+        if (answer.type !== 'record')
+          return reader.failed(answer.type === 'failed' ? answer.failure : undefined)
+        const { record, full } = answer
+        if (!isOwned(key)) return reader.onCopy(record, full)
+        this.#owned.received(from, key, record, (verified) =>
+          verified === undefined ? reader.failed() : reader.onCopy(verified, full)
+        )
+      },
+      unanswered: () => reader.failed()
+    })
+  }
+
+  write(to: NodeId, copy: SentCopy, until: Millis, writer: RemoteWriter): void {
+    if (copy.record.siblings.length > 1 && isOwned(copy.key))
+      return this.#owned.settle(copy.key, copy.record, (record) =>
+        'code' in record ? writer.failed() : this.write(to, { ...copy, record }, until, writer)
+      )
+    const rpcDeadline = this.#rpcDeadline(until) + extraTimeFor(copy.record)
+    this.#rpcs.ask(to, rpcDeadline, (id) => ({ type: 'write', id, ...copy, ...this.#flags }), {
+      ...this.#flags,
+      answered: (answer) =>
+        answer.type === 'stored'
+          ? writer.stored()
+          : writer.failed(answer.type === 'failed' ? answer.failure : undefined),
+      unanswered: () => writer.failed()
+    })
+  }
+}
+
+/** The lowest rate at which a node is expected to store a large value. */
+const BYTES_PER_MS = 512
+
+/** How much longer a node may take to store the copy than one of usual size. */
+function extraTimeFor({ siblings }: ObjectRecord): Millis {
+  const bytes = siblings.reduce((sum, { state }) => sum + state.length, 0)
+  return bytes > VALUE_BYTES ? Math.ceil(bytes / BYTES_PER_MS) : 0
+}

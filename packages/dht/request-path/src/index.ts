@@ -1,0 +1,81 @@
+// @halley/request-path: connects the cores into one node, and holds the request path. Start reading at request/plan.ts.
+export {
+  isGossip,
+  type PeerVersions,
+  Ring,
+  type RingStart,
+  ringStatusOf,
+  type StoredVersions
+} from '@halley/membership'
+export {
+  ANNOUNCED,
+  type Announcement,
+  type AnswerTo,
+  answered,
+  answerTo,
+  assign,
+  type ClassResult,
+  type CreationFacts,
+  type Cursor,
+  type DeadLetter,
+  type DeadLettersPage,
+  type Electorate,
+  FEW_GROUPS,
+  type GroupMember,
+  type GroupView,
+  groupOf,
+  groupsOnDisk,
+  type HttpRequest,
+  type IndexAnswer,
+  type IndexCatalog,
+  type IndexQuestion,
+  type Listed,
+  type Listing,
+  MAX_GROUPS,
+  type MemberState,
+  membersOn,
+  nextElectorate,
+  nextWorkOnDisk,
+  type OrderChange,
+  type OrderDisk,
+  outboxesOnDisks,
+  PAGE_ROWS,
+  PAGE_SENDS,
+  type Page,
+  type Query,
+  type QueryLetter,
+  type Question,
+  type Recorded,
+  type ResponseEvent,
+  type ResultOf,
+  type RoomEntry,
+  type RoomPage,
+  type RoomPeers,
+  type RoomQuery,
+  type RoomResult,
+  type RowsPage,
+  recordOnDisk,
+  recordsOnDisks,
+  type SavedSend,
+  type SendsPage,
+  sendError,
+  stagingToken,
+  toLegacyChange,
+  type WantedIndex,
+  type Webhook,
+  type WebhookResult,
+  withoutMembers
+} from '@halley/order'
+export type { Collected, Collection, CopyCount, HintsState, Verdict } from '@halley/replication'
+export { NODE_COUNTS, type NodeCount } from './counts.ts'
+export type { Effect } from './effects.ts'
+export { InputQueue } from './input-queue.ts'
+export type { ClientInput, FinishedInput, Input } from './inputs.ts'
+export { Node, type NodeInit } from './node.ts'
+export { NODE_DEFAULTS, type NodeOptions, type Placement } from './options.ts'
+export { groupName } from './ordered.ts'
+export type { Way } from './request/plan.ts'
+export { Proofs, signedPart, type Verifier } from './request/proofs.ts'
+export type { StoredSources } from './source-exchange.ts'
+export { undeliverable } from './undeliverable.ts'
+export type { WatchCursor } from './watchers.ts'

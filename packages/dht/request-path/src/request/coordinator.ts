@@ -1,0 +1,344 @@
+// A request at the node that serves it: its coordinator or, on the `direct` way, the node that the client asked (its origin). plan.ts
+// explains these roles. Each request gets a turn: one event of one object in the objects core, which runs the handlers.
+//
+//   arrived ──► refused: a bad proof, a node that may not coordinate, or no room
+//      └──► answered from memory, if it is a retry (receipts.ts)
+//      └──► locking (locks.ts) ──► reading ──► running handlers ──► asking for permission (permission.ts) ──► writing ──► answered
+//
+// Two ways of plan.ts restrict what the turn may do (dht/objects/src/events/direct.ts). They have no side effects that a retry or a second
+// coordinator could repeat, so they skip the memory of answers and do not ask for permission early.
+import {
+  type Caller,
+  type ClientRequest,
+  type ClientResponse,
+  Counts,
+  type Failure,
+  HEDGE_DECLINED,
+  isGetOrCall,
+  type Key,
+  LruMap,
+  type Message,
+  type MessageId,
+  type Millis,
+  mayTakeEffect,
+  type NodeId,
+  OUT_OF_TURN,
+  OUTCOME_UNKNOWN,
+  type ReadObject,
+  raisedQuorum,
+  TransitMap
+} from '@halley/model'
+import type { Objects, ObjectsEffect } from '@halley/objects'
+import type { Replication, ReplicationOptions } from '@halley/replication'
+import { ADMISSION_COUNTS } from '../counts.ts'
+import { Admission, type AdmissionOptions, isBusy } from './admission.ts'
+import { declined, isLimit, isNodesOwn, TROUBLE, unmarked } from './declining.ts'
+import type { KeyHints } from './key-hints.ts'
+import { Locks, type LocksInit } from './locks.ts'
+import { type PermissionLink, Permissions, type Requester, requestPermission } from './permission.ts'
+import type { Way } from './plan.ts'
+import type { Proofs } from './proofs.ts'
+import { NOTHING_STORED, Repeats } from './receipts.ts'
+
+export interface CoordinatorInit extends PermissionLink, LocksInit {
+  readonly self: NodeId
+  readonly options: AdmissionOptions & ReplicationOptions
+  readonly objects: Objects
+  readonly replication: Replication
+  readonly hints: KeyHints
+  readonly proofs: Proofs
+  readonly wall: () => Millis
+  readonly nextTurn: () => number
+  /** The reason why this node may not coordinate now, or undefined. @param storesNothing the request leaves no copy here */
+  readonly declines: (storesNothing?: boolean) => Failure | undefined
+  /** The digest of this node's limits (declining.ts). */
+  readonly limits: string
+  /** Whether the node has announced a release that would pass the mark of a decline on to its client. */
+  readonly isEarlier: (node: NodeId) => boolean
+  /** Reports a failed assertion. */
+  readonly broken: (message: string) => void
+  /** Reports a way (plan.ts) that the request's origin does not report itself. */
+  readonly took: (way: Way) => void
+  /** Answers this node's own origin. */
+  readonly answer: (client: number, response: ClientResponse) => void
+}
+
+/** The share of the capacity for peers' requests that one peer may use. */
+const SHARE_OF_ONE_PEER = 0.75
+
+/** Requests that may write and are remembered, so that a duplicated message is noticed. */
+const WRITES_REMEMBERED = 1_000
+
+/** A turn that has not been answered. */
+interface OpenTurn {
+  readonly requester: Requester
+  readonly request: ClientRequest
+  /** What it has begun. A call cannot be taken back, and `recalled` stands for whatever an earlier attempt has done. */
+  effect: 'none' | 'write' | 'call' | 'recalled'
+}
+
+const SAME_LIMITS: Failure = {
+  code: HEDGE_DECLINED,
+  message: 'this node has the same limits as the one that has refused the request'
+}
+
+export class Coordinator {
+  readonly counts = new Counts({ busyPeers: ADMISSION_COUNTS.busyPeers })
+  readonly permissions: Permissions
+  readonly repeats: Repeats
+  readonly locks: Locks
+  readonly #init: CoordinatorInit
+  readonly #turns = new TransitMap<number, OpenTurn>()
+  /** Checked gets that try this node's own copy first. */
+  readonly #checked = new TransitMap<number, { readonly request: ClientRequest; readonly caller: Caller }>()
+  readonly #admission: Admission
+  readonly #recentWrites = new LruMap<string, true>(WRITES_REMEMBERED)
+
+  constructor(init: CoordinatorInit) {
+    const { self, options, objects, hints, wall } = init
+    this.#init = init
+    this.#admission = new Admission(options, SHARE_OF_ONE_PEER)
+    this.permissions = new Permissions({
+      hints,
+      ask: (turn) => this.#askPermission(turn),
+      onDecision: (turn, granted) => objects.permitted(turn, granted),
+      objects
+    })
+    this.locks = new Locks(init)
+    this.repeats = new Repeats({
+      self,
+      wall,
+      isOwnActor: (actor) => init.replication.shared.replica.hasWrittenAs(actor),
+      run: (turn, request, caller, after) => this.#run(turn, request, caller, after),
+      answer: (turn, response) => {
+        if (response.ok || response.failure !== OUT_OF_TURN) this.#note(turn, 'recalled')
+        this.respond(turn, response)
+      },
+      hold: (turn) => this.permissions.askEarly(turn)
+    })
+  }
+
+  // ── arrived ──
+
+  /** A request whose origin is this node. */
+  fromClient(client: number, request: ClientRequest, caller: Caller, via: 'direct' | 'local'): void {
+    const { declines, answer, nextTurn, objects, now } = this.#init
+    const failure = declines(via === 'direct' || 'ownCopy' in request)
+    if (failure !== undefined) return answer(client, { ok: false, failure })
+    const turn = nextTurn()
+    this.#turns.set(turn, { requester: { client }, request, effect: 'none' })
+    if (via === 'local') this.repeats.arrive(turn, request, caller, now())
+    else objects.arrive(turn, { ...request, restriction: 'no-side-effects' }, caller, now())
+  }
+
+  /** A request from another node. Answered by a `response`. */
+  fromPeer(from: NodeId, message: Message & { type: 'request' }): void {
+    const { id, request, knows, via } = message
+    const { proofs, declines, nextTurn, objects, took, now } = this.#init
+    const mayWrite = !isGetOrCall(request) || via === undefined
+    if (mayWrite && this.#isDuplicate(from, id)) return
+    const caller = proofs.prove(request, message.caller)
+    if ('code' in caller) return this.#refuse(from, message, caller)
+    const turn = nextTurn()
+    const failure = callerMismatch(caller, from) ?? declines() ?? this.#admit(turn, from)
+    if (failure !== undefined) return this.#refuse(from, message, failure)
+    this.#turns.set(turn, {
+      requester: { peer: from, rpc: id, knows, quorum: message.caller.quorum },
+      request,
+      effect: 'none'
+    })
+    if (mayWrite) {
+      if ('alone' in request) took('one-replica')
+      return this.#beginForPeer(turn, request, caller)
+    }
+    this.#checked.set(turn, { request, caller })
+    objects.arrive(turn, { ...request, alone: true, restriction: 'no-side-effects' }, caller, now())
+  }
+
+  // If a request that may write arrived twice, one turn could refuse it or find nothing to do, and answer while the other has yet to write.
+  #isDuplicate(from: NodeId, id: MessageId): boolean {
+    const name = `${from} ${id}`
+    const isDuplicate = this.#recentWrites.get(name) === true
+    this.#recentWrites.set(name, true)
+    return isDuplicate
+  }
+
+  #admit(turn: number, from: NodeId): Failure | undefined {
+    const failure = this.#admission.begin(turn, from, this.#init.now())
+    if (failure !== undefined) this.counts.add('busyPeers')
+    return failure
+  }
+
+  #beginForPeer(turn: number, request: ClientRequest, caller: Caller): void {
+    this.permissions.begun(turn, request)
+    this.repeats.arrive(turn, request, caller, this.#init.now())
+  }
+
+  // ── locking ──
+
+  #run(turn: number, request: ClientRequest, caller: Caller, after?: number): void {
+    const { objects, limits, now } = this.#init
+    if (caller.declined === limits) return this.respond(turn, { ok: false, failure: SAME_LIMITS })
+    const arrive = (decider?: NodeId): void => {
+      if (decider !== undefined) return this.respond(turn, { ok: false, failure: redirectTo(decider) })
+      this.permissions.running(turn)
+      objects.arrive(turn, request, caller, now(), after)
+    }
+    const need =
+      'conditions' in request ? 'conditions' : caller.declined === undefined ? undefined : 'refused'
+    if (need !== 'conditions' && ('alone' in request || !mayTakeEffect(request))) arrive()
+    else this.locks.acquire(turn, request.key, need, arrive)
+  }
+
+  // ── reading ──
+
+  /** The turn reads its object. Versions that the origin has sent along save reading its copy. */
+  read({ turn, key, scope }: ObjectsEffect & { type: 'read' }): void {
+    const requester = this.#turns.get(turn)?.requester
+    const sent =
+      requester !== undefined && 'peer' in requester && requester.knows !== undefined
+        ? { by: requester.peer, knows: requester.knows }
+        : undefined
+    const wanted = this.locks.followsAnother(turn) ? { ...scope, everyone: true } : scope
+    // The write takes its quorum from the read. A put's own numbers, and those of the object, come first.
+    const theirs = requester !== undefined && 'peer' in requester ? requester.quorum : undefined
+    const quorum = scope.quorum ?? raisedQuorum(this.#init.options.quorum, theirs)
+    const raised = quorum === undefined ? wanted : { ...wanted, quorum }
+    this.#init.replication.read(turn, key, raised, this.#init.now(), sent)
+  }
+
+  /** A quorum has answered the turn's read. */
+  reconciled(turn: number, object: ReadObject): void {
+    const { objects, now } = this.#init
+    const failure = this.repeats.read(turn, object, now())
+    if (failure === undefined) objects.reconciled(turn, object, now())
+    else objects.unread(turn, failure)
+  }
+
+  /** The turn has waited for others, and has read this node's copy again. That may now hold the write of an earlier attempt. */
+  refreshed(turn: number, copy: Pick<ReadObject, 'record' | 'local'>): void {
+    const { objects, now } = this.#init
+    const failure = this.repeats.read(turn, copy, now())
+    if (failure === undefined) objects.refreshed(turn, copy, now())
+    else objects.unread(turn, failure)
+  }
+
+  // ── asking for permission ──
+
+  /** The turn needs permission to write, or to call other nodes. */
+  permit(turn: number): void {
+    if (this.locks.renew(turn) && this.repeats.mayAct(turn)) this.permissions.needed(turn)
+    else this.#init.objects.permitted(turn, false)
+  }
+
+  #askPermission(turn: number): void {
+    const requester = this.#turns.get(turn)?.requester
+    if (requester === undefined) return this.#init.broken('a request asked for permission after its answer')
+    requestPermission(this.#init, requester, (granted) => this.permissions.answered(turn, granted))
+  }
+
+  // ── writing ──
+
+  /** The turn begins a write, or its handler calls another node. */
+  acts(turn: number, effect: 'write' | 'call'): void {
+    this.#note(turn, effect)
+    this.repeats.acts(turn, effect)
+  }
+
+  #note(turn: number, effect: OpenTurn['effect']): void {
+    const open = this.#turns.get(turn)
+    if (open !== undefined && open.effect !== 'call') open.effect = effect
+  }
+
+  // ── answered ──
+
+  /** The turn is over. A checked get that failed on this node's own copy starts again, as a forwarded one. */
+  respond(turn: number, outcome: ClientResponse): void {
+    const open = this.#turns.get(turn)
+    if (open === undefined) return this.#init.broken('a coordinator answered a request twice')
+    const { requester } = open
+    const checked = this.#checked.get(turn)
+    this.#checked.delete(turn)
+    const now = this.#init.now()
+    if (checked !== undefined && !outcome.ok && 'peer' in requester) {
+      if (!this.#isDuplicate(requester.peer, requester.rpc))
+        return this.#beginForPeer(turn, checked.request, checked.caller)
+      this.#turns.delete(turn)
+      return this.#admission.ended(turn, now, true)
+    }
+    const isFromOwnCopy = checked !== undefined && outcome.ok && outcome.op === 'get'
+    let response: ClientResponse = isFromOwnCopy
+      ? { ...outcome, alone: true }
+      : this.repeats.ended(turn, outcome, now)
+    // A retry that is in doubt here would be so at the next node too.
+    if (
+      !outcome.ok &&
+      !response.ok &&
+      response.failure !== OUTCOME_UNKNOWN &&
+      hasDoneNothing(open, outcome.failure)
+    )
+      response = { ok: false, failure: this.#marked(open.request, outcome.failure, response.failure) }
+    this.#turns.delete(turn)
+    this.permissions.ended(turn)
+    this.#admission.ended(turn, now, isBusy(response))
+    this.locks.release(turn)
+    if ('client' in requester) this.#init.answer(requester.client, response)
+    else this.#reply(requester.peer, requester.rpc, response)
+  }
+
+  // The refusal of a checked get gives no permission back: if the message has arrived twice, the other turn may be using it.
+  #refuse(to: NodeId, { id, request, via }: Message & { type: 'request' }, failure: Failure): void {
+    const told = via === undefined ? this.#marked(request, failure) : failure
+    this.#reply(to, id, { ok: false, failure: told })
+  }
+
+  /**
+   * For a request for which this node has done nothing: declines it, if another node may serve it (declining.ts).
+   *
+   * @param told what the origin is told of the failure
+   */
+  #marked(request: ClientRequest, failure: Failure, told = failure): Failure {
+    // No other node can answer for this one's copy.
+    if ('alone' in request) return told
+    if (failure === SAME_LIMITS || this.#isLimit(request.key, failure))
+      return declined(told, this.#init.limits)
+    // The predecessor of a pipelined call may have been declined.
+    return isNodesOwn(failure) || failure === OUT_OF_TURN ? declined(told, TROUBLE) : told
+  }
+
+  #isLimit(key: Key, failure: Failure): boolean {
+    const { objects, options } = this.#init
+    const { code, details } = failure
+    // The events of an object run one at a time, so a second node does not shorten its queue.
+    if (code === 'BUSY') return details?.retryAfterMs === undefined && objects.eventsOf(key) > 0
+    // Among strangers, each node fills up by itself, and then refuses copies too.
+    const isFull = code === 'STORAGE_EXCEEDED' && details?.allowed === options.storageBytes
+    return isLimit(failure) && !(isFull && options.guardsCopies)
+  }
+
+  #reply(to: NodeId, id: MessageId, response: ClientResponse): void {
+    const { isEarlier, send } = this.#init
+    const told =
+      !response.ok && isEarlier(to) ? { ...response, failure: unmarked(response.failure).failure } : response
+    send(to, { type: 'response', id, response: told })
+  }
+}
+
+function hasDoneNothing({ effect }: OpenTurn, { code, details }: Failure): boolean {
+  return (
+    effect === 'none' || (effect === 'write' && NOTHING_STORED.has(code) && details?.outcome === undefined)
+  )
+}
+
+/** The origin reads `decides`, and redirects the request there. */
+function redirectTo(first: NodeId): Failure {
+  const message = `the nodes do not agree at the moment on who decides about the object, and ${first} does; try again`
+  return { code: 'NO_REPLICA', message, details: { decides: first } }
+}
+
+/** The channel proves who `from` is. A request that names another caller is refused. */
+function callerMismatch(caller: Caller, from: NodeId): Failure | undefined {
+  if (caller.id === from) return undefined
+  const message = `the request names the caller ${caller.id}, but came over the channel of ${from}`
+  return { code: 'CALLER_UNPROVEN', message }
+}

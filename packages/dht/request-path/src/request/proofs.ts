@@ -1,0 +1,216 @@
+// Verifies signed requests. The signature, with its claims, is called a proof. A user has an Ed25519 key and signs each request, so that no
+// node on its way can forge it, change it, or send it to another object. The node that the client asked checks the proof, and so does the
+// node that runs the handlers.
+//
+//   proof       a JWT: header, claims and signature in base64url, with dots between them
+//   header      {"alg":"EdDSA"}, perhaps with "typ":"JWT"
+//   claims      sub      public key of the user, in base64url
+//               iat      when it was signed, in seconds since 1970
+//               jti      id of the request, the same for its retries (receipts.ts)
+//               aud      names of the cluster that it is for, as GET /v1/hello gives them (interfaces/library/src/auth/audience.ts). Default: any cluster
+//               nbf, exp optional: they shorten the time for which the proof is valid
+//               req      SHA-256 of the request in hex: see `signedPart`
+//               ttl, n, r, w   as the client gave them: nodes fill in what is missing
+import {
+  bareKey,
+  type Caller,
+  type ClientRequest,
+  type Conditions,
+  decodeBoxed,
+  durationMs,
+  type EncodedValue,
+  encodeContext,
+  type Failure,
+  type GetRequest,
+  IDEMPOTENCY_KEY_CHARACTERS,
+  isWeakKey,
+  type Millis,
+  PLAIN_VALUE_BYTES,
+  type PutRequest,
+  parseQuorum,
+  type Quorum,
+  sha256,
+  toJson,
+  type VersionVector
+} from '@halley/model'
+
+/** A request is accepted for this long before and after it was signed, because the clocks of clients differ. */
+const PROOF_MS = 5 * 60_000
+
+/** `Ed25519` is the newer name of the algorithm. */
+const ALGORITHMS: readonly unknown[] = ['EdDSA', 'Ed25519']
+
+interface Claims {
+  readonly sub: string
+  readonly iat: number
+  readonly jti: string
+  readonly req: string
+  readonly aud?: string | readonly string[]
+  readonly nbf?: number
+  readonly exp?: number
+  readonly ttl?: number | string
+  readonly n?: number
+  readonly r?: number
+  readonly w?: number
+}
+
+/** What a proof is checked with. The cores have no cryptography and do not know the cluster's secrets. */
+export interface Verifier {
+  /** Whether `user` has signed the text. The key and the signature are in base64url. It may throw if the key is malformed. */
+  readonly isSigned: (user: string, text: string, signature: string) => boolean
+  readonly isOwnCluster: (name: string) => boolean
+}
+
+export class Proofs {
+  readonly #quorum: Quorum
+  readonly #wall: () => Millis
+  readonly #verifier: Verifier | undefined
+
+  /**
+   * @param quorum the nodes' N, R and W, which fill in those that a user has left out
+   * @param wall the clock by which proofs expire
+   * @param verifier without one, every proof is refused
+   */
+  constructor(quorum: Quorum, wall: () => Millis, verifier?: Verifier) {
+    this.#quorum = quorum
+    this.#wall = wall
+    this.#verifier = verifier
+  }
+
+  /** Checks the proof of a request, if it has one. Returns the caller with its user. */
+  prove(request: ClientRequest, caller: Caller): Caller | Failure {
+    if (caller.login !== undefined) return { ...caller, user: caller.login.user }
+    return caller.proof === undefined ? caller : this.#proveSigned(request, caller, caller.proof)
+  }
+
+  #proveSigned(request: ClientRequest, caller: Caller, proof: string): Caller | Failure {
+    const claims = this.#claimsOf(request, proof)
+    if (claims === undefined)
+      return { code: 'PROOF_INVALID', message: 'the user has not signed this request as it is' }
+    const { sub: user, jti, aud, ttl } = claims
+    if (aud !== undefined && ![aud].flat().some((name) => this.#verifier?.isOwnCluster(String(name))))
+      return OTHER_CLUSTER
+    const expired = expiryFailure(claims, this.#wall())
+    if (expired !== undefined) return expired
+    // A replayed proof must not repeat a write or a call.
+    if (request.op === 'get' || request.op === 'inspect') return { ...caller, user }
+    const lifetime =
+      request.op === 'put' && ttl !== undefined && ttl !== 'keep' ? { ttlMs: durationMs(ttl) } : {}
+    return { ...caller, user, request: jti, attempt: { id: jti, scope: '', ...caller.attempt, ...lifetime } }
+  }
+
+  /** Undefined unless the user has signed exactly this request. */
+  #claimsOf(request: ClientRequest, proof: string): Claims | undefined {
+    const [header = '', text = '', signature = '', ...more] = proof.split('.')
+    try {
+      const claims = decodePart(text) as Claims
+      const isWellFormedProof =
+        more.length === 0 && isHeader(header) && isWellFormed(claims) && !isWeakKey(claims.sub)
+      const isSame =
+        isWellFormedProof &&
+        claims.req === sha256(signedPart(request)) &&
+        hasSignedOptions(request, claims, this.#quorum)
+      return isSame && this.#verifier?.isSigned(claims.sub, `${header}.${text}`, signature)
+        ? claims
+        : undefined
+    } catch {
+      // Any node can send any text. A proof that cannot be parsed is invalid.
+      return undefined
+    }
+  }
+}
+
+const OTHER_CLUSTER: Failure = {
+  code: 'PROOF_INVALID',
+  message: 'the user has signed this request for another cluster',
+  details: { claim: 'aud' }
+}
+
+function decodePart(part: string): unknown {
+  return JSON.parse(Buffer.from(part, 'base64url').toString())
+}
+
+/** Other members, such as `kid`, are ignored, unless `crit` forbids that (RFC 7515, section 4). */
+function isHeader(header: string): boolean {
+  const { alg, typ = 'JWT', crit } = decodePart(header) as Record<string, unknown>
+  return ALGORITHMS.includes(alg) && /^(application\/)?jwt$/i.test(String(typ)) && crit === undefined
+}
+
+/** An object among the claims would throw when it is compared. */
+function isWellFormed({ iat, jti, aud, nbf, exp }: Claims): boolean {
+  const isScalar = (claim: unknown): boolean => typeof claim !== 'object' || claim === null
+  return Number.isFinite(iat) && isId(jti) && [aud, nbf, exp].flat().every(isScalar)
+}
+
+function isId(jti: unknown): boolean {
+  return typeof jti === 'string' && jti.isWellFormed() && Buffer.byteLength(jti) <= IDEMPOTENCY_KEY_CHARACTERS
+}
+
+/** A failure if the proof has expired or is not valid yet. */
+function expiryFailure({ iat, nbf = -Infinity, exp = Infinity }: Claims, nowMs: number): Failure | undefined {
+  const now = nowMs / 1_000
+  const seconds = Math.round(iat - now)
+  const details = { seconds, allowed: PROOF_MS / 1_000 }
+  if (Math.abs(seconds) > details.allowed) {
+    const when = seconds < 0 ? `${-seconds} s ago` : `${seconds} s in the future`
+    return {
+      code: 'PROOF_EXPIRED',
+      message: `the request was signed ${when}; check the clock of the client`,
+      details
+    }
+  }
+  if (nbf <= now && now < exp) return undefined
+  return { code: 'PROOF_EXPIRED', message: 'the time is not between "nbf" and "exp" of the proof', details }
+}
+
+/**
+ * The text that the claim `req` is the hash of. It has everything that changes what a request does; packages/interfaces/client/src/user.ts makes the
+ * same.
+ * @throws Error if the request has something that nobody can sign
+ */
+export function signedPart(request: ClientRequest): string {
+  const { op, key, value, code, signature, payload, context, pin, update, conditions, over, ...rest } =
+    request as Partial<PutRequest & Pick<GetRequest, 'payload' | 'watching' | 'ownCopy' | 'instance'>>
+  // Nodes add these. `hasSignedOptions` checks the first three. `watching` and `ownCopy` never let a get change more.
+  const {
+    quorum: _quorum,
+    expiresAt: _end,
+    keeps: _keeps,
+    watching: _watching,
+    ownCopy: _ownCopy,
+    instance,
+    ...others
+  } = rest
+  // A client does not know which key space a class uses.
+  const signedKey = instance === undefined ? key : bareKey(request.key)
+  if (Object.keys(others).length > 0) throw new Error(`${Object.keys(others)} cannot be signed`)
+  const jsonOf = (encoded: EncodedValue | undefined) =>
+    encoded && [toJson(decodeBoxed(encoded, 'the value', PLAIN_VALUE_BYTES))]
+  const contextOf = (vector: VersionVector) => encodeContext(request.key, vector)
+  const contextsOf = (match: Conditions['match']) => (match === '*' ? match : match?.map(contextOf))
+  return JSON.stringify([
+    ...[
+      request.op === 'call' ? 'get' : op,
+      signedKey,
+      jsonOf(value),
+      code,
+      signature,
+      jsonOf(payload),
+      context && contextOf(context)
+    ],
+    ...[contextsOf(conditions?.match), contextsOf(conditions?.noneMatch), pin, update, over]
+  ])
+}
+
+/** Whether the request has the lifetime and the numbers of copies that the user wants. @param base the nodes' defaults */
+function hasSignedOptions(request: ClientRequest, { iat, ttl, n, r, w }: Claims, base: Quorum): boolean {
+  if (request.op !== 'put') return true
+  const { quorum, expiresAt, keeps } = request
+  const wanted = (n ?? r ?? w) === undefined ? undefined : parseQuorum({ n, r, w }, base)
+  if (wanted?.n !== quorum?.n || wanted?.r !== quorum?.r || wanted?.w !== quorum?.w) return false
+  if (ttl === 'keep' || keeps !== undefined)
+    return ttl === 'keep' && keeps !== undefined && expiresAt === undefined
+  if (ttl === undefined || expiresAt === undefined) return ttl === expiresAt
+  // The gateway counts the lifetime from when it gets the request.
+  return Math.abs(expiresAt - iat * 1_000 - durationMs(ttl)) <= 2 * PROOF_MS
+}

@@ -1,0 +1,294 @@
+// Makes requests with an id idempotent: each takes effect at most once. A client that has lost an answer sends its request again, through
+// any node. The coordinator recognizes the id:
+//
+//   the id is                     the request
+//   remembered                    gets the first answer; if it is another request with that id, it is refused
+//   in flight                     waits for the attempt that is in flight
+//   unknown                       is carried out
+//   unknown, but in doubt         is carried out only if that cannot be a second effect; otherwise it fails with OUTCOME_UNKNOWN
+//
+// A retry is in doubt if an earlier attempt may have taken effect without this node remembering it. A retry says how long ago its first
+// attempt was sent. It is in doubt if this node is not the first of the key's nodes, or if since then this node has started, was paused,
+// has lost a peer or has dropped an answer, or another node has written the object.
+//
+// A retry may also overtake its first attempt, which then arrives late, and perhaps at another coordinator. So the write of a retry leaves
+// a receipt in the record (dht/model/src/record/receipts.ts). Any attempt that finds its own receipt fails with OUTCOME_UNKNOWN.
+//
+// A get is remembered only if it changed something or called another object, so plain gets take no memory. The call of a
+// method is also remembered unless it is known to be a first attempt: clients pipeline such calls (`Attempt.after`), and a
+// retry must not run after later ones.
+import {
+  type Actor,
+  type Attempt,
+  awaitsLateReply,
+  type Caller,
+  type ClientRequest,
+  type ClientResponse,
+  Counts,
+  descends,
+  digestOfRequest,
+  FAILURES,
+  type Failure,
+  fingerprintOf,
+  fingerprintsIn,
+  idReused,
+  isEmptyRecord,
+  isGetOrCall,
+  isReceipt,
+  isTemporary,
+  type Millis,
+  mayTakeEffect,
+  type NodeId,
+  nameOfPredecessor,
+  namesOfAttempt,
+  type ObjectRecord,
+  OUT_OF_TURN,
+  OUTCOME_UNKNOWN,
+  REMEMBERED_MS,
+  REPLY_LOST,
+  type ReadObject,
+  sourceOf,
+  TransitMap,
+  withUnknownOutcome
+} from '@halley/model'
+import { REPEAT_COUNTS } from '../counts.ts'
+import { isLimit } from './declining.ts'
+import { mayWriteUnasked } from './permission.ts'
+import { RememberedAnswers } from './remembered-answers.ts'
+
+export interface RepeatsInit {
+  readonly self: NodeId
+  readonly wall: () => Millis
+  /** Whether this node has written as that actor since it started. */
+  readonly isOwnActor: (actor: Actor) => boolean
+  /** Carries the request out. `ended` has to follow. @param after the turn of its predecessor, if that is in flight */
+  readonly run: (turn: number, request: ClientRequest, caller: Caller, after?: number) => void
+  /** Answers the request without carrying it out. */
+  readonly answer: (turn: number, response: ClientResponse) => void
+  /** The request waits for an earlier attempt. Its origin must not ask another coordinator meanwhile. */
+  readonly hold: (turn: number) => void
+}
+
+/** An attempt at a request with an id. */
+interface OpenRequest {
+  readonly turn: number
+  readonly request: ClientRequest
+  readonly caller: Caller
+  readonly attempt: Attempt
+  /** The names by which another attempt at the same request is recognized. */
+  readonly names: readonly string[]
+  /** For a retry: when its first attempt was sent. */
+  readonly firstSentAt: Millis | undefined
+  /** Later attempts that wait for this one. */
+  readonly waiting: OpenRequest[]
+  /** Another request has named it as its predecessor. */
+  isFollowed?: true
+  /** The first side effect that it has begun. */
+  effect?: 'write' | 'call'
+  /** For a get in doubt: whether its handler has tried to do more than answer. */
+  doubt?: 'reads' | 'acts'
+  /** For a write with conditions: whether it has read a recent write of another node, which may be this very request's. */
+  sawOtherWriter?: boolean
+}
+
+/** What a turn has read. The list is absent if it has only read its own copy again. */
+type Read = Pick<ReadObject, 'record'> & Partial<Pick<ReadObject, 'list'>>
+
+/** A retry may have been on its way for this long, which its age does not include. */
+const TRANSIT_MS = 10_000
+
+/** Clocks of nodes may differ by this much before the nodes notice it. */
+const CLOCK_SKEW_MS = 60_000
+
+/** After a pause, the node receives its whole backlog within this time. */
+export const BACKLOG_MS = 5_000
+
+/** Failures of a write that has stored nothing, unless they say that its outcome is unknown. */
+export const NOTHING_STORED: ReadonlySet<string> = new Set(['STORAGE_FAILED', 'STORAGE_EXCEEDED'])
+
+export class Repeats {
+  readonly counts = new Counts(REPEAT_COUNTS)
+  readonly #init: RepeatsInit
+  readonly #answers: RememberedAnswers
+  readonly #byTurn = new TransitMap<number, OpenRequest>()
+  readonly #byName = new TransitMap<string, OpenRequest>()
+  /** This node knows of all attempts that were first sent after this time. */
+  #completeSince: Millis = Number.NEGATIVE_INFINITY
+
+  /** @param bytes memory for answers */
+  constructor(init: RepeatsInit, bytes?: number) {
+    this.#init = init
+    this.#answers = new RememberedAnswers((answeredAt, why) => {
+      if (why === 'full') this.counts.add('answersEvicted')
+      this.missedUntil(answeredAt + TRANSIT_MS)
+    }, bytes)
+  }
+
+  /** Requests that were first sent before this time may have taken effect without this node knowing. */
+  missedUntil(time: Millis): void {
+    this.#completeSince = Math.max(this.#completeSince, time)
+  }
+
+  /** The process resumes after a pause. The retries that have waited for it are older than they say. */
+  resumed(now: Millis): void {
+    this.missedUntil(now + BACKLOG_MS)
+  }
+
+  /** A request reaches its coordinator. */
+  arrive(turn: number, request: ClientRequest, caller: Caller, now: Millis): void {
+    const { attempt } = caller
+    if (attempt === undefined || !mayTakeEffect(request)) return this.#init.run(turn, request, caller)
+    const firstSentAt = attempt.elapsedMs ? now - attempt.elapsedMs : undefined
+    const names = namesOfAttempt(caller, attempt)
+    this.#admit({ turn, request, caller, attempt, names, firstSentAt, waiting: [] }, now)
+  }
+
+  #admit(entry: OpenRequest, now: Millis): void {
+    const { turn, request, caller, attempt, names } = entry
+    const { run, answer, hold } = this.#init
+    for (const name of names) {
+      const first = this.#answers.find(name, now)
+      if (first !== undefined) {
+        if (first.digest !== digestOfRequest(entry.request, entry.attempt))
+          return answer(turn, idReused(caller))
+        this.counts.add('repeatsAnswered')
+        return answer(turn, first.response)
+      }
+      const inFlight = this.#byName.get(name)
+      if (inFlight !== undefined) {
+        inFlight.waiting.push(entry)
+        return hold(turn)
+      }
+    }
+    const after = nameOfPredecessor(caller, attempt)
+    const predecessor = after === undefined ? undefined : this.#byName.get(after)
+    if (predecessor !== undefined) predecessor.isFollowed = true
+    else if (after !== undefined && this.#answers.find(after, now) === undefined)
+      return answer(turn, { ok: false, failure: OUT_OF_TURN })
+    this.#byTurn.set(turn, entry)
+    for (const name of names) this.#byName.set(name, entry)
+    run(turn, request, caller, predecessor?.turn)
+  }
+
+  /** The turn has read its object. Returns the failure to end it with, if it is a write that may have been made already. */
+  read(turn: number, object: Read, now: Millis): Failure | undefined {
+    const entry = this.#byTurn.get(turn)
+    if (entry === undefined) return undefined
+    if (this.#wasOvertaken(entry, object.record, now)) return this.#outcomeUnknown()
+    if ('conditions' in entry.request) entry.sawOtherWriter = this.#hasOtherWriter(object.record, now, now)
+    if (entry.firstSentAt === undefined || !this.#isInDoubt(entry.firstSentAt, object, now)) return undefined
+    if (isGetOrCall(entry.request)) entry.doubt = 'reads'
+    else if (!isIdempotent(entry.request, object.record)) return this.#outcomeUnknown()
+    return undefined
+  }
+
+  // This node remembers the retries that it has run itself. So if no other one has written lately, a match is a coincidence.
+  #wasOvertaken({ caller, attempt }: OpenRequest, record: ObjectRecord, now: Millis): boolean {
+    const fingerprints = fingerprintsIn(record, this.#init.wall())
+    if (fingerprints.length === 0 || !this.#hasOtherWriter(record, now - REMEMBERED_MS, now)) return false
+    return fingerprints.includes(fingerprintOf(caller, attempt))
+  }
+
+  #isInDoubt(firstSentAt: Millis, { record, list }: Read, now: Millis): boolean {
+    if (firstSentAt < this.#completeSince || (list !== undefined && list[0] !== this.#init.self)) return true
+    return this.#hasOtherWriter(record, firstSentAt, now)
+  }
+
+  /** Whether another node may have written the object after `time`. */
+  #hasOtherWriter(record: ObjectRecord, time: Millis, now: Millis): boolean {
+    const since = this.#init.wall() - (now - time) - CLOCK_SKEW_MS
+    return Object.entries(record.times ?? {}).some(
+      ([actor, second]) => second * 1_000 >= since && !isReceipt(actor) && !this.#init.isOwnActor(actor)
+    )
+  }
+
+  /** The turn needs permission to write or to call. Returns false if it must not get it. */
+  mayAct(turn: number): boolean {
+    const entry = this.#byTurn.get(turn)
+    if (entry?.doubt === undefined) return true
+    entry.doubt = 'acts'
+    return false
+  }
+
+  /** The turn begins a write, or its handler calls another node. */
+  acts(turn: number, effect: 'write' | 'call'): void {
+    const entry = this.#byTurn.get(turn)
+    if (entry !== undefined) entry.effect ??= effect
+  }
+
+  /** A turn is over. Returns the response for its client. */
+  ended(turn: number, outcome: ClientResponse, now: Millis): ClientResponse {
+    const entry = this.#byTurn.get(turn)
+    if (entry === undefined) return outcome
+    const response = withDoubt(entry, outcome)
+    const { names, caller, attempt, waiting } = entry
+    this.#byTurn.delete(turn)
+    for (const name of names) this.#byName.delete(name)
+    if (isFinal(entry, response)) {
+      const answer = {
+        digest: digestOfRequest(entry.request, entry.attempt),
+        response: awaitsLateReply(response) ? REPLY_LOST : response
+      }
+      this.#answers.add(`${attempt.scope} ${sourceOf(caller.address)}`, names, answer, now)
+    }
+    for (const later of waiting) this.#admit(later, now)
+    return entry.doubt === 'acts' ? { ok: false, failure: this.#outcomeUnknown() } : response
+  }
+
+  #outcomeUnknown(): Failure {
+    this.counts.add('repeatsInDoubt')
+    return OUTCOME_UNKNOWN
+  }
+}
+
+/** The caller of a request that has waited for `ms` at its origin. A retry has become that much older; a first attempt stays one. */
+export function aged(caller: Caller, ms: Millis): Caller {
+  const { attempt } = caller
+  if (!attempt?.elapsedMs) return caller
+  const elapsedMs = Math.min(Number.MAX_SAFE_INTEGER, attempt.elapsedMs + Math.ceil(ms))
+  return { ...caller, attempt: { ...attempt, elapsedMs } }
+}
+
+/**
+ * A lasting refusal speaks for all attempts, unless an earlier one may still be on its way to a write. That one may reach a coordinator
+ * that has room, or, if it needs no permission, one that finds other versions.
+ */
+function withDoubt({ request, caller, firstSentAt }: OpenRequest, response: ClientResponse): ClientResponse {
+  if (response.ok || (firstSentAt === undefined && caller.isInDoubt === undefined)) return response
+  const { failure } = response
+  const isOpen =
+    failure.code === 'STORAGE_EXCEEDED' || (mayWriteUnasked(request) && !isTemporary(failure.code))
+  return isOpen ? { ok: false, failure: withUnknownOutcome(failure) } : response
+}
+
+/** Whether later attempts get this response. Otherwise nothing has happened, and they are carried out. */
+function isFinal(
+  { request, attempt, effect, doubt, firstSentAt, isFollowed, sawOtherWriter }: OpenRequest,
+  response: ClientResponse
+): boolean {
+  if (effect === 'call') return true
+  const code = response.ok ? '' : response.failure.code
+  const isRetry = firstSentAt !== undefined
+  // The origin may have moved on, and the next coordinator may have made the write. A retry has to consider that.
+  if (code === 'PRECONDITION_FAILED' && !isRetry && sawOtherWriter) return false
+  if (NOTHING_STORED.has(code)) return !response.ok && response.failure.details?.outcome !== undefined
+  if (effect === 'write') return true
+  if (isGetOrCall(request)) {
+    const hasRun = doubt !== 'acts' && (response.ok || code === 'HANDLER_THREW')
+    return hasRun && request.instance !== undefined && (attempt.elapsedMs !== 0 || isFollowed === true)
+  }
+  // The next coordinator may have had higher limits.
+  return response.ok || (Object.hasOwn(FAILURES, code) && !isTemporary(code) && !isLimit(response.failure))
+}
+
+/**
+ * Whether a write may be made although an earlier attempt is in doubt: no handler runs, and the object is still as the client saw it. If
+ * that attempt turns up later, the two versions are equal, and readers see them as one.
+ */
+function isIdempotent(request: ClientRequest, record: ObjectRecord): boolean {
+  if (request.op !== 'put' && request.op !== 'delete') return true
+  if ('code' in request || record.siblings.some(({ code }) => code !== undefined)) return false
+  const { match = '*' } = request.conditions ?? {}
+  const seen = match === '*' ? [request.context ?? {}] : match
+  return isEmptyRecord(record) || seen.some((context) => descends(context, record.context))
+}

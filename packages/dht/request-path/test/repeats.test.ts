@@ -1,0 +1,366 @@
+// One request has at most one effect, whoever repeats it. A, B and C are the homes of every key, and A is the coordinator.
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import {
+  type Attempt,
+  type Caller,
+  type ClientRequest,
+  type ClientResponse,
+  decodeValue,
+  encodeValue,
+  NO_USAGE,
+  OUTCOME_UNKNOWN,
+  RECEIPTS,
+  REMEMBERED_MS,
+  receiptsIn
+} from '@halley/model'
+import { Cluster } from '../../../../test/support/cluster.ts'
+import { RememberedAnswers } from '../src/request/remembered-answers.ts'
+import { contextOf, told, values } from './words.ts'
+
+const ADD = { op: 'put', key: 'k', value: encodeValue(1) } as const
+const TAKE = { op: 'get', key: 'k', payload: encodeValue('take') } as const
+const LOOK = { op: 'get', key: 'k' } as const
+const UNKNOWN = { ok: false, failure: OUTCOME_UNKNOWN }
+
+/** The object under `k` counts its updates, and the gets that have a payload. */
+function counting(onRun = () => {}) {
+  const cluster = new Cluster('ABCD', {
+    handlers: ({ event, state, payload }) => {
+      const handlers = ['onGet', 'onUpdate']
+      if (event === 'put' || event === 'load') return { state: encodeValue(0), handlers }
+      const stateChanged = event === 'update' || payload !== undefined
+      if (stateChanged) onRun()
+      const count = encodeValue(Number(decodeValue(state as Uint8Array)) + Number(stateChanged))
+      return { decision: 'keep', state: count, stateChanged, reply: count, handlers }
+    }
+  })
+  assert.equal(told(cluster.request('A', { op: 'put', key: 'k', code: 'counter' })), 'ok')
+  const firstSentAt = cluster.now
+  const begin = (
+    at: string,
+    request: ClientRequest,
+    attempt: Partial<Attempt> = {},
+    caller: Partial<Caller> = {}
+  ) => cluster.begin(at, request, { id: at, attempt: { id: 'one', scope: '', ...attempt }, ...caller })
+  const send = (...given: Parameters<typeof begin>) => {
+    const id = begin(...given)
+    cluster.rest(10)
+    return cluster.response(id)
+  }
+  return {
+    cluster,
+    begin,
+    send,
+    first: (at: string, request: ClientRequest) => send(at, request, { elapsedMs: 0 }),
+    retry: (at: string, request: ClientRequest) =>
+      send(at, request, { elapsedMs: cluster.now - firstSentAt }),
+    count: () => values(cluster.get('C', 'k'))
+  }
+}
+
+describe('a retry at the same coordinator', () => {
+  for (const request of [ADD, TAKE])
+    it(`gets the first answer to a ${request.op}, through every node`, () => {
+      for (const origin of 'ABD') {
+        const { first, retry, send, count } = counting()
+        const answer = first(origin, request)
+        assert.equal(told(answer), 'ok')
+        for (const at of 'ABCD') assert.deepEqual([retry(at, request), send(at, request)], [answer, answer])
+        assert.deepEqual(count(), [1])
+      }
+    })
+
+  it('gets the first answer to a delete, and to a put of a plain value', () => {
+    const { cluster, send } = counting()
+    const requests = [
+      { ...ADD, key: 'plain' },
+      { op: 'delete', key: 'plain' }
+    ] as const
+    const answers = requests.map((request) => send('B', request, { id: request.op }))
+    cluster.put('A', 'plain', 'later')
+    assert.deepEqual(
+      requests.map((request) => send('C', request, { id: request.op })),
+      answers
+    )
+    assert.deepEqual(values(cluster.get('A', 'plain')), ['later'])
+  })
+
+  it('waits for an attempt that is in flight', () => {
+    const { cluster, begin, count } = counting()
+    const ids = [...'ABCD'].map((at) => begin(at, ADD))
+    cluster.settle()
+    for (const id of ids) assert.deepEqual(cluster.response(id), cluster.response(ids[0] as number))
+    assert.deepEqual(count(), [1])
+  })
+
+  it('is carried out if the attempt before it was given up, or never arrived', () => {
+    const given = counting()
+    const [gone, waiting] = [given.begin('B', ADD), given.begin('D', ADD)]
+    given.cluster.feed('B', { type: 'client.gone', id: gone })
+    given.cluster.settle()
+    assert.deepEqual([told(given.cluster.response(waiting)), given.count()], ['ok', [1]])
+    const { cluster, retry, count } = counting()
+    cluster.rest(100)
+    assert.deepEqual([told(retry('D', ADD)), count()], ['ok', [1]])
+  })
+
+  it('is not carried out again if the disk failed after copies were sent', () => {
+    const { cluster, send } = counting()
+    const put = { ...ADD, key: 'plain' }
+    cluster.rest(100)
+    cluster.breakDisk('A')
+    send('D', put, { elapsedMs: 0 })
+    cluster.breakDisk('A', false)
+    const before = cluster.held('B', 'plain')
+    send('D', put, { elapsedMs: 10 })
+    assert.deepEqual(cluster.held('B', 'plain'), before)
+  })
+
+  it('of a get that changed nothing is answered afresh', () => {
+    const { cluster, first, retry } = counting()
+    assert.deepEqual(values(first('A', LOOK)), [0])
+    cluster.request('A', ADD)
+    assert.deepEqual(values(retry('A', LOOK)), [1])
+  })
+})
+
+it('a retry that finds no room does not promise that nothing is written', () => {
+  const cluster = new Cluster('ABCD', { storageBytes: 1_000 })
+  const value = encodeValue('x'.repeat(600))
+  assert.equal(
+    told(cluster.request('A', { ...ADD, key: 'other', value, quorum: { n: 1, r: 1, w: 1 } })),
+    'ok'
+  )
+  const send = (at: string, id: string, elapsedMs: number) => {
+    const call = cluster.begin(at, { ...ADD, value }, { id: at, attempt: { id, scope: '', elapsedMs } })
+    cluster.rest(5_000)
+    const response = cluster.response(call)
+    return [told(response), response.ok ? undefined : response.failure.details?.outcome]
+  }
+  assert.deepEqual(send('A', 'never retried', 0), ['STORAGE_EXCEEDED', undefined])
+  assert.deepEqual(send('A', 'overtaken', 10), ['STORAGE_EXCEEDED', 'unknown'])
+  cluster.kill('A')
+  assert.deepEqual(send('D', 'overtaken', 0), ['ok', undefined])
+})
+
+describe('an id', () => {
+  it('names one request', () => {
+    const { send, count } = counting()
+    const put = { ...ADD, expiresAt: 5_000_000 }
+    const answer = send('A', put, { ttlMs: 60_000 })
+    assert.deepEqual(send('B', { ...put, expiresAt: 5_000_300 }, { ttlMs: 60_000 }), answer)
+    assert.equal(told(send('B', put, { ttlMs: 61_000 })), 'IDEMPOTENCY_KEY_REUSED')
+    for (const other of [ADD, { ...put, value: encodeValue(2) }, { ...put, key: 'other' }, TAKE])
+      assert.equal(told(send('B', other, { ttlMs: 60_000 })), 'IDEMPOTENCY_KEY_REUSED')
+    assert.deepEqual(count(), [1])
+  })
+
+  it('gives no other scope and no other user the answer', () => {
+    const { send } = counting()
+    const answers = [
+      send('A', TAKE),
+      send('A', TAKE, { scope: 'token' }),
+      send('A', TAKE, {}, { user: 'ann' }),
+      send('A', TAKE, {}, { user: 'ben' })
+    ]
+    assert.deepEqual(answers.flatMap(values), [1, 2, 3, 4])
+  })
+
+  it('of a signed write counts with every token', () => {
+    const { send, count } = counting()
+    for (const scope of ['one', 'other'])
+      send('A', ADD, { scope, id: scope }, { user: 'ann', request: 'jti' })
+    assert.deepEqual(count(), [1])
+  })
+})
+
+describe('a retry whose first attempt the coordinator cannot know of', () => {
+  type Counting = ReturnType<typeof counting>
+  const faults: Record<string, (given: Counting, request: ClientRequest) => void> = {
+    'it has restarted': ({ cluster, first }, request) => {
+      first('D', request)
+      cluster.restart('A')
+    },
+    'it stands in for the first one': ({ cluster, first }, request) => {
+      first('D', request)
+      cluster.kill('A')
+    },
+    'it has become the first one': ({ cluster, first }, request) => {
+      first('D', request)
+      cluster.placementChanged('BACD')
+    },
+    'it has forgotten': ({ cluster, first }, request) => {
+      first('D', request)
+      cluster.rest(REMEMBERED_MS + 1_000)
+    },
+    'the attempt went to another node': ({ cluster, begin }, request) => {
+      cluster.cut('A', 'D')
+      const id = begin('D', request, { elapsedMs: 0 })
+      cluster.rest(3_000)
+      assert.equal(told(cluster.response(id)), 'ok')
+    }
+  }
+  for (const [name, fault] of Object.entries(faults))
+    it(`is not carried out if ${name}`, () => {
+      for (const request of [ADD, TAKE]) {
+        const given = counting()
+        fault(given, request)
+        assert.deepEqual(given.retry('C', request), UNKNOWN)
+        assert.deepEqual(values(given.retry('C', LOOK)), [1])
+      }
+    })
+
+  it('is not carried out if it has waited at a paused origin, while the coordinator restarted', () => {
+    const { cluster, first, begin, count } = counting()
+    first('B', ADD)
+    cluster.pause('D', 70_000)
+    const id = begin('D', ADD, { elapsedMs: 10 })
+    cluster.restart('A')
+    cluster.rest(71_000)
+    assert.deepEqual([cluster.response(id), count()], [UNKNOWN, [1]])
+  })
+
+  // A first attempt that only called another object leaves nothing in the record.
+  it('is not carried out if it has waited for a lookup, while the coordinator restarted', () => {
+    const { cluster, begin } = counting()
+    cluster.rest(70_000)
+    cluster.lookupMs = 500
+    const id = begin('D', ADD, { elapsedMs: 10 })
+    cluster.rest(100)
+    cluster.restart('A')
+    cluster.rest(1_000)
+    assert.deepEqual(cluster.response(id), UNKNOWN)
+  })
+
+  it('is carried out if a plain value is still as the client saw it, and only then', () => {
+    const { cluster, send } = counting()
+    const match = [contextOf(cluster.put('A', 'plain', 0))]
+    cluster.kill('A')
+    const retry = (id: string, request: ClientRequest) => send('C', request, { id, elapsedMs: 100 })
+    const put = { ...ADD, key: 'plain' }
+    assert.deepEqual(retry('blind', put), UNKNOWN)
+    assert.equal(told(retry('new', { ...put, key: 'new' })), 'ok')
+    assert.equal(told(retry('bound', { ...put, conditions: { match } })), 'ok')
+    assert.deepEqual(retry('late', { ...put, conditions: { match } }), UNKNOWN)
+  })
+})
+
+describe('a request that names its predecessor', () => {
+  const AFTER = { id: 'two', after: 'one' }
+
+  it('is refused until that one has run, and the refusal is not kept', () => {
+    const { send, count } = counting()
+    assert.equal(told(send('B', ADD, AFTER)), 'PRECONDITION_FAILED')
+    assert.deepEqual([told(send('D', ADD)), told(send('B', ADD, AFTER)), count()], ['ok', 'ok', [2]])
+  })
+
+  it('is refused if that one fails in flight', () => {
+    const { cluster, begin, count } = counting()
+    const [gone, next] = [begin('B', ADD), begin('B', ADD, AFTER)]
+    cluster.feed('B', { type: 'client.gone', id: gone })
+    cluster.settle()
+    assert.deepEqual([told(cluster.response(next)), count()], ['PRECONDITION_FAILED', [0]])
+  })
+})
+
+describe('a first attempt that its retry has overtaken', () => {
+  type Counting = ReturnType<typeof counting>
+  const DELETE = { op: 'delete', key: 'plain' } as const
+  const SET = { op: 'put', key: 'plain', value: encodeValue('set'), over: 'set' } as const
+  /** A is sure that it has missed nothing only a while after its start. */
+  const started = (): Counting => {
+    const given = counting()
+    given.cluster.rest(100)
+    return given
+  }
+  const overtake = ({ send }: Counting, request: ClientRequest, id = 'one') =>
+    send('B', request, { id, elapsedMs: 10 })
+  const faults: Record<string, (cluster: Cluster) => void> = {
+    'at the next coordinator': (cluster) => cluster.kill('A'),
+    'after a restart': (cluster) => cluster.restart('A'),
+    'at a new first home': (cluster) => cluster.placementChanged('DBCA')
+  }
+  for (const [name, fault] of Object.entries(faults)) {
+    it(`runs no handler again ${name}`, () => {
+      for (const request of [ADD, TAKE]) {
+        const given = started()
+        assert.equal(told(overtake(given, request)), 'ok')
+        fault(given.cluster)
+        assert.deepEqual([given.first('D', request), given.count()], [UNKNOWN, [1]])
+        assert.equal(told(given.send('D', request, { id: 'two', elapsedMs: 0 })), 'ok')
+      }
+    })
+
+    it(`removes no later write ${name}, whether or not the retry found an object`, () => {
+      for (const request of [DELETE, SET])
+        for (const exists of [true, false]) {
+          const given = started()
+          const { cluster } = given
+          if (exists) cluster.put('A', 'plain', 'earlier')
+          const answer = overtake(given, request)
+          assert.equal(answer.ok && 'dots' in answer && answer.dots.length, exists || request === SET ? 1 : 0)
+          cluster.put('A', 'plain', 'later', { over: 'set' })
+          fault(cluster)
+          assert.deepEqual(given.first('D', request), UNKNOWN)
+          assert.deepEqual(values(cluster.get('C', 'plain')), ['later'])
+        }
+    })
+  }
+
+  it('is recognized among the latest retries of the object, and the vector does not grow with them', () => {
+    const given = started()
+    for (let at = 0; at < 3 * RECEIPTS; at++) overtake(given, ADD, `${at}`)
+    given.cluster.kill('A')
+    for (let at = 2 * RECEIPTS; at < 3 * RECEIPTS; at++)
+      assert.deepEqual(given.send('D', ADD, { id: `${at}`, elapsedMs: 0 }), UNKNOWN)
+    assert.equal(Object.keys(given.cluster.held('B', 'k').context).length, RECEIPTS + 1)
+  })
+
+  it('leaves its id free after ten minutes, and its place to the next receipt', () => {
+    const given = started()
+    overtake(given, ADD)
+    given.cluster.rest(REMEMBERED_MS + 80_000)
+    given.cluster.request('A', ADD)
+    given.cluster.restart('A')
+    given.cluster.rest(70_000)
+    assert.equal(told(given.first('D', ADD)), 'ok')
+    assert.equal(told(overtake(given, ADD, 'two')), 'ok')
+    assert.equal(receiptsIn(given.cluster.held('B', 'k').context).length, 1)
+  })
+
+  it('gives the retry the context that a get gives', () => {
+    const given = started()
+    assert.deepEqual(contextOf(overtake(given, SET)), contextOf(given.cluster.get('C', 'plain')))
+  })
+})
+
+it('a node that moves on to the next coordinator does not have a handler count twice', () => {
+  let onRun = () => {}
+  const { cluster, count } = counting(() => onRun())
+  const context = contextOf(cluster.get('A', 'k'))
+  onRun = () => cluster.cut('A', 'D')
+  assert.equal(told(cluster.request('D', { ...ADD, context })), 'ok')
+  assert.deepEqual(count(), [1])
+})
+
+it('a client that floods the memory for answers evicts only its own', () => {
+  const dropped: string[] = []
+  const answers = new RememberedAnswers((_, why) => dropped.push(why), 100_000)
+  const response: ClientResponse = {
+    ok: true,
+    op: 'put',
+    coordinator: 'A',
+    context: {},
+    usage: NO_USAGE,
+    dots: []
+  }
+  const answer = { digest: 'digest', response }
+  answers.add('modest', ['mine'], answer, 0)
+  for (let at = 0; at < 1_000; at++) answers.add('flood', [`${at}`], answer, 1)
+  assert.deepEqual(
+    ['mine', '0', '999'].map((name) => answers.find(name, 2)),
+    [answer, undefined, answer]
+  )
+  assert.ok(dropped.length > 750 && dropped.every((why) => why === 'full'))
+})

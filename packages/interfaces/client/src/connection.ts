@@ -1,0 +1,410 @@
+// Sends requests to a node over a WebSocket (link.ts), and retries them. If the node fails, the next one that is known is asked.
+//
+//   waiting ──── connection open ───▶ sent ──── answer ───▶ done
+//      ▲                               │
+//      └── not begun, or safe to retry ┴── connection lost, or a transient error
+//
+// A retry is safe if the request is idempotent, or if every attempt has carried its id: the nodes then give it at most one
+// effect (packages/dht/request-path/src/request/receipts.ts). Any other request whose answer is lost ends with TIMEOUT.
+//
+// The end of a connection is never a verdict on a request. If an attempt may have run, the error has `outcome: 'unknown'`.
+
+import { steadyMs } from '@halley/clock'
+import { causeOf, effectOf, isRemembered, retryOf } from '@halley/model/retries'
+import { errorOf, HalleyError, inDoubt, retryAfterMs } from './errors.ts'
+import { checkText } from './limits.ts'
+import { type Channel, Link, type LinkRequestOptions, type Reply, TIMEOUTS } from './link.ts'
+import type { Turn } from './turns.ts'
+
+export type { Reply }
+
+export interface HttpRequest {
+  readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE'
+  readonly path: string
+  readonly headers?: Readonly<Record<string, string>>
+  readonly body?: unknown
+}
+
+export const CLASSES_PATH = '/v1/classes/'
+export const QUERIES_PATH = '/v1/queries/'
+
+/** Whether the request calls or watches a method. */
+export function isForClass({ path }: HttpRequest): boolean {
+  return path.startsWith(CLASSES_PATH)
+}
+
+export interface RequestOptions extends Pick<LinkRequestOptions, 'onPart'> {
+  /** Called when the request has been sent. */
+  readonly onSent?: (channel: Channel) => void
+  /** The request is idempotent. */
+  readonly isRepeatable: boolean
+  /** Nodes recognize a retry by its content, so it fails like a request with an id. */
+  readonly isOwnId?: boolean
+  /** The caller retries, so the first failure ends the request. */
+  readonly isSentOnce?: boolean
+  /** The next node is asked only after this one has failed. */
+  readonly isUnhedged?: boolean
+  /** The id by which nodes recognize a retry. */
+  readonly idempotencyKey?: string | undefined
+  /** Milliseconds until it fails, all attempts included. Infinity if the node enforces the timeout. */
+  readonly timeoutMs: number
+  /** How long the node waits for a later reply. */
+  readonly wait?: string | number | undefined
+  /** For a call: its place among the calls on its instance. */
+  readonly turn?: Turn | undefined
+  readonly signal: AbortSignal | undefined
+}
+
+/** How a key space reaches the nodes. */
+export interface Transport {
+  readonly isClosed: boolean
+  /**
+   * Resolves with a node's answer, which may be an error.
+   * @throws HalleyError if no answer comes, or the signal's reason if it aborts
+   */
+  ask(http: HttpRequest, terms: RequestOptions): Promise<Reply>
+  close(): void
+}
+
+interface Request extends RequestOptions, LinkRequestOptions {
+  readonly http: HttpRequest
+  /** The request as JSON, without its headers. */
+  readonly text: string
+  readonly done: (outcome: Reply | HalleyError) => void
+  /** Dropped once an attempt has to be sent without it. */
+  idempotencyKey?: string | undefined
+  attempts: number
+  /** When it may be sent again. */
+  nextMs: number
+  /** When the last attempt was sent. Once an attempt may have been executed, this stays at that attempt's time. */
+  sentMs: number
+  /** An earlier attempt may have been executed. */
+  mayHaveRun: boolean
+  /** An attempt at a write has failed in a way after which a plain value may still appear. */
+  mayAppear?: true
+  /** Why the last attempt failed. */
+  error: HalleyError | undefined
+}
+
+/** The node refuses the connection itself, before it reads any request. */
+const NEVER_OPENED = /^(ORIGIN|HOST)_FOREIGN$/
+
+/** Requests in flight at once, not counting those that wait for a later reply. The others wait here. */
+const MAX_IN_FLIGHT = 256
+
+/** Pauses between connections stop growing after this many rounds, at about 400 ms. With longer ones, calls miss a node's return. */
+const BACKOFF_ROUNDS = 3
+
+export class Connection implements Transport {
+  readonly #nodes: readonly string[]
+  readonly #token: string | undefined
+  readonly #times: typeof TIMEOUTS
+  readonly #waiting = new Set<Request>()
+  /** The connection for new requests. Earlier ones may still have requests in flight. */
+  #link: Link<Request> | undefined
+  readonly #links = new Set<Link<Request>>()
+  #lastId = 0
+  /** The index of the current node in the list. */
+  #at: number
+  /** Consecutive failed connections. */
+  #failures = 0
+  #connectMs = 0
+  #lastError: HalleyError | undefined
+  #timer: ReturnType<typeof setInterval> | undefined
+  isClosed = false
+
+  /** @param nodes addresses such as http://127.0.0.1:7070 */
+  constructor(nodes: readonly string[], token?: string, times = TIMEOUTS) {
+    this.#times = times
+    this.#nodes = nodes
+    this.#token = token
+    // Clients spread over the nodes.
+    this.#at = Math.floor(Math.random() * nodes.length)
+  }
+
+  get isOpen(): boolean {
+    return this.#link?.isOpen === true
+  }
+
+  ask(http: HttpRequest, terms: RequestOptions): Promise<Reply> {
+    return new Promise((resolve, reject) => {
+      const { signal, timeoutMs } = terms
+      const { method, path, body } = http
+      const text = JSON.stringify({ method, path, body })
+      checkText(text, 'request', 'VALUE_TOO_LARGE')
+      if (this.isClosed) throw new HalleyError('STOPPING', 'this client is closed')
+      signal?.throwIfAborted()
+      const abort = () => {
+        request.mayHaveRun ||= [...this.#links].some(({ sent }) => sent.has(request.id))
+        this.#drop(request)
+        reject(withOutcome(request, signal?.reason))
+      }
+      const request: Request = {
+        ...terms,
+        id: ++this.#lastId,
+        http,
+        text,
+        endMs: steadyMs() + timeoutMs,
+        attempts: 0,
+        nextMs: 0,
+        sentMs: 0,
+        mayHaveRun: false,
+        error: undefined,
+        done: (outcome) => {
+          signal?.removeEventListener('abort', abort)
+          if (outcome instanceof HalleyError) reject(outcome)
+          else resolve(outcome)
+        }
+      }
+      signal?.addEventListener('abort', abort, { once: true })
+      this.#timer ??= setInterval(() => this.#tick(steadyMs()), this.#times.tick)
+      if (this.#waiting.size === 0 && this.#link?.isOpen && this.#link.load < MAX_IN_FLIGHT)
+        this.#send(this.#link, request)
+      else {
+        this.#waiting.add(request)
+        this.#sendWaiting(steadyMs())
+      }
+    })
+  }
+
+  close(): void {
+    this.isClosed = true
+    for (const request of this.#waiting) request.done(withOutcome(request, clientClosed()))
+    this.#waiting.clear()
+    for (const link of this.#links) {
+      for (const request of link.sent.values())
+        request.done(withOutcome({ ...request, mayHaveRun: true }, clientClosed()))
+      link.sent.clear()
+      link.close()
+    }
+    clearInterval(this.#timer)
+  }
+
+  #sendWaiting(nowMs: number): void {
+    if (this.#waiting.size === 0) return
+    if (this.#link === undefined) {
+      if (nowMs >= this.#connectMs) this.#connect()
+      return
+    }
+    if (!this.#link.isOpen) return
+    for (const request of this.#waiting) {
+      if (this.#link.load >= MAX_IN_FLIGHT) return
+      if (request.nextMs > nowMs) continue
+      this.#waiting.delete(request)
+      this.#send(this.#link, request)
+    }
+  }
+
+  #send(link: Link<Request>, request: Request): void {
+    if (!link.takesIds) request.idempotencyKey = undefined
+    const { id, http, text, idempotencyKey, mayHaveRun } = request
+    if (mayHaveRun && !isSafeToRetry(request)) return request.done(unknownOutcome(http))
+    if (!mayHaveRun) request.sentMs = steadyMs()
+    const elapsed = mayHaveRun ? String(Math.floor(steadyMs() - request.sentMs) + 1) : '0'
+    const headers =
+      idempotencyKey === undefined
+        ? http.headers
+        : { ...http.headers, 'idempotency-key': idempotencyKey, 'halley-elapsed': elapsed }
+    link.send(request, `{"id":${id},"headers":${JSON.stringify(headers ?? {})},${text.slice(1)}`)
+    request.onSent?.(link.channelOf(id, headers))
+  }
+
+  #connect(): void {
+    const link: Link<Request> = new Link(this.#nodes[this.#at] as string, this.#token, {
+      opened: () => this.#sendWaiting(steadyMs()),
+      answered: (request, reply) => this.#answered(link, request, reply),
+      closed: (error, isFinal) => this.#closed(link, error, isFinal)
+    })
+    this.#links.add(link)
+    this.#link = link
+  }
+
+  #answered(link: Link<Request>, request: Request, reply: Reply): void {
+    this.#failures = 0
+    if (reply.status < 400 || request.isSentOnce) request.done(reply)
+    else this.#failed(link, request, reply)
+    this.#sendWaiting(steadyMs())
+  }
+
+  #failed(link: Link<Request>, request: Request, reply: Reply): void {
+    const error = errorOf(reply)
+    const { code } = error
+    if (request.idempotencyKey !== undefined && refusesHeader(error, 'idempotency-key')) {
+      link.takesIds = false
+      this.#waiting.add(request)
+      return
+    }
+    const isRefused = causeOf(error) === 'load'
+    const isUndecided = effectOf(error) === 'unknown'
+    const hasId = request.idempotencyKey !== undefined || request.isOwnId === true
+    const isTransient = !isRefused && retryOf(error) === 'now' && !(hasId && isRemembered(error))
+    if (isTransient && this.#nodes.length > 1) this.#failOver(link)
+    if (isRefused || (isTransient && isSafeToRetry(request))) {
+      if (!isRefused && (isUndecided || !hasId)) request.mayHaveRun = true
+      if (effectOf(error) === 'value' && ['PUT', 'DELETE'].includes(request.http.method))
+        request.mayAppear = true
+      this.#retry(request, error, retryAfterMs(error))
+    } else if (isAboutCaller(error) || (code === 'PRECONDITION_FAILED' && !hasId)) {
+      // Without the id, the condition may have been broken by an earlier attempt.
+      request.done(request.mayHaveRun ? lastError(request, error) : reply)
+    } else {
+      // Without the id, a node judges each attempt by itself.
+      const isOpen =
+        (request.mayHaveRun || request.mayAppear) && !(hasId && isVerdict(reply)) && code !== 'NOT_FOUND'
+      request.done((isOpen || isUndecided) && mayAct(request.http, request) ? inDoubt(error) : reply)
+    }
+  }
+
+  #retry(request: Request, error: HalleyError, minMs: number): void {
+    request.error = error
+    request.nextMs = steadyMs() + Math.max(minMs, backoffMs(request.attempts++))
+    if (request.nextMs > request.endMs) request.done(lastError(request, error))
+    else this.#waiting.add(request)
+  }
+
+  /** New requests go to the next node. */
+  #failOver(link: Link<Request>): void {
+    if (this.#link !== link) return
+    this.#link = undefined
+    this.#at = (this.#at + 1) % this.#nodes.length
+    link.finish()
+  }
+
+  /** @param isFinal a retry would fail with the same error */
+  #closed(link: Link<Request>, error: HalleyError, isFinal: boolean): void {
+    this.#links.delete(link)
+    this.#lastError = error
+    this.#failOver(link)
+    const nowMs = steadyMs()
+    // All nodes are tried without delay, and then again with exponential backoff.
+    this.#failures++
+    const rounds = Math.floor(this.#failures / this.#nodes.length)
+    if (this.#failures % this.#nodes.length === 0)
+      this.#connectMs =
+        nowMs + Math.max(backoffMs(Math.min(rounds - 1, BACKOFF_ROUNDS)), retryAfterMs(error) * Math.random())
+    for (const request of link.sent.values()) {
+      request.mayHaveRun ||= !NEVER_OPENED.test(error.code)
+      if (isFinal)
+        request.done(withOutcome(request, new HalleyError(error.code, error.message, error.details)))
+      else if (isSafeToRetry(request)) {
+        request.error = unknownOutcome(request.http)
+        this.#waiting.add(request)
+      } else request.done(unknownOutcome(request.http))
+    }
+    link.sent.clear()
+    for (const request of this.#waiting) {
+      if (!isFinal && !request.isSentOnce) continue
+      this.#waiting.delete(request)
+      request.done(lastError(request, error))
+    }
+    this.#sendWaiting(nowMs)
+  }
+
+  #tick(nowMs: number): void {
+    for (const request of this.#waiting) {
+      if (request.endMs > nowMs) continue
+      this.#waiting.delete(request)
+      request.done(lastError(request, request.error ?? this.#unreachable()))
+    }
+    for (const link of this.#links) {
+      for (const request of link.sent.values()) {
+        if (request.endMs > nowMs) continue
+        link.cancel(request)
+        request.done(unknownOutcome(request.http))
+      }
+      link.check(nowMs, this.#times)
+    }
+    this.#sendWaiting(nowMs)
+    if (this.#waiting.size > 0 || [...this.#links].some(({ sent }) => sent.size > 0)) return
+    clearInterval(this.#timer)
+    this.#timer = undefined
+  }
+
+  #drop(request: Request): void {
+    this.#waiting.delete(request)
+    for (const link of this.#links) if (link.sent.has(request.id)) link.cancel(request)
+  }
+
+  #unreachable(): HalleyError {
+    const nodes = this.#nodes.join(', ')
+    const why = this.#lastError === undefined ? '' : `: ${this.#lastError.message}`
+    return new HalleyError('NODE_UNREACHABLE', `no node answers at ${nodes}${why}`, { node: nodes })
+  }
+}
+
+/** Whether the node has refused the caller, without looking for earlier attempts. */
+export function isAboutCaller(error: HalleyError): boolean {
+  const cause = causeOf(error)
+  return cause === 'credentials' || cause === 'budget'
+}
+
+/** Whether a node of an earlier version has refused the request because it does not know the header. */
+export function refusesHeader({ code, message }: HalleyError, name: string): boolean {
+  return code === 'REQUEST_INVALID' && message.startsWith(`unknown header "${name}"`)
+}
+
+function isSafeToRetry({ isRepeatable, idempotencyKey }: Request): boolean {
+  return isRepeatable || idempotencyKey !== undefined
+}
+
+/** The error that a request ends with. A write that may have been applied must not look like one that was refused. */
+function lastError(request: Request, error: HalleyError): HalleyError {
+  const { http, mayHaveRun } = request
+  if (mayHaveRun && http.method !== 'GET') return unknownOutcome(http)
+  return withOutcome(request, new HalleyError(error.code, error.message, error.details))
+}
+
+function withOutcome<T>(request: Request, error: T): T | HalleyError {
+  return request.mayHaveRun && mayAct(request.http, request) ? inDoubt(error) : error
+}
+
+/** Whether the request can have an effect. A get can, through `onGet`. */
+export function mayAct({ method }: HttpRequest, { isRepeatable, onPart }: RequestOptions): boolean {
+  return method !== 'GET' || (!isRepeatable && onPart === undefined)
+}
+
+/** Whether an error is the object's own. A node gives such an answer only after it has looked for earlier attempts with the same id. */
+export function isVerdict(reply: Reply): boolean {
+  const { code, details } = errorOf(reply)
+  if ([409, 412, 422].includes(reply.status) || 'method' in details) return true
+  // A gateway also refuses values that are invalid or too large, but then it names no handler.
+  return /^(REFUSED|NOT_FOUND)$/.test(code) || ([400, 413].includes(reply.status) && 'handler' in details)
+}
+
+export function clientClosed(): HalleyError {
+  return new HalleyError('STOPPING', 'this client was closed before the answer came')
+}
+
+export function unknownOutcome(http: HttpRequest): HalleyError {
+  const { method, path } = http
+  const message =
+    method === 'GET'
+      ? `no node answered ${path.slice(0, 200)} in time`
+      : isForClass(http)
+        ? 'the answer to the call was lost, so the method may or may not have run'
+        : 'the answer to the write was lost, so it may or may not have been made; get the object before you repeat it'
+  return new HalleyError('TIMEOUT', message, { outcome: 'unknown' })
+}
+
+/** Milliseconds until the next attempt: exponential backoff, with jitter so that clients do not all retry at the same moment. */
+export function backoffMs(attempts: number): number {
+  return Math.min(5_000, 50 * 2 ** attempts) * (0.5 + Math.random())
+}
+
+export function pause(attempts: number, signal?: AbortSignal): Promise<void> {
+  return sleep(backoffMs(attempts), signal)
+}
+
+/** Ends early if the signal aborts. */
+export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const end = (): void => {
+      clearTimeout(timer)
+      // The signal may outlive the pause.
+      signal?.removeEventListener('abort', end)
+      resolve()
+    }
+    const timer = setTimeout(end, ms)
+    signal?.addEventListener('abort', end)
+  })
+}

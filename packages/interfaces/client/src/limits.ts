@@ -1,0 +1,80 @@
+// Refuses keys, values and options that no node accepts, before they are sent. A message that is far too large would end the connection, and with it
+// all other requests. Nodes check the exact limits (packages/dht/model/src/limits.ts).
+import { conditionLike, optionWarnings, warnOnce } from '@halley/model/spelling'
+import { HalleyError } from './errors.ts'
+
+const KiB = 1024
+
+/** In bytes. */
+const LIMITS = {
+  key: KiB,
+  value: 1024 * KiB + 5,
+  payload: 64 * KiB,
+  presence: 4 * KiB,
+  code: 256 * KiB,
+  /** As JSON. */
+  request: 6 * 1024 * KiB + 64 * KiB
+}
+
+/** @throws HalleyError KEY_INVALID, KEY_TOO_LARGE */
+export function checkKey(key: unknown): void {
+  // An integer is accepted as its digits, because untyped programs pass numeric ids as keys.
+  if (Number.isSafeInteger(key) || typeof key === 'bigint') return
+  if (typeof key !== 'string')
+    throw new HalleyError('KEY_INVALID', `a key is text, not ${key === null ? key : typeof key}`)
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
+  if (key === '' || /[\u0000-\u001f\u007f]/.test(key) || !key.isWellFormed())
+    throw new HalleyError(
+      'KEY_INVALID',
+      'a key has at least one character, and neither control characters nor lone surrogates'
+    )
+  checkText(key, 'key', 'KEY_TOO_LARGE')
+}
+
+export function checkText(text: string, what: keyof typeof LIMITS, code: string): void {
+  // No character takes more than three bytes.
+  if (3 * text.length > LIMITS[what]) checkBytes(new TextEncoder().encode(text).length, what, code)
+}
+
+export function checkBytes(used: number, what: keyof typeof LIMITS, code: string): void {
+  const allowed = LIMITS[what]
+  if (used > allowed)
+    throw new HalleyError(code, `the ${what} takes at least ${used} bytes; at most ${allowed} are allowed`, {
+      used,
+      allowed
+    })
+}
+
+/**
+ * For each operation: a pattern for options that would restrict a request, in any spelling, and those that the operation supports. Nodes
+ * check the options of puts.
+ */
+const GUARDS = {
+  get: { like: /^(pin|user|jwt|idempotency.?key)$/i, own: ['pin'] },
+  call: { like: /^(pin|user|jwt|act.?as|idempotency.?key)$/i, own: [] as string[] },
+  delete: {
+    like: /^(pin|user|jwt|idempotency.?key|dry.?run|if.?(absent|match|none.?match))$/i,
+    own: ['ifMatch', 'ifNoneMatch']
+  }
+}
+
+/** Refuses such an option if it would be ignored. Other unknown options are harmless. */
+export function checkGuards(options: object, op: keyof typeof GUARDS): void {
+  const { like, own } = GUARDS[op]
+  for (const [name, value] of Object.entries(options)) {
+    if (
+      value !== undefined &&
+      value !== false &&
+      like.test(conditionLike(name) ?? name) &&
+      !own.includes(name)
+    )
+      throw new HalleyError('REQUEST_INVALID', `a ${op} has no option "${name}"`)
+  }
+}
+
+const warn = warnOnce((line) => console.warn(line))
+
+/** Other unknown options are not refused, because earlier releases accepted them. */
+export function warnOfUnknown(owner: string, options: object, known: object): void {
+  warn(optionWarnings(owner, options, known))
+}

@@ -1,0 +1,257 @@
+// One WebSocket to a node (packages/interfaces/gateway/src/adapters/socket-session.ts), with failure detection: the connection is abandoned if the
+// node stays silent. A slow link does not count as silent, because the node sends long answers in pieces, and reports progress while a long
+// request arrives.
+import { steadyMs } from '@halley/clock'
+import { errorOf, HalleyError } from './errors.ts'
+
+export interface Reply {
+  readonly status: number
+  readonly headers?: Readonly<Record<string, string>>
+  readonly body: Readonly<Record<string, unknown>>
+  /** Further answers follow. */
+  readonly more?: true
+}
+
+export interface LinkRequestOptions {
+  readonly id: number
+  /** Infinity if it waits for a later reply, or watches. */
+  readonly endMs: number
+  /** Called with each answer that is not the last. */
+  readonly onPart?: (reply: Reply) => void
+}
+
+/** Carries further messages that belong to a request in flight. */
+export interface Channel {
+  /** Those of the request. */
+  readonly headers: Readonly<Record<string, string>> | undefined
+  /** Without a body, it only shows the node that the client is alive. */
+  send(body?: object): void
+  /** The network does not keep up with what is sent. */
+  isCongested(): boolean
+}
+
+interface Events<Request> {
+  opened(): void
+  answered(request: Request, reply: Reply): void
+  /** @param isFinal a retry would fail with the same error */
+  closed(error: HalleyError, isFinal: boolean): void
+}
+
+/** In milliseconds. With three ticks, `silent` and `pong` add up to less than the 5 s within which a watcher leaves a node that hangs. */
+export const TIMEOUTS = {
+  /** Interval at which the timeouts below are checked. */
+  tick: 250,
+  /** Timeout for opening a connection. */
+  connect: 4_000,
+  /** A node that is silent for this long while requests are in flight is pinged. */
+  silent: 1_500,
+  /** Timeout for the answer to the ping. */
+  pong: 2_000
+}
+
+/**
+ * The first subprotocol asks the node for pieces and progress reports, and the second for the forms of dates, maps and sets. Nodes of
+ * earlier versions accept both, and send what they know.
+ */
+const PROTOCOLS = ['halley.pieces', 'halley.types']
+
+/** For such nodes, a request is expected to arrive at this rate at least: 128 kbit/s. */
+const CHARACTERS_PER_MS = 16
+
+/** While a long answer arrives, the node's pings wait behind it. So the client sends a keep-alive at this interval. */
+const KEEP_ALIVE_MS = 10_000
+
+/** The longest answer, in characters. A node disconnects a client that has more than this to read. */
+const ANSWER_CHARACTERS = 64 * 1024 * 1024
+
+/** With more than this waiting in the socket, messages that may be dropped are. */
+const CONGESTED_BYTES = 256 * 1024
+
+export class Link<Request extends LinkRequestOptions> {
+  isOpen = false
+  /** False once the node has refused the id of a request: it runs an earlier version. */
+  takesIds = true
+  /** Requests without an answer, by their ids. */
+  readonly sent = new Map<number, Request>()
+  /** How many of them do not wait for a later reply. */
+  load = 0
+  readonly #socket: WebSocket
+  readonly #node: string
+  readonly #events: Events<Request>
+  #isFinishing = false
+  #isClosed = false
+  #lastReceivedMs = steadyMs()
+  #pingedMs: number | undefined
+  /** Pings count down from 0. Older nodes close the connection if an id is used twice at a time. */
+  #pingId = 1
+  #keepAliveMs = steadyMs()
+  /** Consecutive checks at which the node was overdue. */
+  #overdue = 0
+  /** The pieces of an answer so far. Undefined until the node has shown that it sends pieces. */
+  #pieces: string | undefined
+  /** Characters that were sent since the node was last heard. */
+  #unconfirmed = 0
+  /** Why the node ended the connection. */
+  #reason: Reply | undefined
+
+  constructor(node: string, token: string | undefined, events: Events<Request>) {
+    this.#node = node
+    this.#events = events
+    const socket = new WebSocket(`${node.replace(/^http/, 'ws')}/v1/socket`, PROTOCOLS)
+    this.#socket = socket
+    socket.onopen = () => {
+      this.isOpen = true
+      this.#lastReceivedMs = steadyMs()
+      if (token !== undefined) socket.send(JSON.stringify({ token }))
+      events.opened()
+    }
+    socket.onmessage = ({ data }) => this.#receive(String(data))
+    socket.onclose = () => this.#end()
+    // Not every runtime reports the end of a connection that never opened, such as one that a proxy answers with 502.
+    socket.onerror = () => {
+      if (!this.isOpen) this.#end()
+    }
+  }
+
+  send(request: Request, text: string): void {
+    this.sent.set(request.id, request)
+    if (request.endMs < Infinity) this.load++
+    this.#unconfirmed += text.length
+    this.#socket.send(text)
+  }
+
+  channelOf(to: number, headers: Channel['headers']): Channel {
+    return {
+      headers,
+      send: (body) => {
+        if (this.sent.has(to)) this.#socket.send(JSON.stringify({ to, body }))
+      },
+      isCongested: () => this.#socket.bufferedAmount > CONGESTED_BYTES
+    }
+  }
+
+  cancel(request: Request): void {
+    this.#remove(request)
+    this.#socket.send(JSON.stringify({ cancel: request.id }))
+    if (this.#isFinishing) this.finish()
+  }
+
+  /** Closes the connection when all requests have their answers. */
+  finish(): void {
+    this.#isFinishing = true
+    if (this.sent.size === 0) this.close()
+  }
+
+  close(): void {
+    this.#socket.close()
+  }
+
+  /** Abandons a node that is silent: it may be paused, or the network may be cut. */
+  check(nowMs: number, { connect, silent, pong }: typeof TIMEOUTS): void {
+    const uploadMs = this.#pieces === undefined ? this.#unconfirmed / CHARACTERS_PER_MS : 0
+    const dueMs = this.isOpen
+      ? (this.#pingedMs ?? Infinity) + pong + uploadMs
+      : this.#lastReceivedMs + connect
+    this.#overdue = nowMs > dueMs ? this.#overdue + 1 : 0
+    // If this program itself was paused, its timers run before it reads what has arrived. So one check is not enough.
+    if (this.#overdue > 1) this.#giveUp()
+    else if (!this.isOpen || this.sent.size === 0) return
+    else if (this.#pingedMs === undefined && nowMs - this.#lastReceivedMs > silent) {
+      this.#pingedMs = nowMs
+      this.#socket.send(JSON.stringify({ id: --this.#pingId, path: '/healthz' }))
+    } else if (this.#pieces && nowMs - this.#keepAliveMs > KEEP_ALIVE_MS) {
+      this.#keepAliveMs = nowMs
+      this.#socket.send('{}')
+    }
+  }
+
+  #receive(text: string): void {
+    if (this.#isClosed) return
+    this.#lastReceivedMs = steadyMs()
+    this.#pingedMs = undefined
+    if ((this.#pieces?.length ?? 0) + text.length > ANSWER_CHARACTERS) this.#giveUp()
+    else if (text[0] === '+') this.#pieces = (this.#pieces ?? '') + text.slice(1)
+    else if (text[0] !== '=') this.#take(text)
+    else {
+      const whole = this.#pieces + text.slice(1)
+      this.#pieces = ''
+      this.#take(whole)
+    }
+  }
+
+  #take(text: string): void {
+    const reply = parseReply(text)
+    if (reply === undefined) return this.#giveUp()
+    if (reply.id === undefined && reply.status >= 400) this.#reason = reply
+    // The answer to a ping proves that everything sent before the ping has arrived.
+    if (reply.id === this.#pingId && reply.id <= 0) this.#unconfirmed = 0
+    const request = this.sent.get(reply.id ?? 0)
+    if (request === undefined) return
+    if (reply.more) return request.onPart?.(reply)
+    this.#remove(request)
+    this.#events.answered(request, reply)
+    if (this.#isFinishing) this.finish()
+  }
+
+  #remove(request: Request): void {
+    this.sent.delete(request.id)
+    if (request.endMs < Infinity && --this.load === 0) this.#unconfirmed = 0
+  }
+
+  /** Does not wait for the close handshake, which a silent node would never finish. */
+  #giveUp(): void {
+    this.#socket.close()
+    this.#end()
+  }
+
+  #end(): void {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    this.isOpen = false
+    const reason = this.#reason
+    if (reason === undefined)
+      this.#events.closed(
+        new HalleyError('NODE_UNREACHABLE', `the connection to ${this.#node} failed`),
+        false
+      )
+    // A protocol error belongs to this connection, so the next one may work.
+    else if (reason.status <= 400)
+      this.#events.closed(
+        new HalleyError(
+          'NODE_UNREACHABLE',
+          `${this.#node} closed the connection: ${errorOf(reason).message}`
+        ),
+        false
+      )
+    else this.#events.closed(errorOf(reason), reason.status < 500 && reason.status !== 429)
+  }
+}
+
+/** Undefined if the text is not from a node: a proxy may have routed the connection elsewhere. */
+function parseReply(text: string): (Reply & { readonly id?: number }) | undefined {
+  try {
+    const { id, status, headers = {}, body = {}, more } = parseForeign(text)
+    const isWhole =
+      Number.isInteger(status) &&
+      [headers, body].every((part) => typeof part === 'object' && part !== null) &&
+      Object.values(headers).every((value) => typeof value === 'string') &&
+      (status < 400 || [body.error.code, body.error.message].every((part) => typeof part === 'string'))
+    return isWhole ? { id, status, headers, body, ...(more && { more: true }) } : undefined
+  } catch {
+    return undefined
+  }
+}
+
+/** @throws SyntaxError unless the text is JSON without the name `__proto__` */
+export function parseForeign(text: string): ReturnType<typeof JSON.parse> {
+  return JSON.parse(text, MAY_NAME_PROTOTYPE.test(text) ? refusePrototype : undefined)
+}
+
+/** Nodes escape no letters. Other answers are parsed without the check, which is slow. */
+const MAY_NAME_PROTOTYPE = /__proto__|\\u00[5-7]/
+
+/** No value has this name. It would change the prototype of any object that the application copies the value into. */
+function refusePrototype(name: string, value: unknown): unknown {
+  if (name === '__proto__') throw new SyntaxError(name)
+  return value
+}

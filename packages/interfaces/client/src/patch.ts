@@ -1,0 +1,50 @@
+// Applies the JSON Patches (RFC 6902) that a node sends to a watcher (packages/interfaces/gateway/src/routes/differences.ts). A patch is untrusted:
+// it reads and writes own properties only, so that it cannot reach a prototype, and with it the rest of the program.
+import { invalidAnswer } from './errors.ts'
+
+type Parent = Record<string, unknown>
+
+/**
+ * Changes the JSON in place. Nodes never patch the root, and move a property only to the end of its object.
+ * @throws HalleyError ANSWER_INVALID, possibly after some of the operations
+ */
+export function applyPatch(json: unknown, patch: unknown): void {
+  check(Array.isArray(patch))
+  for (const operation of patch) {
+    const { op, path, from, value } = operation ?? {}
+    check(typeof path === 'string' && path.startsWith('/'))
+    check(
+      op === 'remove' ||
+        (op === 'move' ? from === path : ['add', 'replace'].includes(op) && value !== undefined)
+    )
+    const names = path.split('/').map((name) => name.replaceAll('~1', '/').replaceAll('~0', '~'))
+    const name = names.pop() as string
+    const parent = names.slice(1).reduce(own, json)
+    check(isParent(parent) && name !== '__proto__')
+    const before = op === 'add' ? undefined : own(parent, name)
+    if (Array.isArray(parent)) {
+      check(op !== 'move' && /^(0|[1-9]\d*)$/.test(name) && Number(name) <= parent.length)
+      parent.splice(Number(name), op === 'add' ? 0 : 1, ...(op === 'remove' ? [] : [value]))
+    } else {
+      if (op === 'move' || op === 'remove') delete parent[name]
+      // An assignment would fail for a name such as `toString` in a program that has frozen its prototypes.
+      if (op !== 'remove')
+        Object.defineProperty(parent, name, { ...ORDINARY, value: op === 'move' ? before : value })
+    }
+  }
+}
+
+const ORDINARY = { writable: true, enumerable: true, configurable: true }
+
+function own(parent: unknown, name: string): unknown {
+  check(isParent(parent) && Object.hasOwn(parent, name))
+  return parent[name]
+}
+
+function isParent(json: unknown): json is Parent {
+  return typeof json === 'object' && json !== null
+}
+
+function check(fits: boolean): asserts fits {
+  if (!fits) throw invalidAnswer('its patch does not fit the last state')
+}

@@ -1,0 +1,103 @@
+// The user of a client: an Ed25519 key, which signs each request. packages/dht/request-path/src/request/proofs.ts describes the proofs, and checks
+// them.
+import { wallMs } from '@halley/clock'
+import { HalleyError } from './errors.ts'
+import { toBase64Url } from './values.ts'
+
+/** The signed parts of a request, besides its terms. */
+export interface Signed {
+  readonly op: 'get' | 'put' | 'delete'
+  readonly key: string
+  /** As JSON; undefined if there is none. */
+  readonly value?: unknown
+  readonly code?: string | undefined
+  readonly signature?: string | undefined
+  readonly payload?: unknown
+  readonly context?: string | undefined
+  readonly ifMatch?: string | readonly string[] | undefined
+  readonly ifNoneMatch?: string | readonly string[] | undefined
+  readonly pin?: string | undefined
+  readonly update?: boolean | undefined
+  /** How the write treats existing versions. Default: as for a put. */
+  readonly over?: 'set' | 'deploy' | 'rehearse' | undefined
+}
+
+/** Claims that are signed as they are given: the cluster, and terms that nodes complete. */
+export interface Terms {
+  readonly aud?: readonly string[] | undefined
+  readonly ttl?: number | string | undefined
+  readonly n?: number | undefined
+  readonly r?: number | undefined
+  readonly w?: number | undefined
+}
+
+export interface User {
+  /** The public key, as handlers see it in `caller.user`. */
+  readonly id: string
+  /** The private key: whoever has it is the user. Store it, and pass it to `createUser` the next time. */
+  readonly secret: string
+}
+
+/** What a user signs with (keys.ts). */
+export interface Signer {
+  /** SHA-256. */
+  hash(data: Uint8Array<ArrayBuffer>): Promise<Uint8Array>
+  sign(data: Uint8Array<ArrayBuffer>): Promise<Uint8Array>
+}
+
+export const signers = new WeakMap<User, Signer>()
+
+function signerOf(user: User): Signer {
+  const signer = signers.get(user)
+  if (signer === undefined) throw new HalleyError('SECRET_INVALID', 'a user has to come from `createUser`')
+  return signer
+}
+
+/** Signs the request, and returns the proof (a JWT). */
+export async function prove(user: User, signed: Signed, terms: Terms = {}): Promise<string> {
+  const req = hexOf(await signerOf(user).hash(bytesOf(textOf(signed))))
+  const claims = { sub: user.id, iat: Math.floor(wallMs() / 1_000), jti: newId(), req, ...terms }
+  // Nodes of earlier versions accept no other header.
+  const text = ['{"alg":"EdDSA"}', JSON.stringify(claims)].map((json) => toBase64Url(bytesOf(json))).join('.')
+  return `${text}.${await signText(user, text)}`
+}
+
+/** The user's signature, in base64url. */
+export async function signText(user: User, text: string): Promise<string> {
+  return toBase64Url(await signerOf(user).sign(bytesOf(text)))
+}
+
+/** 96 random bits. */
+export function newId(): string {
+  return toBase64Url(crypto.getRandomValues(new Uint8Array(12)))
+}
+
+export function hexOf(bytes: Uint8Array): string {
+  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('')
+}
+
+function textOf({
+  op,
+  key,
+  value,
+  code,
+  signature,
+  payload,
+  context,
+  pin,
+  update,
+  over,
+  ...conditions
+}: Signed): string {
+  const contextsOf = (match: Signed['ifMatch']) =>
+    typeof match === 'string' && match !== '*' ? [match] : match
+  return JSON.stringify([
+    ...[op, String(key), value === undefined ? value : [value], code, signature],
+    ...[payload === undefined ? payload : [payload], context],
+    ...[contextsOf(conditions.ifMatch), contextsOf(conditions.ifNoneMatch), pin, update || undefined, over]
+  ])
+}
+
+export function bytesOf(text: string): Uint8Array<ArrayBuffer> {
+  return new TextEncoder().encode(text)
+}

@@ -1,0 +1,36 @@
+// The client writes and reads values as nodes do. Signatures count on it.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { fromJson as read, toJson as write } from '@halley/model'
+import fc from 'fast-check'
+import { values } from '../../../dht/model/test/arbitraries.ts'
+import { fromJson, toJson } from '../src/values.ts'
+
+test('values have the same JSON at clients and nodes', () => {
+  fc.assert(
+    fc.property(values, (value) => {
+      const text = JSON.stringify(toJson(value, 'the value'))
+      assert.equal(text, JSON.stringify(write(value)))
+      assert.deepEqual(fromJson(JSON.parse(text)), read(JSON.parse(text)))
+    }),
+    { seed: 1, numRuns: 2_000 }
+  )
+})
+
+test('what cannot be stored is named', () => {
+  const loop: unknown[] = []
+  loop.push(loop)
+  const cyclic = new Map<number, unknown>()
+  cyclic.set(1, cyclic)
+  for (const [value, message] of [
+    [{ a: [1, { due: new Date(Number.NaN) }] }, /^the value\.a\[1\]\.due is an invalid Date; allowed are/],
+    [new Map([[1, /a/]]), /^the value\.values\(\)\[0\] is an instance of RegExp/],
+    [() => 1, /^the value is function/],
+    [[undefined], /^the value\[0\] is undefined/],
+    ['\ud800', /^the value is text with half of a surrogate pair/],
+    [cyclic, /^the value\.values\(\)\[0\]… is nested too deeply, or contains itself/],
+    [loop, /is nested too deeply, or contains itself/]
+  ] as const)
+    assert.throws(() => toJson(value, 'the value'), { code: 'VALUE_INVALID', message })
+  assert.deepEqual(toJson({ a: undefined, b: Object.create(null) }, 'the value'), { b: {} })
+})

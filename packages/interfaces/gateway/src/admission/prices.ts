@@ -1,0 +1,65 @@
+// What the request of a visitor costs, in milliseconds of CPU. Like the price of a handler (dht/objects/src/budgets/price.ts) it is computed from
+// counts, because a clock would also show pauses of the garbage collector and other programs on the machine.
+import { priceOfWork, type Usage } from '@halley/model'
+import { HalleyError } from 'halley'
+import type { Call } from '../call.ts'
+import { JsonText } from '../json-text.ts'
+
+const REQUEST_MS = 0.15
+const BYTE_MS = 0.000_02
+
+/** A value is parsed, checked, encoded, and decoded for the sandbox. Objects whose property names all differ take this long; numbers a tenth. */
+const VALUE_IN_MS = 0.004
+const VALUE_OUT_MS = 0.002
+
+/** An entry of an owned key has seven values and a signature, whose check takes 0.15 ms. */
+const ENTRY_VALUE_MS = 0.025
+
+/** A failure does not show how large the owned key is that was read, nor how long a handler ran at another node. */
+const FAILURE_MS = 10
+/** That of a long run shows its steps, but not the instructions among them. */
+const FAILED_STEP_MS = 8e-6
+const EXCEEDED_LIMIT = /^(?:STEPS|WALL_CLOCK)_EXCEEDED$/
+const REFUSED_ENTRY = /^(?:SIGNATURE_INVALID|NOT_A_WRITER|REFUSED|RECORD_FULL|SUPERSEDED)$/
+
+/** Failures that the request itself has caused, not the node or the application. */
+const WRONG_REQUEST = /_INVALID$|_UNKNOWN$|_TOO_LARGE$|^NOT_A_WRITER$/
+
+/** @param values in its body and query */
+export function priceOfInput({ about, body, query }: Call, values: number): number {
+  const bytes = (body?.text.length ?? 0) + query.length
+  return REQUEST_MS + bytes * BYTE_MS + values * (about.isForOwnedKeys ? ENTRY_VALUE_MS : VALUE_IN_MS)
+}
+
+/** Of decoding a result, and writing it as JSON. */
+export function priceOfOutput(json: unknown): number {
+  if (typeof json === 'string') return VALUE_OUT_MS + json.length * BYTE_MS
+  if (typeof json !== 'object' || json === null) return VALUE_OUT_MS
+  if (json instanceof JsonText) return json.values * VALUE_OUT_MS + json.text.length * BYTE_MS
+  let price = VALUE_OUT_MS
+  for (const part of Array.isArray(json) ? json : Object.values(json)) price += priceOfOutput(part)
+  return price
+}
+
+/** The least that the handler of an answer has cost. `steps` is rounded up to a power of two. */
+export function priceOfUsage({ usage }: { readonly usage?: Usage }): number {
+  return usage === undefined ? 0 : priceOfWork(usage)
+}
+
+export function priceOfFailure({ about }: Call, error: unknown): number {
+  const steps = error instanceof HalleyError ? error.details.steps : undefined
+  if (typeof steps === 'number') return steps * FAILED_STEP_MS
+  return (about.isForOwnedKeys ? REFUSED_ENTRY : EXCEEDED_LIMIT).test(ownCodeOf(error)) ? FAILURE_MS : 0
+}
+
+export function isWrongRequest(error: unknown): boolean {
+  // The sandbox checks these in front of the method, so they look as if the method had thrown them.
+  if (error instanceof HalleyError && /^(?:ARGUMENTS_INVALID|METHOD_UNKNOWN)$/.test(error.code)) return true
+  return WRONG_REQUEST.test(ownCodeOf(error))
+}
+
+/** Empty for an error that a method has thrown, which can have any code. */
+function ownCodeOf(error: unknown): string {
+  if (error instanceof HalleyError && error.details.method !== undefined) return ''
+  return error instanceof Error && 'code' in error ? String(error.code) : ''
+}

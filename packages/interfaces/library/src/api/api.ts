@@ -1,0 +1,524 @@
+// The library's public API: the interface of a node, and what it reports about itself. requests.ts has the types of requests.
+
+import type { Storable } from '@halley/aso'
+import type { AnyClass, AnyQueries, Remote, RemoteQueries } from '@halley/aso/remote'
+import type { RoomHandle } from '@halley/aso/room'
+import type { AnyWorkflow, Run, Workflow } from '@halley/aso/run'
+import type {
+  Activity,
+  CallOptions,
+  Classes,
+  NodeRoomOptions,
+  Ownership,
+  QueryOptions,
+  Releases,
+  RunOptions
+} from '@halley/classes'
+import type {
+  Change,
+  DeleteOptions,
+  DeployOptions,
+  ExportedRows,
+  ExportedSend,
+  ExportedVersion,
+  ExportPage,
+  GetOptions,
+  GetResult,
+  Inspection,
+  ListedRows,
+  Logged,
+  ObjectSource,
+  OwnedEntries,
+  PutOptions,
+  RowsOptions,
+  SetOptions,
+  Timing,
+  WatchOptions,
+  WriteResult
+} from '@halley/local-client'
+import type { Coordinate, ObjectLimits, Quorum, Value } from '@halley/model'
+import type { ClusterView, NodeLibp2p, ReachView, ServiceMap } from '@halley/network'
+import type { GroupView, HintsState } from '@halley/request-path'
+import type { Cut, CutOptions } from '../backup/snapshot.ts'
+import type { RepairReport } from '../driver/operator-requests.ts'
+import type { FailedSends } from './failed-sends.ts'
+import type { KeysOptions, KeysPage } from './keys.ts'
+
+export interface StopOptions {
+  /** Leave for good: first hand over all copies and places in groups. In a ring, that is `leave()`. Default: the node's option `leaveOnStop`. */
+  readonly leave?: boolean
+}
+
+/** A running node, and through it the whole network. */
+export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
+  /** libp2p peer id. */
+  readonly id: string
+  /** Multiaddrs at which other nodes reach this one. */
+  addresses(): string[]
+  /** The [libp2p node](../build/libp2p.md) that this node runs on, for your own protocols. It stops with this node. */
+  readonly libp2p: NodeLibp2p<Services>
+  /** The key space of [ordered objects](../build/ordered.md). The methods of the node itself act on the always-writable ones. */
+  readonly ordered: OrderedObjects
+  /** The [logs, failures and calls](../build/debugging.md) of classes, from all nodes. */
+  readonly activity: Activity
+  /** The signed entries of [owned keys](../build/owned.md). */
+  readonly owned: OwnedEntries
+  /** Deploys and manages [classes](../build/classes.md). */
+  readonly classes: Classes
+  /** The deploys of the whole application, and its [page](../build/pages.md). */
+  readonly releases: Releases
+  /**
+   * Verifies a JWT of the [identity provider](../build/sign-in.md), and returns what methods get as `comet.caller.user` and `claims`.
+   * @throws HalleyError JWT_INVALID, JWT_EXPIRED, JWT_KEYS_UNAVAILABLE
+   */
+  identify(jwt: string): Promise<{ readonly user: string; readonly claims?: Value }>
+  /**
+   * An instance of a class, whose methods are called as in `await node.object<Seats>('seats', 'concert').book(12)`. This sends nothing yet.
+   * @param options for each call. An `idempotencyKey` names one call, so use such an object only once
+   */
+  object<T = AnyClass>(name: string, id: string, options?: CallOptions): Remote<T>
+  /** Joins an instance of a class that extends `Room`. The [room](../build/rooms.md) is joined again if its connection is lost. */
+  room<T = AnyClass>(name: string, id: string, options?: NodeRoomOptions<T>): RoomHandle<T>
+  /** The [query functions](../build/indexes.md) of a class, as in `await node.queries<typeof Lot>('lot').endingSoon()`. */
+  queries<Class = AnyQueries>(name: string, options?: QueryOptions): RemoteQueries<Class>
+  /**
+   * A run of a [workflow](../build/workflows.md), as in `await node.workflow<typeof fulfil>('fulfil', 'order-7').start(7)`. This sends nothing yet.
+   * @param options for each call.
+   */
+  workflow<W extends Workflow = AnyWorkflow>(name: string, id: string, options?: RunOptions): Run<W>
+  /**
+   * Stores an object. With `code` it is active: `code` is an ES module whose default export holds its state and
+   * handlers, and `value`, if given, sets properties of the state. Without `code`, `value` is stored as it is.
+   * @throws HalleyError REFUSED (by onPut or onUpdate), PRECONDITION_FAILED, WRITE_QUORUM_UNMET, CODE_INVALID, …
+   */
+  put<_T = Value>(key: string, options: PutOptions): Promise<WriteResult>
+  /** The same for a value of your own type. A Date or a Map anywhere in it is a compile error that names the place. */
+  put<T = Value>(key: string, options: PutOptions<Sent<T>>): Promise<WriteResult>
+  /**
+   * Sets a value, whatever was there before: it replaces all versions without code. If the object has code, its onUpdate decides, as for a
+   * put.
+   * @throws HalleyError REFUSED, also if the object has code but no onUpdate
+   */
+  set<_T = Value>(key: string, value: Value, options?: SetOptions): Promise<WriteResult>
+  /** The same for a value of your own type. */
+  set<T = Value>(key: string, value: Sent<T>, options?: SetOptions): Promise<WriteResult>
+  /**
+   * Gives an object new code and keeps its state, which the new code's onUpgrade(previous) may migrate. If there is no object, it is
+   * created. In a cluster with a secret, any node may deploy. Otherwise only the node that put the code may, unless onUpdate accepts.
+   */
+  deploy(key: string, options: DeployOptions): Promise<WriteResult>
+  /**
+   * Reads an object: its onGet answers, or its state is the answer. An absent object is `found: false`, not an error.
+   * @typeParam T what the application expects, as in `node.get<Todo>('todo')`. It is not checked: other programs may have put something
+   * else
+   */
+  get<T = Value, _P = unknown>(key: string, options?: GetOptions): Promise<GetResult<T>>
+  /** The same with a payload of your own type. */
+  get<T = Value, P = unknown>(key: string, options?: GetOptions<Sent<P>>): Promise<GetResult<T>>
+  // No call resolves to this overload. It exists because `ReturnType` takes the last one, and would otherwise report an unknown value.
+  get<_T = Value, P = unknown>(key: string, options?: GetOptions<Sent<P>>): Promise<GetResult>
+  /**
+   * Yields the current state of an object at once, and then each later one soon after its write. Intermediate states may be skipped, but
+   * never the last one. The loop ends when the node stops, or when `signal` is aborted.
+   * @throws HalleyError KEY_INVALID, …, when the loop begins
+   */
+  watch<T = Value, _P = Value>(key: string, options?: WatchOptions): AsyncGenerator<Change<T>, void, void>
+  /** The same with a payload of your own type. */
+  watch<T = Value, P = Value>(
+    key: string,
+    options?: WatchOptions<Sent<P>>
+  ): AsyncGenerator<Change<T>, void, void>
+  /** Deletes an object; its onDelete may veto. `found: false` if there was no object. */
+  delete<_P = Value>(key: string, options?: DeleteOptions): Promise<WriteResult & { readonly found: boolean }>
+  /** The same with a payload of your own type. */
+  delete<P = Value>(
+    key: string,
+    options?: DeleteOptions<Sent<P>>
+  ): Promise<WriteResult & { readonly found: boolean }>
+  /** The object's versions and replicas; never its state or source. */
+  inspect(key: string): Promise<Inspection>
+  /**
+   * The sources of the object's code, one for each concurrent version; empty if there is no object, or if it has no code.
+   * @throws HalleyError REFUSED unless the object's state says `source: 'public'`
+   */
+  source(key: string): Promise<readonly ObjectSource[]>
+  /**
+   * The log output and failures of the object's handlers at this node: at most the last 256 lines. Other nodes are not asked.
+   * @param after only lines with a higher `seq`
+   */
+  logs(key: string, after?: number): Logged
+  /**
+   * The keys that this node has copies of, in pages. Other nodes are not asked: they may have objects that this one lacks.
+   * @throws HalleyError KEY_INVALID, REQUEST_INVALID
+   */
+  keys(options?: KeysOptions): Promise<KeysPage>
+  /** The nodes responsible for a key, nearest first. */
+  lookup(key: string): Promise<string[]>
+  /**
+   * Repairs the copies of one key. Without a key, starts anti-entropy: everything that this node holds is compared with the other homes.
+   * Both also happen automatically.
+   */
+  repair(key?: string): Promise<RepairReport>
+  /**
+   * The objects of the whole network, a page at a time. Writes continue meanwhile: each object is as it was when its page was read.
+   * @param next the `next` of the page before
+   */
+  export(next?: string): Promise<ExportPage>
+  /** The same for one object. There is no further page. */
+  exportOne(key: string): Promise<ExportPage>
+  /**
+   * A snapshot of this node's database for `saveCopy`, taken when the first bytes are read. A caller that stops early has to call `return`,
+   * as `for…of` does.
+   */
+  copy(): Generator<Uint8Array, void>
+  /**
+   * Reclaims the disk space of deleted objects. The node continues serving meanwhile.
+   * @throws HalleyError COMPACTION_REFUSED, and then nothing has changed
+   */
+  compact(): Promise<Compacted>
+  /**
+   * Stores an object from an export in place of the existing one. No handler runs. A value without an `owner` under the key of an
+   * instance [becomes that instance](../operate/backup.md#initial-data).
+   * @returns no versions if all had expired, and nothing was written
+   * @throws HalleyError PRECONDITION_FAILED with `ifAbsent`, if there is an object
+   */
+  import(key: string, versions: readonly ExportedVersion[], options?: ImportOptions): Promise<WriteResult>
+  peers(): PeerView[]
+  /**
+   * This node's network coordinate, learned from measured round trips. The distance between two coordinates estimates the round trip time
+   * between their nodes (see `distance`). Absent until the first round trip is measured.
+   */
+  coordinates(): Coordinate | undefined
+  status(): Status
+  /** Latency histograms since the start: disk commits, answers of other nodes, and runs of handlers. */
+  timings(): readonly Timing[]
+  /** Whether objects lack copies, and whether another node may be stopped: counted now, together with the other nodes. */
+  health(): Promise<HealthView>
+  /** Whether a load balancer should send requests to this node. With `ordered`, at least half of the groups must serve as well. */
+  readiness(options?: { readonly ordered?: boolean }): Readiness
+  /**
+   * Prepares a stop: from now on `readiness` reports that the node is not ready, but requests are still served. Resolves when load
+   * balancers have had time to notice: after `ms`, or by default after 10 s if `readiness` was called in the last minute, and otherwise at
+   * once.
+   */
+  drain(ms?: number): Promise<void>
+  /** The ring as this node sees it; absent if keys are placed in the overlay. */
+  ring(): RingView | undefined
+  /**
+   * Hinted handoff: the homes for which this node keeps copies until they return. At most 100 are listed, those with the most copies first.
+   */
+  hints(): HintsView
+  /**
+   * Leaves the ring permanently. Resolves when other members know it and all copies have reached their new homes, which takes as long as
+   * copying them. The node then only waits to be stopped. With the id of another member: removes that member, which is permanently gone.
+   * @throws HalleyError RING_ABSENT, MEMBER_UNKNOWN, LAST_MEMBER
+   */
+  leave(member?: string): Promise<void>
+  /** Resolves when this node has left the ring permanently, whoever asked for it. */
+  readonly departed: Promise<void>
+  /**
+   * Stops the node. Everything acknowledged stays on the disk. On an open network, a node that may not come back first
+   * [hands over](../operate/open-network.md#leaving) what it holds. Idempotent: the first call decides.
+   * @throws HalleyError HANDOVER_INCOMPLETE if it was to leave for good. The node has stopped nevertheless.
+   */
+  stop(options?: StopOptions): Promise<void>
+}
+
+/** The methods that both key spaces have. */
+export type ObjectStore = Pick<
+  HalleyNode,
+  | 'put'
+  | 'set'
+  | 'deploy'
+  | 'get'
+  | 'watch'
+  | 'delete'
+  | 'inspect'
+  | 'source'
+  | 'logs'
+  | 'keys'
+  | 'lookup'
+  | 'export'
+  | 'exportOne'
+  | 'import'
+>
+
+/**
+ * Objects whose events have one order, and whose requests take effect exactly once. `keys` lists those of the whole cluster, and `lookup`
+ * names the members of the key's group, its leader first. Any method may throw NO_MAJORITY.
+ */
+export interface OrderedObjects extends ObjectStore {
+  /** The ordered objects as of one moment, a page at a time. With `classes`, only their instances and Halley's own objects. */
+  export(next?: string, options?: { readonly classes?: readonly string[] }): Promise<ExportPage>
+  /**
+   * A page of an object's rows. No handler runs.
+   * @throws HalleyError NOT_FOUND
+   */
+  rows(key: string, options?: RowsOptions): Promise<ListedRows>
+  /** An object with many rows takes several pages. */
+  exportOne(key: string, options?: ExportOneOptions): Promise<ExportPage>
+  /**
+   * Takes each entry of an export, in order: `import(entry.key, entry.versions, entry)`. The object is replaced with its last entry.
+   * Revisions are first [raised](../operate/backup.md#revisions) above those of any source. `keepRevisions` skips that, for an export of this cluster.
+   * @returns with a `flaw` if they could not be raised
+   * @throws HalleyError CONFLICT if an earlier part of its rows is missing
+   */
+  import(
+    key: string,
+    versions: readonly ExportedVersion[],
+    options?: ImportOptions & { readonly keepRevisions?: boolean } & ExportedRows
+  ): Promise<WriteResult>
+  /**
+   * Takes the `sends` of an export, in order and after all its objects. Hold a `cut` with `isImport` for the whole import: timers then
+   * wait, and a send that is imported twice is recognised.
+   */
+  importSends(sends: readonly ExportedSend[], options?: Pick<ImportOptions, 'dryRun'>): Promise<void>
+  /**
+   * Begins, renews or ends a consistent snapshot: the ordered objects as of now stay in the databases, where `readCopies` finds them.
+   * `export` takes its own.
+   */
+  cut(options: CutOptions): Promise<Cut>
+  /** Gives up the sends of an object that wait. Its onAnswer gets the error SEND_CANCELLED. @returns how many */
+  cancel(key: string, options?: CancelOptions): Promise<number>
+  /** The messages and webhooks that have failed for good in the last seven days. */
+  readonly failed: FailedSends
+  /** The state of the groups, as their members report it now. There are none until the cluster's first ordered request. */
+  groups(): Promise<readonly GroupView[]>
+  /**
+   * Makes each group without a majority continue from its longest log that can be found. Writes that only the missing members had are lost.
+   * If no node knows of any groups, this one creates them. With `dryRun` it only says what it would do.
+   */
+  recover(options?: { readonly dryRun?: boolean }): Promise<Recovery>
+}
+
+export type ImportOptions = Ownership & {
+  /** Only if there is no object. */
+  readonly ifAbsent?: boolean
+  /** Only checks the input, and stores nothing. */
+  readonly dryRun?: boolean
+}
+
+export interface CancelOptions {
+  /** Only the send with this id. */
+  readonly id?: string | undefined
+  /** Also messages without an answer. They may have taken effect, or may still. */
+  readonly force?: boolean | undefined
+}
+
+export interface ExportOneOptions {
+  /** The `next` of the page before. */
+  readonly next?: string | undefined
+  /** Default: true. */
+  readonly withRows?: boolean | undefined
+}
+
+/** See `halley recover`. */
+export interface Recovery {
+  /** There were no groups, and this node has created them. */
+  readonly founded: boolean
+  /** The groups that had no majority, in their state before the recovery. One without a `survivor` begins empty. */
+  readonly groups: readonly GroupView[]
+}
+
+/**
+ * A value to send, of the application's own type. TypeScript does not accept an interface as a `Value`, because other code could add
+ * properties to it. The overloads that take a `Value` serve functions that know nothing more specific about their argument. All overloads
+ * of a method have the same number of type parameters; only then does the compiler infer the argument types of a test double's functions.
+ */
+type Sent<T> = (Storable<T> & {}) | null
+
+export interface PeerView {
+  readonly id: string
+  readonly addresses: readonly string[]
+  readonly connected: boolean
+  /** The connection goes through another node, because neither of the two can dial the other. */
+  readonly relayed?: true
+  /** The peer stores nothing: it is a [visitor](../operate/open-network.md#visitors), is on probation, or is leaving. */
+  readonly visitor?: true
+  /** As measured on the connection. */
+  readonly rttMs?: number
+  /** Estimated from the coordinates of both nodes; absent if they are not known. */
+  readonly estimatedRttMs?: number
+  /** The peer's version of Halley. Absent if it has not been connected yet. */
+  readonly version?: string
+}
+
+export interface Status {
+  readonly id: string
+  readonly addresses: readonly string[]
+  readonly placement: 'xor' | 'ring'
+  /** Why the node [stores nothing](../operate/open-network.md#visitors) at the moment. Absent if it is a home. */
+  readonly role?: 'visitor' | 'probation' | 'leaving'
+  /** The cluster of the node, and whether the node fits into it. */
+  readonly cluster?: ClusterView
+  /** The names of the cluster that [users](../build/client.md#users) sign requests for. Absent if it has no id yet. */
+  readonly audience?: readonly string[]
+  /** Whether other nodes can dial this one, and what it relays for nodes that cannot be dialled. */
+  readonly reach?: ReachView
+  readonly quorum: Quorum
+  /** The limits of objects with code at this node. */
+  readonly limits?: ObjectLimits
+  /** Those of deployed code. Absent if strangers can join the cluster: deployed code then has `limits`. */
+  readonly deployedLimits?: ObjectLimits
+  /** The versions of Halley that this node and its peers run. */
+  readonly programs: ProgramsView
+  /** How many nodes are connected. */
+  readonly peers: number
+  /** Absent until a round trip is measured. */
+  readonly coordinates?: Coordinate
+  /** How far this machine's clock is ahead of most nodes' clocks; negative if it is behind. Absent if less than a minute. */
+  readonly clockAheadMs?: number
+  /** Current warnings for the operator, a sentence each, such as a disk that refuses writes. */
+  readonly warnings: readonly string[]
+  /** The result of the last count. Absent if there has been none yet. */
+  readonly copies?: CopiesView
+  /** Absent if the database is in memory. */
+  readonly disk?: DiskView
+  /** How many copies of always-writable objects this node stores, including those of deleted ones. */
+  readonly records: number
+  readonly uptimeMs: number
+  /** Requests and operations in progress, and hints: copies that this node keeps for nodes that are down. */
+  readonly load: Readonly<Record<string, number>>
+  /** The current use of budgets and storage. */
+  readonly budgets: BudgetsView
+  /** The groups of ordered objects. Absent if this node knows of none. */
+  readonly groups?: GroupsView
+  /** The messages and webhooks that wait in the groups which this node leads, and the age of the oldest. */
+  readonly outbox?: {
+    readonly sends: number
+    readonly oldestMs: number
+    /** Those that are kept because they have failed, by their kind. */
+    readonly failed?: Readonly<Record<'webhook' | 'message' | 'answer', number>>
+  }
+  /** Counted since the start. */
+  readonly counters: Readonly<Record<string, number>>
+}
+
+/** How many groups are in each state. */
+export type GroupCounts = Readonly<Record<GroupView['state'], number>>
+
+export interface GroupsView {
+  /** Of all groups. The node asks their members when a node has come or gone, and every few seconds while a group does not serve. */
+  readonly states: GroupCounts
+  /** The groups for which this node has data but hears from no leader. */
+  readonly leaderless: number
+  /** The groups that this node leads which have fewer than N current members. */
+  readonly short: number
+  /** For how long the earliest timer or end of a lifetime has been due in them. */
+  readonly lateMs: number
+  /** The part of `budgets.storedBytes` that ordered objects and their rows take. */
+  readonly storedBytes: number
+  /** What the answers that are kept for retries take, in addition to that. Nodes of earlier versions do not report it. */
+  readonly receiptBytes?: number
+}
+
+/** How many copies always-writable objects have. With up to 64 nodes, all objects are counted; otherwise only those of which this node has a copy. */
+export interface CopiesView {
+  /** Includes objects that were deleted in the last few days. */
+  readonly objects: number
+  /** How many objects lack one copy, how many two, and so on. */
+  readonly short: readonly number[]
+  /** The share of the keys that could not be counted, from 0 to 1, because nodes did not answer. */
+  readonly unknown: number
+  /** Estimated time until no copy is missing, at the repair rate of the last minute. Absent if there is no repair, or it cannot finish. */
+  readonly repairedInMs?: number
+  /** Other nodes that refuse writes, and so get no copies. Absent if there are none. */
+  readonly refusing?: readonly RefusingNode[]
+}
+
+export interface RefusingNode {
+  readonly node: string
+  /** Such as `its disk is full`. */
+  readonly cause: string
+}
+
+/** The size of the database after a compaction, and by how much it has shrunk. */
+export interface Compacted {
+  readonly databaseBytes: number
+  readonly freedBytes: number
+}
+
+export interface DiskView {
+  readonly databaseBytes: number
+  /** Bytes that this node may still use on the disk of its data folder. */
+  readonly freeBytes: number
+}
+
+/** See `halley health`. */
+export interface HealthView {
+  /** `12 objects have one copy less than they should; repaired in about 40 s` */
+  readonly summary: string
+  readonly copies: CopiesView
+  /** The groups of ordered objects. Absent if the cluster has none. */
+  readonly groups?: readonly GroupView[]
+  /** Why no further node may be stopped now, a sentence each. Empty: one may. */
+  readonly beforeStop: readonly string[]
+  /** As in the status. */
+  readonly warnings: readonly string[]
+}
+
+export interface Readiness {
+  readonly ready: boolean
+  /** Why not, a sentence each. */
+  readonly reasons: readonly string[]
+}
+
+/** Which versions of Halley the nodes run, and which protocol levels (forms) they understand: see docs/internals/wire.md. */
+export interface ProgramsView {
+  readonly version: string
+  readonly forms: number
+  /** The latest form that this node and the others read. Later ones are not used. */
+  readonly readByAll: number
+  /** How many other members (docs/operate/versions.md) run each version. Without a version: they have never been connected. */
+  readonly others: readonly { readonly version?: string; readonly forms?: number; readonly nodes: number }[]
+}
+
+/** The use of budgets and storage at a node: see docs/operate/operating.md. */
+export interface BudgetsView {
+  /** Objects, and owners, whose handlers are refused now. */
+  readonly objectsOverBudget: number
+  readonly ownersOverBudget: number
+  /** The used part of the node's CPU share for handlers: 0 to 1, or more if it is overdrawn. */
+  readonly shareUsed: number
+  /** Bytes that objects of both kinds take here. Each kind has the storage limit to itself; `storageUsed` is the larger fraction of it. */
+  readonly storedBytes: number
+  readonly storageUsed: number
+  /** Owners whose objects have no room left. */
+  readonly ownersFull: number
+}
+
+/** See `halley hints`. */
+export type HintsView = HintsState
+
+/** See `halley ring`. */
+export interface RingView {
+  readonly partitions: number
+  /** The N for which the members' `homes` are counted: this node's N. */
+  readonly copies: number
+  /** Equal at nodes that have the same member records. */
+  readonly digest: string
+  /** Rounds of gossip since the start. */
+  readonly gossipRounds: number
+  /** The phase of this node's departure, if it is leaving. */
+  readonly leaving?: 'storing' | 'telling' | 'moving' | 'gone'
+  /** In the phase `moving`: the copies and hints that are still here. */
+  readonly copiesLeft?: number
+  /** In the order of their ids, including members that have left. */
+  readonly members: readonly MemberView[]
+}
+
+export interface MemberView {
+  readonly id: string
+  readonly status: 'joined' | 'left'
+  readonly weight: number
+  readonly zone?: string
+  readonly addresses: readonly string[]
+  readonly self: boolean
+  /** Whether this node considers the member up. */
+  readonly up: boolean
+  /** The member's version of Halley when it was last connected. Absent if it never was. */
+  readonly version?: string
+  /** Partitions of which it is the first node, and of which it is one of the first N. */
+  readonly first: number
+  readonly homes: number
+}

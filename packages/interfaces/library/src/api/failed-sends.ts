@@ -1,0 +1,177 @@
+// `node.ordered.failed`: lists, resends and discards the messages and webhooks that have failed for good. Each group keeps those of its
+// objects (ordered/order/src/outbox/dead-letters.ts).
+
+import { checked, HalleyError } from '@halley/local-client'
+import { orderedKey, parseKey, type SendError, type SendSummary } from '@halley/model'
+import { type DeadLettersPage, groupOf, PAGE_SENDS } from '@halley/request-path'
+import type { Ask } from '../backup/ask.ts'
+import { exportedSend, isSendId } from '../backup/outbox.ts'
+
+interface Selection {
+  /** Only those of this sender. */
+  readonly key?: string | undefined
+  /** Only the one with this id. */
+  readonly id?: string | undefined
+  /** Only those to this destination or receiver. */
+  readonly to?: string | undefined
+}
+
+export interface FailedListing extends Selection {
+  /** The `next` of the page before. */
+  readonly next?: string | undefined
+}
+
+export interface FailedFilter extends Selection {
+  /** Is needed if nothing else is given. */
+  readonly all?: boolean | undefined
+}
+
+export interface ResendOptions extends FailedFilter {
+  /** Also messages. Their senders may have made up for the failure, as with a refund. */
+  readonly force?: boolean | undefined
+  /** Webhooks get a new Idempotency-Key, for a destination that repeats its error for the old one. It cannot recognise a duplicate then. */
+  readonly newId?: boolean | undefined
+}
+
+/** With `isAnswered`, it is the sender's onAnswer that has failed. */
+export interface FailedSend extends SendSummary {
+  /** The key of the sender. */
+  readonly from: string
+  readonly failedAt: number
+  readonly error: SendError
+  /** Only if the listing names an id: what was sent, as in an export. */
+  readonly args?: unknown
+  readonly options?: unknown
+}
+
+export interface FailedPage {
+  readonly sends: readonly FailedSend[]
+  /** Present if more may follow. */
+  readonly next?: string
+}
+
+export interface Resent {
+  readonly resent: number
+  /** Messages that were left, because `force` was not given. */
+  readonly needForce: number
+  /** Others that were left, as when onAnswer has yet to take their failure. */
+  readonly skipped: number
+}
+
+export interface FailedSends {
+  list(listing?: FailedListing): Promise<FailedPage>
+  /** Puts them back into their outboxes. The sender's onAnswer learns of a success, but not of a second failure. */
+  resend(options: ResendOptions): Promise<Resent>
+  /** @returns how many */
+  discard(filter: FailedFilter): Promise<number>
+}
+
+type Letter = DeadLettersPage['letters'][number]
+
+/** A page ends as soon as it has this many. */
+const LISTED = 500
+
+export function failedSends(ask: Ask, groupCount: () => Promise<number>): FailedSends {
+  const pageOf = (group: number, afterSerial: string | undefined, withContent = false) =>
+    ask({ kind: 'dead', group, afterSerial, withContent })
+
+  /** The letters that match, a page of a group at a time. `all` has the others, too. */
+  async function* pages({ key, id, to, next }: FailedListing) {
+    const isValid =
+      [key, to].every((text) => text === undefined || typeof text === 'string') &&
+      (id === undefined || isSendId(id))
+    if (!isValid) throw invalid('"key" is the key of a sender, "id" the id of a send, and "to" a name')
+    const sender = key === undefined ? undefined : orderedKey(checked(() => parseKey(key)))
+    const [, first, cursor] = /^(\d{1,2})(?:-([0-9a-f]{14}))?$/.exec(next ?? '0') ?? []
+    if (first === undefined) throw invalid('"next" is that of the page before')
+    const groups = await groupCount()
+    for (let [group, after] = [Number(first), cursor as string | undefined]; group < groups; ) {
+      const isWanted = sender === undefined || groupOf(sender, groups) === group
+      const page: DeadLettersPage = isWanted ? await pageOf(group, after) : { letters: [] }
+      const letters = page.letters.filter(
+        ({ id: own, envelope }) =>
+          (key ?? envelope.from) === envelope.from &&
+          (to ?? envelope.to) === envelope.to &&
+          (id ?? own) === own
+      )
+      const following = page.next === undefined ? `${group + 1}` : `${group}-${page.next}`
+      yield { group, letters, following }
+      if (page.next === undefined) group++
+      after = page.next
+    }
+  }
+
+  async function withContent(group: number, letter: Letter): Promise<FailedSend> {
+    const before = (BigInt(`0x${letter.serial}`) - 1n).toString(16).padStart(letter.serial.length, '0')
+    const [found] = (await pageOf(group, before, true)).letters
+    if (found?.serial !== letter.serial) return summaryOf(letter)
+    const { args, options } = exportedSend(found)
+    return { ...summaryOf(letter), ...(args !== undefined && { args }), options }
+  }
+
+  /** Finds all before any is touched, so that one which fails again meanwhile is not resent twice. */
+  async function selected({ key, id, to, all = false }: FailedFilter): Promise<Map<number, Letter[]>> {
+    if (typeof all !== 'boolean' || (!all && [key, id, to].every((part) => part === undefined)))
+      throw invalid('name a "key", an "id" or "to", or say "all": true')
+    const byGroup = new Map<number, Letter[]>()
+    for await (const { group, letters } of pages({ key, id, to }))
+      byGroup.set(group, [...(byGroup.get(group) ?? []), ...letters])
+    return byGroup
+  }
+
+  async function change(letters: Letter[], askFor: (serials: string[]) => Promise<{ count: number }>) {
+    let count = 0
+    for (let at = 0; at < letters.length; at += PAGE_SENDS) {
+      const serials = letters.slice(at, at + PAGE_SENDS).map(({ serial }) => serial)
+      count += (await askFor(serials)).count
+    }
+    return count
+  }
+
+  return {
+    async list(listing = {}) {
+      const sends: FailedSend[] = []
+      for await (const { group, letters, following } of pages(listing)) {
+        for (const letter of letters)
+          sends.push(listing.id === undefined ? summaryOf(letter) : await withContent(group, letter))
+        if (sends.length >= LISTED) return { sends, next: following }
+      }
+      return { sends }
+    },
+
+    async resend({ force = false, newId = false, ...filter }) {
+      if (typeof force !== 'boolean' || typeof newId !== 'boolean')
+        throw invalid('"force" and "newId" are true or false')
+      const total = { resent: 0, needForce: 0, skipped: 0 }
+      for (const [group, found] of await selected(filter)) {
+        const letters = found.filter(
+          ({ envelope }) => force || envelope.kind === 'webhook' || envelope.isAnswered
+        )
+        const resent = await change(letters, (serials) =>
+          ask({ kind: 'revive', group, serials, withNewIds: newId })
+        )
+        total.resent += resent
+        total.needForce += found.length - letters.length
+        total.skipped += letters.length - resent
+      }
+      return total
+    },
+
+    async discard(filter) {
+      let count = 0
+      for (const [group, letters] of await selected(filter))
+        count += await change(letters, (serials) => ask({ kind: 'discard', group, serials }))
+      return count
+    }
+  }
+}
+
+function summaryOf({ id, envelope, failedAt }: Letter): FailedSend {
+  const { kind, from, to, method, sentAt, attempts, isAnswered } = envelope
+  const error = envelope.error as SendError
+  return { id, kind, from, to, method, sentAt, failedAt, attempts, isAnswered, error }
+}
+
+function invalid(message: string): HalleyError {
+  return new HalleyError('REQUEST_INVALID', message)
+}

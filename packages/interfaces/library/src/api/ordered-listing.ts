@@ -1,0 +1,213 @@
+import type { Scan } from '@halley/classes'
+import { wallMs } from '@halley/clock'
+import { checked, type ExportedObject, type ExportPage, exported, HalleyError } from '@halley/local-client'
+import { type Key, keyBytes, ModelError, orderedKey, parseKey, RESERVED_PREFIX } from '@halley/model'
+import { groupOf, type Listed, type Listing, type Page } from '@halley/request-path'
+import { type Ask, askEachGroup } from '../backup/ask.ts'
+import { BAD_CURSOR } from '../backup/ordered.ts'
+import { exportRows, isRowsCursor, type RowsCursor } from '../backup/rows.ts'
+import type { ExportOneOptions } from './api.ts'
+import type { KeysPage } from './keys.ts'
+import { checkKeysOptions, type KeysOptions } from './keys-options.ts'
+
+/** Objects on a page of an export, and the bytes of their rows after which it ends. */
+const EXPORTED_OBJECTS = 1_000
+const EXPORTED_ROW_BYTES = 2 * 1024 * 1024
+
+export class OrderedListing {
+  readonly #ask: Ask
+  readonly #groupCount: () => Promise<number>
+
+  constructor(ask: Ask, groupCount: () => Promise<number>) {
+    this.#ask = ask
+    this.#groupCount = groupCount
+  }
+
+  #list(group: number, listing: Listing): Promise<Page> {
+    return this.#ask({ kind: 'list', group, ...listing })
+  }
+
+  async keys(options: KeysOptions = {}): Promise<KeysPage> {
+    const { prefix, after, limit } = checked(() => checkKeysOptions(options))
+    const length = await this.#groupCount()
+    // Hashing spreads the keys of a page over the groups, so each needs to list little more than its share.
+    const listing = {
+      prefix,
+      after,
+      limit: Math.min(limit, 16 + Math.ceil((2 * limit) / length)),
+      withRecords: false
+    }
+    const answers = await askEachGroup(length, (group) =>
+      options.partial ? unlessRefused(this.#list(group, listing)) : this.#list(group, listing)
+    )
+    const pages = answers.filter((page) => page !== undefined)
+    const silent = answers.flatMap((page, group) => (page === undefined ? `group ${group}` : []))
+    const objects = pages.flatMap((page) => page.objects).sort((a, b) => byBytes(a.key, b.key))
+    // The merged page ends at the earliest key at which any group's page was cut, because that group may have more keys right after it.
+    const pageEnds = [
+      ...pages.flatMap(({ next }) => next ?? []),
+      ...(objects.length > limit ? [objects[limit - 1]?.key as string] : [])
+    ]
+    const [next] = pageEnds.sort(byBytes)
+    const isCovered = (key: string): boolean => next === undefined || byBytes(key, next) <= 0
+    return {
+      keys: objects
+        .filter(({ key }) => isCovered(key) && !key.startsWith(RESERVED_PREFIX))
+        .map(({ key, revision, stateBytes, codeHash, writtenAt }) => {
+          return {
+            key,
+            versions: 1,
+            revision,
+            stateBytes,
+            ...(codeHash === undefined ? {} : { codeHash }),
+            writtenAt
+          }
+        }),
+      unread: pages.flatMap(({ unread }) => unread).filter(isCovered),
+      ...(silent.length > 0 && { silent }),
+      ...(next === undefined ? {} : { next })
+    }
+  }
+
+  /** One page of all groups, one after another. Its `next` is a cursor. */
+  async #scanGroups(
+    cursor: string | undefined,
+    wanted: Pick<Listing, 'prefix' | 'withRecords' | 'cut'>
+  ): Promise<Page> {
+    const { group, after } = checked(() => readCursor(cursor))
+    const groupTotal = await this.#groupCount()
+    if (groupTotal === 0 && cursor === undefined) return { objects: [], unread: [] }
+    if (group >= groupTotal) throw new HalleyError('REQUEST_INVALID', BAD_CURSOR)
+    const page = await this.#list(group, { ...wanted, after, limit: EXPORTED_OBJECTS })
+    const next = page.next === undefined ? { group: group + 1, after: '' } : { group, after: page.next }
+    return {
+      ...page,
+      next: next.group < groupTotal ? cursorOf(next) : undefined
+    }
+  }
+
+  /** An object with rows may take several pages. The cursor then names it, and says how far its rows have got. */
+  async exportPage(cursor: string | undefined, cut: string | undefined, prefix: string): Promise<ExportPage> {
+    const { group, after, rows: from } = checked(() => readCursor(cursor))
+    if (from !== undefined) {
+      const { next, page } = await this.#rowsOf(after, from, cut)
+      return { ...page, next: cursorOf({ group, after, rows: next }) }
+    }
+    const listed = await this.#scanGroups(cursor, { prefix, withRecords: true, cut })
+    const [objects, unread]: [ExportedObject[], string[]] = [[], []]
+    let bytes = 0
+    for (const object of listed.objects) {
+      const { key } = object
+      const found = object.hasRows
+        ? await this.#rowsOf(key, undefined, cut)
+        : { page: pageWith(object), bytes: 0, next: undefined }
+      objects.push(...found.page.objects)
+      unread.push(...found.page.unread)
+      bytes += found.bytes
+      if (found.next === undefined && bytes < EXPORTED_ROW_BYTES) continue
+      unread.push(...listed.unread.filter((other) => byBytes(other, key) < 0))
+      return { objects, unread, silent: [], next: cursorOf({ group, after: key, rows: found.next }) }
+    }
+    return {
+      objects,
+      unread: [...unread, ...listed.unread],
+      silent: [],
+      ...(listed.next && { next: listed.next })
+    }
+  }
+
+  async #rowsOf(key: string, from?: RowsCursor, cut?: string) {
+    const found = await exportRows(this.#ask, orderedKey(key), key, wallMs(), from, cut)
+    const page: ExportPage = {
+      objects: found?.entries ?? [],
+      unread: found === undefined ? [key] : [],
+      silent: []
+    }
+    return { page, bytes: found?.bytes ?? 0, next: found?.next }
+  }
+
+  async exportOne(
+    fullKey: Key,
+    key: string,
+    { next: cursor, withRows = true }: ExportOneOptions = {}
+  ): Promise<ExportPage> {
+    const { rows: from } = checked(() => readCursor(cursor))
+    const groupTotal = await this.#groupCount()
+    if (groupTotal === 0) return EMPTY_PAGE
+    if (from === undefined) {
+      const listed = await this.#list(groupOf(fullKey, groupTotal), {
+        prefix: key,
+        after: '',
+        limit: 1,
+        withRecords: true
+      })
+      const object = listed.objects.find((one) => one.key === key)
+      if (object === undefined) return { ...EMPTY_PAGE, unread: listed.unread.filter((one) => one === key) }
+      if (!object.hasRows || !withRows) return pageWith(object)
+    }
+    const { next, page } = await this.#rowsOf(key, from)
+    return { ...page, ...(next && { next: cursorOf({ group: 0, after: key, rows: next }) }) }
+  }
+
+  /** One page of the objects with a prefix, for the sweep of a class. */
+  async scan(prefix: string, cursor?: string, withRecords = false): ReturnType<Scan> {
+    const page = await unlessRefused(this.#scanGroups(cursor, { prefix, withRecords }))
+    if (page === undefined) {
+      const { group } = readCursor(cursor)
+      const next =
+        group + 1 < (await this.#groupCount()) ? cursorOf({ group: group + 1, after: '' }) : undefined
+      return { objects: [], silent: [`group ${group}`], next }
+    }
+    const { objects, unread, next } = page
+    const found = objects.map(({ key, codeHash = '', record }) => ({
+      key,
+      codeHashes: [codeHash],
+      ...(record && { codes: record.siblings.flatMap(({ code }) => code?.source ?? []) }),
+      versions: record?.siblings ?? [],
+      timers: record?.siblings[0]?.timers ?? []
+    }))
+    return { objects: [...found, ...unread.map((key) => ({ key, codeHashes: [] }))], silent: [], next }
+  }
+}
+
+/** Undefined if the group lists its objects only for its members, as on an open network. */
+function unlessRefused(page: Promise<Page>): Promise<Page | undefined> {
+  return page.catch((error: HalleyError) => {
+    if (error.code !== 'NOT_A_HOME') throw error
+    return undefined
+  })
+}
+
+const EMPTY_PAGE: ExportPage = { objects: [], unread: [], silent: [] }
+
+function pageWith({ key, record }: Listed): ExportPage {
+  const object = record && exported(key, record, wallMs())
+  return { ...EMPTY_PAGE, objects: object ? [{ ...object, ordered: true }] : [] }
+}
+
+interface Cursor {
+  readonly group: number
+  readonly after: string
+  /** The rows of the object `after` are not finished. */
+  readonly rows?: RowsCursor | undefined
+}
+
+function cursorOf(cursor: Cursor): string {
+  return Buffer.from(JSON.stringify(cursor)).toString('base64url')
+}
+
+function readCursor(text: string | undefined): Cursor {
+  if (text === undefined) return { group: 0, after: '' }
+  try {
+    const { group, after, rows } = JSON.parse(Buffer.from(text, 'base64url').toString())
+    if (Number.isInteger(group) && group >= 0 && (rows === undefined || isRowsCursor(rows)))
+      return { group, after: after === '' && rows === undefined ? '' : parseKey(after), rows }
+  } catch {
+    // Not a cursor: the error below says so.
+  }
+  throw new ModelError('REQUEST_INVALID', BAD_CURSOR)
+}
+
+function byBytes(a: string, b: string): number {
+  return Buffer.compare(keyBytes(a), keyBytes(b))
+}

@@ -1,0 +1,167 @@
+// `node.ordered`: the key space of ordered objects in the library (api.ts). These are linearizable, and are divided among Raft groups.
+// Requests go through the same client as those of always-writable objects.
+import { setTimeout as pause } from 'node:timers/promises'
+import type { Arrivals, ClassParts, Scan } from '@halley/classes'
+import { steadyMs } from '@halley/clock'
+import type { Client, Logged, Logs } from '@halley/local-client'
+import { checked, HalleyError } from '@halley/local-client'
+import {
+  isOwnKey,
+  type Key,
+  ModelError,
+  orderedKey,
+  parseClassName,
+  parseKey,
+  RESERVED_PREFIX
+} from '@halley/model'
+import type { GroupView } from '@halley/request-path'
+import { type AskLeader, askEachGroup, throwingFailures } from '../backup/ask.ts'
+import { importOrdered } from '../backup/import.ts'
+import { exportOrdered } from '../backup/ordered.ts'
+import { importSends, isSendId, readSendLines } from '../backup/outbox.ts'
+import { type RaiseParts, revisionRaiser } from '../backup/revisions.ts'
+import { listRows } from '../backup/rows.ts'
+import { takeCut, withRaisedRevision } from '../backup/snapshot.ts'
+import type { CancelOptions, OrderedObjects, Recovery } from './api.ts'
+import { failedSends } from './failed-sends.ts'
+import { OrderedListing } from './ordered-listing.ts'
+
+export interface OrderedParts {
+  /** Makes a client that maps its keys into the ordered key space with this function. */
+  readonly clientWith: (mark: (key: string) => Key) => Client
+  /** Returns the state of all groups. `order.recover` also forces the recovery of those without a majority. */
+  readonly survey: (type: 'order.survey' | 'order.recover') => Promise<readonly GroupView[]>
+  readonly ask: AskLeader
+  readonly logs: Logs
+  readonly importCatalog: Arrivals['importCatalog']
+  /** Runs each other step of an import, and is told of a recovery. Both may bring outdated instances of classes. */
+  readonly importing?: Arrivals['importing']
+  readonly recovered?: Arrivals['recovered']
+  /** Checks an entry of an import against the classes. Default: it is stored as it is. */
+  readonly admit?: Arrivals['admit']
+  /** Without these, an import leaves the revisions as they are. */
+  readonly raising?: RaiseParts
+  /** The number of groups, if the node knows that they were created. */
+  readonly groups: () => number | undefined
+}
+
+/** How long recovered groups have to elect their leaders. */
+const RECOVERY_MS = 10_000
+
+/** The public interface, and what classes need besides. */
+export function orderedApi({
+  clientWith,
+  survey,
+  ask: askLeader,
+  logs,
+  importCatalog,
+  importing = (step) => step(),
+  recovered = async () => {},
+  admit = async (_, versions) => ({ versions }),
+  raising,
+  groups: knownGroupCount
+}: OrderedParts): { readonly api: OrderedObjects } & Pick<
+  ClassParts,
+  'scanOrdered' | 'listRows' | 'hasGroups' | 'reachesMostGroups'
+> {
+  const ask = throwingFailures(askLeader)
+  const client = clientWith(unreserved)
+  const groups = (): Promise<readonly GroupView[]> => survey('order.survey')
+  // Listing must not create the groups, so that a cluster without ordered objects stays without them.
+  const groupCount = async (): Promise<number> => knownGroupCount() ?? (await groups()).length
+  const raise = raising && revisionRaiser(raising, (above) => takeCut(ask, groupCount, { leaseMs: 0, above }))
+  const hasGroups = async (): Promise<boolean> => (await groupCount()) > 0
+  const importParts = {
+    client: clientWith(orderedKey),
+    ask,
+    hasGroups,
+    importCatalog,
+    importing,
+    admit,
+    raise
+  }
+  const listing = new OrderedListing(ask, groupCount)
+
+  async function cancel(key: string, { id, force = false }: CancelOptions = {}): Promise<number> {
+    const fullKey = checkedOrderedKey(key)
+    if (typeof force !== 'boolean' || (id !== undefined && !isSendId(id)))
+      throw new HalleyError('REQUEST_INVALID', '"id" is the id of a send, and "force" true or false')
+    if (!(await hasGroups())) return 0
+    return (await ask({ kind: 'cancel', key: fullKey, id, withMessages: force })).count
+  }
+
+  async function recover({ dryRun = false } = {}): Promise<Recovery> {
+    const before = await survey(dryRun ? 'order.survey' : 'order.recover')
+    const recovery = { founded: before.length === 0, groups: before.filter(({ state }) => state === 'lost') }
+    if (dryRun || (!recovery.founded && recovery.groups.length === 0)) return recovery
+    for (const until = steadyMs() + RECOVERY_MS; steadyMs() < until; await pause(100)) {
+      const now = await groups()
+      if (now.length === 0 || now.some(({ leader }) => leader === undefined)) continue
+      await recovered()
+      return recovery
+    }
+    void recovered()
+    throw new HalleyError(
+      'NO_MAJORITY',
+      'some groups still have no leader; "halley health" names them. Recover again'
+    )
+  }
+
+  const api: OrderedObjects = {
+    put: client.put.bind(client),
+    set: client.set.bind(client),
+    deploy: client.deploy.bind(client),
+    get: (key, options) => client.get(key, options),
+    watch: (key, options) => client.watch(key, options),
+    delete: client.delete.bind(client),
+    inspect: client.inspect.bind(client),
+    source: client.source.bind(client),
+    import: async (key, versions, options) =>
+      importOrdered(importParts, checkedOrderedKey(key), key, versions, options),
+    rows: async (key, options = {}) => listRows(ask, checkedOrderedKey(key), options),
+    logs: (key, after): Logged => logs.read(checkedOrderedKey(key), after),
+    lookup: async (key) => {
+      const { coordinator, replicas } = await client.inspect(key)
+      return [...new Set([coordinator, ...replicas.map(({ node }) => node)])]
+    },
+    keys: (options) => listing.keys(options),
+    export: async (cursor, { classes } = {}) => {
+      const prefixes =
+        classes && checked(() => [...new Set(classes)].map((name) => `${parseClassName(name)}/`))
+      return exportOrdered(
+        { ask, groupCount, objects: (...asked) => listing.exportPage(...asked) },
+        cursor,
+        prefixes && [RESERVED_PREFIX, ...prefixes]
+      )
+    },
+    importSends: async (lines, { dryRun = false } = {}) => {
+      const sends = readSendLines(lines)
+      if (!dryRun) await importing(() => importSends(ask, groupCount, sends))
+    },
+    cut: (options) => takeCut(ask, groupCount, options),
+    cancel,
+    failed: failedSends(ask, groupCount),
+    exportOne: async (key, options) => listing.exportOne(checkedOrderedKey(key), key, options),
+    groups: async () => {
+      const views = await groups()
+      return askEachGroup(views.length, (group) => withRaisedRevision(ask, views[group] as GroupView))
+    },
+    recover
+  }
+  const scanOrdered: Scan = (...asked) => listing.scan(...asked)
+  const reachesMostGroups = async (): Promise<boolean> => {
+    const all = await groups()
+    return 2 * all.filter(({ state }) => state === 'serving').length > all.length
+  }
+  return { api, scanOrdered, listRows: api.rows, hasGroups, reachesMostGroups }
+}
+
+function checkedOrderedKey(key: string): Key {
+  return orderedKey(checked(() => parseKey(key)))
+}
+
+function unreserved(key: string): Key {
+  // The BitTorrent gateway keeps its feed through this API.
+  if (!isOwnKey(orderedKey(key))) return orderedKey(key)
+  throw new ModelError('KEY_INVALID', `ordered keys that begin with "${RESERVED_PREFIX}" are Halley's own`)
+}

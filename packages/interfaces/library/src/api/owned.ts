@@ -1,0 +1,58 @@
+// `node.owned`: reads and writes the signed entries of owned keys (docs/build/owned.md). The node verifies them. Signing and encrypting need a
+// user's secrets, so they are left to packages/interfaces/client/src/owned.
+
+import type { Asked, Client, Counters, OwnedEntries, OwnedOptions } from '@halley/local-client'
+import { checked, errorOf, HalleyError } from '@halley/local-client'
+import {
+  type ClientRequest,
+  decodeEntries,
+  type EncodedValue,
+  encodeValue,
+  isOwned,
+  type Key,
+  ownedKey,
+  PLAIN_VALUE_BYTES,
+  parseKey,
+  type SignedEntry
+} from '@halley/model'
+
+export function ownedEntries(
+  node: Asked,
+  client: Client,
+  self: string,
+  counters: Pick<Counters, 'add'>
+): OwnedEntries {
+  const ask = async (request: ClientRequest, { address, signal }: OwnedOptions): Promise<SignedEntry[]> => {
+    counters.add(request.op === 'get' ? 'gets' : 'puts')
+    const response = await node.request(
+      request,
+      { id: self, ...(address && { address }) },
+      undefined,
+      undefined,
+      signal
+    )
+    if (!response.ok) {
+      counters.add('failures')
+      throw errorOf(response.failure)
+    }
+    const state: EncodedValue | undefined =
+      response.op === 'get' ? response.replies[0]?.value : 'value' in response ? response.value : undefined
+    return (state && decodeEntries(request.key, state)) ?? []
+  }
+  return {
+    read: async (key, options = {}) =>
+      ask({ op: 'get', key: keyOf(key), ...(options.everyHome && { everyHome: true }) }, options),
+    write: async (key, entries, options = {}) => {
+      const value = checked(() => encodeValue(entries, 'the entries', PLAIN_VALUE_BYTES))
+      return ask({ op: 'put', key: keyOf(key), value }, options)
+    },
+    watch: (key, { address, signal } = {}) =>
+      client.watch(keyOf(key), { ...(address && { address }), ...(signal && { signal }) })
+  }
+}
+
+function keyOf(given: string): Key {
+  const key = checked(() => parseKey(ownedKey(given)))
+  if (isOwned(key)) return key
+  throw new HalleyError('KEY_INVALID', 'an owned key is the id of its owner, a slash, and a name')
+}

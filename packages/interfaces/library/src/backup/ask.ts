@@ -1,0 +1,37 @@
+// How the library asks the leaders of groups. packages/ordered/order/src/questions.ts declares the questions and their answers.
+
+import { errorOf } from '@halley/local-client'
+import type { Failure } from '@halley/model'
+import type { AnswerTo, Question } from '@halley/request-path'
+
+/** As a node offers it: a failure is one of the answers. */
+export type AskLeader = <Asked extends Question>(question: Asked) => Promise<AnswerTo<Asked> | Failure>
+
+/** @throws HalleyError */
+export type Ask = <Asked extends Question>(question: Asked) => Promise<AnswerTo<Asked>>
+
+export function throwingFailures(ask: AskLeader): Ask {
+  return async (question) => {
+    const answer = await ask(question)
+    if ('code' in answer) throw errorOf(answer)
+    return answer
+  }
+}
+
+/** More questions at once would only wait for each other, and then be repeated as if their leaders had failed. */
+const GROUPS_AT_ONCE = 64
+
+/** Asks each of so many groups, and resolves to their answers. After a failure no further group is asked. */
+export async function askEachGroup<T>(groups: number, ask: (group: number) => Promise<T>): Promise<T[]> {
+  const answers: T[] = []
+  let next = 0
+  const work = async (): Promise<void> => {
+    for (let group = next++; group < groups; group = next++) answers[group] = await ask(group)
+  }
+  try {
+    await Promise.all(Array.from({ length: GROUPS_AT_ONCE }, work))
+  } finally {
+    next = groups
+  }
+  return answers
+}

@@ -1,0 +1,366 @@
+// Backups: saves the stream of `HalleyNode.copy` as a data folder, and reads or downgrades such folders without starting a node.
+
+import { wallMs } from '@halley/clock'
+import {
+  type ExportedObject,
+  type ExportPage,
+  exported,
+  HalleyError,
+  publicError
+} from '@halley/local-client'
+import {
+  CLASS_BYTES,
+  classNameOf,
+  hasIntl,
+  hasLargeValue,
+  hasValueTypes,
+  isLargeObject,
+  isWorkflow,
+  type Key,
+  keyBytes,
+  keyFromBytes,
+  ModelError,
+  mergeToFit,
+  type ObjectRecord
+} from '@halley/model'
+import { FEW_GROUPS, groupsOnDisk, outboxesOnDisks, recordsOnDisks } from '@halley/request-path'
+import type { Change, Entry, Storage } from '@halley/storage'
+import { readCopy, writeCopy } from '../driver/disk/disk.ts'
+import { orderDisk, orderDowngrades } from '../driver/disk/order-disk.ts'
+import { diskSources } from '../driver/disk/sources.ts'
+import { forgetVersions } from '../driver/disk/versions-file.ts'
+import { exportSends, FIRST_SENDS, flawOf } from './outbox.ts'
+import { entriesOf } from './rows.ts'
+
+/**
+ * Saves a copy as a data folder. It has no identity yet: the node that starts on it may bring one, or gets a new one.
+ * @throws HalleyError DAMAGED if the copy was cut off
+ */
+export async function saveCopy(folder: string, bytes: AsyncIterable<Uint8Array>): Promise<void> {
+  // Loaded only here, because most users of the library need no database.
+  const storage = await import('@halley/storage')
+  try {
+    await storage.saveCopy(folder, bytes)
+  } catch (error) {
+    throw publicError(error)
+  }
+}
+
+/**
+ * The objects in the data folders of one or several nodes, which must not be running. Where the nodes differ, their versions are merged.
+ * Ordered objects follow, each from the longest log of its group.
+ * Damaged copies are skipped. If an object has no intact copy, the error is thrown after everything readable has been yielded.
+ * @param keys only these objects; none means all
+ * @param cut reads the ordered objects as of this consistent snapshot, if all groups have it
+ * @throws HalleyError FOLDER_IN_USE, DAMAGED, CORRUPT_VALUE, …
+ */
+export async function* readCopies(
+  folders: readonly string[],
+  keys: readonly string[] = [],
+  cut?: string
+): AsyncGenerator<ExportedObject> {
+  yield* withStorages(folders, function* (storages) {
+    const damaged = new Set<Key>()
+    const found = keys.length === 0 ? mergedRecords(storages, damaged) : recordsOf(storages, keys, damaged)
+    for (const [key, record] of found) {
+      damaged.delete(key)
+      const object = exported(key, record, wallMs())
+      if (object !== undefined) yield object
+    }
+    for (const [key, record, pages] of recordsOnDisks(storages.map(orderDisk), cut)) {
+      if (keys.length > 0 && !keys.includes(key)) continue
+      if (record === undefined) damaged.add(key)
+      const revision = record?.siblings[0]?.dot.counter ?? 0
+      let part = 0
+      for (const page of pages) {
+        if (page === undefined) damaged.add(key)
+        else yield* entriesOf(key, { ...page, revision, record }, part++, wallMs())
+      }
+    }
+    if (damaged.size === 0) return
+    const message = `all copies of these objects are damaged: ${[...damaged].join(', ')}; the others were read`
+    throw new HalleyError('CORRUPT_VALUE', message)
+  })
+}
+
+/**
+ * The messages and webhooks that wait in the same folders, a page at a time. The last page may have a `flaw`.
+ * @throws HalleyError FOLDER_IN_USE, DAMAGED, …
+ */
+export function readSends(
+  folders: readonly string[],
+  cut?: string
+): AsyncGenerator<Pick<ExportPage, 'sends' | 'flaw'>> {
+  return withStorages(folders, async function* (storages) {
+    const outboxes = outboxesOnDisks(storages.map(orderDisk), cut)
+    let cursor = FIRST_SENDS
+    while (cursor.group < outboxes.groups) {
+      const { sends, next } = await exportSends(outboxes, cursor)
+      cursor = next
+      yield { sends }
+    }
+    const flaw = flawOf(cursor, outboxes.isAtCut)
+    if (flaw !== undefined) yield { flaw }
+  })
+}
+
+/**
+ * Yields once if the folders know of ordered objects: the id in their contexts, their highest revision, its time, and why some may be
+ * missing.
+ * @throws HalleyError FOLDER_IN_USE, DAMAGED, …
+ */
+export function surveyCopies(
+  folders: readonly string[],
+  cut?: string
+): AsyncGenerator<{
+  readonly cluster: string
+  readonly revision: number
+  /** An import has raised the revisions, which earlier versions would lower again. */
+  readonly isRaised: boolean
+  /** There are more groups than versions before 0.3.0 can read. */
+  readonly hasManyGroups: boolean
+  readonly at: number
+  readonly flaws: readonly string[]
+}> {
+  return withStorages(folders, function* (storages) {
+    const survey = groupsOnDisk(storages.map(orderDisk), cut)
+    if (survey === undefined) return
+    const { cluster, revision, isRaised, at, missing, lagging } = survey
+    const flaws = [
+      ...(missing.length === 0
+        ? []
+        : [`the ordered objects of these groups are missing: ${missing.join(', ')}`]),
+      ...(lagging.length === 0
+        ? []
+        : [
+            `these groups may lack their latest writes, because most of their members are missing: ${lagging.join(', ')}`
+          ])
+    ]
+    yield {
+      hasManyGroups: survey.groups > FEW_GROUPS,
+      cluster,
+      revision,
+      isRaised,
+      at: at || wallMs(),
+      flaws
+    }
+  })
+}
+
+export async function* withStorages<T>(
+  folders: readonly string[],
+  read: (storages: readonly Storage[]) => Iterable<T> | AsyncIterable<T>
+): AsyncGenerator<T> {
+  const { openLmdbStorage } = await import('@halley/storage')
+  const storages: Storage[] = []
+  try {
+    for (const folder of folders) storages.push(await openLmdbStorage({ folder }))
+    yield* read(storages)
+  } catch (error) {
+    throw publicError(error)
+  } finally {
+    for (const storage of storages) await storage.close()
+  }
+}
+
+function* recordsOf(
+  storages: readonly Storage[],
+  keys: readonly Key[],
+  damaged: Set<Key>
+): Generator<[Key, ObjectRecord]> {
+  for (const key of keys) {
+    const copies = storages.flatMap((storage) => intactCopy(storage, key, damaged))
+    if (copies.length > 0) yield [key, copies.reduce(mergeToFit)]
+  }
+}
+
+/** All storages have their records in the same order, so one record of each is in memory at a time. */
+function* mergedRecords(storages: readonly Storage[], damaged: Set<Key>): Generator<[Key, ObjectRecord]> {
+  const onCorrupt = ({ key }: { readonly key: Uint8Array }) => damaged.add(keyFromBytes(key))
+  const scans = storages.map((storage) => storage.scan('record', { onCorrupt })[Symbol.iterator]())
+  const heads: (Entry | undefined)[] = scans.map((scan) => scan.next().value)
+  for (;;) {
+    const [first] = heads.filter((head) => head !== undefined).sort((a, b) => Buffer.compare(a.key, b.key))
+    if (first === undefined) return
+    const key = keyFromBytes(first.key)
+    const copies: ObjectRecord[] = []
+    for (const [at, head] of heads.entries()) {
+      if (head === undefined || Buffer.compare(head.key, first.key) !== 0) continue
+      copies.push(...intactCopy(storages[at] as Storage, key, damaged, head.value))
+      heads[at] = scans[at]?.next().value
+    }
+    if (copies.length > 0) yield [key, copies.reduce(mergeToFit)]
+  }
+}
+
+/** The storage's copy of the key, unless it has none or a damaged one. @param known its bytes, if they were read already */
+function intactCopy(storage: Storage, key: Key, damaged: Set<Key>, known?: Uint8Array): ObjectRecord[] {
+  try {
+    const bytes = known ?? storage.read('record', keyBytes(key))
+    return bytes === undefined ? [] : [diskSources(storage).resolve(readCopy(bytes).record)]
+  } catch (error) {
+    if (!(error instanceof ModelError) && (error as { code?: unknown }).code !== 'CORRUPT_VALUE') throw error
+    damaged.add(key)
+    return []
+  }
+}
+
+/** The keys whose copies earlier versions would remove as damaged. */
+export interface Oversized {
+  /** Code over 64 KiB, or code with a state over 100 KiB. Versions without `--max-code` remove them. */
+  readonly objects: readonly string[]
+  /** Values without code over 100 KiB. Only version 0.1.0 removes them. */
+  readonly values: readonly string[]
+  /** The names, as in their source, of classes over 1 MiB, whose calls earlier versions fail. */
+  readonly classes?: readonly string[]
+  /** The names of workflows, which earlier versions cannot run. */
+  readonly workflows?: readonly string[]
+  /** The names of classes, and the keys of objects, whose code needs `Intl`, `crypto.subtle` or `onRequest`. Earlier versions lack these. */
+  readonly newerGlobals?: readonly string[]
+}
+
+/**
+ * Searches the data folder of a stopped node for copies that are too large for earlier versions.
+ * @throws HalleyError FOLDER_IN_USE, DAMAGED, …
+ */
+export async function findOversized(folder: string): Promise<Oversized> {
+  const { openLmdbStorage } = await import('@halley/storage')
+  let storage: Storage | undefined
+  try {
+    storage = await openLmdbStorage({ folder })
+    const [objects, values]: [Key[], Key[]] = [[], []]
+    const newerGlobals = classesIn(storage, (source) => needsNewerGlobals(source) && !isWorkflow(source))
+    for (const [key, record] of mergedRecords([storage], new Set())) {
+      if (record.siblings.some(({ code, state }) => isLargeObject(code?.source, state))) objects.push(key)
+      else if (hasLargeValue(record)) values.push(key)
+      if (record.siblings.some(({ code }) => needsNewerGlobals(code?.source))) newerGlobals.push(key)
+    }
+    const classes = classesIn(storage, (source) => Buffer.byteLength(source) > CLASS_BYTES)
+    const workflows = classesIn(storage, isWorkflow)
+    return {
+      objects,
+      values,
+      ...(classes.length > 0 && { classes }),
+      ...(workflows.length > 0 && { workflows }),
+      ...(newerGlobals.length > 0 && { newerGlobals })
+    }
+  } catch (error) {
+    throw publicError(error)
+  } finally {
+    await storage?.close()
+  }
+}
+
+/** Each node keeps a copy of the sources of all classes that are in use. */
+function classesIn(storage: Storage, isWanted: (source: string) => boolean): string[] {
+  const span = { after: Buffer.from('class '), before: Buffer.from('class!'), onCorrupt: () => {} }
+  const names = new Set<string | undefined>()
+  for (const { value } of storage.scan('meta', span)) {
+    const source = Buffer.from(value).toString()
+    if (isWanted(source)) names.add(classNameOf(source))
+  }
+  return [...names].filter((name) => name !== undefined)
+}
+
+/**
+ * The keys of the objects in the data folder of a stopped node that have a Date, a Map or a Set in their state, their rows or their sends.
+ * Earlier versions cannot decode these.
+ * @throws HalleyError FOLDER_IN_USE, DAMAGED, …
+ */
+export async function findValueTypes(folder: string): Promise<string[]> {
+  const found = withStorages([folder], function* (storages) {
+    for (const [key, record] of mergedRecords(storages, new Set())) if (recordHasTypes(record)) yield key
+    for (const [key, record, pages] of recordsOnDisks(storages.map(orderDisk)))
+      if (
+        recordHasTypes(record) ||
+        Iterator.from(pages).some((page) => page?.rows.some(({ value }) => hasValueTypes(value)))
+      )
+        yield key
+  })
+  const keys = new Set<string>()
+  for await (const key of found) keys.add(key)
+  // Sends are exported as JSON. Within a text, these quotes would be escaped.
+  for await (const { sends = [] } of readSends([folder]))
+    for (const send of sends) if (JSON.stringify(send).includes('{"$object":["')) keys.add(send.from)
+  return [...keys]
+}
+
+/**
+ * The names, as in their source, of the classes in the data folder of a stopped node that extend `Room`. Earlier versions have no rooms.
+ * @throws HalleyError FOLDER_IN_USE, DAMAGED, …
+ */
+export async function findRooms(folder: string): Promise<string[]> {
+  const sources = { after: Buffer.from('class '), before: Buffer.from('class!'), onCorrupt: () => {} }
+  const found = withStorages([folder], function* ([storage]) {
+    for (const { value } of storage?.scan('meta', sources) ?? []) {
+      const source = Buffer.from(value).toString()
+      if (source.includes('Symbol.for("halley.room")')) yield classNameOf(source) ?? ''
+    }
+  })
+  const names = new Set<string>()
+  for await (const name of found) names.add(name)
+  return [...names]
+}
+
+function recordHasTypes(record: ObjectRecord | undefined): boolean {
+  return record?.siblings.some(({ state }) => hasValueTypes(state)) === true
+}
+
+/** The comment by which a bundle asks for `crypto.subtle`, or for `Request` and `Response` (dht/model/src/bundle.ts). */
+const ASKS_FOR_GLOBALS = /^\/\/ halley globals: .*\b(?:subtle|http)\b/m
+
+/** Methods such as `localeCompare` do not count: they ran before 0.3.0 too, though without locales. */
+function needsNewerGlobals(source: string | undefined): boolean {
+  return (
+    source !== undefined && (ASKS_FOR_GLOBALS.test(source) || (hasIntl(source) && /\bIntl\b/.test(source)))
+  )
+}
+
+/**
+ * Prepares the data folder of a stopped node for an earlier version: everything gets its old form (dht/model/src/legacy), and each copy gets its
+ * code back. If this is interrupted, the folder stays usable by this version. Damaged copies stay as they are.
+ * @returns how many copies were rewritten
+ * @throws HalleyError FOLDER_IN_USE, DAMAGED, DISK_FULL, …
+ */
+export async function downgradeFolder(folder: string): Promise<number> {
+  const { FIELDS_MARK, openLmdbStorage } = await import('@halley/storage')
+  let storage: Storage | undefined
+  try {
+    storage = await openLmdbStorage({ folder })
+    const copies = await writeInBatches(storage, copyDowngrades(storage))
+    await writeInBatches(storage, orderDowngrades(storage))
+    await diskSources(storage).clear()
+    await forgetVersions(storage)
+    await storage.write([{ space: 'meta', key: FIELDS_MARK, value: null }])
+    return copies
+  } catch (error) {
+    throw publicError(error)
+  } finally {
+    await storage?.close()
+  }
+}
+
+function* copyDowngrades(storage: Storage): Generator<Change> {
+  for (const { key, value } of storage.scan('record', { onCorrupt: () => {} })) {
+    const [whole] = intactCopy(storage, keyFromBytes(key), new Set(), value)
+    const rewritten = whole && writeCopy(whole, readCopy(value).mark, true)
+    if (rewritten && Buffer.compare(rewritten, value) !== 0) yield { space: 'record', key, value: rewritten }
+  }
+}
+
+const BATCH = { changes: 1_000, bytes: 8 * 1024 * 1024 }
+
+/** Resolves to the number of changes. */
+async function writeInBatches(storage: Storage, changes: Iterable<Change>): Promise<number> {
+  const batch: Change[] = []
+  let [count, bytes] = [0, 0]
+  for (const change of changes) {
+    count++
+    bytes += change.value?.length ?? 0
+    if (batch.push(change) < BATCH.changes && bytes < BATCH.bytes) continue
+    await storage.write(batch.splice(0))
+    bytes = 0
+  }
+  await storage.write(batch)
+  return count
+}

@@ -1,0 +1,63 @@
+// Finds the runs of workflows that release 0.3.0 cannot be trusted to continue, for `halley downgrade`. It knows only the first rules
+// (dht/model/src/rules.ts), and would replay any journal under them.
+import { decodeBoxed, hasRunHandlers, PLAIN_VALUE_BYTES, parseStub, RULES, type Sibling } from '@halley/model'
+import { recordsOnDisks } from '@halley/request-path'
+import type { Storage } from '@halley/storage'
+import { orderDisk } from '../driver/disk/order-disk.ts'
+import { withStorages } from './folder.ts'
+
+/**
+ * Code that has streams, child runs or locales, or may catch a `DOMException` or a bad progress.
+ * Apart from BRANCHES and a cancellation, other code does the same under both rules.
+ */
+const DEPENDS_ON_RULES =
+  /^\/\/ halley globals: .*\bstreams\b|\b(?:DOMException|AbortSignal|AbortController|atob|btoa|structuredClone|crypto|localeCompare|toLocale\w+)\b|\b(?:workflow|progress)\(/m
+
+/**
+ * Code with a promise, a callback or a second async function of the author's (dht/aso/src/workflows/marked/marks.ts), or that may wait for several
+ * signals. Random numbers count too, because their seeds depend on whether the timer of a lost race fires.
+ */
+const BRANCHES =
+  /\b__halley\.(?:promise\(|callback\(|(?:call|frame)\((?![01][,)]))|\.receive\([^"]|\bMath\.random\b/
+
+/**
+ * The keys of such runs in the data folder of a stopped node. Runs that have failed count, because they may be resumed.
+ * @throws HalleyError FOLDER_IN_USE, DAMAGED, …
+ */
+export async function findNewerRuns(folder: string): Promise<string[]> {
+  const found = withStorages([folder], function* (storages) {
+    const dependence = new Map<string, boolean>()
+    for (const [key, record] of recordsOnDisks(storages.map(orderDisk))) {
+      const instance = record?.siblings[0]
+      const hash = parseStub(instance?.code?.source)?.hash
+      const run = instance && newerRunIn(instance)
+      if (run === undefined || hash === undefined) continue
+      if (!dependence.has(hash)) dependence.set(hash, dependsOnRules(storages[0] as Storage, hash))
+      if (dependence.get(hash) || run.rules !== RULES.standards || run.cancellation !== undefined) yield key
+    }
+  })
+  const keys: string[] = []
+  for await (const key of found) keys.push(key)
+  return keys
+}
+
+interface StoredRun {
+  readonly state?: string
+  readonly rules?: number
+  readonly cancellation?: string
+}
+
+function newerRunIn({ code, state }: Sibling): StoredRun | undefined {
+  if (state === undefined || !hasRunHandlers(code?.handlers)) return undefined
+  const run = decodeBoxed(state, 'the state', PLAIN_VALUE_BYTES) as StoredRun
+  const isUnfinished = run.state !== 'completed' && run.state !== 'cancelled'
+  return isUnfinished && (run.rules ?? RULES.first) > RULES.first ? run : undefined
+}
+
+/** A node keeps a copy of each source that is in use (start/class-parts.ts). If one is missing, nothing is known about the code. */
+function dependsOnRules(storage: Storage, hash: string): boolean {
+  const source = storage.read('meta', Buffer.from(`class ${hash}`))
+  if (source === undefined) return true
+  const code = Buffer.from(source).toString()
+  return DEPENDS_ON_RULES.test(code) || BRANCHES.test(code)
+}

@@ -1,0 +1,100 @@
+// Exports all ordered objects and their outboxes as of one moment. The first page takes a consistent snapshot (snapshot.ts), the
+// following ones read the objects, and the last ones the messages and webhooks (sends). If the snapshot is lost meanwhile, they read the
+// current state, and the last page says so.
+import { wallMs } from '@halley/clock'
+import type { ExportPage } from '@halley/local-client'
+import { checked } from '@halley/local-client'
+import { isPlainObject, ModelError } from '@halley/model'
+import type { Ask } from './ask.ts'
+import { exportSends, FIRST_SENDS, flawOf, type Outboxes, type SendsCursor } from './outbox.ts'
+import { isCutId, raiseRevisions, takeCut } from './snapshot.ts'
+
+export interface ExportParts {
+  readonly ask: Ask
+  readonly groupCount: () => Promise<number>
+  /** A page of objects. `cursor` is the `next` of the page before. */
+  readonly objects: (
+    cursor: string | undefined,
+    cut: string | undefined,
+    prefix: string
+  ) => Promise<ExportPage>
+}
+
+interface Cursor {
+  /** Absent if none could be taken. */
+  readonly cut?: string | undefined
+  readonly renewedAt: number
+  readonly objects?: string | undefined
+  /** The index of the prefix that is being read. */
+  readonly prefix?: number
+  /** Present once all objects are read. */
+  readonly sends?: SendsCursor | undefined
+}
+
+/** The lease of the snapshot, how often it is renewed, and what is left of it after the last page, which may be asked for again. */
+const LEASE = { ms: 600_000, renewMs: 60_000, lastMs: 40_000 }
+
+export const BAD_CURSOR = 'the next page is asked for with the "next" of the page before'
+
+/** @param prefixes only the objects whose keys begin with one of these */
+export async function exportOrdered(
+  parts: ExportParts,
+  text?: string,
+  prefixes: readonly string[] = ['']
+): Promise<ExportPage> {
+  const { ask, groupCount, objects } = parts
+  const given = text === undefined ? undefined : checked(() => readCursor(text))
+  const groups = await groupCount()
+  if (groups === 0 && given === undefined) return NOTHING
+  const lease = async (id: string | undefined, leaseMs: number): Promise<string | undefined> => {
+    const cut = await takeCut(ask, groupCount, { id, leaseMs })
+    return cut.isIntact ? cut.id : undefined
+  }
+  let cursor = given ?? { cut: await lease(undefined, LEASE.ms), renewedAt: wallMs() }
+  if (cursor.cut !== undefined && Math.abs(wallMs() - cursor.renewedAt) > LEASE.renewMs)
+    cursor = { ...cursor, cut: await lease(cursor.cut, LEASE.ms), renewedAt: wallMs() }
+  const { cut } = cursor
+  const next = (progress: Partial<Cursor>): string =>
+    Buffer.from(JSON.stringify({ ...cursor, ...progress })).toString('base64url')
+
+  if (cursor.sends === undefined) {
+    const { prefix = 0 } = cursor
+    const page = await objects(cursor.objects, cut, prefixes[prefix] ?? '')
+    if (page.next === undefined && prefix + 1 < prefixes.length)
+      return { ...page, next: next({ objects: undefined, prefix: prefix + 1 }) }
+    return { ...page, next: next({ objects: page.next, sends: page.next ? undefined : FIRST_SENDS }) }
+  }
+  const outboxes: Outboxes = {
+    groups,
+    sends: (group, afterSerial) => ask({ kind: 'sends', group, afterSerial, cut }),
+    dead: (group, afterSerial) => ask({ kind: 'dead', group, afterSerial, withContent: true, cut }),
+    received: (key, senders) => ask({ kind: 'received', key, senders, cut })
+  }
+  const found = await exportSends(outboxes, cursor.sends)
+  const page = { ...NOTHING, ...(found.sends.length > 0 && { sends: found.sends }) }
+  if (found.next.group < groups) return { ...page, next: next({ sends: found.next }) }
+  // A snapshot that is lost never returns. So if all groups still have it, all pages have read it.
+  const flaw = flawOf(found.next, cut !== undefined && (await lease(cut, LEASE.lastMs)) !== undefined)
+  const revision = Math.max(...(await raiseRevisions(ask, groups, 0)))
+  return { ...page, revision, ...(flaw !== undefined && { flaw }) }
+}
+
+const NOTHING: ExportPage = { objects: [], unread: [], silent: [] }
+
+function readCursor(text: string): Cursor {
+  try {
+    const cursor: Cursor = JSON.parse(Buffer.from(text, 'base64url').toString())
+    const { cut, renewedAt, objects = '', prefix = 0, sends = FIRST_SENDS } = cursor
+    const isCursor =
+      (cut === undefined || isCutId(cut)) &&
+      typeof renewedAt === 'number' &&
+      typeof objects === 'string' &&
+      isPlainObject(sends as unknown) &&
+      [prefix, sends.group, sends.damaged].every((number) => Number.isSafeInteger(number) && number >= 0) &&
+      (sends.after === undefined || /^[0-9a-f]{14}$/.exec(sends.after)?.[0] === sends.after)
+    if (isCursor) return cursor
+  } catch {
+    // Not a cursor: the error below says so.
+  }
+  throw new ModelError('REQUEST_INVALID', BAD_CURSOR)
+}

@@ -1,0 +1,36 @@
+// Raises the revisions of all Raft groups before a program imports an ordered object. Applications use revisions as fencing tokens, so after
+// an import they have to exceed all that the source cluster has handed out. A single object does not say where it comes from. So the new
+// revisions are derived from the wall clock, high enough for any source. `halley import` and `halley restore` do know their source, and
+// decide for themselves (tools/exports/src/export/revisions.ts).
+import { REVISIONS_PER_MS } from '@halley/model'
+
+export interface RaiseParts {
+  readonly wall: () => number
+  /** Ignored, because every member of a cluster keeps raised revisions. The released type requires it. */
+  readonly mayRaise: () => boolean
+}
+
+/** Half a year of the clock, or 16 of the margins that the commands add to the revisions of their sources. */
+const MARGIN = 2 ** 40
+
+/** One raise serves the objects that are imported within this time. */
+const VALID_MS = 10_000
+
+/** Returns a function that raises them if that is due. */
+export function revisionRaiser(
+  { wall }: RaiseParts,
+  raise: (above: number) => Promise<unknown>
+): () => Promise<void> {
+  let last: { readonly at: number; readonly done: Promise<unknown> } | undefined
+  return async () => {
+    const at = wall()
+    if (last === undefined || Math.abs(at - last.at) > VALID_MS) {
+      const done = raise(Math.ceil(at * REVISIONS_PER_MS) + MARGIN).catch((error) => {
+        last = undefined
+        throw error
+      })
+      last = { at, done }
+    }
+    await last.done
+  }
+}

@@ -1,0 +1,225 @@
+// The rows of ordered objects for operators, who bypass the handlers: listing them, and exporting and importing them.
+//
+// An export has rows that fit into one page in the entry of their object. More rows come before the object, in parts:
+//
+//   { key, series, part: 0, rows }   { key, series, part: 1, rows }   …   { key, series, part: 7, versions }
+
+import type { ListedRows, RowsOptions } from '@halley/local-client'
+import { checked, type ExportedObject, type ExportedRows, exported, HalleyError } from '@halley/local-client'
+import {
+  decodedRow,
+  type ExportedRow,
+  encodeValue,
+  isConnectionId,
+  isConnectionName,
+  isPlainObject,
+  KEY_BYTES,
+  type Key,
+  type Millis,
+  ModelError,
+  NO_GATEWAY,
+  type ObjectRecord,
+  ROW_BYTES,
+  sha256,
+  spanOfExport,
+  spanOfRows,
+  storedConnection,
+  type Value
+} from '@halley/model'
+import { PAGE_ROWS, type RowsPage, stagingToken } from '@halley/request-path'
+import type { Ask } from './ask.ts'
+
+/** @throws HalleyError NOT_FOUND, REQUEST_INVALID */
+export async function listRows(
+  ask: Ask,
+  key: Key,
+  { limit = 100, ...range }: RowsOptions
+): Promise<ListedRows> {
+  checked(() => {
+    if (!Number.isInteger(limit) || limit < 1 || limit > PAGE_ROWS)
+      throw invalid(`"limit" has to be from 1 to ${PAGE_ROWS}`)
+    for (const name of ['prefix', 'start', 'end', 'after'] as const) checkKey(range[name] ?? '', `"${name}"`)
+  })
+  const { rows, revision, totals, isLast } = await ask({
+    kind: 'rows',
+    key,
+    span: spanOfRows(range),
+    limit
+  })
+  if (revision === 0) throw new HalleyError('NOT_FOUND', 'there is no ordered object under this key')
+  return {
+    rows: rows.map(decodedRow),
+    ...totals,
+    revision,
+    ...(isLast ? {} : { next: rows.at(-1)?.key as string })
+  }
+}
+
+// ── export ──
+
+/** How far the export of one object's rows has got. */
+export interface RowsCursor {
+  /** Of the snapshot that is read. */
+  readonly revision: number
+  readonly after: string
+  /** Whether `after` is the key of a connection. */
+  readonly connection?: true | undefined
+  readonly part: number
+  /** How often the export of this object has begun again, because its snapshot was lost. */
+  readonly restarts: number
+}
+
+const MAX_RESTARTS = 3
+
+export function isRowsCursor(cursor: unknown): cursor is RowsCursor {
+  if (
+    !isPlainObject(cursor) ||
+    typeof cursor.after !== 'string' ||
+    Buffer.byteLength(cursor.after) > KEY_BYTES ||
+    (cursor.connection !== undefined && !isConnectionName(cursor.after))
+  )
+    return false
+  return [cursor.revision, cursor.part, cursor.restarts].every(
+    (number) => Number.isSafeInteger(number) && Number(number) >= 0
+  )
+}
+
+export interface RowsExport {
+  /** None if the object is gone. */
+  readonly entries: readonly ExportedObject[]
+  readonly bytes: number
+  readonly next?: RowsCursor
+}
+
+/**
+ * The next entries of an object with rows. Undefined if it cannot be read: it is damaged, or its snapshot is lost again and again.
+ * @param name the key as clients see it
+ * @param cut the consistent snapshot to read, if there is one
+ */
+export async function exportRows(
+  ask: Ask,
+  key: Key,
+  name: string,
+  now: Millis,
+  from: RowsCursor | undefined,
+  cut: string | undefined
+): Promise<RowsExport | undefined> {
+  const { part = 0, restarts = 0 } = from ?? {}
+  const span =
+    from && part > 0 ? spanOfExport({ key: from.after, connection: from.connection }) : spanOfRows({})
+  const snapshot = part === 0 ? 0 : from?.revision
+  const page = await unlessDamaged(ask({ kind: 'rows', key, span, limit: PAGE_ROWS, snapshot, cut }))
+  if (page === undefined) return undefined
+  const { revision, rows, isLast } = page
+  // Revision 0: there is no object.
+  if (revision === 0) return { entries: [], bytes: 0 }
+  if (part > 0 && revision !== snapshot)
+    return restarts === MAX_RESTARTS
+      ? undefined
+      : exportRows(ask, key, name, now, { revision, after: '', part: 0, restarts: restarts + 1 }, cut)
+  const bytes = rows.reduce((sum, row) => sum + row.key.length + row.value.length, 0)
+  const entries = entriesOf(name, page, part, now)
+  if (isLast) return { entries, bytes }
+  const { key: after, connection } = rows.at(-1) as ExportedRow<unknown>
+  return { entries, bytes, next: { revision, after, connection, part: part + 1, restarts } }
+}
+
+function unlessDamaged(page: Promise<RowsPage>): Promise<RowsPage | undefined> {
+  return page.catch((error: HalleyError) => {
+    if (error.code !== 'STORAGE_FAILED') throw error
+    return undefined
+  })
+}
+
+/** The entries of an export for one page of an object's rows. The last page needs the `record`. */
+export function entriesOf(
+  key: string,
+  page: Pick<RowsPage, 'revision' | 'rows' | 'isLast'> & { readonly record?: ObjectRecord | undefined },
+  part: number,
+  now: Millis
+): ExportedObject[] {
+  const rows = page.rows.map(decodedRow)
+  const object = page.isLast ? page.record && exported(key, page.record, now) : undefined
+  if (page.isLast && part === 0)
+    return object ? [{ ...object, ordered: true, ...(rows.length > 0 && { rows }) }] : []
+  const series = String(page.revision)
+  const entry = { key, ordered: true, versions: [], series, part, rows } as const
+  return object ? [entry, { ...object, ordered: true, series, part: part + 1 }] : [entry]
+}
+
+// ── import ──
+
+/** The rows of one entry of an export. The group stores them aside until the object itself is imported. */
+export interface RowsPart {
+  /** Names all rows of the object so far. */
+  readonly token: string
+  readonly after?: string | undefined
+  /** Absent in an entry that has only the state. */
+  readonly rows?: RowsPage['rows']
+}
+
+/** Undefined if the object has no rows. @throws HalleyError REQUEST_INVALID, VALUE_INVALID, VALUE_TOO_LARGE */
+export function rowsPart(entry: ExportedRows): RowsPart | undefined {
+  const { rows, series = '', part = 0 } = entry
+  const encoded = checked(() => {
+    if (
+      (entry.series === undefined) !== (entry.part === undefined) ||
+      typeof series !== 'string' ||
+      !Number.isSafeInteger(part) ||
+      part < 0
+    )
+      throw invalid('"series" is text and "part" a whole number, and one needs the other')
+    return rows && encodeRows(rows)
+  })
+  const after = part === 0 ? undefined : stagingToken(series, part - 1)
+  if (encoded === undefined) return after === undefined ? undefined : { token: after }
+  // Rows in the entry of their object have no series. Their content tells them from those of a concurrent import.
+  const name = entry.series ?? sha256(encodeValue(encoded, 'the rows', Number.POSITIVE_INFINITY))
+  return { token: stagingToken(name, part), after, rows: encoded }
+}
+
+/** @throws HalleyError CONFLICT if an earlier part is missing, ROWS_FULL */
+export async function stageRows(ask: Ask, key: Key, { token, after, rows = [] }: RowsPart): Promise<void> {
+  await ask({ kind: 'stage', key, after, token, rows })
+}
+
+/** @throws HalleyError CONFLICT unless all rows up to this token are staged */
+export function confirmRows(ask: Ask, key: Key, token: string): Promise<void> {
+  return stageRows(ask, key, { token, after: token })
+}
+
+/** A part becomes one entry of a log. */
+const PART_BYTES = 1_048_576
+
+function encodeRows(rows: readonly ExportedRow[]): RowsPage['rows'] {
+  if (!Array.isArray(rows) || rows.some((row) => !isPlainObject(row)))
+    throw invalid('"rows" has to be a list of {"key": …, "value": …}')
+  const encoded = (rows as readonly ExportedRow[]).map((row) => {
+    const key = checkKey(row.key, 'the key of a row')
+    const encode = (value: Value) => encodeValue(value, `the row ${JSON.stringify(key)}`, ROW_BYTES)
+    if (row.connection === undefined) return { key, value: encode(row.value) }
+    return { key, value: encode(abandoned(row)), connection: row.connection }
+  })
+  const bytes = encoded.reduce((sum, { key, value }) => sum + Buffer.byteLength(key) + value.length, 0)
+  if (rows.length <= PAGE_ROWS && bytes <= PART_BYTES) return encoded
+  throw invalid(
+    `"rows" may have ${PAGE_ROWS} rows, with ${PART_BYTES} bytes in all; send more in parts, with "series" and "part"`
+  )
+}
+
+/** The connection without its gateway, so that it leaves as soon as it is imported. Its client, if it still has one, joins again. */
+function abandoned({ key, value, connection }: ExportedRow): Value {
+  if (connection !== true || !isConnectionName(key) || !isConnectionId(key.slice(1)))
+    throw invalid('a row with "connection" has to be as in an export')
+  storedConnection(value)
+  return { ...(value as Record<string, Value>), gateway: NO_GATEWAY }
+}
+
+function checkKey(key: unknown, what: string): string {
+  if (typeof key === 'string' && key.isWellFormed() && Buffer.byteLength(key) <= KEY_BYTES) return key
+  throw invalid(`${what} has to be well-formed text of at most ${KEY_BYTES} bytes`)
+}
+
+function invalid(message: string): ModelError {
+  return new ModelError('REQUEST_INVALID', message)
+}

@@ -1,0 +1,172 @@
+// The node's cluster settings: the operator's options, and the stored cluster id. packages/dht/network/src/cluster decides who belongs to the
+// cluster.
+
+import { HalleyError } from '@halley/local-client'
+import {
+  decodeMessage,
+  EMPTY_RECORD,
+  encodeMessage,
+  type Membership,
+  ModelError,
+  quorumSettingsOf,
+  whyOutdated
+} from '@halley/model'
+import {
+  CLUSTER_NAME_CHARACTERS,
+  FIRST_RELEASE_CLUSTER_ID,
+  isClusterName,
+  MAX_SECRETS,
+  type StoredCluster
+} from '@halley/network'
+import { type CreationFacts, type NodeOptions, ringStatusOf } from '@halley/request-path'
+import { type Storage, StorageError } from '@halley/storage'
+import type { CreateNodeOptions } from '../../start/options.ts'
+import type { AddressBook } from '../disk/address-book.ts'
+import { hasOrder } from '../disk/order-disk.ts'
+
+const KEY = new TextEncoder().encode('cluster')
+
+/** A peer counts as a node once it has answered this read. The cores never use the id 0 for a read. */
+const PROBE = {
+  request: encodeMessage({ type: 'read', id: 0, key: 'probe' }),
+  answer: encodeMessage({ type: 'record', id: 0, record: EMPTY_RECORD }),
+  isAnswer(frame: Uint8Array): boolean {
+    try {
+      const { type, id } = decodeMessage(frame)
+      return id === 0 && (type === 'record' || type === 'failed')
+    } catch (error) {
+      if (!(error instanceof ModelError)) throw error
+      return false
+    }
+  }
+}
+
+export interface ClusterInit {
+  readonly self: string
+  readonly options: CreateNodeOptions
+  readonly chosen: NodeOptions
+  /** Whether strangers can join. */
+  readonly isOpen: boolean
+  readonly storage: Storage
+  readonly book: AddressBook
+  /** The stored membership of the ring. */
+  readonly known: Membership | undefined
+  /** Called with what the node knows of its cluster, at the start and after each change. */
+  readonly onKept: (kept: StoredCluster) => void
+  /** Called if the disk refuses to store that. The node keeps running. */
+  readonly onFailure: () => void
+}
+
+/**
+ * The options of the network for the node's cluster.
+ * @throws HalleyError CLUSTER_INVALID
+ */
+export async function clusterOptions({
+  self,
+  options,
+  chosen,
+  isOpen,
+  storage,
+  book,
+  known,
+  onKept,
+  onFailure
+}: ClusterInit) {
+  const members = (known?.members ?? []).flatMap(({ id }) => (id === self ? [] : id))
+  const others = new Set([...book.nodes.keys(), ...members])
+  const keep = async (kept: StoredCluster): Promise<void> => {
+    onKept(kept)
+    try {
+      const value = new TextEncoder().encode(JSON.stringify(kept))
+      await storage.write([{ space: 'meta', key: KEY, value }])
+    } catch (error) {
+      if (!(error instanceof StorageError)) throw error
+      onFailure()
+    }
+  }
+  // A node that has left its ring, and is started without one, may join any cluster.
+  const hasLeft = chosen.placement === 'xor' && ringStatusOf(known, self) === 'left'
+  const kept = (hasLeft ? undefined : read(storage)) ?? unknownCluster(!hasLeft && others.size > 0)
+  // Stored before the address book gets its first entry: from then on, a folder without this note counts as one of the first release.
+  await keep(kept)
+  return {
+    kept,
+    keep,
+    isEmpty: () => storage.count('record') === 0 && !hasOrder(storage),
+    canMerge: () => chosen.placement === 'xor' && !hasOrder(storage),
+    isOpen: isOpen && chosen.placement === 'xor',
+    known: others,
+    probe: PROBE,
+    whyOutdated,
+    placement: chosen.placement === 'ring' ? `ring ${chosen.partitions}` : chosen.placement,
+    quorum: quorumSettingsOf(chosen),
+    ...clusterSettings(options)
+  } as const
+}
+
+/**
+ * Determines the maker of the cluster id, which is the first candidate for creating the Raft groups of ordered objects. A
+ * node that has never shared its id generated it itself, whichever version it ran then. But if it was told to join others, it did so only
+ * because they were unreachable, and their cluster already has such a node.
+ */
+export function creationFactsOf(
+  { id, maker, isShared }: StoredCluster,
+  self: string,
+  isJoining: boolean
+): CreationFacts {
+  if (isShared) return { creator: maker, isAlone: false }
+  return { creator: id === undefined || isJoining ? undefined : self, isAlone: true }
+}
+
+/** A copy of a database may be older than the groups of ordered objects. So its node no longer has the maker's casting vote in their creation. */
+export async function forgetMaker(storage: Storage, self: string): Promise<void> {
+  // `maker` is the node that generated the cluster id.
+  const { maker, ...kept } = read(storage) ?? {}
+  if (maker === self)
+    await storage.write([{ space: 'meta', key: KEY, value: Buffer.from(JSON.stringify(kept)) }])
+}
+
+/** A folder of the first release has addresses of other nodes, but no cluster id. */
+function unknownCluster(isOfFirstRelease: boolean): StoredCluster {
+  return isOfFirstRelease
+    ? { id: FIRST_RELEASE_CLUSTER_ID, former: [], isShared: true }
+    : { former: [], isShared: false }
+}
+
+/** Undefined if nothing is stored, or if it is damaged. */
+function read(storage: Storage): StoredCluster | undefined {
+  try {
+    const bytes = storage.read('meta', KEY)
+    return bytes === undefined ? undefined : JSON.parse(new TextDecoder().decode(bytes))
+  } catch (error) {
+    if (!(error instanceof StorageError) && !(error instanceof SyntaxError)) throw error
+    return undefined
+  }
+}
+
+/** @throws HalleyError CLUSTER_INVALID */
+export function clusterSettings({ cluster, secrets = [], secretOptional = false }: CreateNodeOptions) {
+  const name = cluster?.trim().normalize()
+  if (name !== undefined && !isClusterName(name))
+    throw invalid(`the name of a cluster has 1 to ${CLUSTER_NAME_CHARACTERS} characters on one line`)
+  // Untyped JavaScript programs may pass a single secret instead of a list.
+  const given = [secrets].flat()
+  if (given.some((secret) => typeof secret !== 'string'))
+    throw invalid(
+      'a secret has to be a string; one from an environment variable that is not set is undefined'
+    )
+  const texts = given.map(normalizeSecret)
+  if (texts.includes('')) throw invalid('the secret is empty')
+  if (texts.length > MAX_SECRETS) throw invalid(`${texts.length} secrets; at most ${MAX_SECRETS} are allowed`)
+  if (secretOptional && texts.length === 0) throw invalid('a secret that is optional has to be given, too')
+  return { ...(name === undefined ? {} : { name }), secrets: texts, secretOptional }
+}
+
+/** Normalizes a secret, so that it does not depend on the editor that saved it: no byte order mark, and no white space around it. */
+function normalizeSecret(secret: string): string {
+  return secret.replace(/\r\n?/g, '\n').trim().normalize()
+}
+
+function invalid(message: string): HalleyError {
+  return new HalleyError('CLUSTER_INVALID', message)
+}

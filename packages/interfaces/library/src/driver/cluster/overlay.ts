@@ -1,0 +1,65 @@
+// Connects the node's standing in the overlay (packages/dht/membership/src/overlay/standing.ts) with the network.
+import { every } from '@halley/clock'
+import { HalleyError } from '@halley/local-client'
+import type { Network } from '@halley/network'
+import type { Input } from '@halley/request-path'
+import type { UntimedEvent } from '../../health/event-monitor.ts'
+
+/** The network does not report that it has forgotten a node, or that a node's addresses have changed. */
+const POLL_MS = 1_000
+
+/** Tells the node its neighbours when they have changed. They decide for which keys it is a home. */
+export class Neighbours {
+  readonly stop: () => void
+  readonly #network: Network
+  readonly #feed: (input: Input) => void
+  #reported: string | undefined
+
+  constructor(network: Network, feed: (input: Input) => void) {
+    this.#network = network
+    this.#feed = feed
+    this.check()
+    this.stop = every(POLL_MS, () => this.check())
+  }
+
+  check(): void {
+    const neighbours = this.#network.neighbours()
+    const found = neighbours
+      .map(({ id, machine }) => `${id} ${machine}`)
+      .sort()
+      .join(' ')
+    if (found === this.#reported) return
+    this.#reported = found
+    this.#feed({ type: 'placement.neighbours', neighbours })
+  }
+}
+
+export function onProbation(probation: string): UntimedEvent {
+  return {
+    level: 'info',
+    event: 'probation-begun',
+    message: `this node is new in an established network: it serves requests, and begins to store in ${probation}`
+  }
+}
+
+export const PROBATION_ENDED: UntimedEvent = {
+  level: 'info',
+  event: 'probation-ended',
+  message: 'this node stores its share of the objects from now on'
+}
+
+/** The error of a `stop` that was to leave for good. */
+export function handoverError(left: number): HalleyError {
+  const message = `the node has stopped, but no other has taken ${left} of its copies and memberships of groups`
+  return new HalleyError('HANDOVER_INCOMPLETE', message, { left })
+}
+
+export function handoverFailed(left: number): UntimedEvent {
+  return {
+    level: 'warn',
+    event: 'handover-incomplete',
+    message: `this node stops, although no other has taken ${left} of its copies and memberships of groups`,
+    remedy: 'See "halley health" at another node. Stop nodes one at a time, while the others are up',
+    details: { left }
+  }
+}

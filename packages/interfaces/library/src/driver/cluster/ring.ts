@@ -1,0 +1,114 @@
+// The start of a node with ring placement, in which the cluster has an explicit member list (docs/operate/ring.md). Checks that the
+// operator's options fit the stored membership. Also builds the view of the ring for operators.
+import { steadyMs } from '@halley/clock'
+import { HalleyError } from '@halley/local-client'
+import { MEMBER_ADDRESS_CHARACTERS, MEMBER_ADDRESSES, type Membership } from '@halley/model'
+import type { Network } from '@halley/network'
+import { type Input, type Node, type NodeOptions, ringStatusOf } from '@halley/request-path'
+import type { MemberView, RingView } from '../../api/api.ts'
+import { OWN_VERSION, versionOf } from '../../health/versions.ts'
+import { type CreateNodeOptions, isLoopback } from '../../start/options.ts'
+import { byNode } from '../disk/address-book.ts'
+
+/**
+ * @param held how many copies, and memberships of groups of ordered objects, the disk holds
+ * @throws HalleyError NODE_LEFT, PLACEMENT_MISMATCH
+ */
+export function checkRingStatus(
+  self: string,
+  stored: Membership | undefined,
+  { placement, partitions }: NodeOptions,
+  rejoin: boolean,
+  held: number
+): void {
+  const ringStatus = ringStatusOf(stored, self)
+  if (placement === 'xor') {
+    if (ringStatus === 'new' || ringStatus === 'left') return
+    throw new HalleyError(
+      'PLACEMENT_MISMATCH',
+      'this data folder belongs to a member of a ring; start it with placement ring (and let it leave first, if it is to join another network)'
+    )
+  }
+  if (stored !== undefined && stored.partitions !== partitions) {
+    throw new HalleyError(
+      'PLACEMENT_MISMATCH',
+      `this data folder belongs to a ring of ${stored.partitions} partitions, not ${partitions}; their number cannot be changed`
+    )
+  }
+  // If copies or memberships remain, the node crashed while it was leaving the ring, and resumes leaving.
+  if (ringStatus !== 'left' || rejoin || held > 0) return
+  throw new HalleyError(
+    'NODE_LEFT',
+    'this node has left the ring; start it with rejoin (halley start --rejoin) to make it a member again, or start another one on an empty data folder'
+  )
+}
+
+/** The first input of a node with a ring. */
+export function ringStart(
+  stored: Membership | undefined,
+  { weight = 1, zone, bootstrap = [], rejoin = false }: CreateNodeOptions,
+  network: Network
+): Input {
+  const profile = {
+    weight,
+    ...(zone === undefined ? {} : { zone }),
+    addresses: advertisable(network.addresses())
+  }
+  const seeds = [...byNode(bootstrap).keys()]
+  return {
+    type: 'membership.started',
+    start: { profile, seeds, rejoin, ...(stored === undefined ? {} : { membership: stored }) }
+  }
+}
+
+/** The port of a member, from its own address in the ring. Earlier versions stored it nowhere else. */
+export function portsInRing(self: string, stored: Membership | undefined): number[] {
+  const addresses = stored?.members.find(({ id }) => id === self)?.addresses ?? []
+  return addresses.slice(0, 1).flatMap((address) => Number(/\/tcp\/(\d+)/.exec(address)?.[1] ?? 0))
+}
+
+const RING_PEER_WAIT_MS = 3_000
+const POLL_MS = 10
+
+/** Waits a moment until a new node knows another member. Before that it is alone in its ring, and its clients would find nothing. */
+export async function waitForRingPeer({ membership }: Node): Promise<void> {
+  const end = steadyMs() + RING_PEER_WAIT_MS
+  while (membership?.members.length === 1 && steadyMs() < end)
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS))
+}
+
+/** The ring as this node sees it, for objects with `n` copies. Undefined if the node has no ring. */
+export function ringView(node: Node, self: string, n: number): RingView | undefined {
+  const { membership } = node
+  if (membership === undefined) return undefined
+  const { members, ring, digest, rounds, leaving, left } = membership
+  const shares = ring.shares(n)
+  const views = members.map((member): MemberView => {
+    const { first, homes } = shares.get(member.id) ?? { first: 0, homes: 0 }
+    const isSelf = member.id === self
+    const view = { ...member, self: isSelf, up: !node.isDown(member.id), first, homes }
+    return { ...view, ...versionOf(isSelf ? OWN_VERSION : node.peers.versions.of(member.id)) }
+  })
+  return {
+    partitions: ring.partitions,
+    copies: n,
+    digest: digest.slice(0, 16),
+    gossipRounds: rounds,
+    ...(leaving === undefined ? {} : { leaving }),
+    ...(left === undefined ? {} : { copiesLeft: left }),
+    members: views.sort((a, b) => (a.id < b.id ? -1 : 1))
+  }
+}
+
+// Addresses that are valid on other machines come first. One with a long host name fits without the node's id, which the ring has anyway.
+function advertisable(addresses: readonly string[]): string[] {
+  const shortened = (address: string): string =>
+    address.length > MEMBER_ADDRESS_CHARACTERS && !address.includes('/p2p-circuit')
+      ? address.replace(/\/p2p\/\w+$/, '')
+      : address
+  return addresses
+    .map(shortened)
+    .filter((address) => address.length <= MEMBER_ADDRESS_CHARACTERS)
+    .sort((a, b) => Number(isLoopback(a)) - Number(isLoopback(b)))
+    .slice(0, MEMBER_ADDRESSES)
+}

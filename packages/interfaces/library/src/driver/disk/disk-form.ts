@@ -1,0 +1,50 @@
+// Decides whether copies and the data of Raft groups are written with tagged fields, or in the old forms (dht/model/src/legacy).
+//
+// While a member of the cluster runs 0.3.0, they are written in the old forms, so that this node can go back to that release as it is. The
+// first batch after that has FIELDS_MARK, which makes 0.3.0 refuse the database. From then on only `halley downgrade` writes old forms.
+import { type Change, FIELDS_MARK, type Storage, StorageError } from '@halley/storage'
+
+const MARK: Change = { space: 'meta', key: FIELDS_MARK, value: new Uint8Array(0), usesReserve: true }
+
+class DiskForm {
+  /** Whether all members of the cluster read tagged fields. */
+  mayBegin = (): boolean => true
+  readonly #storage: Storage
+  #isMarked: boolean
+
+  constructor(storage: Storage) {
+    this.#storage = storage
+    this.#isMarked = hasMark(storage)
+  }
+
+  /** Whether the next batch has to be in the old forms. */
+  get isLegacy(): boolean {
+    return !this.#isMarked && !this.mayBegin()
+  }
+
+  /** Writes a batch that was made for `isLegacy`. A full disk may refuse one batch and accept the next, so each has the mark until one is durable. */
+  write(changes: readonly Change[]): Promise<void> {
+    if (this.#isMarked || this.isLegacy) return this.#storage.write(changes)
+    return this.#storage.write([...changes, MARK]).then(() => {
+      this.#isMarked = true
+    })
+  }
+}
+
+/** A damaged mark is written again. */
+function hasMark(storage: Storage): boolean {
+  try {
+    return storage.read('meta', FIELDS_MARK) !== undefined
+  } catch (error) {
+    if (error instanceof StorageError) return false
+    throw error
+  }
+}
+
+export function diskForm(storage: Storage): DiskForm {
+  const known = byStorage.get(storage) ?? new DiskForm(storage)
+  byStorage.set(storage, known)
+  return known
+}
+
+const byStorage = new WeakMap<Storage, DiskForm>()

@@ -1,0 +1,103 @@
+// Reads the storage's index of copies (dht/model/src/stored/index-entry.ts). It has each copy's digest, ordered by the key's hash. The node
+// reads all of it at the start to build its hash trees, and later asks for pages, for anti-entropy, garbage collection and exports.
+
+import type { Counters } from '@halley/local-client'
+import {
+  type IndexEntry,
+  type IndexMark,
+  indexEnd,
+  indexKey,
+  indexStart,
+  type Key,
+  REPLICAS,
+  readIndexEntry
+} from '@halley/model'
+import type { Effect, Input } from '@halley/request-path'
+import { type Entry, type Storage, StorageError } from '@halley/storage'
+
+type List = Extract<Effect, { type: 'storage.list' }>
+type Page = Extract<Input, { type: 'storage.listed' }>['page']
+
+/** Entries in a batch. One takes a few milliseconds, and requests are served between two batches. */
+const BATCH = 1_000
+
+/** Entries that are read for one page, at most. */
+const MAX_SCANNED = 4_096
+
+/** Feeds the node the whole index. Corrupt entries are counted and skipped. */
+export function feedIndex(
+  storage: Storage,
+  counters: Counters,
+  feed: (input: Input) => void,
+  after?: Uint8Array
+): void {
+  const found: Entry[] = []
+  const where = after === undefined ? {} : { after }
+  const onCorrupt = (): void => counters.add('corruptIndexEntries')
+  try {
+    for (const entry of storage.scan('index', { limit: BATCH, onCorrupt, ...where })) found.push(entry)
+  } catch (error) {
+    // The node was stopped while it read its index.
+    if (error instanceof StorageError && error.code === 'CLOSED') return
+    throw error
+  }
+  const last = found.length < BATCH
+  if (last) fullyIndexed.add(storage)
+  const entries = found
+    .map(({ key, value }) => readIndexEntry(key, value))
+    .filter((entry) => entry !== undefined)
+  for (const { n } of entries) noteN(storage, n)
+  feed({ type: 'storage.indexed', entries, last })
+  if (!last) setImmediate(() => feedIndex(storage, counters, feed, (found.at(-1) as Entry).key))
+}
+
+/** Answers `storage.list`. Corrupt entries are skipped. */
+export function list(storage: Storage, { id, listing }: List): Input {
+  return { type: 'storage.listed', id, page: scanPage(storage, listing) }
+}
+
+function scanPage(storage: Storage, { n, regions, after, max, goneBy }: List['listing']): Page {
+  const resumeAfter = after === undefined ? undefined : indexKey(n, after)
+  const keys: IndexEntry[] = []
+  let scansLeft = MAX_SCANNED
+  for (const region of regions) {
+    let start = indexStart(n, region)
+    if (resumeAfter !== undefined && Buffer.compare(resumeAfter, start) > 0) start = resumeAfter
+    const span = { after: start, before: indexEnd(n, region), limit: scansLeft, onCorrupt: () => {} }
+    for (const { key, value } of storage.scan('index', span)) {
+      const entry = readIndexEntry(key, value)
+      if (entry === undefined) continue
+      // With `goneBy`, only objects that were deleted or had expired by then are listed.
+      if (goneBy === undefined || (entry.goneAt > 0 && entry.goneAt <= goneBy)) keys.push(entry)
+      if (keys.length >= max || --scansLeft <= 0) return { keys, more: entry.key }
+    }
+  }
+  return { keys }
+}
+
+/**
+ * The index entry of a copy whose record cannot be read. The entry's key begins with the object's N (its number of replicas), which is
+ * unknown without the record. So every N in use is tried, or every possible one while the index is still being read.
+ */
+export function markOf(storage: Storage, key: Key): IndexMark | undefined {
+  for (const n of fullyIndexed.has(storage) ? (nsInUse.get(storage) ?? []) : EVERY_N) {
+    const name = indexKey(n, key)
+    const value = storage.read('index', name)
+    const entry = value === undefined ? undefined : readIndexEntry(name, value)
+    if (entry !== undefined) return entry
+  }
+  return undefined
+}
+
+/** Notes that the storage has copies with this N. */
+export function noteN(storage: Storage, n: number): void {
+  const ns = nsInUse.get(storage) ?? new Set()
+  nsInUse.set(storage, ns.add(n))
+}
+
+const EVERY_N = Array.from({ length: REPLICAS }, (_, at) => at + 1)
+
+const nsInUse = new WeakMap<Storage, Set<number>>()
+
+/** Storages whose index was read completely. */
+const fullyIndexed = new WeakSet<Storage>()

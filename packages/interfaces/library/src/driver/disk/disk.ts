@@ -1,0 +1,319 @@
+// The storage adapter: carries out the disk reads and writes that the node's state machines (the cores) request as effects, and returns
+// each result as their next input. It turns bytes into records, and exceptions into failures.
+
+import type { Counters } from '@halley/local-client'
+import {
+  decodeRecord,
+  EMPTY_RECORD,
+  encodeRecord,
+  type Failure,
+  type IndexMark,
+  indexKey,
+  indexValue,
+  type Key,
+  keyBytes,
+  ModelError,
+  type NodeId,
+  type ObjectRecord,
+  omittedSources,
+  readTimerEntry,
+  timerEntryKey
+} from '@halley/model'
+import type { Effect, Input } from '@halley/request-path'
+import { type Change, type Storage, StorageError } from '@halley/storage'
+import { recentCopies } from '../caches/recent-copies.ts'
+import { loadDebts } from './debts.ts'
+import { diskForm } from './disk-form.ts'
+import { list, markOf, noteN } from './disk-index.ts'
+import { diskSources } from './sources.ts'
+
+type Store = Extract<Effect, { type: 'storage.store' }>['store']
+type Copy = Extract<Input, { type: 'storage.loaded' }>['copy']
+type UptimeRecord = Extract<Effect, { type: 'storage.remember' }>['uptime']
+
+/** Answers `storage.load`. @param fresh reads the disk even if the copy is in the cache */
+export function load(storage: Storage, key: Key, fresh = false): Input {
+  const recent = recentCopies(storage)
+  const cached = fresh ? undefined : recent.get(key)
+  if (cached !== undefined) return { type: 'storage.loaded', key, copy: cached }
+  try {
+    const name = keyBytes(key)
+    const bytes = storage.read('record', name)
+    // The index has the copy but the records do not: the key of the record is damaged.
+    const mark = bytes === undefined ? markOf(storage, key) : undefined
+    if (mark !== undefined) return { type: 'storage.unloaded', key, failure: MISSING, damage: { mark } }
+    const stored = bytes === undefined ? { record: EMPTY_RECORD } : readCopy(bytes)
+    const local = hasLocals(storage) ? (storage.read('local', name) ?? null) : null
+    const copy = { ...stored, record: diskSources(storage).resolve(stored.record, fresh), local }
+    // Fresh reads are background work, which must not evict the copies that requests use.
+    if (!fresh) recent.set(key, copy, bytesOf(copy))
+    return { type: 'storage.loaded', key, copy }
+  } catch (error) {
+    recent.take(key)
+    return { type: 'storage.unloaded', key, failure: failureOf(error), ...damageOf(storage, key, error) }
+  }
+}
+
+// Most databases have no `local` at all. Then no load has to look for it.
+function hasLocals(storage: Storage): boolean {
+  const cached = hasLocalsCache.get(storage)
+  if (cached !== undefined) return cached
+  const has = storage.count('local') > 0
+  hasLocalsCache.set(storage, has)
+  return has
+}
+
+const hasLocalsCache = new WeakMap<Storage, boolean>()
+
+const NOTHING = new Uint8Array(0)
+
+const MISSING: Failure = {
+  code: 'STORAGE_FAILED',
+  message: "the replica's disk: the index has a copy that cannot be found",
+  details: { reason: 'CORRUPT_VALUE' }
+}
+
+// The damage of a copy that can never be read again: its checksum is wrong, or its bytes are not a record.
+function damageOf(storage: Storage, key: Key, error: unknown): { damage?: { mark?: IndexMark } } {
+  const isDamage =
+    error instanceof ModelError || (error instanceof StorageError && error.code === 'CORRUPT_VALUE')
+  if (!isDamage) return {}
+  try {
+    const mark = markOf(storage, key)
+    return { damage: mark === undefined ? {} : { mark } }
+  } catch {
+    // The index entry is damaged as well.
+    return { damage: {} }
+  }
+}
+
+/** Answers `storage.store` when the whole change is durable, or when nothing of it was written. */
+export function store(storage: Storage, id: number, change: Store): Promise<Input> {
+  if (change.index !== undefined) noteN(storage, change.index.n)
+  if (change.local) hasLocalsCache.set(storage, true)
+  const recent = recentCopies(storage)
+  const before = recent.take(change.key)
+  return write(storage, change, before).then(
+    () => {
+      const copy = copyAfter(before, change)
+      if (copy !== undefined) recent.set(change.key, copy, bytesOf(copy))
+      return { type: 'storage.written', id }
+    },
+    (error: unknown) => ({ type: 'storage.unwritten', id, failure: failureOf(error) })
+  )
+}
+
+/** The copy on the disk after the change. Undefined if unknown. */
+function copyAfter(before: Copy | undefined, { record, local, index, forgotten }: Store): Copy | undefined {
+  const localAfter = local === undefined ? before?.local : local
+  if (forgotten || localAfter === undefined) return undefined
+  if (record === undefined || index === undefined) return before && { ...before, local: localAfter }
+  return { record, mark: { n: index.n, epoch: index.epoch }, local: localAfter }
+}
+
+function bytesOf({ record, local }: Copy): number {
+  let bytes = local?.length ?? 0
+  for (const { state, code } of record.siblings) bytes += state.length + (code?.source.length ?? 0)
+  return bytes
+}
+
+/** @param before the stored copy, if it is in the cache */
+function write(storage: Storage, change: Store, before: Copy | undefined): Promise<void> {
+  const { key, index, forgotten } = change
+  // Undefined if the change does not replace the record: a record is only written together with its index entry.
+  const record = forgotten ? EMPTY_RECORD : index && change.record
+  if (record === undefined) return storage.write(changesOf(change, false))
+  return diskSources(storage).write(
+    key,
+    record,
+    () =>
+      before?.record.siblings.every(({ code }) => code === undefined) ? [] : sourcesUsedBy(storage, key),
+    (stored) =>
+      changesOf(stored === record ? change : { ...change, record: stored }, diskForm(storage).isLegacy)
+  )
+}
+
+/**
+ * The hashes of the sources that the stored copy uses. None if the copy cannot be read. Its source may then never be freed, unless the copy
+ * that repairs it has the same.
+ */
+function sourcesUsedBy(storage: Storage, key: Key): readonly string[] {
+  try {
+    const bytes = storage.read('record', keyBytes(key))
+    return bytes === undefined ? [] : omittedSources(readCopy(bytes).record)
+  } catch (error) {
+    if (error instanceof StorageError || error instanceof ModelError) return []
+    throw error
+  }
+}
+
+function changesOf(change: Store, isLegacy: boolean): Change[] {
+  // The prefix "un" names what is removed. `schedule` is the due time of an entry in the index of timers. `forgotten`: the whole copy is dropped.
+  const { key, record, local, hints, unhints, index, unindex, schedule, unschedule, forgotten, epoch } =
+    change
+  const name = keyBytes(key)
+  const changes: Change[] = []
+  if (unindex !== undefined) changes.push({ space: 'index', key: indexKey(unindex, key), value: null })
+  if (index !== undefined)
+    changes.push({ space: 'index', key: indexKey(index.n, key), value: indexValue(index) })
+  if (unschedule !== undefined)
+    changes.push({ space: 'timer', key: timerEntryKey({ due: unschedule, key }), value: null })
+  if (schedule !== undefined)
+    changes.push({ space: 'timer', key: timerEntryKey({ due: schedule, key }), value: NOTHING })
+  if (record !== undefined && index !== undefined)
+    changes.push({ space: 'record', key: name, value: writeCopy(record, index, isLegacy) })
+  if (forgotten === true) changes.push({ space: 'record', key: name, value: null })
+  if (local !== undefined || forgotten === true)
+    changes.push({ space: 'local', key: name, value: local ?? null })
+  for (const home of hints) changes.push({ space: 'hint', key: hintKey(home, key), value: new Uint8Array(0) })
+  for (const home of unhints) changes.push({ space: 'hint', key: hintKey(home, key), value: null })
+  if (epoch !== undefined) changes.push({ space: 'meta', key: EPOCH_KEY, value: fourBytes(epoch) })
+  return changes
+}
+
+/** The highest epoch (generation number) of any copy that this database had (see model/record/version.ts). */
+export function epochOf(storage: Storage): number {
+  const bytes = storage.read('meta', EPOCH_KEY)
+  return bytes === undefined ? 0 : new DataView(bytes.buffer, bytes.byteOffset).getUint32(0)
+}
+
+const EPOCH_KEY = new TextEncoder().encode('epoch')
+
+/** The uptime record that an earlier run has stored. */
+export function readUptime(storage: Storage): UptimeRecord | undefined {
+  const bytes = storage.read('meta', UPTIME_KEY)
+  if (bytes?.length !== 16) return undefined
+  const view = new DataView(bytes.buffer, bytes.byteOffset)
+  const uptime = { since: view.getFloat64(0), seenAt: view.getFloat64(8) }
+  const text = storage.read('meta', FULL_UPTIME_KEY)
+  const fullRecord = text && (JSON.parse(Buffer.from(text).toString()) as UptimeRecord)
+  // They differ if an earlier version has run since, which writes only the first entry.
+  return fullRecord?.seenAt === uptime.seenAt ? fullRecord : uptime
+}
+
+/**
+ * Executes `storage.remember`. A refusal is ignored: a disk that refuses this write also refuses those of requests, which report the error.
+ */
+export function storeUptime(storage: Storage, uptime: UptimeRecord): void {
+  const value = new Uint8Array(16)
+  const view = new DataView(value.buffer)
+  view.setFloat64(0, uptime.since)
+  view.setFloat64(8, uptime.seenAt)
+  storage
+    .write([
+      { space: 'meta', key: UPTIME_KEY, value },
+      { space: 'meta', key: FULL_UPTIME_KEY, value: Buffer.from(JSON.stringify(uptime)) }
+    ])
+    .catch((error: unknown) => failureOf(error))
+}
+
+/** For a database that is a copy. Its node may begin another cluster, and must not wait for the homes of this one. */
+export async function forgetOutages(storage: Storage): Promise<void> {
+  const { outages, ...uptime } = readUptime(storage) ?? {}
+  if (outages !== undefined)
+    await storage.write([{ space: 'meta', key: FULL_UPTIME_KEY, value: Buffer.from(JSON.stringify(uptime)) }])
+}
+
+const UPTIME_KEY = new TextEncoder().encode('attendance')
+
+/** The whole uptime record as JSON. Earlier versions accept only 16 bytes under `UPTIME_KEY`. */
+const FULL_UPTIME_KEY = new TextEncoder().encode('absence')
+
+/** Without these entries a database is refused: it could reuse the ids of writes (dots), or vouch for writes that it has missed. */
+export const REQUIRED_NOTES: readonly Uint8Array[] = [EPOCH_KEY, UPTIME_KEY, FULL_UPTIME_KEY]
+
+// A stored record has a head: the N of its index entry (1 byte), and its epoch (4 bytes).
+const HEAD_BYTES = 5
+
+export function writeCopy(
+  record: ObjectRecord,
+  { n, epoch }: Pick<IndexMark, 'n' | 'epoch'>,
+  isLegacy: boolean
+): Uint8Array {
+  const body = encodeRecord(record, isLegacy)
+  const bytes = Buffer.allocUnsafe(HEAD_BYTES + body.length)
+  bytes[0] = n
+  bytes.writeUInt32BE(epoch, 1)
+  bytes.set(body, HEAD_BYTES)
+  return bytes
+}
+
+/** The copy as it is stored: long sources are omitted (sources.ts). */
+export function readCopy(bytes: Uint8Array): Required<Pick<Copy, 'record' | 'mark'>> {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+  if (bytes.length < HEAD_BYTES) throw new ModelError('RECORD_INVALID', 'the copy has no head')
+  const mark = { n: view.getUint8(0), epoch: view.getUint32(1) }
+  return { record: decodeRecord(bytes.subarray(HEAD_BYTES), true), mark }
+}
+
+function fourBytes(number: number): Uint8Array {
+  const bytes = new Uint8Array(4)
+  new DataView(bytes.buffer).setUint32(0, number)
+  return bytes
+}
+
+/** The hints that an earlier run has stored. */
+function* hintsOf(storage: Storage, onCorrupt: () => void): Iterable<Input> {
+  for (const { key } of storage.scan('hint', { onCorrupt })) {
+    const [home, ...rest] = Buffer.from(key).toString('utf8').split(SEPARATOR)
+    if (home !== undefined && rest.length > 0)
+      yield { type: 'storage.hinted', home, key: rest.join(SEPARATOR) }
+  }
+}
+
+// Neither node ids nor keys have control characters.
+const SEPARATOR = '\u0000'
+
+function hintKey(home: NodeId, key: Key): Uint8Array {
+  return keyBytes(`${home}${SEPARATOR}${key}`)
+}
+
+function failureOf(error: unknown): Failure {
+  if (error instanceof StorageError || error instanceof ModelError) {
+    return {
+      code: 'STORAGE_FAILED',
+      message: `the replica's disk: ${error.message}`,
+      details: { reason: error.code }
+    }
+  }
+  throw error
+}
+
+export type Read = Extract<Effect, { type: 'storage.load' | 'storage.list' | 'storage.timers' }>
+type TimerListing = Pick<Extract<Effect, { type: 'storage.timers' }>, 'after' | 'max'>
+
+/** Timers that the node gets at the start. */
+const FIRST_PAGE = 1_000
+
+/** What the node has to know before it serves requests: hints, debts and the next timers. */
+export function* startupInputs({
+  storage,
+  counters
+}: {
+  storage: Storage
+  counters: Counters
+}): Iterable<Input> {
+  yield* hintsOf(storage, () => counters.add('corruptHints'))
+  yield loadDebts(storage, () => counters.add('corruptDebts'))
+  yield nextTimers(storage, { max: FIRST_PAGE })
+}
+
+/** Answers effects that read the storage. */
+export function read(storage: Storage, effect: Read): Input {
+  switch (effect.type) {
+    case 'storage.load':
+      return load(storage, effect.key, effect.fresh)
+    case 'storage.list':
+      return list(storage, effect)
+    case 'storage.timers':
+      return nextTimers(storage, effect)
+  }
+}
+
+// The next timers. Corrupt entries are skipped.
+function nextTimers(storage: Storage, { after, max }: TimerListing): Input {
+  const where = after === undefined ? {} : { after: timerEntryKey(after) }
+  const entries = [...storage.scan('timer', { ...where, limit: max, onCorrupt: () => {} })]
+  const timers = entries.map(({ key }) => readTimerEntry(key)).filter((timer) => timer !== undefined)
+  return { type: 'storage.upcoming', timers, last: entries.length < max }
+}

@@ -1,0 +1,65 @@
+// Stores the node's electorate (packages/ordered/order/src/groups/electorate.ts), so that a restart does not make it forget the nodes that it
+// cannot reach.
+import type { PeerView } from '@halley/network'
+import { type Electorate, nextElectorate } from '@halley/request-path'
+import { type Storage, StorageError } from '@halley/storage'
+
+const KEY = new TextEncoder().encode('electorate')
+
+export class ElectorateFile {
+  readonly #storage: Storage
+  readonly #onFailure: () => void
+  #current: Electorate
+  #written: string | undefined
+
+  /**
+   * @param known the electorate of a database that has none stored
+   * @param onFailure called if the disk refuses the electorate. The next update tries again
+   */
+  constructor(storage: Storage, known: readonly string[], onFailure: () => void) {
+    this.#storage = storage
+    this.#onFailure = onFailure
+    const { nodes = known, mayHaveForgotten = false } = read(storage)
+    this.#current = { nodes, mayHaveForgotten }
+  }
+
+  get current(): Electorate {
+    return this.#current
+  }
+
+  /** @param isSettled false just after a start, when the overlay has yet to meet the nodes that are up */
+  async update(peers: readonly PeerView[], isSettled: boolean): Promise<void> {
+    const { nodes: before } = this.#current
+    const awaited = isSettled ? [] : before.map((id) => ({ id, connected: false }))
+    const current = { ...this.#current, nodes: nextElectorate(before, [...peers, ...awaited]) }
+    this.#current = current
+    const text = JSON.stringify(current)
+    if (text === this.#written || current.nodes.length === 0) return
+    try {
+      await write(this.#storage, current)
+      this.#written = text
+    } catch (error) {
+      if (!(error instanceof StorageError)) throw error
+      this.#onFailure()
+    }
+  }
+}
+
+/** To be called for a database that is a copy, or that replaces a lost one. */
+export function markForgetful(storage: Storage): Promise<void> {
+  return write(storage, { ...read(storage), mayHaveForgotten: true })
+}
+
+function write(storage: Storage, electorate: Partial<Electorate>): Promise<void> {
+  return storage.write([{ space: 'meta', key: KEY, value: Buffer.from(JSON.stringify(electorate)) }])
+}
+
+function read(storage: Storage): Partial<Electorate> {
+  try {
+    const bytes = storage.read('meta', KEY)
+    return bytes === undefined ? {} : JSON.parse(new TextDecoder().decode(bytes))
+  } catch (error) {
+    if (!(error instanceof StorageError) && !(error instanceof SyntaxError)) throw error
+    return { mayHaveForgotten: true }
+  }
+}

@@ -1,0 +1,56 @@
+// Stores the versions of the cluster's members (packages/dht/membership/src/peers/versions.ts), so that a restarted node knows what those
+// that are down can read. Earlier releases never look these entries up.
+import { formatPeerVersion, parsePeerVersion } from '@halley/model'
+import type { StoredVersions } from '@halley/request-path'
+import { type Storage, StorageError } from '@halley/storage'
+
+const KEY = new TextEncoder().encode('versions')
+
+export class VersionsFile {
+  /** What the disk tells at the start. A damaged entry counts as empty. */
+  readonly initial: StoredVersions
+  readonly #storage: Storage
+  readonly #onFailure: () => void
+  #written: { readonly versions: StoredVersions; readonly text: string }
+
+  /** @param onFailure called if the disk refuses the versions. The next update tries again */
+  constructor(storage: Storage, onFailure: () => void) {
+    this.#storage = storage
+    this.#onFailure = onFailure
+    const lines = read(storage).matchAll(/^(\S+) (.+)$/gm)
+    this.initial = new Map(lines.map(([, node = '', version = '']) => [node, parsePeerVersion(version)]))
+    this.#written = { versions: this.initial, text: textOf(this.initial) }
+  }
+
+  async update(versions: StoredVersions): Promise<void> {
+    if (versions === this.#written.versions) return
+    const text = textOf(versions)
+    try {
+      if (text !== this.#written.text)
+        await this.#storage.write([{ space: 'meta', key: KEY, value: Buffer.from(text) }])
+      this.#written = { versions, text }
+    } catch (error) {
+      if (!(error instanceof StorageError)) throw error
+      this.#onFailure()
+    }
+  }
+}
+
+/** Before a downgrade. The earlier release would not update the versions, so they would be wrong after the next upgrade. */
+export function forgetVersions(storage: Storage): Promise<void> {
+  return storage.write([{ space: 'meta', key: KEY, value: null }])
+}
+
+/** A line for each member: its id, a space, and the version as the member announced it. */
+function textOf(versions: StoredVersions): string {
+  return Array.from(versions, ([node, version]) => `${node} ${formatPeerVersion(version)}\n`).join('')
+}
+
+function read(storage: Storage): string {
+  try {
+    return new TextDecoder().decode(storage.read('meta', KEY))
+  } catch (error) {
+    if (!(error instanceof StorageError)) throw error
+    return ''
+  }
+}

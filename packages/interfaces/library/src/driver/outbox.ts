@@ -1,0 +1,25 @@
+// Answers the effects of outboxes and inboxes (packages/ordered/order/src/outbox/transport.ts).
+
+import type { NodeClasses } from '@halley/classes'
+import { bareKey } from '@halley/model'
+import type { Effect, Input } from '@halley/request-path'
+import type { Poster } from './webhooks/poster.ts'
+
+export async function postWebhook(
+  poster: Poster | undefined,
+  { id, webhook }: Effect & { type: 'order.post' },
+  now: () => number
+): Promise<Input> {
+  const result = (await poster?.post(webhook, now)) ?? { problem: 'this node has no destinations' }
+  return { type: 'order.posted', id, result }
+}
+
+export async function findClass(
+  classes: Pick<NodeClasses, 'receiverOf'> | undefined,
+  { id, key, query }: Effect & { type: 'order.findClass' }
+): Promise<Input> {
+  const result = classes
+    ? await classes.receiverOf(bareKey(key), query)
+    : { code: 'CLASS_UNKNOWN', message: 'this node has no classes' }
+  return { type: 'order.class', id, result }
+}

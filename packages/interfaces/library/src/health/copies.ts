@@ -1,0 +1,185 @@
+// Reports under-replication: the missing copies of objects, as numbers and as a sentence. The numbers come from a count that the node makes
+// with the other replicas (dht/replication/src/repair/count-copies.ts).
+import { setTimeout } from 'node:timers/promises'
+import { type Millis, showDuration } from '@halley/model'
+import type { CopyCount, Input } from '@halley/request-path'
+import type { CopiesView } from '../api/api.ts'
+import { steadyNow } from '../driver/clock.ts'
+import type { OperatorRequests } from '../driver/operator-requests.ts'
+import type { Refusals } from './refusals.ts'
+
+/** Missing copies are counted again after this long, so that writes in flight are not reported. A lazy copy waits half a second. */
+const RECOUNT_MS = 750
+
+/** The repair rate is measured over this time. */
+const RATE_MS = 60_000
+
+export class Copies {
+  readonly #requests: Pick<OperatorRequests, 'count'>
+  readonly #refusals: Refusals
+  readonly #feed: (input: Input) => void
+  #counting: Promise<CopiesView> | undefined
+  /** Recent counts of missing copies. */
+  #history: { readonly at: Millis; readonly missing: number }[] = []
+  /** The result of the last count. Undefined if there has been none yet. */
+  last: CopiesView | undefined
+
+  constructor(requests: Pick<OperatorRequests, 'count'>, refusals: Refusals, feed: (input: Input) => void) {
+    this.#requests = requests
+    this.#refusals = refusals
+    this.#feed = feed
+  }
+
+  /** Counts the copies now. */
+  check(): Promise<CopiesView> {
+    this.#counting ??= this.#count().finally(() => {
+      this.#counting = undefined
+    })
+    return this.#counting
+  }
+
+  async #count(): Promise<CopiesView> {
+    const since = steadyNow()
+    let count = await this.#requests.count(undefined, this.#feed)
+    if (count.short.length > 0) count = await this.#recount(count)
+    // The copies of busy objects are judged by two listings, of which the recount has made the first.
+    if (count.cells.values().some(({ differing }) => differing !== undefined))
+      count = await this.#recount(count)
+    const { objects, short, unknown, lacking, lacksHomes } = count
+    const refusing = this.#refusals.after(since, lacking)
+    this.#recordMissing(count, lacksHomes || refusing.length > 0 || this.#refusals.isRefusing)
+    const repairedInMs = short.length === 0 ? undefined : this.#timeLeft()
+    this.last = {
+      objects,
+      short,
+      unknown,
+      ...(repairedInMs === undefined ? {} : { repairedInMs }),
+      ...(refusing.length === 0 ? {} : { refusing })
+    }
+    return this.last
+  }
+
+  async #recount(before: CopyCount): Promise<CopyCount> {
+    await setTimeout(RECOUNT_MS)
+    return this.#requests.count(before, this.#feed)
+  }
+
+  /** @param isStuck the repair cannot finish, so its pace so far predicts nothing */
+  #recordMissing({ short }: CopyCount, isStuck: boolean): void {
+    const at = steadyNow()
+    // `short[0]` objects lack one copy, `short[1]` lack two, and so on.
+    const missing = short.reduce((sum, objects, index) => sum + objects * (index + 1), 0)
+    this.#history = isStuck
+      ? []
+      : [...this.#history.filter((seen) => at - seen.at < RATE_MS), { at, missing }]
+  }
+
+  /** Undefined if the number of missing copies is not falling. */
+  #timeLeft(): Millis | undefined {
+    const max = Math.max(...this.#history.map(({ missing }) => missing))
+    const first = this.#history.findLast(({ missing }) => missing === max)
+    const last = this.#history.at(-1)
+    if (first === undefined || last === undefined || last === first) return undefined
+    return Math.round((last.missing * (last.at - first.at)) / (first.missing - last.missing))
+  }
+}
+
+/** Whether no copy is known or suspected to be missing, and no node refuses writes. */
+export function isFullyReplicated({
+  short,
+  unknown,
+  refusing
+}: Pick<CopiesView, 'short' | 'unknown' | 'refusing'>): boolean {
+  return short.length === 0 && unknown === 0 && refusing === undefined
+}
+
+/** The intervals between counts: usually, while copies are missing, after a node has come or gone, and on an idle node. */
+const COUNT_MS = 30_000
+const COUNT_WHILE_MISSING_MS = 10_000
+const COUNT_SOON_MS = 2_000
+const COUNT_AT_REST_MS = 120_000
+
+/**
+ * Schedules the automatic counts: every 30 seconds, more often while copies are missing, and soon after a node has come or gone. If the
+ * last count found all copies and this node has written none since, the result is kept for two minutes, because counting is a large part of
+ * an idle node's work.
+ */
+export class CountTimes {
+  #nextAt: Millis = Number.POSITIVE_INFINITY
+  #writes = 0
+  /** Until when the last count holds if there are no writes. */
+  #holdsUntil: Millis = 0
+
+  /** Nodes that come and go may change the number of copies. */
+  changed(now: Millis): void {
+    this.#nextAt = Math.min(this.#nextAt, now + COUNT_SOON_MS)
+    this.#holdsUntil = 0
+  }
+
+  /** @param writes how many copies this node has written so far */
+  isDue(now: Millis, writes: number): boolean {
+    return now >= this.#nextAt && (writes !== this.#writes || now >= this.#holdsUntil)
+  }
+
+  begun(writes: number): void {
+    this.#writes = writes
+    this.#nextAt = Number.POSITIVE_INFINITY
+  }
+
+  /** @param peers how many other nodes are known */
+  ended(copies: Pick<CopiesView, 'short' | 'unknown' | 'refusing'>, now: Millis, peers = 0): void {
+    const { short } = copies
+    const isComplete = isFullyReplicated(copies) && this.#nextAt === Number.POSITIVE_INFINITY
+    this.#holdsUntil = isComplete ? now + COUNT_AT_REST_MS : 0
+    const intervalMs = short.length > 0 ? COUNT_WHILE_MISSING_MS : COUNT_MS
+    this.#nextAt = Math.min(this.#nextAt, now + intervalMs * stretchFor(peers))
+  }
+}
+
+/** With more peers than this, the intervals grow in proportion, up to the longest stretch. */
+const FEW_PEERS = 5
+const MAX_STRETCH = 4
+
+/**
+ * A count asks every node, so the work of a network grows with the square of its size. Nodes that were started together would also count
+ * together, and delay the requests of that moment by a second.
+ */
+function stretchFor(peers: number): number {
+  return peers <= FEW_PEERS ? 1 : Math.min(MAX_STRETCH, peers / FEW_PEERS) * (0.5 + Math.random())
+}
+
+/** A sentence names at most this many nodes. */
+const MAX_NAMED = 3
+
+/** `12 objects have one copy less than they should; 12D3KooWA refuses writes: its disk is full` */
+export function copiesText(copies: CopiesView): string {
+  const { refusing = [] } = copies
+  const named = refusing.slice(0, MAX_NAMED).map(({ node, cause }) => `${node} refuses writes: ${cause}`)
+  const beyondOne =
+    refusing.length > MAX_NAMED ? [`${refusing.length - MAX_NAMED} more nodes refuse writes`] : []
+  return [countText(copies), ...named, ...beyondOne].join('; ')
+}
+
+/** `12 objects have one copy less than they should; repaired in about 40 s` */
+function countText({ objects, short, unknown, repairedInMs }: CopiesView): string {
+  const lacking = short.reduce((sum, count) => sum + count, 0)
+  if (unknown === 1) return 'the copies could not be counted, because other nodes do not answer yet'
+  const caveat = unknown === 0 ? '' : ', according to the nodes that answered'
+  if (lacking === 0)
+    return objects === 0
+      ? `there are no objects yet${caveat}`
+      : `${objectsHave(objects, 'has', 'have')} as many copies as ${objects === 1 ? 'it' : 'they'} should${caveat}`
+  const beyondOne = lacking - (short[0] ?? 0)
+  const what =
+    beyondOne === 0 ? 'one copy less' : beyondOne === lacking ? 'at least two copies less' : 'fewer copies'
+  const worse =
+    beyondOne === 0 || beyondOne === lacking
+      ? ''
+      : `, and ${beyondOne.toLocaleString('en-US')} of them lack two or more`
+  const end = repairedInMs === undefined ? '' : `; repaired in about ${showDuration(repairedInMs)}`
+  return `${objectsHave(lacking, 'has', 'have')} ${what} than ${lacking === 1 ? 'it' : 'they'} should${worse}${caveat}${end}`
+}
+
+function objectsHave(objects: number, has: string, have: string): string {
+  return objects === 1 ? `1 object ${has}` : `${objects.toLocaleString('en-US')} objects ${have}`
+}

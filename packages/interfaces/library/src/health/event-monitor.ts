@@ -1,0 +1,452 @@
+// Writes the node's event log: which nodes are down or back, whether the disk accepts writes, whether requests reach their quorums, which
+// nodes join and leave, and when copies are repaired. It takes a snapshot of the node every two seconds, and logs what has changed. A
+// lasting condition is logged when it begins and when it is over, and not in between (condition.ts).
+
+import { COUNTERS, type CounterName, TROUBLE } from '@halley/local-client'
+import { type Millis, type Quorum, showDuration } from '@halley/model'
+import type { CopiesView } from '../api/api.ts'
+import { DebouncedCondition } from './condition.ts'
+import { copiesText } from './copies.ts'
+import type { DiskRefusal } from './disk-health.ts'
+
+/** One line in the log of a node. */
+export interface LogEvent {
+  /** Milliseconds since the epoch. */
+  readonly at: Millis
+  readonly level: 'info' | 'warn' | 'error'
+  /** The kind of event, such as `node-down`. */
+  readonly event: string
+  readonly message: string
+  /** Why it happened, if that is known. */
+  readonly cause?: string
+  /** What the operator can do. Default: nothing. */
+  readonly remedy?: string
+  /** The names and numbers in the message, for programs. */
+  readonly details?: Readonly<Record<string, unknown>>
+}
+
+/** A log event before it gets its timestamp. */
+export type UntimedEvent = Omit<LogEvent, 'at'>
+
+/** The state of the node at one check. */
+export interface Snapshot {
+  /** In a ring the other members, otherwise the homes that this one knows. */
+  readonly peers: readonly SeenPeer[]
+  /** Whether this node stores nothing, and so counts towards no quorum. */
+  readonly isVisitor?: boolean | undefined
+  readonly isRing: boolean
+  /** Whether this node is leaving the ring. */
+  readonly isLeaving: boolean
+  readonly quorum: Quorum
+  readonly disk: DiskRefusal | undefined
+  /** By how much this machine's clock is ahead of those of most nodes; 0 if they agree. */
+  readonly clockAheadMs: Millis
+  readonly counters: Readonly<Record<string, number>>
+  /** The result of the last count of missing copies (copies.ts). */
+  readonly copies: CopiesView | undefined
+  /** The groups of ordered objects for which this node has data but hears from no leader. */
+  readonly leaderless?: number
+  /** The groups that did not serve at the last status poll, whoever their members are. */
+  readonly unavailable?: number
+  /** The used share of the storage limit, by the kind of object that uses more. */
+  readonly storageUsed?: number
+  /** Whether the cluster has ordered objects, and admits nodes without a secret. */
+  readonly isExposed?: boolean
+  /** The IP version of nodes that this one cannot reach, because it has only the other. */
+  readonly cutOffFrom?: string | undefined
+}
+
+export interface SeenPeer {
+  readonly id: string
+  /** Undefined if there is no connection, and nobody has needed one so far. */
+  readonly up: boolean | undefined
+  readonly connected: boolean
+}
+
+/** A node that is back within this time is not reported as down. */
+const DOWN_MS = 2_000
+/** Other nodes of a new network may take this long to start. */
+const STARTUP_MS = 10_000
+/** A condition is over when it has not held for this long. */
+const CLEAR_MS = 5_000
+
+/** Anti-entropy always moves a few copies, those of writes in flight. It takes this many to report a repair. */
+const REPAIR_THRESHOLD = 10
+
+/** The share of the storage limit from which the node warns. */
+const NEARLY_FULL = 0.9
+
+/** The maximum number of ids in a message. */
+const MAX_NAMED = 3
+/** The maximum number of peers that are remembered. */
+const PEERS = 4_096
+
+const MISSED_QUORUMS = ['readQuorumsUnmet', 'writeQuorumsUnmet', 'replicasAbsent'] as const
+
+const TOO_FEW_NODES = {
+  message: 'requests fail, because too few nodes answer',
+  remedy: 'See which nodes are down or slow: "halley peers", "halley status"'
+}
+
+/** One instance with long calls is enough for a timeout, while all nodes are well. */
+const TOO_SLOW = {
+  message: 'requests fail, because an object is too busy, or its nodes do not answer in time',
+  remedy:
+    'The warnings about single requests name their keys; "halley status" shows whether nodes are down or slow'
+}
+
+const FAILED_REQUESTS = [...MISSED_QUORUMS, 'requestsTimedOut', 'orderedRefusals'] as const
+const MOVED_COPIES = ['transfers', 'hintsDelivered', 'hintsRehomed'] as const
+
+/** The fault counters that no other event covers. */
+const OTHER_FAULT_COUNTERS = (Object.keys(COUNTERS) as CounterName[]).filter(
+  (name) => TROUBLE.has(name) && name !== 'storesRefused' && !FAILED_REQUESTS.some((one) => one === name)
+)
+
+/** The log messages for a condition. */
+interface Messages {
+  readonly begins: () => UntimedEvent
+  readonly ends: (lastedMs: Millis) => UntimedEvent
+}
+
+export class EventMonitor {
+  readonly #log: (event: UntimedEvent) => void
+  readonly #peers = new Map<string, DebouncedCondition>()
+  readonly #conditions = new Map<string, DebouncedCondition>()
+  /** The warnings that hold now, by the names of their conditions. */
+  readonly #warnings = new Map<string, string>()
+  /** The counters at the last check, and their values when each condition began. */
+  #counters: Snapshot['counters'] | undefined
+  readonly #countersAtBegin = new Map<string, Snapshot['counters']>()
+
+  constructor(log: (event: UntimedEvent) => void) {
+    this.#log = log
+  }
+
+  /** Current warnings for the operator: a sentence for each condition. */
+  get warnings(): ReadonlyMap<string, string> {
+    const down = [...this.#peers].flatMap(([id, condition]) => (condition.isReported ? [id] : []))
+    return new Map([
+      ...(down.length === 0 ? [] : [['nodes', `${nodesAre(down)} down`] as const]),
+      ...this.#warnings
+    ])
+  }
+
+  check(snapshot: Snapshot, now: Millis): void {
+    this.#checkPeers(snapshot, now)
+    this.#checkIpVersions(snapshot, now)
+    this.#checkDisk(snapshot, now)
+    this.#checkStorage(snapshot, now)
+    this.#checkQuorums(snapshot, now)
+    this.#checkGroups(snapshot, now)
+    this.#checkClock(snapshot, now)
+    this.#checkCopies(snapshot, now)
+    for (const name of OTHER_FAULT_COUNTERS) this.#checkCounter(name, snapshot, now)
+    this.#counters = snapshot.counters
+  }
+
+  #checkPeers(snapshot: Snapshot, now: Millis): void {
+    const { peers, isRing } = snapshot
+    const joined: string[] = []
+    const down: SeenPeer[] = []
+    const back: string[] = []
+    let awayMs = 0
+    for (const peer of peers) {
+      const { id, up } = peer
+      let condition = this.#peers.get(id)
+      if (condition === undefined) {
+        // Outside a ring, a node that this one has never been connected to is not reported as down.
+        if (!isRing && up !== true) continue
+        condition = new DebouncedCondition(DOWN_MS, 0)
+        this.#peers.set(id, condition)
+        joined.push(id)
+      }
+      const change = condition.check(up === undefined ? undefined : !up, now)
+      if (change === 'begins') down.push(peer)
+      if (change !== 'ends') continue
+      back.push(id)
+      awayMs = Math.max(awayMs, condition.lastedMs)
+    }
+    const known = new Set(peers.map(({ id }) => id))
+    const departed = isRing ? [...this.#peers.keys()].filter((id) => !known.has(id)) : []
+    // Forget the members that have left, and the oldest peers beyond the limit.
+    for (const id of [...departed, ...[...this.#peers.keys()].slice(0, -PEERS)]) this.#peers.delete(id)
+
+    const up = countUp(snapshot)
+    const log = (
+      event: string,
+      ids: readonly string[],
+      what: string,
+      rest: Partial<UntimedEvent> = {}
+    ): void => {
+      if (ids.length === 0) return
+      const message = `${nodesAre(ids)} ${what}; ${up} ${up === 1 ? 'node is' : 'nodes are'} up`
+      this.#log({ level: 'info', event, message, details: { nodes: ids, up }, ...rest })
+    }
+    // Nodes that are present at the first check are not reported as new.
+    if (this.#counters !== undefined) log('node-joined', joined, isRing ? 'new in the ring' : 'connected')
+    log('node-left', departed, 'out of the ring for good')
+    log(
+      'node-down',
+      down.map(({ id }) => id),
+      'down',
+      {
+        level: 'warn',
+        cause: down.some(({ connected }) => connected) ? 'no answer' : 'the connection is gone',
+        remedy: isRing
+          ? 'Start it again. If it will never return, run "halley leave" with its id'
+          : 'Start it again, or do nothing: other nodes take its place'
+      }
+    )
+    log('node-up', back, `back after ${showDuration(awayMs)}`)
+  }
+
+  #checkIpVersions({ cutOffFrom }: Snapshot, now: Millis): void {
+    this.#track('cut off', cutOffFrom !== undefined, DOWN_MS, now, {
+      begins: () => ({
+        level: 'warn',
+        event: 'ip-version-unreachable',
+        message: `this node cannot reach nodes that have only ${cutOffFrom}: no node with both IPv4 and IPv6 relays for it`,
+        remedy: 'Let a node listen on both, and join through it. If there is one, raise its --relay',
+        details: { cutOffFrom }
+      }),
+      ends: () => ({
+        level: 'info',
+        event: 'ip-version-reachable',
+        message: 'dials no longer fail for lack of a relay between IPv4 and IPv6'
+      })
+    })
+  }
+
+  #checkDisk({ disk }: Snapshot, now: Millis): void {
+    this.#track('disk', disk !== undefined, 0, now, {
+      begins: () => ({
+        level: 'error',
+        event: 'disk-refuses',
+        message: 'the disk refuses writes',
+        cause: disk?.message ?? '',
+        remedy:
+          disk?.code === 'DISK_FULL'
+            ? 'Make room: the node then writes again by itself'
+            : 'Check the disk: the node then writes again by itself. If it does not, restart it',
+        details: { code: disk?.code }
+      }),
+      ends: (ms) => ({
+        level: 'info',
+        event: 'disk-writes',
+        message: `the disk takes writes again, after ${showDuration(ms)}`
+      })
+    })
+  }
+
+  #checkStorage({ storageUsed = 0 }: Snapshot, now: Millis): void {
+    this.#track('storage', storageUsed > NEARLY_FULL, 0, now, {
+      begins: () => ({
+        level: 'warn',
+        event: 'storage-nearly-full',
+        message: `objects take ${Math.floor(100 * storageUsed)} % of the allowed storage`,
+        remedy: 'Delete objects or rows, or raise --storage',
+        details: { storageUsed }
+      }),
+      ends: () => ({ level: 'info', event: 'storage-free', message: 'the storage has room again' })
+    })
+  }
+
+  #checkGroups({ leaderless = 0, unavailable = 0, isExposed = false }: Snapshot, now: Millis): void {
+    const groups = Math.max(leaderless, unavailable)
+    this.#track('groups', groups > 0, STARTUP_MS, now, {
+      begins: () => ({
+        level: 'error',
+        event: 'groups-leaderless',
+        message: 'this node hears no leader in some groups of ordered objects',
+        remedy:
+          '"halley health" names the members that are down. Start them: the groups then continue by themselves',
+        details: { groups }
+      }),
+      ends: (ms) => ({
+        level: 'info',
+        event: 'groups-led',
+        message: `all groups have leaders again, after ${showDuration(ms)}`
+      })
+    })
+    this.#track('exposed', isExposed, 0, now, {
+      begins: () => ({
+        level: 'warn',
+        event: 'groups-exposed',
+        message:
+          'this node requires no secret, so any node that reaches it can join the groups of ordered objects and break their order',
+        remedy: 'Start all nodes with --secret-file'
+      }),
+      ends: () => ({
+        level: 'info',
+        event: 'groups-closed',
+        message: 'this node is no longer reachable from other machines'
+      })
+    })
+  }
+
+  #checkQuorums(snapshot: Snapshot, now: Millis): void {
+    const missing = quorumShortage(snapshot)
+    this.#track('alone', missing !== undefined, STARTUP_MS, now, {
+      begins: () => ({
+        level: 'error',
+        event: 'quorums-lost',
+        message: missing ?? '',
+        remedy: 'Start the others, or check the network between them'
+      }),
+      ends: (ms) => ({
+        level: 'info',
+        event: 'quorums-back',
+        message: `enough nodes for reads and writes are up again, after ${showDuration(ms)}`
+      })
+    })
+    const failed = this.#growth(FAILED_REQUESTS, snapshot)
+    this.#track('unserved', failed > 0, 0, now, {
+      begins: () => ({
+        level: 'error',
+        event: 'requests-fail',
+        ...(this.#growth(MISSED_QUORUMS, snapshot) > 0 ? TOO_FEW_NODES : TOO_SLOW),
+        details: { failed }
+      }),
+      ends: (ms) => {
+        const all = this.#growth(FAILED_REQUESTS, snapshot, this.#countersAtBegin.get('unserved'))
+        const message = `no more requests fail; ${all} failed in ${showDuration(ms)}`
+        return { level: 'info', event: 'requests-served', message, details: { failed: all } }
+      }
+    })
+  }
+
+  #checkClock({ clockAheadMs }: Snapshot, now: Millis): void {
+    const side = clockAheadMs > 0 ? 'ahead of' : 'behind'
+    this.#track('clock', clockAheadMs !== 0, 0, now, {
+      begins: () => ({
+        level: 'warn',
+        event: 'clock-off',
+        message: `the clock of this machine is ${showDuration(Math.abs(clockAheadMs))} ${side} those of most nodes`,
+        remedy: 'Set it. Until then, other nodes handle lifetimes and timers',
+        details: { clockAheadMs }
+      }),
+      ends: () => ({
+        level: 'info',
+        event: 'clock-right',
+        message: 'the clock of this machine agrees with those of most nodes again'
+      })
+    })
+  }
+
+  #checkCopies(snapshot: Snapshot, now: Millis): void {
+    const { copies } = snapshot
+    this.#track('copies', copies !== undefined && copies.short.length > 0, STARTUP_MS, now, {
+      begins: () => ({
+        level: 'warn',
+        event: 'copies-missing',
+        message: copies === undefined ? '' : copiesText(copies),
+        remedy: 'Stop no other node until "halley health --before-stop" agrees',
+        details: { ...copies }
+      }),
+      ends: (ms) => ({
+        level: 'info',
+        event: 'copies-complete',
+        message: `all objects have their copies again, after ${showDuration(ms)}`
+      })
+    })
+    this.#track('leaving', snapshot.isLeaving, 0, now, {
+      begins: () => ({
+        level: 'info',
+        event: 'leaving',
+        message: 'this node leaves the ring, and moves its copies to other nodes'
+      }),
+      ends: () => ({ level: 'info', event: 'rejoined', message: 'this node is in the ring again' })
+    })
+    this.#track('repair', this.#growth(MOVED_COPIES, snapshot) >= REPAIR_THRESHOLD, 0, now, {
+      begins: () => ({
+        level: 'info',
+        event: 'repair-begins',
+        message: 'copies are repaired: some nodes lack what others have'
+      }),
+      ends: (ms) => {
+        const copies = this.#growth(MOVED_COPIES, snapshot, this.#countersAtBegin.get('repair'))
+        const message = `${copies} copies were repaired in ${showDuration(ms)}`
+        return { level: 'info', event: 'repair-ends', message, details: { copies } }
+      }
+    })
+  }
+
+  /** A counter's help text says what it counts, and then what to do. */
+  #checkCounter(name: CounterName, snapshot: Snapshot, now: Millis): void {
+    const [what = '', ...remedy] = COUNTERS[name].split('. ')
+    this.#track(name, this.#growth([name], snapshot) > 0, 0, now, {
+      begins: () => ({
+        level: 'warn',
+        event: 'trouble',
+        message: `${name} grows: ${what}`,
+        ...(remedy.length === 0 ? {} : { remedy: remedy.join('. ') }),
+        details: { counter: name }
+      }),
+      ends: (ms) => {
+        const count = this.#growth([name], snapshot, this.#countersAtBegin.get(name))
+        const message = `${name} has stopped growing: it counted ${count} in ${showDuration(ms)}`
+        return { level: 'info', event: 'trouble-over', message, details: { counter: name, count } }
+      }
+    })
+  }
+
+  /** By how much the counters have grown since the last check, or since `before`. */
+  #growth(names: readonly string[], { counters }: Snapshot, before = this.#counters): number {
+    let growth = 0
+    for (const name of names) growth += (counters[name] ?? 0) - (before?.[name] ?? 0)
+    return growth
+  }
+
+  /** Logs when a condition begins, and when it is over. */
+  #track(name: string, holds: boolean, afterMs: Millis, now: Millis, { begins, ends }: Messages): void {
+    let condition = this.#conditions.get(name)
+    if (condition === undefined) {
+      if (!holds) return
+      condition = new DebouncedCondition(afterMs, CLEAR_MS)
+      this.#conditions.set(name, condition)
+    }
+    const change = condition.check(holds, now)
+    if (change === 'ends') {
+      this.#warnings.delete(name)
+      this.#log(ends(condition.lastedMs))
+    }
+    if (!holds || !condition.isReported) return
+    const entry = begins()
+    // The numbers in the message may have changed.
+    if (entry.level !== 'info') this.#warnings.set(name, entry.message)
+    if (change !== 'begins') return
+    this.#countersAtBegin.set(name, this.#counters ?? {})
+    this.#log(entry)
+  }
+}
+
+type QuorumView = Pick<Snapshot, 'peers' | 'quorum' | 'isVisitor'>
+
+/** A message if too few nodes are up for a quorum. */
+export function quorumShortage(view: QuorumView): string | undefined {
+  const need = Math.max(view.quorum.r, view.quorum.w)
+  const up = countUp(view)
+  if (up >= need) return undefined
+  return `reads and writes need ${need} nodes, and ${up} ${up === 1 ? 'is' : 'are'} up`
+}
+
+/** A message if the loss of this node would leave too few for a quorum. */
+export function quorumShortageWithoutOne(view: QuorumView): string | undefined {
+  const need = Math.max(view.quorum.r, view.quorum.w)
+  if (view.isVisitor || countUp(view) > need) return undefined
+  return need === 1
+    ? 'this is the only node that is up'
+    : `reads and writes need ${need} nodes, and no more are up`
+}
+
+/** How many nodes that store are up, this one included. */
+function countUp({ peers, isVisitor }: QuorumView): number {
+  return (isVisitor ? 0 : 1) + peers.filter(({ up }) => up).length
+}
+
+/** `12D3KooWA is`, `12D3KooWA, 12D3KooWB are`, `12D3KooWA, 12D3KooWB, 12D3KooWC and 14 more are` */
+function nodesAre(ids: readonly string[]): string {
+  const more = ids.length > MAX_NAMED ? ` and ${ids.length - MAX_NAMED} more` : ''
+  return `${ids.slice(0, MAX_NAMED).join(', ')}${more} ${ids.length === 1 ? 'is' : 'are'}`
+}

@@ -1,0 +1,75 @@
+// Decides when a node polls the status of all Raft groups, and keeps the result for metrics and warnings. That includes the groups of which
+// this node is no member.
+//
+// A status poll unquiesces idle groups, so a scrape of the metrics never starts one, and a healthy cluster is not polled. A group loses its
+// majority only when nodes go. So the node polls when a peer has come or gone, and repeats that while some group does not serve.
+import type { Millis } from '@halley/model'
+import type { GroupView } from '@halley/request-path'
+import type { GroupCounts } from '../api/api.ts'
+import type { Snapshot } from './event-monitor.ts'
+
+/** The shortest time between the starts of two automatic polls. */
+const INTERVAL_MS = 4_000
+
+/** A poll of many groups is costly, so the time is longer then. */
+const INTERVAL_MS_PER_GROUP = 15
+
+/** A leader takes this long to notice that its majority is gone, so an earlier status poll is not the last word. */
+const NOTICE_MS = 3_000
+
+/** A node that knows of no groups asks this often whether there are any. Otherwise it would not notice their loss. */
+const DISCOVERY_MS = 60_000
+
+/** In a larger network nodes come and go all the time. A node there polls only when its own groups are in trouble. */
+const MAX_PEERS = 64
+
+export class GroupsMonitor {
+  /** As of the last status poll. */
+  counts: GroupCounts = { serving: 0, forming: 0, electing: 0, lost: 0 }
+  #begunAt = Number.NEGATIVE_INFINITY
+  #peers = ''
+  #changedAt = Number.NEGATIVE_INFINITY
+
+  get unavailable(): number {
+    const { forming, electing, lost } = this.counts
+    return forming + electing + lost
+  }
+
+  /**
+   * Whether to poll now. To be called at each check of the node.
+   *
+   * @param hasGroups whether this node knows that the groups were created
+   * @param groups their number
+   */
+  begins(
+    { peers, leaderless = 0 }: Pick<Snapshot, 'peers' | 'leaderless'>,
+    hasGroups: boolean,
+    now: Millis,
+    groups = 0
+  ): boolean {
+    const isSmall = peers.length <= MAX_PEERS
+    const states = isSmall
+      ? peers
+          .flatMap(({ id, up }) => (up === false ? [] : id))
+          .sort()
+          .join()
+      : ''
+    if (states !== this.#peers) this.#changedAt = now
+    this.#peers = states
+    const isStale = this.#begunAt < this.#changedAt + NOTICE_MS
+    const isWanted = hasGroups
+      ? isStale || leaderless + this.unavailable > 0 || (isSmall && this.counts.serving === 0)
+      : isSmall && (isStale || now - this.#begunAt >= DISCOVERY_MS)
+    const intervalMs = Math.max(INTERVAL_MS, INTERVAL_MS_PER_GROUP * groups)
+    if (!isWanted || now - this.#begunAt < intervalMs) return false
+    this.#begunAt = now
+    return true
+  }
+
+  /** The result of a status poll, also of an operator's. */
+  polled(groups: readonly GroupView[]): void {
+    const counts = { serving: 0, forming: 0, electing: 0, lost: 0 }
+    for (const { state } of groups) counts[state]++
+    this.counts = counts
+  }
+}

@@ -1,0 +1,272 @@
+// Health checks of a running node. They run every two seconds for the log (event-monitor.ts), and whenever a load balancer or an operator
+// asks.
+import { setTimeout } from 'node:timers/promises'
+import { every, wallMs } from '@halley/clock'
+import type { Counters } from '@halley/local-client'
+import { HalleyError } from '@halley/local-client'
+import { bareKey, type Millis, type Quorum } from '@halley/model'
+import type { Network } from '@halley/network'
+import type { GroupView, Node } from '@halley/request-path'
+import type { BudgetsView, CopiesView, GroupsView, HealthView, Readiness } from '../api/api.ts'
+import { steadyNow } from '../driver/clock.ts'
+import { isConfined } from '../start/options.ts'
+import { type Copies, CountTimes, copiesText, isFullyReplicated } from './copies.ts'
+import type { DiskHealth } from './disk-health.ts'
+import {
+  EventMonitor,
+  type LogEvent,
+  quorumShortage,
+  quorumShortageWithoutOne,
+  type Snapshot,
+  type UntimedEvent
+} from './event-monitor.ts'
+import { judgeGroups } from './groups.ts'
+import { GroupsMonitor } from './groups-monitor.ts'
+import { Refusals } from './refusals.ts'
+
+const CHECK_MS = 2_000
+
+/**
+ * A load balancer that has asked in the last minute will ask again, and needs several failed checks before it takes the node out of
+ * rotation.
+ */
+const PROBED_WITHIN_MS = 60_000
+const DRAIN_MS = 10_000
+
+/** The maximum number of keys in a warning, and of warnings about outdated peers. */
+const MAX_NAMED = 3
+
+interface MonitoredNode {
+  readonly node: Node
+  readonly network: Network
+  readonly counters: Counters
+  readonly quorum: Quorum
+  readonly copies: Copies
+  /** Fetches the state of the Raft groups of ordered objects. */
+  readonly groups: () => Promise<readonly GroupView[]>
+  readonly groupsInBackground: () => Promise<readonly GroupView[]>
+}
+
+export class Health {
+  readonly disk: DiskHealth
+  readonly refusals: Refusals
+  /** Adds a line to the log. */
+  readonly log: (event: UntimedEvent) => void
+  /** The identity provider, whose problem with its keys is a warning. */
+  provider: { readonly problem: string | undefined } | undefined
+  /** The classes, whose unfinished migrations are warnings. */
+  classes: { readonly warnings: readonly string[] } | undefined
+  readonly #monitor: EventMonitor
+  /** Objects whose only copy was damaged, since the start. */
+  readonly #lost = new Set<string>()
+  #monitored: MonitoredNode | undefined
+  readonly #countSchedule = new CountTimes()
+  readonly #groups = new GroupsMonitor()
+  #isDraining = false
+  /** When readiness was last checked. */
+  #probedAt = Number.NEGATIVE_INFINITY
+
+  /** @param log gets each event */
+  constructor(disk: DiskHealth, log: (event: LogEvent) => void) {
+    this.disk = disk
+    this.refusals = new Refusals(disk, steadyNow)
+    this.log = (entry) => {
+      if (entry.event === 'object-lost') this.#lost.add(String(entry.details?.key))
+      log({ at: wallMs(), ...entry })
+    }
+    this.#monitor = new EventMonitor((entry) => {
+      if (entry.event.startsWith('node-')) this.#countSchedule.changed(steadyNow())
+      this.log(entry)
+    })
+  }
+
+  /** Checks the node every two seconds. Returns a function that stops this. */
+  begin(monitored: MonitoredNode): () => Promise<void> {
+    this.#monitored = monitored
+    this.#countSchedule.changed(steadyNow())
+    const end = every(CHECK_MS, () => this.#check(monitored))
+    return async () => end()
+  }
+
+  // ── for operators ──
+
+  /** Current warnings for the operator, a sentence each. */
+  get warnings(): string[] {
+    return [...this.#monitor.warnings.values(), ...this.#otherWarnings()]
+  }
+
+  /** The warnings that do not come from the checks. */
+  #otherWarnings(): string[] {
+    const problem = this.provider?.problem
+    const outdated = this.#monitored?.network.outdatedPeers?.().slice(0, MAX_NAMED) ?? []
+    const migrations = this.classes?.warnings ?? []
+    return [...this.#lossWarnings(), ...outdated, ...(problem === undefined ? [] : [problem]), ...migrations]
+  }
+
+  #lossWarnings(): string[] {
+    if (this.#lost.size === 0) return []
+    const keys = [...this.#lost].slice(0, MAX_NAMED).map((key) => JSON.stringify(bareKey(key)))
+    const more = this.#lost.size > MAX_NAMED ? ` and ${this.#lost.size - MAX_NAMED} more` : ''
+    return [`since the start, the disk has damaged the only copy of ${keys.join(', ')}${more}`]
+  }
+
+  /** The result of the last count of copies. */
+  get copies(): CopiesView | undefined {
+    return this.#monitored?.copies.last
+  }
+
+  /** The parts of the status that cover ordered objects. */
+  usageOf(node: Node): { readonly budgets: BudgetsView; readonly groups?: GroupsView } {
+    const plain = node.budgets(steadyNow())
+    if (node.groups === undefined) return { budgets: plain }
+    const { storedBytes, receiptBytes, storageUsed, ownersFull, short, lateMs } = node.groupsCondition
+    return {
+      budgets: {
+        ...plain,
+        storedBytes: plain.storedBytes + storedBytes,
+        storageUsed: Math.max(plain.storageUsed, storageUsed),
+        ownersFull: plain.ownersFull + ownersFull
+      },
+      groups: {
+        states: this.#groups.counts,
+        leaderless: node.leaderless,
+        short,
+        lateMs,
+        storedBytes,
+        receiptBytes
+      }
+    }
+  }
+
+  /** Counts the copies of all objects now, and the members of all groups. */
+  async view(): Promise<HealthView> {
+    const monitored = this.#monitored as MonitoredNode
+    const { node, quorum } = monitored
+    const [copies, groups] = await Promise.all([monitored.copies.check(), this.#pollGroups(monitored.groups)])
+    const verdict = groups.length === 0 ? undefined : judgeGroups(groups, (id) => node.isDown(id), quorum.n)
+    const snapshot = this.#snapshotOf(monitored)
+    const text = copiesText(copies)
+    const reasons = [
+      isFullyReplicated(copies) ? undefined : text,
+      quorumShortage(snapshot) ?? quorumShortageWithoutOne(snapshot),
+      verdict?.beforeStop,
+      this.#isDraining ? 'this node is about to stop' : undefined,
+      snapshot.isLeaving ? 'this node is leaving the ring' : undefined,
+      diskRefusal(snapshot)
+    ]
+    // The monitor's warnings about copies and groups are left out, because the results above are newer.
+    const warnings = [...this.#monitor.warnings].flatMap(([name, warning]) =>
+      name === 'copies' || name === 'groups' ? [] : [warning]
+    )
+    return {
+      summary:
+        verdict === undefined
+          ? text
+          : `${copies.objects === 0 && isFullyReplicated(copies) ? '' : `${text}; `}${verdict.summary}`,
+      copies,
+      ...(verdict === undefined ? {} : { groups }),
+      beforeStop: reasons.filter((reason) => reason !== undefined),
+      warnings: [
+        ...warnings,
+        ...(verdict?.warning === undefined ? [] : [verdict.warning]),
+        ...this.#otherWarnings()
+      ]
+    }
+  }
+
+  // ── for load balancers ──
+
+  /**
+   * Whether a load balancer should send requests to this node. Groups count only on demand: all nodes see a lost majority, and without
+   * any node the always-writable objects would be unavailable too.
+   */
+  readiness(ordered: boolean): Readiness {
+    this.#probedAt = steadyNow()
+    const monitored = this.#monitored as MonitoredNode
+    const snapshot = this.#snapshotOf(monitored)
+    const mismatch = monitored.network.cluster?.().misfit
+    const reasons = [
+      this.#isDraining ? 'the node is about to stop' : undefined,
+      snapshot.isLeaving ? 'the node is leaving the ring' : undefined,
+      quorumShortage(snapshot),
+      mismatch === undefined ? undefined : `the node does not fit into its cluster: ${mismatch}`,
+      diskRefusal(snapshot),
+      ordered && this.#groups.unavailable > this.#groups.counts.serving
+        ? 'most groups of ordered objects have no leader that this node reaches'
+        : undefined
+    ].filter((reason) => reason !== undefined)
+    return { ready: reasons.length === 0, reasons }
+  }
+
+  /** From now on the node is not ready. Resolves when load balancers have had time to notice. */
+  async drain(ms: Millis | undefined): Promise<void> {
+    this.#isDraining = true
+    const isProbed = steadyNow() - this.#probedAt < PROBED_WITHIN_MS
+    await setTimeout(ms ?? (isProbed ? DRAIN_MS : 0))
+  }
+
+  // ── checks ──
+
+  #check(monitored: MonitoredNode): void {
+    const now = steadyNow()
+    const snapshot = this.#snapshotOf(monitored)
+    this.#monitor.check({ ...snapshot, storageUsed: monitored.node.storageUsed(now) }, now)
+    if (this.#groups.begins(snapshot, monitored.node.groups !== undefined, now, monitored.node.groups))
+      this.#pollGroups(monitored.groupsInBackground).catch(unlessStopping)
+    void this.disk.tryAgain(now)
+    if (this.#countSchedule.isDue(now, this.disk.copiesWritten)) this.#count(monitored).catch(unlessStopping)
+  }
+
+  async #pollGroups(ask: MonitoredNode['groups']): Promise<readonly GroupView[]> {
+    const groups = await ask()
+    this.#groups.polled(groups)
+    return groups
+  }
+
+  async #count({ copies, network }: MonitoredNode): Promise<void> {
+    this.#countSchedule.begun(this.disk.copiesWritten)
+    this.#countSchedule.ended(await copies.check(), steadyNow(), network.peers().length)
+  }
+
+  #snapshotOf({ node, network, counters, quorum, copies }: MonitoredNode): Snapshot {
+    const { membership } = node
+    const all = network.peers().filter(({ visitor }) => !visitor)
+    const connected = new Set(all.flatMap((peer) => (peer.connected ? [peer.id] : [])))
+    const members = membership?.members.filter(({ id, status }) => status === 'joined' && id !== network.self)
+    return {
+      peers: (members ?? all).map(({ id }) => ({
+        id,
+        connected: connected.has(id),
+        up: node.isDown(id) ? false : connected.has(id) || undefined
+      })),
+      isRing: membership !== undefined,
+      isVisitor: node.standing?.isVisitor(network.self),
+      isLeaving: membership?.leaving !== undefined,
+      quorum,
+      disk: this.disk.refusal,
+      // The core says how far the other nodes are ahead of this one, so the sign is reversed.
+      clockAheadMs: -node.clockAhead(steadyNow(), wallMs()),
+      counters: { ...counters.all(), ...node.counts },
+      copies: copies.last,
+      leaderless: node.leaderless,
+      unavailable: this.#groups.unavailable,
+      isExposed: node.groups !== undefined && isOpen(network),
+      cutOffFrom: network.reach?.().cutOffFrom
+    }
+  }
+}
+
+/** Requests of a node that is stopping fail with a HalleyError. */
+function unlessStopping(error: unknown): void {
+  if (!(error instanceof HalleyError)) throw error
+}
+
+/** Whether any node beyond this machine may join. */
+function isOpen(network: Network): boolean {
+  const cluster = network.cluster?.()
+  return cluster !== undefined && cluster.secret !== 'required' && !network.addresses().every(isConfined)
+}
+
+function diskRefusal({ disk }: Snapshot): string | undefined {
+  return disk === undefined ? undefined : `the disk refuses writes: ${disk.message}`
+}

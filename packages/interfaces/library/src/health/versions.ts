@@ -1,0 +1,22 @@
+// This node's version of Halley, and a summary of the versions that its peers run, for `halley status`. Besides its version, each node
+// announces the highest protocol level ("form") that it can read (dht/model/src/peer-version.ts).
+import { ownPeerVersion, type PeerVersion } from '@halley/model'
+import type { PeerVersions } from '@halley/request-path'
+
+import manifest from '../../package.json' with { type: 'json' }
+import type { ProgramsView } from '../api/api.ts'
+
+export const OWN_VERSION = ownPeerVersion(manifest.version)
+
+export function programsView(versions: PeerVersions): ProgramsView {
+  const byVersion = Map.groupBy(versions.members, (id) => JSON.stringify(versions.of(id) ?? {}))
+  return {
+    ...OWN_VERSION,
+    readByAll: versions.readByAll(),
+    others: [...byVersion].map(([json, { length }]) => ({ ...JSON.parse(json), nodes: length }))
+  }
+}
+
+export function versionOf(peer: PeerVersion | undefined): { readonly version?: string } {
+  return peer === undefined ? {} : { version: peer.version }
+}

@@ -1,0 +1,159 @@
+// halley: the library. It assembles a node from the cores, and connects them to disk, network and sandbox. Start reading at api/api.ts.
+export type { Storable } from '@halley/aso'
+export type { Remote, RemoteQueries, Watched } from '@halley/aso/remote'
+export type {
+  Peer as RoomPeer,
+  PeerChanges,
+  RoomHandle,
+  RoomOptions,
+  RoomStatus,
+  RoomUpdate
+} from '@halley/aso/room'
+export type { JournalEntry, JournalPage, Run, RunError, RunState, RunStatus } from '@halley/aso/run'
+export type {
+  Activity,
+  CallOptions,
+  CallResult,
+  Classes,
+  ClassLogs,
+  ClassLogsOptions,
+  ClassOptions,
+  ClassStatus,
+  ClassSummary,
+  ClassView,
+  ConnectionsPage,
+  ConnectionView,
+  Difference,
+  Disks,
+  FailedUpgrade,
+  FailingTimer,
+  FailureGroup,
+  InstanceLine,
+  InstancesOptions,
+  InstancesPage,
+  JoinOptions,
+  ListedRun,
+  MethodSummary,
+  MethodView,
+  Migrating,
+  NodeRoomOptions,
+  Ownership,
+  PageFile,
+  QueryOptions,
+  Release,
+  ReleaseOptions,
+  Releases,
+  RoomConnection,
+  RoomListener,
+  RunCounts,
+  RunningMigration,
+  RunOptions,
+  RunsOptions,
+  RunsPage,
+  TriedUpgrade,
+  TryUpgradeOptions,
+  UpgradeFailure,
+  VersionView
+} from '@halley/classes'
+export { proveOwner } from '@halley/classes'
+export type {
+  Change,
+  DeleteOptions,
+  DeployOptions,
+  ExportedSend,
+  GetOptions,
+  GetResult,
+  Inspection,
+  ListedRows,
+  Logged,
+  LogLine,
+  ObjectSource,
+  OwnedEntries,
+  OwnedOptions,
+  PutOptions,
+  RowsOptions,
+  SetOptions,
+  WatchOptions,
+  WriteResult
+} from '@halley/local-client'
+export {
+  COUNTERS,
+  type CounterName,
+  createOperatorKey,
+  type ExportedObject,
+  type ExportedRows,
+  type ExportedVersion,
+  type ExportPage,
+  exportLine,
+  HalleyError,
+  type OperatorKey,
+  signCode,
+  signText,
+  TIMING_BOUNDS,
+  type Timing,
+  TROUBLE
+} from '@halley/local-client'
+export type { Coordinate, SignedEntry, Usage, Value } from '@halley/model'
+export { distance, fromJson, parseDuration, parseJson, showDot, toJson } from '@halley/model'
+export type { GroupMember, GroupView } from '@halley/request-path'
+export type {
+  BudgetsView,
+  CancelOptions,
+  Compacted,
+  CopiesView,
+  DiskView,
+  HalleyNode,
+  HealthView,
+  HintsView,
+  MemberView,
+  ObjectStore,
+  OrderedObjects,
+  PeerView,
+  ProgramsView,
+  Readiness,
+  Recovery,
+  RefusingNode,
+  RingView,
+  Status,
+  StopOptions
+} from './api/api.ts'
+export type {
+  FailedFilter,
+  FailedListing,
+  FailedPage,
+  FailedSend,
+  FailedSends,
+  ResendOptions,
+  Resent
+} from './api/failed-sends.ts'
+export type { KeysOptions, KeysPage, ListedKey } from './api/keys.ts'
+export {
+  downgradeFolder,
+  findOversized,
+  findRooms,
+  findValueTypes,
+  type Oversized,
+  readCopies,
+  readSends,
+  saveCopy,
+  surveyCopies
+} from './backup/folder.ts'
+export { findNewerClasses } from './backup/newer-classes.ts'
+export { findNewerRuns } from './backup/newer-runs.ts'
+export type { Cut, CutOptions } from './backup/snapshot.ts'
+export type { RepairReport } from './driver/operator-requests.ts'
+export type { Credential, DestinationOptions } from './driver/webhooks/destinations.ts'
+export type { LogEvent } from './health/event-monitor.ts'
+export { createNode } from './start/create-node.ts'
+export type { CreateNodeOptions } from './start/options.ts'
+
+// ── internal ──
+// The test network and the console assemble nodes from these parts. They are no part of the documented API, but they have been released,
+// so they stay.
+
+export type { ClassParts } from '@halley/classes'
+export { NodeClasses, objectOf, queriesOf, roomOf, workflowOf } from '@halley/classes'
+export { type Asked, Client, Logs, Operators } from '@halley/local-client'
+export { orderedObjects } from './api/released-ordered.ts'
+export { GetCache as Recollections } from './driver/caches/get-cache.ts'
+export { evaluate, evaluateJob } from './driver/handlers/evaluate.ts'

@@ -1,0 +1,475 @@
+// Assembles a node: storage (open-node.ts), cores, clients and network. Stopping the node closes them in reverse order.
+import { randomBytes, randomInt } from 'node:crypto'
+import { setMaxListeners } from 'node:events'
+import type { ClassParts } from '@halley/classes'
+import { ClassActivity, NodeClasses, releasesOf } from '@halley/classes'
+import { every, steadyMs, wallMs } from '@halley/clock'
+import { Client, Logs, Operators, publicError } from '@halley/local-client'
+import {
+  actorOfStart,
+  deployedSandboxLimits,
+  FRAME_BYTES,
+  formatPeerVersion,
+  type Key,
+  mayExport,
+  orderedKey,
+  sandboxLimits,
+  sha256,
+  showDuration
+} from '@halley/model'
+import { createLibp2pNetwork, type Identity, type Libp2pNetworkOptions, type Network } from '@halley/network'
+import { type Input, Node, type NodeOptions, Proofs } from '@halley/request-path'
+import type { Sandbox } from '@halley/sandbox'
+import type { HalleyNode } from '../api/api.ts'
+import { orderedApi } from '../api/ordered.ts'
+import { ownedEntries } from '../api/owned.ts'
+import { RunningNode } from '../api/running-node.ts'
+import { isSigned } from '../auth/signatures.ts'
+import type { AskLeader } from '../backup/ask.ts'
+import { GetCache } from '../driver/caches/get-cache.ts'
+import { clusterOptions, creationFactsOf } from '../driver/cluster/cluster.ts'
+import {
+  handoverError,
+  handoverFailed,
+  Neighbours,
+  onProbation,
+  PROBATION_ENDED
+} from '../driver/cluster/overlay.ts'
+import { portsInRing, ringStart, waitForRingPeer } from '../driver/cluster/ring.ts'
+import type { AddressBook } from '../driver/disk/address-book.ts'
+import { epochOf, readUptime } from '../driver/disk/disk.ts'
+import type { ElectorateFile } from '../driver/disk/electorate-file.ts'
+import { orderDisk } from '../driver/disk/order-disk.ts'
+import { diskSources } from '../driver/disk/sources.ts'
+import type { VersionsFile } from '../driver/disk/versions-file.ts'
+import { Driver } from '../driver/driver.ts'
+import { randomDrops } from '../driver/handlers/cached.ts'
+import { evaluate } from '../driver/handlers/evaluate.ts'
+import { withWarnings } from '../driver/handlers/large-states.ts'
+import { publishPrice, publishRun } from '../driver/handlers/method-runs.ts'
+import { SandboxOnDemand } from '../driver/handlers/sandbox-on-demand.ts'
+import { OperatorRequests } from '../driver/operator-requests.ts'
+import type { Destinations } from '../driver/webhooks/destinations.ts'
+import type { Poster } from '../driver/webhooks/poster.ts'
+import { Copies } from '../health/copies.ts'
+import { handlerLog } from '../health/peer-faults.ts'
+import { OWN_VERSION } from '../health/versions.ts'
+import { classPartsOf } from './class-parts.ts'
+import { type Closers, type Opened, openNode } from './open-node.ts'
+import { type CreateNodeOptions, trustOf, withAddressLists } from './options.ts'
+
+/** @throws HalleyError, as createNode says */
+export async function assembleNode(options: CreateNodeOptions): Promise<HalleyNode> {
+  const closers: Closers = []
+  try {
+    return await assemble(withAddressLists(options), closers)
+  } catch (error) {
+    await closeAll(closers)
+    throw publicError(error)
+  }
+}
+
+async function assemble(options: CreateNodeOptions, closers: Closers): Promise<HalleyNode> {
+  const opened = await openNode(options, closers)
+  const { settings, identity, counters, health, provider, storage, audience, heldCount } = opened
+  // The cores and the classes need each other, but only once the node runs.
+  const cores = await createCores(opened, () => classes, closers)
+  const { node, driver, requests, logs, activity, feed } = cores
+  const { standing } = node
+  // A peer may announce classes, and so start a sweep, before the start is complete.
+  const assembled = Promise.withResolvers<HalleyNode>()
+  const stopping = new AbortController()
+  // Each background task of classes may listen while it sleeps.
+  setMaxListeners(0, stopping.signal)
+  const { client, ordered, deployedLimits, classParts } = createClients(
+    opened,
+    cores,
+    assembled.promise,
+    stopping.signal
+  )
+  const classes: NodeClasses = new NodeClasses(classParts)
+  health.classes = classes
+  const stopClasses = async (): Promise<void> => stopping.abort()
+  closers.push(stopClasses)
+  const { network, neighbours } = await connect(opened, cores, closers)
+  closers.push(
+    health.begin({
+      node,
+      network,
+      counters,
+      quorum: settings.quorum,
+      copies: new Copies(requests, health.refusals, feed),
+      groups: () => requests.survey('order.survey', feed),
+      groupsInBackground: () => requests.surveyInBackground(feed)
+    })
+  )
+  let isLeaving = false
+  const running: HalleyNode = new RunningNode({
+    client,
+    ordered,
+    owned: ownedEntries(driver, client, identity.id, counters),
+    classes: classes.api,
+    rooms: classes.rooms,
+    activity,
+    signIn: provider,
+    releases: releasesOf(classParts, classes.api),
+    arrivals: classes.arrivals,
+    audience,
+    network,
+    node,
+    storage,
+    counters,
+    requests,
+    logs,
+    health,
+    feed,
+    quorum: settings.quorum,
+    limits: settings.limits,
+    deployedLimits,
+    close: (leave = options.leaveOnStop === true) => {
+      isLeaving = leave
+      return closeAll(closers)
+    }
+  })
+  assembled.resolve(running)
+  classes.start()
+  // Closed first as well, so that they do not report the stop of the network as a failure.
+  closers.push(stopClasses)
+  closers.push(async () => {
+    if (standing === undefined) return
+    neighbours?.check()
+    // A home with a data folder is expected back, unless it has only just come. Moving its copies would cost more than its absence.
+    const isPassing = options.data === undefined || (heldCount === 0 && standing.isNew(identity.id))
+    const left = isLeaving || isPassing ? await requests.handOver(feed, isLeaving) : 0
+    if (left > 0) health.log(handoverFailed(left))
+    if (left > 0 && isLeaving) throw handoverError(left)
+  })
+  return running
+}
+
+type Cores = Awaited<ReturnType<typeof createCores>>
+
+/** The cores, and the driver that carries out their effects. */
+async function createCores(opened: Opened, classes: () => NodeClasses, closers: Closers) {
+  const { options, settings, destinations, audience, identity, counters, health } = opened
+  const { storage, membership, versionsFile, addressBook, electorate } = opened
+  const sandbox = new SandboxOnDemand(() => startSandbox(options, settings))
+  closers.push(() => sandbox.close())
+
+  const poster = await posterOf(destinations)
+  closers.push(async () => poster?.close())
+
+  const boot = firstMessageId()
+  const trust = trustOf(options, [...addressBook.nodes.values()].flat())
+  const verifier = { isSigned, isOwnCluster: (name: string) => audience.includes(name) }
+  const node = new Node({
+    self: identity.id,
+    // Two nodes that were started from the same backup must not mistake each other's versions for their own.
+    actor: actorOfStart(sha256(`${storage.actor} ${identity.id}`).slice(0, 16), boot),
+    database: storage.actor,
+    boot,
+    secret: randomBytes(32).toString('hex'),
+    epoch: epochOf(storage),
+    uptime: readUptime(storage),
+    versions: versionsFile.initial,
+    options: { ...settings, ...trust },
+    disk: orderDisk(storage),
+    sources: diskSources(storage),
+    electorate: () => electorate.current,
+    classOf: (key) => classes().catalog.classOf(key),
+    indexes: () => classes().indexes.wanted,
+    verifier
+  })
+  const requests = new OperatorRequests()
+  const address = addressOf(options.listen?.[0])
+  const operators = new Operators(options.operatorKeys ?? [], options.revokedKeys ?? [])
+  const logs = new Logs(wallMs, options.onObjectLog)
+  const getCache = new GetCache(() => counters.add('rememberedInvocations'))
+  const activity: ClassActivity = new ClassActivity({
+    self: identity.id,
+    logs,
+    catalog: () => classes().catalog,
+    others: () => driver.others(),
+    freeBytes: () => health.disk.space?.freeBytes,
+    mayRead: (peer) => mayExport(trust, peer),
+    send: (peer, message) => driver.tell(peer, message)
+  })
+  const parts = {
+    node,
+    activity,
+    storage,
+    sandbox,
+    counters,
+    membership,
+    requests,
+    address,
+    operators,
+    logs,
+    getCache,
+    dropsCache: options.development === true ? randomDrops() : undefined,
+    poster,
+    refusals: health.refusals,
+    log: health.log,
+    onRun: options.development === true ? withWarnings(publishRun, options.onObjectLog) : publishRun,
+    classes
+  }
+  const driver = new Driver(parts)
+  closers.push(() => driver.stop())
+  const feed = (input: Input): void => driver.feed(input)
+  return { node, driver, feed, sandbox, classes, requests, logs, activity, address, trust, verifier }
+}
+
+/** The clients for both kinds of object, and what classes need of the node. */
+function createClients(
+  { settings, identity, counters, health, provider, storage }: Opened,
+  { node, driver, feed, sandbox, classes, requests, logs, activity, address, trust, verifier }: Cores,
+  assembled: Promise<HalleyNode>,
+  stopping: AbortSignal
+) {
+  const deployedLimits = trust.isPrivate ? settings.deployedLimits : undefined
+  const instanceLimits = (key: Key) => classes().catalog.classOf(key) && deployedLimits
+  const clientWith = (mark?: (key: Key) => Key): Client =>
+    new Client(
+      driver,
+      identity.id,
+      settings.quorum,
+      counters,
+      settings.limits,
+      mark,
+      provider,
+      instanceLimits
+    )
+  const client = clientWith()
+  const ask: AskLeader = (question) => requests.ask(question, feed)
+  const { api: ordered, ...scans } = orderedApi({
+    clientWith,
+    survey: (type) => requests.survey(type, feed),
+    ask,
+    logs,
+    importCatalog: (...entry) => classes().arrivals.importCatalog(...entry),
+    admit: (...entry) => classes().arrivals.admit(...entry),
+    importing: (...step) => classes().arrivals.importing(...step),
+    raising: { wall: wallMs, mayRaise: () => true },
+    recovered: () => classes().arrivals.recovered(),
+    groups: () => node.groups
+  })
+  const proofs = new Proofs(settings.quorum, wallMs, verifier)
+  const classParts: ClassParts = {
+    ...classPartsOf({
+      storage,
+      log: health.log,
+      exportPage: async (cursor) => (await assembled).export(cursor),
+      stopping
+    }),
+    ...scans,
+    eventRules: settings,
+    askIndex: (question) => ask({ kind: 'index', question }),
+    readByAll: () => node.peers.versions.readByAll(),
+    self: identity.id,
+    clients: { plain: client, ordered: clientWith(orderedKey) },
+    evaluate: (invocation) => evaluate(sandbox, invocation, { id: identity.id, address }),
+    queries: {
+      run: (asked) => evaluate(sandbox, asked, { id: identity.id, address, logs, resumesInline: true }),
+      prove: (request, caller) => proofs.prove(request, caller),
+      signIn: provider,
+      onPrice: publishPrice,
+      secret: randomBytes(32).toString('hex')
+    },
+    isPrivate: trust.isPrivate === true,
+    ...(!trust.isPrivate && { open: { limits: settings.limits, exporters: trust.exporters } }),
+    rooms: {
+      ask: (group, query) => ask({ ...query, group }),
+      groups: () => node.groups,
+      signIn: provider,
+      random: randomBytes,
+      count: (name) => counters.add(name)
+    },
+    tally: activity.tally,
+    others: () => driver.others(),
+    announce: () => driver.announce()
+  }
+  return { client, ordered, deployedLimits, classParts }
+}
+
+/** Joins the network, and starts the driver. */
+async function connect(
+  opened: Opened,
+  { node, driver, feed, sandbox, classes, trust }: Cores,
+  closers: Closers
+) {
+  const { options, settings, audience, identity, counters, health } = opened
+  const { storage, storedRing, versionsFile, addressBook, electorate, countHeld } = opened
+  const lastPorts = addressBook.ports ?? portsInRing(identity.id, storedRing)
+  const cluster = await clusterOptions({
+    self: identity.id,
+    options,
+    chosen: settings,
+    isOpen: trust.guardsCopies,
+    storage,
+    book: addressBook,
+    known: storedRing,
+    onKept: (kept) => {
+      audience.kept = kept
+      feed({
+        type: 'order.creationFacts',
+        ...creationFactsOf(kept, identity.id, (options.bootstrap ?? []).length > 0)
+      })
+    },
+    onFailure: () => counters.add('addressBookFailures')
+  })
+  const { standing } = node
+  let neighbours: Neighbours | undefined
+  const role = {
+    stores: !settings.isVisitor,
+    isNewcomer: () => standing !== undefined && trust.guardsCopies && countHeld() === 0,
+    isEstablished: () => standing?.isEstablished === true
+  }
+  const onRole = (id: string, stores: boolean): void => {
+    if (id === identity.id && standing?.role !== 'leaving')
+      health.log(stores ? PROBATION_ENDED : onProbation(showDuration(settings.probationMs)))
+    feed({ type: 'placement.role', node: id, stores })
+    neighbours?.check()
+  }
+  // A node that has restarted says "not found" again only when its former neighbours are back.
+  const onConnected = (peer: string, agent: string): void => {
+    driver.events.onConnected(peer, agent)
+    neighbours?.check()
+  }
+  const events = { ...driver.events, onConnected, onRole, onHandlerFailed: handlerLog(health.log, steadyMs) }
+  const network = await joinNetwork(options, { cluster, role, events, lastPorts }, addressBook, identity)
+  closers.push(() => network.stop())
+  closers.push(keepAddressBook(addressBook, electorate, versionsFile, network, node))
+  driver.start(network, ...(settings.placement === 'ring' ? [ringStart(storedRing, options, network)] : []))
+  // After a restart of all nodes, the sandbox then loads during the elections instead of after them.
+  if (classes().catalog.records.size > 0) sandbox.warmUp()
+  if (standing !== undefined) neighbours = new Neighbours(network, feed)
+  closers.push(async () => neighbours?.stop())
+  const isRefusedByCluster = network.cluster?.().misfit !== undefined
+  if (storedRing === undefined && (options.bootstrap ?? []).length > 0 && !isRefusedByCluster)
+    await waitForRingPeer(node)
+  return { network, neighbours }
+}
+
+async function posterOf(destinations: Destinations): Promise<Poster | undefined> {
+  if (destinations.size === 0) return undefined
+  // Loaded on demand, so that other nodes never load TLS.
+  const { Poster } = await import('../driver/webhooks/poster.ts')
+  return new Poster(destinations)
+}
+
+async function startSandbox(
+  { workers }: CreateNodeOptions,
+  { limits, deployedLimits = limits }: NodeOptions
+): Promise<Sandbox> {
+  // Loaded on demand, so that a node that runs no handlers never loads the sandbox.
+  const { createSandbox } = await import('@halley/sandbox')
+  return createSandbox({
+    attempts: true,
+    limits: sandboxLimits(limits),
+    deployedLimits: deployedSandboxLimits(deployedLimits),
+    ...(workers === undefined ? {} : { workers })
+  })
+}
+
+async function joinNetwork(
+  {
+    listen,
+    announce = [],
+    bootstrap = [],
+    mdns,
+    upnp,
+    relay,
+    relayBytes,
+    transports,
+    services
+  }: CreateNodeOptions,
+  { events, ...parts }: Pick<Libp2pNetworkOptions, 'cluster' | 'role' | 'events' | 'lastPorts'>,
+  addressBook: AddressBook,
+  identity: Identity
+): ReturnType<typeof createLibp2pNetwork> {
+  return createLibp2pNetwork({
+    ...parts,
+    privateKey: identity.privateKey,
+    listen: listen ?? ['/ip4/127.0.0.1/tcp/0'],
+    announce,
+    agent: formatPeerVersion(OWN_VERSION),
+    bootstrap,
+    met: addressBook.nodes,
+    // Nodes from the address book may be gone, so the start waits longer only for those that the operator named.
+    ...(bootstrap.length === 0 ? { joinTimeoutMs: 500 } : {}),
+    mdns: mdns ?? false,
+    upnp: upnp ?? false,
+    transports: [transports ?? []].flat(),
+    services: services ?? {},
+    ...(relay === undefined ? {} : { relayConnections: relay }),
+    ...(relayBytes === undefined ? {} : { relayBytesPerSecond: relayBytes }),
+    maxFrameBytes: FRAME_BYTES,
+    maxQueuedBytes: 8 * FRAME_BYTES,
+    events: {
+      ...events,
+      onListening: (ports) => {
+        void addressBook.writePorts(ports)
+        // If the node is killed before it has met others, it still knows its bootstrap nodes at the next start. They are stored only after
+        // the network has accepted their addresses, because the first release does not start on a folder with an invalid one.
+        void addressBook.add(bootstrap)
+      }
+    }
+  })
+}
+
+/** Milliseconds between two comparisons of the address book with the connected peers. Only changes are written. */
+const ADDRESS_BOOK_MS = 500
+
+/** By then a node has met the others that are up. */
+const SETTLED_MS = 60_000
+
+/** Keeps the address book, the electorate and the members' versions up to date. Returns a function that stops this, after a last update. */
+function keepAddressBook(
+  addressBook: AddressBook,
+  electorate: ElectorateFile,
+  versionsFile: VersionsFile,
+  network: Network,
+  node: Node
+): () => Promise<void> {
+  const settledAt = steadyMs() + SETTLED_MS
+  const write = async (): Promise<void> => {
+    const peers = network.peers().filter(({ visitor }) => !visitor)
+    const hasVote = node.groups === undefined && node.membership === undefined
+    await Promise.all([
+      addressBook.write(peers),
+      hasVote && electorate.update(peers, steadyMs() > settledAt),
+      versionsFile.update(node.peers.versions.stored)
+    ])
+  }
+  void write()
+  const end = every(ADDRESS_BOOK_MS, () => void write())
+  return async () => {
+    end()
+    await write()
+  }
+}
+
+/** Closes everything, and then throws the first error, if there was one. */
+async function closeAll(closers: Closers): Promise<void> {
+  const errors: unknown[] = []
+  for (let close = closers.pop(); close !== undefined; close = closers.pop()) {
+    try {
+      await close()
+    } catch (error) {
+      errors.push(error)
+    }
+  }
+  if (errors.length > 0) throw publicError(errors[0])
+}
+
+// The first message id of this run. Two runs draw the same number with a chance of 1 in 2^40; then one late answer may be mistaken for
+// another request's.
+function firstMessageId(): number {
+  // The factor spreads these numbers over all ids below 2^52.
+  return randomInt(2 ** 40) * 2 ** 12
+}
+
+// The address that handlers get as that of their node: the one that the node listens on.
+function addressOf(multiaddr: string | undefined): string {
+  return /^\/ip[46]\/([^/]+)/.exec(multiaddr ?? '')?.[1] ?? '127.0.0.1'
+}

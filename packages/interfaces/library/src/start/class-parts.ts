@@ -1,0 +1,86 @@
+// Connects the implementation of classes (../classes) to a real node: gives it the node's disk, peers and clocks, and a way to scan the
+// always-writable objects. ../classes/parts.ts has the interface, which the test network implements too.
+import { setTimeout } from 'node:timers/promises'
+import type { ClassParts, StoredVersion } from '@halley/classes'
+import { steadyMs, wallMs } from '@halley/clock'
+import type { ExportedVersion, ExportPage } from '@halley/local-client'
+import { encodeValue, fromLegacyCode, PLAIN_VALUE_BYTES, sha256 } from '@halley/model'
+import { type Storage, StorageError } from '@halley/storage'
+import { listKeys } from '../api/keys.ts'
+import type { UntimedEvent } from '../health/event-monitor.ts'
+
+interface RealNode {
+  readonly storage: Storage
+  readonly log: (event: UntimedEvent) => void
+  readonly exportPage: (cursor?: string) => Promise<ExportPage>
+  readonly stopping: AbortSignal
+}
+
+export function classPartsOf({ storage, log, exportPage, stopping }: RealNode) {
+  const warn = (message: string): void => log({ level: 'warn', event: 'classes-delayed', message })
+  const keyOf = (name: string): Uint8Array => Buffer.from(`class ${name}`)
+  const report = (error: unknown): undefined => {
+    if (!(error instanceof StorageError)) throw error
+    if (!stopping.aborted) warn(`this node’s copy of a class is not usable: ${error.message}`)
+  }
+  return {
+    cache: {
+      read(name) {
+        try {
+          const bytes = storage.read('meta', keyOf(name))
+          return bytes && Buffer.from(bytes).toString()
+        } catch (error) {
+          return report(error)
+        }
+      },
+      async write(name, text) {
+        try {
+          await storage.write([
+            { space: 'meta', key: keyOf(name), value: text === null ? null : Buffer.from(text) }
+          ])
+        } catch (error) {
+          report(error)
+        }
+      }
+    },
+    // Nodes place objects by the hashes of their keys, so there is no way to ask for a prefix.
+    async scanPlain(prefix, cursor, withStates) {
+      const { objects, silent, next } = await exportPage(cursor)
+      const found = objects
+        .filter(({ key }) => key.startsWith(prefix))
+        .map(({ key, versions }) => ({
+          key,
+          codeHashes: versions.map(({ code = '' }) => sha256(code)),
+          codes: versions.flatMap(({ code }) => code ?? []),
+          timers: versions.flatMap(({ timers = [] }) => timers),
+          versions: withStates ? versions.map(storedVersion) : []
+        }))
+      return { objects: found, silent, next }
+    },
+    async scanOwn(prefix, after) {
+      const { keys, next } = await listKeys(storage, { prefix, ...(after && { after }) }, wallMs())
+      // The listing has the code of only one version, so a copy with several counts as unknown.
+      const objects = keys.flatMap(({ key, versions, codeHash }) =>
+        codeHash === undefined && versions === 1
+          ? []
+          : { key, codeHashes: codeHash && versions === 1 ? [codeHash] : [] }
+      )
+      return { objects, silent: [], next }
+    },
+    warn,
+    steady: steadyMs,
+    wall: wallMs,
+    sleep: (ms) =>
+      setTimeout(ms, undefined, { signal: stopping })
+        .catch(() => 'the node stops')
+        .then(() => {}),
+    stopping
+  } satisfies Partial<ClassParts>
+}
+
+function storedVersion({ value, code: source, handlers = [] }: ExportedVersion): StoredVersion {
+  const state = encodeValue(value, 'the state', PLAIN_VALUE_BYTES)
+  return source === undefined
+    ? { state }
+    : { state, code: fromLegacyCode({ source, hash: sha256(source), handlers }) }
+}

@@ -1,0 +1,114 @@
+// Finds mistakes in the options of createNode that no type checker has caught: unknown names, and values of the wrong type.
+//
+// An unknown option is refused if the node would run without the protection that it asks for. Every other mistake is a warning, because
+// earlier releases started in spite of it.
+import { wallMs } from '@halley/clock'
+import { HalleyError } from '@halley/local-client'
+import { NODE_OPTIONS, type OptionTable } from '@halley/model'
+import {
+  type OptionNames,
+  optionWarnings,
+  type Protection,
+  unsafeOption,
+  warnOnce
+} from '@halley/model/spelling'
+import type { DeclaredOptions } from './declared-options.ts'
+import type { CreateNodeOptions } from './options.ts'
+
+const WITHOUT_FLAG: OptionNames<Omit<CreateNodeOptions, keyof DeclaredOptions>> = {
+  data: true,
+  privateKey: true,
+  transports: true,
+  services: true,
+  secrets: true,
+  limits: true,
+  webhooks: true,
+  log: true,
+  onObjectLog: true,
+  development: true,
+  tuning: true
+}
+
+const KNOWN = { ...NODE_OPTIONS, ...WITHOUT_FLAG }
+
+const SWITCHES = [
+  ...Object.entries(NODE_OPTIONS).flatMap(([name, { type }]) => (type === 'switch' ? name : [])),
+  'development'
+]
+
+/** The numbers that nothing else checks at the start. NaN would lift such a limit, because every comparison with it is false. */
+const NUMBERS = ['relay', 'relayBytes', 'workers']
+
+const SECRETS: Protection = {
+  names: [
+    ...['secret', 'secrets', 'secretFile', 'secretPath', 'secretKey', 'clusterSecret', 'sharedSecret'],
+    ...['networkSecret', 'clusterKey', 'networkKey', 'sharedKey', 'swarmKey', 'psk', 'preSharedKey'],
+    ...['password', 'passphrase', 'allow', 'allowPeers', 'allowedPeers', 'allowlist', 'whitelist'],
+    ...['denylist', 'blocklist', 'connectionGater', 'connectionProtector']
+  ],
+  danger:
+    'the node would admit every other node; give "secrets" a list of the secrets themselves, not of files'
+}
+
+const HTTP: Protection = {
+  names: [
+    ...['token', 'tokens', 'tokensFile', 'accessToken', 'authToken', 'auth'],
+    ...['tls', 'ssl', 'tlsCert', 'tlsKey']
+  ],
+  danger:
+    'the node would admit every other node; "secrets" keeps them out. Tokens and TLS protect HTTP, which only "halley start" serves'
+}
+
+const REVOKED: Protection = {
+  names: ['revoke', 'revokedKeys', 'revokedOperatorKeys'],
+  danger: 'the node would accept the signatures of these keys; list them in "revokedKeys"'
+}
+
+const warn = warnOnce((line) => console.warn(line))
+
+/**
+ * The options as they were meant. Each mistake goes to the log, or without one to the console.
+ * @throws HalleyError OPTION_UNKNOWN
+ */
+export function withoutMistakes(given: CreateNodeOptions): CreateNodeOptions {
+  const refusal = unsafeOption('createNode', given, KNOWN, missingProtections(given))
+  if (refusal !== undefined) throw new HalleyError('OPTION_UNKNOWN', refusal)
+  const warnings = optionWarnings('createNode', given, KNOWN)
+  const options = { ...given }
+  const correct = (name: string, type: string, read: (value: unknown) => boolean | number | undefined) => {
+    const value: unknown = Reflect.get(options, name)
+    if (value === undefined || value === null || read(value) === value) return
+    Reflect.set(options, name, read(value))
+    warnings.push(
+      `the option "${name}" of createNode takes ${type}; it was read as ${read(value) ?? 'not set'}`
+    )
+  }
+  for (const name of SWITCHES) {
+    // Without a ring, a switch of rings is refused if it is true. Earlier releases ignored every other value.
+    const isMoot = (NODE_OPTIONS as OptionTable)[name]?.ringOnly && given.placement !== 'ring'
+    correct(name, 'true or false', isMoot ? (value) => value === true : switchOf)
+  }
+  for (const name of NUMBERS) correct(name, 'a number from 0', numberOf)
+  const { log } = given
+  if (typeof log !== 'function') warn(warnings)
+  else for (const message of warnings) log({ at: wallMs(), level: 'warn', event: 'option-mistaken', message })
+  return options
+}
+
+function missingProtections({ secrets, operatorKeys, revokedKeys }: CreateNodeOptions): Protection[] {
+  return [
+    ...([secrets ?? []].flat().length === 0 ? [SECRETS, HTTP] : []),
+    ...(operatorKeys !== undefined && revokedKeys === undefined ? [REVOKED] : [])
+  ]
+}
+
+/** The text "false", as an environment variable gives it, must not turn on `secretOptional`. */
+function switchOf(value: unknown): boolean {
+  return typeof value === 'string' ? /^\s*(true|yes|on|1)\s*$/i.test(value) : Boolean(value)
+}
+
+function numberOf(value: unknown): number | undefined {
+  if (value === false || value === 'off') return 0
+  const number = typeof value === 'string' ? Number(value.trim() || Number.NaN) : value
+  return typeof number === 'number' && number >= 0 ? number : undefined
+}

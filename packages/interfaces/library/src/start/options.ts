@@ -1,0 +1,229 @@
+// The options of createNode, and their checks. Most come from the table in `@halley/model`; those without a flag are declared here.
+
+import type { LogLine } from '@halley/local-client'
+import { HalleyError } from '@halley/local-client'
+import {
+  LIMIT_OPTIONS,
+  limitsByAuthor,
+  MEMBER_ZONE_CHARACTERS,
+  ModelError,
+  NODE_OPTIONS,
+  OBJECT_LIMITS,
+  type ObjectLimits,
+  type OptionRow,
+  optionFault,
+  type PeerRules,
+  parseQuorum,
+  type Quorum,
+  RING_PARTITIONS
+} from '@halley/model'
+import {
+  type PrivateKey,
+  type ServiceFactories,
+  type ServiceMap,
+  type TransportFactory,
+  webSocketOf
+} from '@halley/network'
+import { MAX_GROUPS, NODE_DEFAULTS, type NodeOptions, type Placement } from '@halley/request-path'
+import type { DestinationOptions } from '../driver/webhooks/destinations.ts'
+import type { LogEvent } from '../health/event-monitor.ts'
+import type { DeclaredOptions } from './declared-options.ts'
+
+export interface CreateNodeOptions<Services extends ServiceMap = ServiceMap> extends DeclaredOptions {
+  /** Folder for the identity and the objects of the node. Default: none, the node keeps everything in memory. */
+  readonly data?: string
+  /** The node's Ed25519 key, as [libp2p](../build/libp2p.md) makes it. A data folder keeps it, and refuses any other. Default: that of the data folder, or a new one. */
+  readonly privateKey?: PrivateKey
+  /** [Transports of libp2p](../build/libp2p.md#transports), besides the built-in ones. Default: none. */
+  readonly transports?: readonly TransportFactory[]
+  /** [Services of libp2p](../build/libp2p.md#services), which appear in `node.libp2p.services`. Default: none. */
+  readonly services?: ServiceFactories<Services>
+  /** Secrets of the cluster: other nodes have to know one of them. More than one is for replacing a secret. Default: none. */
+  readonly secrets?: readonly string[]
+  /**
+   * Limits of objects with code. Give all nodes the same: the coordinator of an event applies its own. Default: 100,000 `instructions`,
+   * 100,000 `memoryBytes`, 102,400 `stateBytes` and 1,048,576 `codeBytes`. Deployed code in a private cluster has 200,000,000
+   * `instructions`, 64,000,000 `memoryBytes` and 1,048,576 `stateBytes`, unless they are set here.
+   */
+  readonly limits?: Partial<ObjectLimits>
+  /** The destinations of webhooks, by name. Give all nodes the same. Default: none. */
+  readonly webhooks?: Readonly<Record<string, DestinationOptions>>
+  /** Called with each event that an operator should know of, such as another node that is down. Default: nothing is logged. */
+  readonly log?: (event: LogEvent) => void
+  /** Called with each line that a handler or a method logs at this node, and with each of their failures. Default: none. */
+  readonly onObjectLog?: (key: string, line: Omit<LogLine, 'seq'>) => void
+  /** Helps an author to find mistakes, as `halley dev` does: tells `onObjectLog` of states above 100 KB, and drops what `comet.cached` holds before every tenth call or so. Default: false. */
+  readonly development?: boolean
+  /** Advanced options: docs/reference/options.md lists them. */
+  readonly tuning?: Partial<
+    Omit<
+      NodeOptions,
+      | keyof PeerRules
+      | 'quorum'
+      | 'placement'
+      | 'strict'
+      | 'limits'
+      | 'deployedLimits'
+      | 'isClosed'
+      | 'isVisitor'
+      | 'isPrivate'
+      | 'destinations'
+      | 'destinationTimeouts'
+      | 'destinationUrls'
+    >
+  >
+}
+
+const ADDRESS_LISTS = ['listen', 'announce', 'bootstrap'] as const
+
+/**
+ * Accepts a single address in place of a list, because JavaScript callers have no type checker to warn them.
+ *
+ * @throws HalleyError BAD_MULTIADDR
+ */
+export function withAddressLists(options: CreateNodeOptions): CreateNodeOptions {
+  const lists: { -readonly [name in (typeof ADDRESS_LISTS)[number]]?: readonly string[] } = {}
+  for (const name of ADDRESS_LISTS) {
+    const given: unknown = options[name]
+    if (given === undefined) continue
+    const list: unknown[] = Array.isArray(given) ? given : [given]
+    const wrong = list.find((address) => typeof address !== 'string')
+    if (wrong !== undefined)
+      throw new HalleyError(
+        'BAD_MULTIADDR',
+        `the option ${name} takes a list of multiaddrs, as addresses() returns it, and not a ${typeof wrong}`
+      )
+    lists[name] = list as string[]
+  }
+  return { ...options, ...lists }
+}
+
+/** @throws HalleyError PLACEMENT_INVALID, QUORUM_INVALID, TUNING_INVALID */
+export function nodeOptions(options: CreateNodeOptions): NodeOptions {
+  const { n, r, w, tuning = {} } = options
+  for (const [name, value] of Object.entries(tuning)) {
+    if (
+      typeof NODE_DEFAULTS[name as keyof NodeOptions] !== 'number' ||
+      typeof value !== 'number' ||
+      !Number.isInteger(value) ||
+      value < 1
+    ) {
+      throw new HalleyError(
+        'TUNING_INVALID',
+        `tuning ${name} is ${String(value)}; it must be one of the cores' options and a whole number of at least 1`
+      )
+    }
+  }
+  const { partitions = NODE_DEFAULTS.partitions } = tuning
+  if (partitions > RING_PARTITIONS || !Number.isInteger(Math.log2(partitions))) {
+    throw new HalleyError(
+      'TUNING_INVALID',
+      `${partitions} partitions; a power of two up to ${RING_PARTITIONS} is allowed`
+    )
+  }
+  if ((tuning.orderedGroups ?? 0) > MAX_GROUPS)
+    throw new HalleyError(
+      'TUNING_INVALID',
+      `${tuning.orderedGroups} groups; at most ${MAX_GROUPS} are allowed`
+    )
+  return {
+    ...NODE_DEFAULTS,
+    ...tuning,
+    ...limitsOf(options.limits ?? {}),
+    quorum: quorumOf({ n, r, w }),
+    placement: placementOf(options),
+    strict: options.strict === true,
+    isVisitor: options.visitor === true,
+    ...(isClosed(options) ? { isClosed: true } : {})
+  }
+}
+
+/** Whether other nodes need the cluster's secret. */
+function isClosed({ secrets = [], secretOptional = false }: CreateNodeOptions): boolean {
+  return secrets.length > 0 && !secretOptional
+}
+
+/**
+ * Whether no stranger can run a node of the cluster: others need the secret, or this node neither listens nor dials beyond its machine.
+ * @param remembered the addresses of nodes from earlier runs
+ */
+export function isPrivate(options: CreateNodeOptions, remembered: readonly string[]): boolean {
+  const { listen = [], announce = [], bootstrap = [], mdns } = options
+  const addresses = [...listen, ...announce, ...bootstrap, ...remembered]
+  return isClosed(options) || (mdns !== true && addresses.every(isConfined))
+}
+
+/** How far the node trusts its peers. @param remembered as for `isPrivate` */
+export function trustOf(
+  options: CreateNodeOptions,
+  remembered: readonly string[]
+): Required<PeerRules> & Pick<NodeOptions, 'isPrivate'> {
+  const guardsCopies = !isPrivate(options, remembered)
+  const exporters = [options.allowExport ?? []].flat().map((id) => id.trim())
+  return { isPrivate: !guardsCopies, limitsCopies: !isClosed(options), guardsCopies, exporters }
+}
+
+/** Whether only programs on this machine can use the address. A WebSocket on loopback is also reached by a proxy, and by any web page. */
+export function isConfined(address: string): boolean {
+  return isLoopback(address) && webSocketOf(address.trim().replace(/\/p2p\/.*/, '')) === undefined
+}
+
+/** Whether the address is on this machine. One of libp2p's memory transport is even in this process. */
+export function isLoopback(address: string): boolean {
+  return /^\/(ip4\/127\.|ip6\/::1\/|memory\/)/.test(address)
+}
+
+function limitsOf(given: Partial<ObjectLimits>): ReturnType<typeof limitsByAuthor> {
+  const chosen = Object.entries(given).filter(([, value]) => value !== undefined)
+  for (const [name, value] of chosen) {
+    if (!Object.hasOwn(OBJECT_LIMITS, name))
+      throw new HalleyError(
+        'TUNING_INVALID',
+        `there is no limit ${name}; the limits are ${Object.keys(OBJECT_LIMITS).join(', ')}`
+      )
+    check('TUNING_INVALID', `the limit ${name}`, LIMIT_OPTIONS[name as keyof ObjectLimits], value)
+  }
+  return limitsByAuthor(given)
+}
+
+function check(code: string, name: string, row: OptionRow, value: unknown): void {
+  const fault = optionFault(name, row, value)
+  if (fault !== undefined) throw new HalleyError(code, fault)
+}
+
+function placementOf(options: CreateNodeOptions): Placement {
+  const { placement = NODE_OPTIONS.placement.default, zone } = options
+  check('PLACEMENT_INVALID', 'placement', NODE_OPTIONS.placement, placement)
+  for (const [name, row] of Object.entries<OptionRow>(NODE_OPTIONS)) {
+    const value: unknown = Reflect.get(options, name)
+    if (!row.ringOnly || (row.type === 'switch' ? value !== true : value === undefined)) continue
+    if (placement !== 'ring') throw new HalleyError('PLACEMENT_INVALID', `${name} needs placement ring`)
+    check('PLACEMENT_INVALID', name, row, value)
+  }
+  if (options.visitor === true && placement === 'ring')
+    throw new HalleyError('PLACEMENT_INVALID', 'a visitor needs placement xor: every member of a ring stores')
+  if (options.leaveOnStop === true && placement === 'ring')
+    throw new HalleyError(
+      'PLACEMENT_INVALID',
+      'leaveOnStop needs placement xor: a member leaves a ring with "halley leave"'
+    )
+  if (zone !== undefined && !(zone.length <= MEMBER_ZONE_CHARACTERS && /^[!-~]+$/.test(zone)))
+    throw new HalleyError(
+      'PLACEMENT_INVALID',
+      `the zone "${zone.slice(0, 100)}"; 1 to ${MEMBER_ZONE_CHARACTERS} printable ASCII characters without spaces are allowed`
+    )
+  return placement as Placement
+}
+
+function quorumOf(requested: {
+  n: number | undefined
+  r: number | undefined
+  w: number | undefined
+}): Quorum {
+  try {
+    return parseQuorum(requested)
+  } catch (error) {
+    if (error instanceof ModelError) throw new HalleyError(error.code, error.message)
+    throw error
+  }
+}

@@ -1,0 +1,42 @@
+// Real newcomers to an open network. Nodes that listen on `localhost` by its name count as reachable by strangers.
+import assert from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { temporaryFolder } from '../../../../test/support/folder.ts'
+import { freePort } from '../../../../test/support/program.ts'
+import { eventually, until } from '../../../../test/support/wait.ts'
+import { type CreateNodeOptions, createNode, type HalleyNode } from '../src/index.ts'
+
+async function start(t: TestContext, options: CreateNodeOptions): Promise<HalleyNode> {
+  const node = await createNode({ listen: ['/dns4/localhost/tcp/0'], workers: 1, ...options })
+  t.after(() => node.stop())
+  return node
+}
+
+test('newcomers with another quorum stay visitors, however short their probation, and through each other', async (t) => {
+  const first = await start(t, {})
+  const second = await start(t, { bootstrap: first.addresses() })
+  await until(() => first.status().peers === 1)
+  const odd = { n: 1, r: 1, w: 1, tuning: { probationMs: 1 } }
+  const listen = [`/dns4/localhost/tcp/${await freePort()}`]
+  const newcomers = [await start(t, { ...odd, listen, bootstrap: first.addresses() })]
+  for (const _ of [1, 2]) newcomers.push(await start(t, { ...odd, bootstrap: listen }))
+
+  await eventually(() => newcomers[2]!.set('key', 1))
+  for (const home of [first, second]) assert.equal((await home.keys()).keys.length, 1)
+  for (const newcomer of newcomers) assert.equal(newcomer.status().role, 'probation')
+})
+
+test('a bootstrap node without its folder rejoins its network, with what a newcomer has written meanwhile', async (t) => {
+  const [address, data] = [[`/dns4/localhost/tcp/${await freePort()}`], temporaryFolder(t)]
+  const first = await start(t, { listen: address, data: temporaryFolder(t) })
+  const before = await start(t, { bootstrap: address, data })
+  await eventually(() => before.set('old', 1))
+  await Promise.all([first.stop(), before.stop()])
+  await start(t, { listen: address })
+  const newcomer = await start(t, { bootstrap: address })
+  await eventually(() => newcomer.set('new', 2))
+
+  const old = await start(t, { bootstrap: address, data })
+  await eventually(async () => assert.equal((await newcomer.get('old')).value, 1))
+  await eventually(async () => assert.equal((await old.get('new')).value, 2))
+})

@@ -1,0 +1,603 @@
+// Runs an experiment with whole simulated nodes: the production code, in virtual time (packages/measuring/simulator). Handlers run in the real
+// sandbox. The runner plays the schedule of ../script.ts, observes the nodes' messages, and reports a row for each request and node
+// (../rows.ts). docs/more/lab.md lists the limitations.
+import { setImmediate } from 'node:timers/promises'
+import { MEMBERSHIP_DEFAULTS, Ring } from '@halley/membership'
+import {
+  type ClientRequest,
+  type ClientResponse,
+  createPrng,
+  decodeValue,
+  EMPTY_VECTOR,
+  encodeMessage,
+  encodeValue,
+  type GetResponse,
+  join,
+  type Message,
+  type NodeId,
+  PLAIN_VALUE_BYTES,
+  type Prng,
+  parseQuorum,
+  type Quorum,
+  sha256,
+  type Value
+} from '@halley/model'
+import { addParticipant, emptyWorld, type TraceEvent, type World } from '@halley/simulator'
+import type { Phase, Settings } from '../experiment/settings.ts'
+import { createLatency, type Latency, retransmitDelay } from '../overlay/latency.ts'
+import { sharesByXor } from '../overlay/shares.ts'
+import { BITS } from '../overlay/space.ts'
+import type { LookupRow, Recorder, Runner } from '../rows.ts'
+import { HANDOVER_MS, Script, type ScriptStep } from '../script.ts'
+import { contentOf, payloadOf, Users } from '../users.ts'
+import { addressOf, type Programs, startPrograms } from './programs.ts'
+
+/** How long the network settles after the nodes have joined, and again after the objects are stored. */
+const SETTLE_MS = 60_000
+const JOIN_EVERY_MS = 1
+const STORE_EVERY_MS = 10
+/** Attempts for each initial put, because messages may be lost. */
+const TRIES = 5
+/** The runner yields to the event loop after this much virtual time. */
+const STEP_MS = 1_000
+/** `refreshMs` of packages/dht/network: how long real nodes cache the result of a lookup. */
+const REFRESH_MS = 60_000
+/**
+ * Nodes that leave without notice go silent, like a machine without power. Real nodes detect that by an unanswered ping: they send one on each connection
+ * every 30 s, and wait for 5 s (`heartbeatMs` and `dialTimeoutMs` of packages/dht/network). They forget the node a minute later.
+ */
+const SILENT = {
+  told: 1,
+  noticing: { leastMs: 5_000, spreadMs: 30_000, slowChance: 0, slowMs: 0 },
+  forgetAfterMs: 60_000
+}
+/** The overlay runs without a secret. */
+const OPEN_NETWORK = { placement: 'xor', limitsCopies: true, guardsCopies: true } as const
+/** How well relays connect nodes behind NAT, as measured on real nodes by `npm run nat`. */
+const RELAYS = { connects: 0.9, punches: 0.7 }
+
+export const runNodes: Runner = async (settings, seed, recorder, signal) => {
+  const programs = settings.program === undefined ? undefined : await startPrograms(settings.program)
+  try {
+    await new Run(settings, seed, recorder, signal, programs).execute()
+  } finally {
+    await programs?.close()
+  }
+}
+
+/** One request of a user. */
+interface Operation {
+  /** Its number in the run; undefined if it is not measured. */
+  readonly number: number | undefined
+  readonly kind: 'get' | 'put'
+  readonly from: number
+  readonly key: string
+  readonly at: number
+  /** The latency that is recorded for a failure. */
+  readonly failed: number | undefined
+  /** The number of puts of the object that were acknowledged before this request began. */
+  readonly puts: number
+  /** The nodes that were asked to read or store a replica. */
+  readonly asked: Set<NodeId>
+  /** When each pending RPC was sent. */
+  readonly open: Map<Message['id'], number>
+  requests: number
+  timeouts: number
+  isOver: boolean
+}
+
+/** What a node has done since the measurement began. */
+interface Work {
+  served: number
+  sentBytes: number
+  receivedBytes: number
+  instructions: number
+}
+
+type RpcRequest = Extract<Message, { type: 'request' | 'read' | 'write' }>
+
+class Run {
+  readonly #settings: Settings
+  readonly #recorder: Recorder
+  readonly #signal: AbortSignal
+  readonly #programs: Programs | undefined
+  readonly #script: Script
+  readonly #world: World
+  readonly #quorum: Quorum
+  readonly #latency: Latency
+  readonly #contacts: Prng
+  /** The number of nodes added to the latency model so far. */
+  #placed = 0
+  readonly #online = new Set<number>()
+  readonly #work = new Map<number, Work>()
+  /** The nodes that hold an object, by its key. */
+  readonly #holders = new Map<string, Set<NodeId>>()
+  /** How many objects each node holds. */
+  readonly #stored = new Map<NodeId, number>()
+  readonly #users = new Users()
+  /** When each node came online, or when measuring began if that is later. */
+  readonly #since = new Map<number, number>()
+  readonly #sizes = new WeakMap<Message, number>()
+  /** When each connection is ready, by the node that dialled and the node that it dialled. */
+  readonly #dialled = new Map<NodeId, Map<NodeId, number>>()
+  #phase: Phase
+  #beganAt = 0
+  #isMeasuring = false
+  #hasMeasured = false
+  #measured = 0
+  #open = 0
+
+  constructor(
+    settings: Settings,
+    seed: number,
+    recorder: Recorder,
+    signal: AbortSignal,
+    programs: Programs | undefined
+  ) {
+    const { overlay, nodes, loss, nat, bandwidth } = settings
+    this.#settings = settings
+    this.#recorder = recorder
+    this.#signal = signal
+    this.#programs = programs
+    this.#quorum = parseQuorum(settings.quorum)
+    this.#script = new Script(settings, seed)
+    this.#phase = settings.phases[0] as Phase
+    const prng = createPrng(`lab ${seed}`)
+    this.#latency = createLatency(settings.latency, nodes, prng.fork('latency'))
+    this.#contacts = prng.fork('contacts')
+    const jitter = prng.fork('jitter')
+    const losses = prng.fork('losses')
+    const between = (from: NodeId, to: NodeId): number => {
+      const roundTrip = this.#latency.roundTrip(numberOf(from), numberOf(to))
+      const usual = (roundTrip / 2) * (1 + settings.latency.jitter * (2 * jitter.next() - 1))
+      return this.#connecting(from, to, roundTrip) + usual + retransmitDelay(loss, roundTrip, losses)
+    }
+    this.#world = emptyWorld({
+      seed: `lab ${seed}`,
+      reach: 'near',
+      node: { quorum: this.#quorum, ...(overlay.protocol === 'ring' ? { placement: 'ring' } : OPEN_NETWORK) },
+      // Programs choose nodes by their distance.
+      coordinates: true,
+      presence: SILENT,
+      links: {
+        between,
+        ...(bandwidth !== undefined && {
+          occupies: (_, message) => (1_000 * this.#sizeOf(message)) / bandwidth
+        })
+      },
+      overlay: {
+        k: overlay.k,
+        alpha: overlay.alpha,
+        refreshMs: REFRESH_MS,
+        ...('ms' in overlay.timeout && { timeoutMs: overlay.timeout.ms })
+      },
+      ...(nat.share > 0 && { relays: RELAYS }),
+      ...(programs && { handlers: { handle: programs.handle } }),
+      listen: (event) => this.#listen(event)
+    })
+  }
+
+  async execute(): Promise<void> {
+    await this.#begin()
+    if (this.#settings.odd?.kind === 'one-address')
+      this.#world.agenda.after(this.#script.lasts / 2, () => this.#failOddMachine())
+    for (const act of this.#script.acts()) {
+      await this.#advanceTime(this.#beganAt + act.at)
+      this.#recorder.progress(act.at / this.#script.lasts)
+      this.#execute(act)
+    }
+    await this.#advanceTime(this.#beganAt + this.#script.lasts)
+    // Let measured requests finish, even after the end of the run.
+    while (this.#open > 0) await this.#advanceTime(this.#world.agenda.now + STEP_MS)
+    const shares = this.#shares()
+    for (const node of [...this.#online].sort((a, b) => a - b)) this.#report(node, shares.get(nameOf(node)))
+    this.#recorder.progress(1)
+  }
+
+  /** Joins the initial nodes, and stores the objects. */
+  async #begin(): Promise<void> {
+    const { agenda } = this.#world
+    const { first, objects } = this.#script
+    if (first.length === 0)
+      throw new Error('no node is online when the run begins, so nobody stores the objects')
+    // Nodes behind NAT join last, because they need a reachable node to dial.
+    const isHidden = (node: number): boolean => this.#script.isHidden(node)
+    for (const node of [...first.filter((one) => !isHidden(one)), ...first.filter(isHidden)]) {
+      this.#join(node)
+      await this.#advanceTime(agenda.now + JOIN_EVERY_MS)
+    }
+    await this.#advanceTime(agenda.now + SETTLE_MS)
+    const writers = first.filter((node) => !this.#isOdd(node))
+    let missing = Array.from({ length: objects }, (_, object) => object)
+    for (let tries = 0; missing.length > 0; tries++) {
+      if (tries === TRIES)
+        throw new Error(`${missing.length} of ${objects} objects could not be stored before the run`)
+      for (const object of missing) {
+        this.#issue('put', writers[object % writers.length] ?? (first[0] as number), object, false)
+        await this.#advanceTime(agenda.now + STORE_EVERY_MS)
+      }
+      await this.#advanceTime(agenda.now + SETTLE_MS)
+      missing = missing.filter((object) => this.#users.putsOf(keyOf(object)) === 0)
+    }
+    this.#beganAt = agenda.now
+  }
+
+  /** Advances virtual time. It is paused while handlers run, so that results do not depend on the machine's speed. */
+  async #advanceTime(until: number): Promise<void> {
+    const { agenda } = this.#world
+    const programs = this.#programs
+    while (agenda.now < until || programs?.isAsked) {
+      agenda.run(Math.min(until, agenda.now + STEP_MS), () => programs?.isAsked === true)
+      if (programs?.isAsked) await programs.run()
+      else await setImmediate()
+      this.#signal.throwIfAborted()
+    }
+  }
+
+  #execute(act: ScriptStep): void {
+    switch (act.type) {
+      case 'phase':
+        this.#phase = act.phase
+        this.#isMeasuring = act.phase.measured
+        if (!act.phase.measured || this.#hasMeasured) return
+        this.#hasMeasured = true
+        this.#work.clear()
+        for (const node of this.#online) this.#since.set(node, this.#world.agenda.now)
+        return
+      case 'come':
+        return this.#join(act.node)
+      case 'leave':
+        if (this.#isMeasuring) {
+          this.#report(act.node)
+          // If the node rejoins, its next row starts from that time.
+          this.#work.delete(act.node)
+        }
+        this.#online.delete(act.node)
+        return this.#leave(act)
+      case 'ask':
+        if (act.kind !== 'lookup')
+          this.#issue(act.kind, act.from, act.object, act.isMeasured && !this.#isOdd(act.from))
+    }
+  }
+
+  /** Odd nodes are evenly spaced, and the first node is none. */
+  #isOdd(node: number): boolean {
+    const share = this.#settings.odd?.share ?? 0
+    return Math.floor((node + 1) * share) > Math.floor(node * share)
+  }
+
+  #failOddMachine(): void {
+    for (const node of this.#online)
+      if (this.#isOdd(node)) this.#execute({ at: 0, type: 'leave', node, isLost: true, isGraceful: false })
+  }
+
+  #leave({ node, isLost, isGraceful }: ScriptStep & { type: 'leave' }): void {
+    const [world, name] = [this.#world, nameOf(node)]
+    this.#dialled.delete(name)
+    for (const peers of this.#dialled.values()) peers.delete(name)
+    if (!isGraceful) return world.crash(name, isLost)
+    // A node that comes back keeps its place.
+    if (!isLost) return world.close(name, false)
+    if (this.#settings.overlay.protocol !== 'ring') return world.depart(name)
+    world.leave(name, name)
+    world.agenda.after(HANDOVER_MS, () => world.crash(name, true))
+  }
+
+  /** How long a message waits for its connection. A node is connected to its contacts, and stays connected to other nodes. */
+  #connecting(from: NodeId, to: NodeId, roundTrip: number): number {
+    const { handshake } = this.#settings.overlay
+    if (handshake === 0 || this.#dialled.get(to)?.has(from)) return 0
+    const { agenda, overlay } = this.#world
+    const peers = this.#dialled.get(from) ?? new Map<NodeId, number>()
+    const readyAt =
+      peers.get(to) ?? agenda.now + (overlay.contacts(from).includes(to) ? 0 : handshake * roundTrip)
+    this.#dialled.set(from, peers.set(to, readyAt))
+    return Math.max(0, readyAt - agenda.now)
+  }
+
+  #join(node: number): void {
+    for (; this.#placed <= node; this.#placed++) this.#latency.add()
+    const world = this.#world
+    const others = [...this.#online].filter((other) => !this.#script.isHidden(other))
+    this.#online.add(node)
+    this.#since.set(node, world.agenda.now)
+    if (world.hosts.has(nameOf(node))) return world.start(nameOf(node))
+    const contacts = others.length === 0 ? [] : [nameOf(this.#contacts.pick(others))]
+    const oddity = this.#isOdd(node) ? this.#settings.odd?.kind : undefined
+    addParticipant(
+      world,
+      nameOf(node),
+      contacts,
+      { offsetMs: 0, drift: 0 },
+      { oddity, behindNat: this.#script.isHidden(node) }
+    )
+  }
+
+  #issue(kind: 'get' | 'put', from: number, object: number, isMeasured: boolean): void {
+    const { agenda } = this.#world
+    const { timeout, failed } = this.#phase.workload
+    const key = keyOf(object)
+    const operation: Operation = {
+      number: isMeasured ? this.#measured++ : undefined,
+      kind,
+      from,
+      key,
+      at: agenda.now,
+      failed,
+      puts: this.#users.putsOf(key),
+      asked: new Set(),
+      open: new Map(),
+      requests: 0,
+      timeouts: 0,
+      isOver: false
+    }
+    if (isMeasured) this.#open++
+    const end = (response?: ClientResponse): void => {
+      if (operation.isOver) return
+      operation.isOver = true
+      if (response?.ok) this.#users.observe(kind, key, response.context)
+      if (isMeasured) this.#open--
+      // A request is not recorded if its node left in the meantime.
+      if (isMeasured && this.#online.has(from)) this.#record(operation, response)
+    }
+    const caller = { answered: end, broken: () => end() }
+    const origin = { caller: { id: nameOf(from), address: addressOf(nameOf(from)) } }
+    // All events that the request causes are attributed to it.
+    agenda.cause = operation
+    this.#world.ask(nameOf(from), 'user', this.#requestFor(kind, object), caller, origin)
+    agenda.cause = undefined
+    agenda.after(timeout, () => end())
+  }
+
+  #requestFor(op: 'get' | 'put', object: number): ClientRequest {
+    const key = keyOf(object)
+    const { payload } = this.#phase.workload
+    if (op === 'get')
+      return { op, key, ...(payload !== undefined && { payload: encodeValue(payloadOf(payload)) }) }
+    const size = this.#script.sizeOf(object)
+    const context = this.#users.contextOf(key)
+    const code = this.#programs?.source
+    const data = new Uint8Array(size)
+    const value =
+      code === undefined ? encodeValue(data, 'the value', PLAIN_VALUE_BYTES) : encodeValue({ data })
+    return { op, key, value, ...(code !== undefined && { code }), ...(context && { context }) }
+  }
+
+  #listen(event: TraceEvent): void {
+    switch (event.type) {
+      case 'sent': {
+        this.#workOf(event.node).sentBytes += this.#sizeOf(event.message)
+        const operation = this.#operationOf(event.message)
+        if (operation === undefined) return
+        operation.requests++
+        operation.open.set(event.message.id, event.at)
+        if (event.message.type !== 'request') operation.asked.add(event.to)
+        return
+      }
+      case 'received': {
+        const work = this.#workOf(event.node)
+        work.receivedBytes += this.#sizeOf(event.message)
+        if (isRpcRequest(event.message)) work.served++
+        else this.#answered(event.from, event.message)
+        return
+      }
+      case 'dropped': {
+        const operation = this.#operationOf(event.message)
+        if (operation === undefined || !operation.open.delete(event.message.id)) return
+        operation.timeouts++
+        this.#recordStep(operation, event.node)
+        return
+      }
+      case 'stored': {
+        const holders = this.#holders.get(event.key) ?? new Set()
+        this.#holders.set(event.key, holders)
+        const before = holders.size
+        if (event.forgotten) holders.delete(event.node)
+        else if (event.record !== undefined) holders.add(event.node)
+        this.#stored.set(event.node, (this.#stored.get(event.node) ?? 0) + holders.size - before)
+        return
+      }
+      case 'invoked':
+        this.#workOf(event.node).instructions += event.usage?.instructions ?? 0
+    }
+  }
+
+  #sizeOf(message: Message): number {
+    const known = this.#sizes.get(message) ?? encodeMessage(message).length
+    this.#sizes.set(message, known)
+    return known
+  }
+
+  #workOf(node: NodeId): Work {
+    const number = numberOf(node)
+    const work = this.#work.get(number) ?? { served: 0, sentBytes: 0, receivedBytes: 0, instructions: 0 }
+    this.#work.set(number, work)
+    return work
+  }
+
+  /** The user request on whose behalf this RPC is sent. */
+  #operationOf(message: Message): Operation | undefined {
+    const operation = this.#world.agenda.cause as Operation | undefined
+    if (operation === undefined || operation.isOver || !isRpcRequest(message)) return undefined
+    const key = message.type === 'request' ? message.request.key : message.key
+    return key === operation.key ? operation : undefined
+  }
+
+  #answered(from: NodeId, { id }: Message): void {
+    const operation = this.#world.agenda.cause as Operation | undefined
+    const sentAt = operation?.open.get(id)
+    if (operation === undefined || operation.isOver || sentAt === undefined) return
+    operation.open.delete(id)
+    this.#recordStep(operation, from, this.#world.agenda.now - sentAt)
+  }
+
+  /** Records a step for `halley lab why`. */
+  #recordStep({ number }: Operation, to: NodeId, ms?: number): void {
+    if (number === undefined) return
+    const at = this.#world.agenda.now - this.#beganAt
+    const took = ms === undefined ? {} : { ms }
+    this.#recorder.step?.({ at, lookup: number, to: numberOf(to), id: hex(to), ...took, named: 0, nearer: 0 })
+  }
+
+  #record(operation: Operation, response: ClientResponse | undefined): void {
+    const { kind, key, from, at, asked, requests, timeouts } = operation
+    const lookup = operation.number as number
+    const { n, r } = this.#quorum
+    const holders = [...(this.#holders.get(key) ?? [])].filter((node) => this.#online.has(numberOf(node)))
+    const coordinator = response?.ok ? response.coordinator : nameOf(from)
+    const reached = new Set([...asked, coordinator])
+    // A get needs R copies. A put writes N; with overlay placement they are at the nodes nearest to the key.
+    const isRing = this.#settings.overlay.protocol === 'ring'
+    const right = kind === 'get' || isRing ? holders : this.#nearest(key, n)
+    const wanted = Math.min(right.length, kind === 'get' ? r : n)
+    const found = right.filter((node) => reached.has(node))
+    for (const node of right)
+      this.#recorder.wanted?.({
+        lookup,
+        node: numberOf(node),
+        id: hex(node),
+        found: reached.has(node),
+        named: reached.has(node)
+      })
+    const isEmpty = response?.ok === true && response.op === 'get' && response.replies.length === 0
+    const error = response === undefined ? 'TIMEOUT' : response.ok ? 'NOT_FOUND' : response.failure.code
+    const ok = response?.ok === true && !isEmpty
+    const ms = this.#world.agenda.now - at
+    this.#recorder.lookup({
+      lookup,
+      at: at - this.#beganAt,
+      kind,
+      from,
+      key: hex(key),
+      ok,
+      ms: ok ? ms : (operation.failed ?? ms),
+      // The direct path leads to the coordinator, and from there to a replica.
+      hops: (coordinator === nameOf(from) ? 0 : 1) + (holders.includes(coordinator) ? 0 : 1),
+      requests,
+      timeouts,
+      found: Math.min(found.length, wanted),
+      wanted,
+      ...(kind === 'get' && { holders: holders.length }),
+      isLost: this.#isLost(key),
+      ...(!ok && { error }),
+      ...(ok && response.op === 'get' && this.#read(operation, response))
+    })
+  }
+
+  /** Whether an acknowledged put is on no disk. That of a node which may come back counts. */
+  #isLost(key: string): boolean {
+    const hosts = [...(this.#holders.get(key) ?? [])].map((node) => this.#world.host(node))
+    const contexts = hosts.flatMap(({ gone, disk }) => (gone ? [] : [disk.copy(key).record.context]))
+    const stored = contexts.reduce((all, one) => join(all, one), EMPTY_VECTOR)
+    return this.#users.missedBy(stored, key, this.#users.putsOf(key)) > 0
+  }
+
+  /** The result columns of a get. */
+  #read({ key, from, puts }: Operation, { context, replies }: GetResponse): Partial<LookupRow> {
+    const known = { missed: this.#users.missedBy(context, key, puts), versions: replies.length }
+    if (this.#programs === undefined) return known
+    const isNode = (text: string): boolean => /^n\d+$/.test(text) && this.#online.has(numberOf(text))
+    const { numbers, nodes } = contentOf(
+      replies.map(({ value }): Value => decodeValue(value)).at(-1) ?? null,
+      isNode
+    )
+    const named = nodes.map((node) => rounded(this.#latency.roundTrip(from, numberOf(node))))
+    return { ...known, ...(numbers.length > 0 && { numbers }), ...(named.length > 0 && { named }) }
+  }
+
+  /** The nodes that are online and nearest to a key, the nearest first. */
+  #nearest(key: string, count: number): NodeId[] {
+    const target = positionOf(key)
+    return [...this.#online]
+      .map((node) => ({ name: nameOf(node), distance: (positionOf(nameOf(node)) ^ target) >>> 0 }))
+      .sort((a, b) => a.distance - b.distance)
+      .slice(0, count)
+      .map(({ name }) => name)
+  }
+
+  /** Each online node's share of the key space, as a multiple of the mean. */
+  #shares(): Map<NodeId, number> {
+    const names = [...this.#online].map(nameOf)
+    const { n } = this.#quorum
+    const mean = Math.min(1, n / names.length)
+    if (this.#settings.overlay.protocol === 'ring') {
+      const { partitions } = MEMBERSHIP_DEFAULTS
+      const ring = new Ring('', partitions)
+      ring.make(names.map((id) => ({ id, weight: 1 })))
+      return new Map([...ring.shares(n)].map(([id, { homes }]) => [id, homes / partitions / mean]))
+    }
+    const places = new Map(names.map((name) => [positionOf(name) >>> (32 - BITS), name]))
+    const list = Int32Array.from(places.keys()).sort()
+    const shares = sharesByXor(list, n)
+    return new Map(
+      Array.from(list, (place, at) => [places.get(place) as NodeId, (shares[at] as number) / mean])
+    )
+  }
+
+  /** @param keys the node's share of the key space, as a multiple of the mean */
+  #report(node: number, keys?: number): void {
+    const { overlay, hosts } = this.#world
+    const name = nameOf(node)
+    const entries: number[] = []
+    const stale: number[] = []
+    for (const contact of overlay.contacts(name)) {
+      const bucket = Math.clz32(positionOf(name) ^ positionOf(contact))
+      while (entries.length <= bucket) {
+        entries.push(0)
+        stale.push(0)
+      }
+      entries[bucket] = (entries[bucket] as number) + 1
+      if (hosts.get(contact)?.isUp !== true) stale[bucket] = (stale[bucket] as number) + 1
+    }
+    const { instructions, ...work } = this.#workOf(name)
+    const used = this.#programs === undefined ? {} : { instructions }
+    const ms = rounded(this.#world.agenda.now - (this.#since.get(node) as number))
+    this.#recorder.node({
+      node,
+      id: hex(name),
+      ms,
+      ...work,
+      entries,
+      stale,
+      stored: this.#stored.get(name) ?? 0,
+      ...(keys !== undefined && { keys: Number(keys.toFixed(3)) }),
+      ...used
+    })
+  }
+}
+
+function isRpcRequest(message: Message): message is RpcRequest {
+  return (
+    message.type === 'request' ||
+    ((message.type === 'read' || message.type === 'write') && message.background !== true)
+  )
+}
+
+function keyOf(object: number): string {
+  return `object ${object}`
+}
+
+function rounded(ms: number): number {
+  return Math.round(1_000 * ms) / 1_000
+}
+
+function nameOf(node: number): NodeId {
+  return `n${node}`
+}
+
+function numberOf(name: NodeId): number {
+  return Number(name.slice(1))
+}
+
+/** The prefix of a position that results show. */
+function hex(name: string): string {
+  return sha256(name).slice(0, 8)
+}
+
+const positions = new Map<string, number>()
+
+function positionOf(name: string): number {
+  const known = positions.get(name) ?? Number.parseInt(hex(name), 16)
+  positions.set(name, known)
+  return known
+}

@@ -1,0 +1,109 @@
+// A helper for checkers: finds the nodes that were away for longer than tombstones are kept (the grace time), either asleep ("sleepers") or
+// cut off. Their old copies may belong to objects that were deleted since, and whose tombstones were purged. So such a node discards a copy
+// if the key's replicas (homes) that stayed up know none of its versions. The rules are in dht/replication/src/repair/long-absence.ts.
+import type { Key, Millis, NodeId, ObjectRecord } from '@halley/model'
+import { FOUNDING_MS, type Plan } from '../plan/plan.ts'
+import { readingOf } from '../world/clock.ts'
+import type { Story } from './story.ts'
+import { AHEAD } from './versions.ts'
+
+/** The number of homes that have to confirm a deletion before a sleeper discards a copy. */
+export const WITNESSES = 2
+
+/** How many uptime records a node writes within the grace time. After a sleep, the last one tells when it fell asleep. */
+const UPTIME_RECORDS_IN_GRACE = 16
+
+/** Allows for the difference of clocks, and for the time until a new node is known as a home. */
+const NOTICE_MS = 5_000
+
+const BEHIND = { ...AHEAD, offsetMs: -AHEAD.offsetMs }
+
+export class Absences {
+  /** Nodes that were away, and all that joined after the first one left, or shortly before. They cannot tell what was deleted. */
+  readonly absentees: ReadonlySet<NodeId>
+  readonly #away: ReadonlySet<NodeId>
+  readonly #graceMs: Millis
+  /** The wall time by which all sleepers were asleep. */
+  readonly #asleepAt: Millis
+  /** The earliest wall time at which each node that joined during the run may seem to have joined. */
+  readonly #joinedAt = new Map<NodeId, Millis>()
+
+  constructor(story: Story, plan: Plan) {
+    const { faults, world } = plan
+    const { graceMs } = world.node
+    const sleeps = faults.filter((step) => step.do === 'sleep')
+    const noticeMs = graceMs / UPTIME_RECORDS_IN_GRACE + NOTICE_MS
+    const begin = Math.min(...sleeps.map(({ atMs }) => atMs)) - noticeMs
+    const late = faults.flatMap((step) => (step.do === 'join' && step.atMs >= begin ? [step.node] : []))
+    // All other faults are shorter than the grace time. But the sleeper may be the only relay of other nodes.
+    const cutOff = sleeps.length === 0 ? new Set<NodeId>() : unreached(story, graceMs - noticeMs)
+    this.#away = new Set([...sleeps.map(({ node }) => node), ...cutOff])
+    this.absentees = new Set([...this.#away, ...late, ...seemingNewcomers(plan)])
+    this.#graceMs = graceMs
+    this.#asleepAt = readingOf(AHEAD, FOUNDING_MS + Math.max(0, ...sleeps.map(({ atMs }) => atMs)))
+    for (const step of faults)
+      if (step.do === 'join') this.#joinedAt.set(step.node, readingOf(BEHIND, FOUNDING_MS + step.atMs))
+  }
+
+  wasAway(node: NodeId | undefined): boolean {
+    return node !== undefined && this.#away.has(node)
+  }
+
+  /** Whether the home can tell that the copy's object was deleted. An isolated node may have written its copy after a latecomer joined. */
+  isWitness(home: NodeId, { siblings }: ObjectRecord): boolean {
+    if (!this.absentees.has(home)) return true
+    const joinedAt = this.#joinedAt.get(home) ?? 0
+    return (
+      !this.#away.has(home) &&
+      joinedAt < Math.max(this.#asleepAt, ...siblings.map(({ writtenAt }) => writtenAt))
+    )
+  }
+
+  /** Whether the node was away past the grace time, and the copy is from before that. */
+  isFromBefore({ siblings }: ObjectRecord, node: NodeId, at: Millis): boolean {
+    return (
+      this.#away.has(node) &&
+      siblings.every(({ writtenAt }) => writtenAt + this.#graceMs <= readingOf(AHEAD, at))
+    )
+  }
+}
+
+/** Initial nodes whose clocks are so far ahead of a sleeper's that they seem to have joined after its last uptime record. */
+function seemingNewcomers({ nodes, clocks, faults, world }: Plan): NodeId[] {
+  const readingAt = (node: NodeId, at: Millis): Millis =>
+    readingOf(clocks[nodes.indexOf(node)] ?? { offsetMs: 0, drift: 0 }, at)
+  const asleepAt = Math.min(
+    ...faults.flatMap((step) => (step.do === 'sleep' ? [readingAt(step.node, FOUNDING_MS + step.atMs)] : []))
+  )
+  return nodes.filter((node) => readingAt(node, 0) >= asleepAt - world.node.graceMs / UPTIME_RECORDS_IN_GRACE)
+}
+
+/** Nodes that once received no message for longer than `ms`. */
+function unreached({ only }: Story, ms: Millis): Set<NodeId> {
+  const heardAt = new Map<NodeId, Millis>()
+  const nodes = new Set<NodeId>()
+  for (const { node, at } of only('received')) {
+    if (at - (heardAt.get(node) ?? at) > ms) nodes.add(node)
+    heardAt.set(node, at)
+  }
+  return nodes
+}
+
+/** Whether a sleeper once kept copies of the key for all other homes. Then it cannot know that any home has received the key. */
+export function wasKeptForAll(
+  { only }: Story,
+  sleepers: ReadonlySet<NodeId>,
+  key: Key,
+  homes: readonly NodeId[]
+): boolean {
+  const hinted = new Map<NodeId, Set<NodeId>>()
+  for (const event of only('stored')) {
+    if (event.key !== key || !sleepers.has(event.node)) continue
+    const kept = hinted.get(event.node) ?? new Set()
+    hinted.set(event.node, kept)
+    for (const home of event.hints) kept.add(home)
+    for (const home of event.unhints) kept.delete(home)
+    if (homes.every((home) => home === event.node || kept.has(home))) return true
+  }
+  return false
+}

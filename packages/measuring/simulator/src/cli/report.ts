@@ -1,0 +1,184 @@
+// What the simulator's command line prints: a summary of one run, or the failures and the totals of many.
+import type { NodeId } from '@halley/model'
+import type { Way } from '@halley/request-path'
+import { ORDERED_WAYS } from '../ordered/ways.ts'
+import { DISHONEST_SEED, ODD_SEED, ORDERED_SEED } from '../plan/plan.ts'
+import { type RunResult, runSeed } from '../run/run.ts'
+import { digestRun } from '../world/digest.ts'
+import { hashOf } from '../world/trace-text.ts'
+
+/** The result of a run, small enough to be sent from one thread to another. */
+export interface Report {
+  readonly seed: string
+  /** The checks that failed, each once. */
+  readonly failed: readonly string[]
+  /** The message of the first violation. */
+  readonly first: string
+  /** All requests of clients. */
+  readonly requests: number
+  /** Acknowledged puts and deletes. */
+  readonly writes: number
+  readonly ways: RunResult['ways']
+  /** Present if it was asked for (world/digest.ts). */
+  readonly digest?: string
+}
+
+/** How seeds are run. */
+export interface Mode {
+  readonly fair: boolean
+  readonly digest: boolean
+}
+
+export function reportSeed(seed: string, { fair, digest }: Mode): Report {
+  const result = runSeed(seed, { fair })
+  return { ...report(result), ...(digest ? { digest: digestRun(result.trace.events) } : {}) }
+}
+
+export function report({ plan, trace, ways, violations }: RunResult): Report {
+  let requests = 0
+  let writes = 0
+  for (const event of trace.events) {
+    if (event.type === 'asked') requests++
+    if (event.type !== 'answered' || !event.response.ok) continue
+    if (event.response.op === 'put' || event.response.op === 'delete') writes++
+  }
+  return {
+    seed: plan.seed,
+    failed: [...new Set(violations.map(({ check }) => check))],
+    first: violations[0]?.message.split('\n')[0] ?? '',
+    requests,
+    writes,
+    ways
+  }
+}
+
+/** A summary of one run, in a few lines. */
+export function summary({ plan, trace, violations, tookMs }: RunResult): string {
+  const { nodes, behindNat, world, clients, keys, faults } = plan
+  const counts = new Map<string, number>()
+  const answers = new Map<string, number>()
+  const gone: NodeId[] = []
+  for (const event of trace.events) {
+    counts.set(event.type, (counts.get(event.type) ?? 0) + 1)
+    if (event.type === 'gone') gone.push(event.node)
+    if (event.type !== 'answered') continue
+    const what = event.response.ok ? `${event.response.op} ok` : event.response.failure.code
+    answers.set(what, (answers.get(what) ?? 0) + 1)
+  }
+  const count = (type: string): number => counts.get(type) ?? 0
+  const { n, r, w } = world.node.quorum
+  return [
+    `seed ${plan.seed}: ${nodes.length} nodes${behindNat.length === 0 ? '' : ` (${behindNat.length} behind NAT)`}, ${clients.length} clients, ${keys.length} keys, quorum (${n},${r},${w})`,
+    `  faults: ${faults.length === 0 ? 'none' : `${count('crashed')} crashes, ${count('paused')} stalls, ${count('cut')} cuts, ${count('lost')} losses noticed, ${count('dropped')} messages dropped`}${gone.length === 0 ? '' : `; gone for good: ${gone.join(' ')}`}`,
+    `  ${count('asked')} requests: ${[...answers].map(([what, number]) => `${number} ${what}`).join(', ')}`,
+    `  ${count('sent')} messages, ${count('stored')} stores, ${(tookMs / 1_000).toFixed(1)} s of virtual time`,
+    `  trace ${hashOf(trace.events)}, ${trace.events.length} events`,
+    ...violations.map(
+      ({ check, message, at }) =>
+        `  VIOLATED ${check}${at === undefined ? '' : ` at ${at.toFixed(3)}`}: ${message}`
+    ),
+    violations.length === 0 ? '  all checks hold' : `  ${violations.length} violations`
+  ].join('\n')
+}
+
+const FLAG_OF_FAMILY: Readonly<Record<string, string>> = {
+  [ORDERED_SEED]: '--ordered ',
+  [DISHONEST_SEED]: '--dishonest ',
+  [ODD_SEED]: '--odd '
+}
+
+/** A failed seed: the first violation, and the command that repeats the run. */
+export function failure({ seed, failed, first }: Report, fair: boolean): string {
+  const again = `npm run sim -- ${FLAG_OF_FAMILY[seed.charAt(0)] ?? ''}--seed ${numberOf(seed)}${fair ? ' --fair' : ''} --trace`
+  return `seed ${seed} failed: ${failed.join(', ')}\n  ${first}\n  ${again}`
+}
+
+function numberOf(seed: string): number {
+  return Number.parseInt(seed.replace(/^\D/, ''), 10)
+}
+
+/** All ways of a request. The type keeps the list complete. */
+export const WAYS = Object.keys({
+  direct: true,
+  local: true,
+  checked: true,
+  'with-copy': true,
+  forwarded: true,
+  'one-replica': true
+} satisfies Record<Way, true>)
+
+/**
+ * A search of at least this many runs fails if some way of a request was never taken, because the checks would say nothing about that way.
+ */
+const COVERING_RUNS = 300
+
+/** The totals are printed after every so many runs, so that the log of an interrupted search says how far it came. */
+const PROGRESS_RUNS = 500
+
+/** Counts the runs of consecutive seeds, and prints each one that failed as soon as it ends. */
+export class Tally {
+  readonly #fair: boolean
+  readonly #family: string
+  readonly #from: number
+  /** The lowest seed that has not ended. */
+  #next: number
+  /** Runs that have ended before those of lower seeds, on another thread. */
+  readonly #early = new Map<number, Report>()
+  readonly #expected: readonly string[]
+  readonly #failed: string[] = []
+  readonly #digests: string[] = []
+  readonly #ways = new Set<string>()
+  #requests = 0
+  #writes = 0
+
+  constructor({ fair, family, from }: { fair: boolean; family: string; from: number }) {
+    this.#expected = family === ORDERED_SEED ? ORDERED_WAYS : family === '' ? WAYS : []
+    this.#fair = fair
+    this.#family = family
+    this.#from = from
+    this.#next = from
+  }
+
+  /** The seeds that failed, in ascending order. */
+  get failed(): readonly string[] {
+    return this.#failed
+  }
+
+  get #runs(): number {
+    return this.#next - this.#from
+  }
+
+  note(run: Report): void {
+    if (run.failed.length > 0) console.log(failure(run, this.#fair))
+    this.#early.set(numberOf(run.seed), run)
+    for (let next = this.#early.get(this.#next); next !== undefined; next = this.#early.get(this.#next)) {
+      if (this.#runs > 0 && this.#runs % PROGRESS_RUNS === 0) console.log(`so far ${this.#totals()}`)
+      this.#early.delete(this.#next++)
+      this.#count(next)
+    }
+  }
+
+  #count(run: Report): void {
+    for (const way of run.ways) this.#ways.add(way)
+    this.#requests += run.requests
+    this.#writes += run.writes
+    if (run.digest !== undefined) this.#digests.push(`${run.seed} ${run.digest}`)
+    if (run.failed.length > 0) this.#failed.push(run.seed)
+  }
+
+  /** Prints the totals, and returns the exit code. */
+  conclude(): number {
+    for (const line of this.#digests) console.log(line)
+    const missed = this.#runs < COVERING_RUNS ? [] : this.#expected.filter((way) => !this.#ways.has(way))
+    if (missed.length > 0) console.log(`no request took these ways: ${missed.join(', ')}`)
+    console.log(this.#totals())
+    return this.#failed.length + missed.length === 0 ? 0 : 1
+  }
+
+  #totals(): string {
+    const { failed } = this
+    const range = `${FLAG_OF_FAMILY[this.#family] ?? ''}--seeds ${this.#from}..${this.#next - 1}`
+    const which = failed.length === 0 ? '' : `: ${failed.join(' ')}`
+    return `${range}: ${this.#requests} requests, ${this.#writes} writes acknowledged, ${failed.length} failed${which}`
+  }
+}

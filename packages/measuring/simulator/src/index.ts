@@ -1,0 +1,12 @@
+// The public interface of the simulator, for packages/measuring/testing, packages/measuring/lab, benchmarks and tests.
+export type { Violation } from './check/story.ts'
+export { emptyWorld } from './measure/large-world.ts'
+export { addParticipant } from './odd/oddities.ts'
+export { type Call, createSimulation, type Simulation, type SimulationOptions } from './scenario.ts'
+export type { Outside } from './world/outside.ts'
+export { PROGRAM_NAMES, type Program, sourceOf } from './world/programs.ts'
+export type { Handle } from './world/sandbox.ts'
+export type { EventBody, Load, TraceEvent } from './world/trace.ts'
+export { hashOf, line } from './world/trace-text.ts'
+export { sign } from './world/users.ts'
+export type { World } from './world/world.ts'

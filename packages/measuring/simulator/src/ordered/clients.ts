@@ -1,0 +1,273 @@
+// The simulated clients of ordered (linearizable) objects, and the history that they record for history.ts: when each call began and ended,
+// and what its client learned. A client retries with the same id through the next node, as packages/interfaces/client does.
+import {
+  bareKey,
+  type ClientRequest,
+  type ClientResponse,
+  capabilityOf,
+  decodeValue,
+  type EncodedValue,
+  encodeValue,
+  type Failure,
+  isOrdered,
+  isTemporary,
+  type Key,
+  type Millis,
+  type NodeId,
+  Numbering,
+  PLAIN_VALUE_BYTES,
+  sha256,
+  type VersionVector
+} from '@halley/model'
+import { groupOf } from '@halley/request-path'
+import type { ClientPlan, ClientStep, Plan } from '../plan/plan.ts'
+import { EPOCH_MS } from '../world/clock.ts'
+import { CLASS, sourceOf } from '../world/programs.ts'
+import { sign } from '../world/users.ts'
+import type { World } from '../world/world.ts'
+
+/** One request of a client, with all its attempts. */
+export interface Call {
+  readonly id: string
+  readonly step: ClientStep
+  /** For a conditional write: the unique text (tag) of the version that it expects. Empty if it expects no object. */
+  readonly expected?: string | undefined
+  readonly start: Millis
+  /** Infinite while the client does not know the outcome. */
+  end: Millis
+  /** The last answer that the client got. */
+  response?: ClientResponse | undefined
+  /** Whether all attempts were refused with the promise that nothing was done. */
+  isVoid: boolean
+  /** The answers to all attempts, also those that did not reach the client. */
+  readonly answers: { readonly attempt: number; readonly response: ClientResponse }[]
+}
+
+/** How long a client waits for the answer to one attempt. */
+const ATTEMPT_TIMEOUT_MS = 7_000
+const BACKOFF_MS = 200
+
+export const TERMS = { version: 1, hash: sha256(CLASS), mode: 'call' } as const
+
+export class OrderedClient {
+  readonly #own: ClientPlan
+  readonly #plan: Plan
+  readonly #world: World
+  readonly #history: Call[]
+  /** What the client last saw of each plain value. */
+  readonly #known = new Map<Key, { readonly context: VersionVector; readonly tag: string }>()
+  readonly #session: Numbering
+  /** The numbers of its calls since it last moved the mark. */
+  readonly #numbers: number[] = []
+  /** The id that nodes get with the current call, if any. */
+  #sentId: string | undefined
+  #next = 0
+  #isBusy = false
+
+  constructor(own: ClientPlan, plan: Plan, world: World, history: Call[]) {
+    this.#own = own
+    this.#plan = plan
+    this.#world = world
+    this.#history = history
+    this.#session = new Numbering(sha256(own.name).slice(0, 32))
+  }
+
+  get isDone(): boolean {
+    return !this.#isBusy && this.#next >= this.#own.steps.length
+  }
+
+  begin(): void {
+    this.#isBusy = false
+    const step = this.#own.steps[this.#next]
+    if (step === undefined) return
+    this.#world.agenda.after(step.thinkMs, () => {
+      if (this.#own.steps[this.#next] !== step) return
+      this.#next++
+      this.#isBusy = true
+      if (step.listed !== undefined && isOrdered(step.key)) this.#list(step, step.listed)
+      else this.#call(step)
+    })
+  }
+
+  /** The client begins no further call. */
+  stop(): void {
+    this.#next = this.#own.steps.length
+  }
+
+  #call(step: ClientStep): void {
+    const { agenda, hosts } = this.#world
+    const user = this.#own.name
+    const id = `${user}#${this.#next}`
+    const known = step.knowing || step.matching ? this.#known.get(step.key) : undefined
+    const at = hosts.get(step.node)?.reading ?? EPOCH_MS + Math.floor(agenda.now)
+    const request = this.#request(step, known?.context, at)
+    const signer = step.proof === 'forged' ? 'forger' : user
+    const proof = step.proof && sign(request, { user, signer, id, at, ttlMs: step.ttlMs })
+    const end = Number.POSITIVE_INFINITY
+    const call: Call = { id, step, expected: known?.tag, start: agenda.now, end, isVoid: true, answers: [] }
+    this.#history.push(call)
+    this.#sentId = this.#idFor(call)
+    this.#attempt(call, request, proof, step.node, 0)
+  }
+
+  #idFor({ id, step }: Call): string | undefined {
+    const { markEvery } = this.#own
+    if (markEvery === undefined || !isOrdered(step.key)) return id
+    if (!step.retries && step.proof === undefined) return undefined
+    if (this.#numbers.length === markEvery)
+      for (const number of this.#numbers.splice(0)) this.#session.finish(number)
+    const numbered = this.#session.begin()
+    this.#numbers.push(numbered.number)
+    return numbered.id
+  }
+
+  #attempt(
+    call: Call,
+    request: ClientRequest,
+    proof: string | undefined,
+    node: NodeId,
+    attempt: number
+  ): void {
+    const [world, { name }] = [this.#world, this.#own]
+    const { id, step, start } = call
+    const { retries = 0, lostMs, ttlMs, waitMs } = step
+    const isLost = attempt === 0 && lostMs !== undefined
+    let isOver = false
+    const over = (response?: ClientResponse, wasSent = true): void => {
+      if (isOver) return
+      isOver = true
+      call.response = response
+      if (wasSent && (response?.ok !== false || mayHaveRun(response.failure))) call.isVoid = false
+      if (attempt >= retries || (response !== undefined && !isTransient(response))) return this.#done(call)
+      const nodes = this.#plan.nodes
+      const next = nodes[(nodes.indexOf(node) + 1) % nodes.length] as NodeId
+      world.agenda.after(attempt * BACKOFF_MS, () => this.#attempt(call, request, proof, next, attempt + 1))
+    }
+    const answered = (response: ClientResponse): void => {
+      call.answers.push({ attempt, response })
+      if (!isLost) over(response)
+    }
+    const sentId = this.#sentId
+    const elapsedMs = attempt === 0 ? 0 : Math.ceil(world.agenda.now - start) + 1
+    const caller = {
+      id: node,
+      ...(sentId && {
+        attempt: { id: sentId, scope: name, elapsedMs, ...(ttlMs === undefined ? {} : { ttlMs }) }
+      }),
+      ...(proof === undefined ? {} : { proof }),
+      ...(waitMs === undefined ? {} : { capability: capabilityOf(node, sha256(id + attempt).slice(0, 32)) })
+    }
+    const requestOptions = { caller, ...(waitMs === undefined ? {} : { waitMs }) }
+    if (!world.ask(node, name, request, { answered, broken: over }, requestOptions)) over(undefined, false)
+    else world.agenda.after(isLost ? lostMs : ATTEMPT_TIMEOUT_MS, over)
+  }
+
+  #done(call: Call): void {
+    const { step, response } = call
+    if (response !== undefined && isDecision(response)) call.end = this.#world.agenda.now
+    if (response?.ok) {
+      const tag = response.op === 'get' ? itemsOf(response)?.[0] : step.tag
+      this.#known.set(step.key, { context: response.context, tag: tag ?? '' })
+    }
+    this.begin()
+  }
+
+  #request(step: ClientStep, context: VersionVector | undefined, at: Millis): ClientRequest {
+    const { op, key, tag = '', padding, ttlMs } = step
+    if (op === 'get') return tag === '' ? { op, key } : { op, key, payload: encodeValue(tag) }
+    const condition = context && (step.matching ? { conditions: { match: [context] } } : { context })
+    if (op === 'delete') return { op, key, ...condition }
+    const program = this.#plan.keys.find((one) => one.key === key)?.program
+    if (program === CLASS)
+      return { op: 'call', key, payload: encodeValue(step.flaw ? [tag, step.flaw] : [tag]), instance: TERMS }
+    const value = { items: [tag], ...(padding === undefined ? {} : { padding: new Uint8Array(padding) }) }
+    return {
+      op,
+      key,
+      value: encodeValue(value, 'the value', PLAIN_VALUE_BYTES),
+      ...(program === undefined ? {} : { code: sourceOf(program) }),
+      ...(step.absent ? { conditions: { noneMatch: '*' } } : condition),
+      ...(ttlMs === undefined ? {} : { expiresAt: at + ttlMs })
+    }
+  }
+
+  /** A page of the key's group counts as a read of each key that it covers. */
+  #list(step: ClientStep, limit: number): void {
+    const world = this.#world
+    if (!world.hosts.has(step.node)) return this.begin()
+    const groups = this.#plan.world.node.orderedGroups
+    const group = groupOf(step.key, groups)
+    const [start, id] = [world.agenda.now, `${this.#own.name}#${this.#next}`]
+    const question = { kind: 'list', group, prefix: '', after: '', limit, withRecords: true } as const
+    world.question(
+      step.node,
+      { type: 'order.ask', question },
+      {
+        broken: () => this.begin(),
+        told: (report) => {
+          if (report.type !== 'operator.answered' || !('objects' in report.answer)) return this.begin()
+          const { objects, unread, next } = report.answer
+          for (const { key } of this.#plan.keys) {
+            if (!isOrdered(key) || groupOf(key, groups) !== group || unread.includes(bareKey(key))) continue
+            if (next !== undefined && Buffer.compare(Buffer.from(bareKey(key)), Buffer.from(next)) > 0)
+              continue
+            const { context = {}, siblings = [] } =
+              objects.find((one) => one.key === bareKey(key))?.record ?? {}
+            const replies = siblings.map(({ state, dot }) => ({ value: state, dot }))
+            const response = { ...ANSWERED, context, replies }
+            this.#history.push(readCall(id, { ...step, key }, start, world.agenda.now, response))
+          }
+          this.begin()
+        }
+      }
+    )
+  }
+}
+
+const ANSWERED = {
+  ok: true,
+  op: 'get',
+  coordinator: '',
+  usage: { instructions: 0, steps: 0, memory: 0 }
+} as const
+
+/** What a listing or a watcher has shown, as a get. */
+export function readCall(
+  id: string,
+  { node, key }: Pick<ClientStep, 'node' | 'key'>,
+  start: Millis,
+  end: Millis,
+  response: ClientResponse
+): Call {
+  const step = { thinkMs: 0, node, op: 'get', key, knowing: false } as const
+  return { id, step, start, end, response, isVoid: false, answers: [] }
+}
+
+/** The items in the answer. Undefined if it shows no object. */
+export function itemsOf(response: ClientResponse | undefined): readonly string[] | undefined {
+  if (!response?.ok || response.op === 'inspect') return undefined
+  const reply = response.op === 'get' ? response.replies[0] : response
+  const value: EncodedValue | undefined = reply?.value
+  return (
+    value &&
+    (decodeValue(value, 'the reply', PLAIN_VALUE_BYTES) as { readonly items?: string[] } | null)?.items
+  )
+}
+
+/** Whether the object has decided on the request, for or against it. */
+export function isDecision(response: ClientResponse): boolean {
+  return response.ok || ['PRECONDITION_FAILED', 'CONFLICT'].includes(response.failure.code)
+}
+
+function mayHaveRun({ code, details }: Failure): boolean {
+  return (
+    details?.outcome !== undefined ||
+    ['TIMEOUT', 'NO_REPLY', 'PRECONDITION_FAILED', 'CONFLICT'].includes(code)
+  )
+}
+
+function isTransient(response: ClientResponse): boolean {
+  if (response.ok || response.failure.code === 'NO_REPLY') return false
+  const { code, details } = response.failure
+  return code === 'TIMEOUT' ? details?.outcome === undefined : isTemporary(code)
+}

@@ -1,0 +1,209 @@
+// Checks indexes. In a world with a league, calls change and delete the instances of a class while the faults strike, and queries read its
+// index. A second index is deployed meanwhile, of which each node hears at a time of its own.
+//
+// - A page has each change that was answered before the query began, and none that is never committed.
+// - When the faults have healed, both indexes equal a scan of the instances, also after a recovery.
+import {
+  type ClientRequest,
+  type ClientResponse,
+  createPrng,
+  encodeValue,
+  type IndexDefinition,
+  type IndexItem,
+  indexId,
+  itemOfEntry,
+  type Millis,
+  type NodeId,
+  orderedKey,
+  type Prng,
+  spanOfRange
+} from '@halley/model'
+import type { IndexCatalog } from '@halley/request-path'
+import type { Violation } from '../check/story.ts'
+import type { Plan } from '../plan/plan.ts'
+import type { World } from '../world/world.ts'
+import { itemsOf, TERMS } from './clients.ts'
+import type { OrderedWay } from './ways.ts'
+
+/** A plan with this key has a league. */
+export const LEAGUE_KEY = 'league/other'
+
+/** The last two are deleted now and then. */
+const PLAYERS = ['ann', 'ben', 'cy', 'dee', 'eve', 'flo']
+const LASTING = PLAYERS.slice(0, -2)
+
+/** A call appends an item, and makes it the rank. */
+const RANKS: IndexDefinition = { key: ['rank'], where: 'rank', with: ['items'] }
+const ITEMS: IndexDefinition = { key: ['items'], where: 'rank' }
+
+const CATALOGS = [[RANKS], [RANKS, ITEMS]].map(
+  (definitions, at): IndexCatalog => ({
+    revision: at + 1,
+    indexes: new Map(
+      definitions.map((definition) => [
+        indexId('league', definition),
+        { className: 'league', definition, declared: new Map() }
+      ])
+    )
+  })
+)
+
+const ROUNDS = 60
+
+/** After the faults, the indexes have this long to be built again. */
+const BUILD_MS = 30_000
+
+export class League {
+  readonly ways = new Set<OrderedWay>()
+  readonly #plan: Plan
+  readonly #world: World
+  readonly #prng: Prng
+  /** The items that calls have been answered for, with their players. */
+  readonly #answered: (readonly [player: string, item: string])[] = []
+  /** Each page, with the number of calls that were answered before its query began. */
+  readonly #pages: {
+    readonly items: readonly IndexItem[]
+    readonly answered: number
+    readonly at: Millis
+  }[] = []
+  #isOpen = true
+
+  constructor(plan: Plan, world: World) {
+    this.#plan = plan
+    this.#world = world
+    this.#prng = createPrng(`${plan.seed}/league`)
+    const heardAt = new Map(
+      plan.nodes.map((node) => [node, world.agenda.now + 2_000 + this.#prng.below(4_000)])
+    )
+    const indexes = (node: NodeId) => CATALOGS[Number(world.agenda.now >= (heardAt.get(node) ?? 0))]
+    world.outside = { ...world.outside, indexes }
+  }
+
+  begin(): void {
+    this.#play(ROUNDS)
+  }
+
+  close(): void {
+    this.#isOpen = false
+  }
+
+  /** @param hasLostNothing whether all that was committed must still be there */
+  check(hasLostNothing: boolean): Violation[] {
+    const { agenda } = this.#world
+    const until = agenda.now + BUILD_MS
+    // A call that was delayed may still arrive, so only a difference that stays counts.
+    for (; ; agenda.run(agenda.now + 2_000)) {
+      const scan = this.#scan()
+      const message = this.#difference(scan)
+      if (message === undefined) return hasLostNothing ? this.#checkPages(scan) : []
+      if (agenda.now > until) return [{ check: 'index', message, at: agenda.now }]
+    }
+  }
+
+  /** Several calls at once make a batch, and the query follows their answers closely. */
+  #play(left: number): void {
+    const prng = this.#prng
+    if (left === 0 || !this.#isOpen) return
+    const [player, node] = [prng.pick(PLAYERS), prng.pick(this.#plan.nodes)]
+    const key = orderedKey(`league/${player}`)
+    if (!LASTING.includes(player) && prng.chance(0.3)) this.#send(node, { op: 'delete', key }, () => {})
+    for (let calls = prng.pick([1, 1, 4]); calls > 0; calls--) {
+      const item = `${prng.below(1_000)}.${left}.${calls}`
+      const request = { op: 'call', key, payload: encodeValue([item, 'ranked']), instance: TERMS } as const
+      this.#send(node, request, ({ ok }) => {
+        if (ok) this.#answered.push([player, item])
+        if (ok && calls === 1) this.#observe()
+      })
+    }
+    this.#world.agenda.after(prng.below(20), () => this.#observe())
+    this.#world.agenda.after(prng.below(prng.pick([10, 800])), () => this.#play(left - 1))
+  }
+
+  #observe(): void {
+    const [answered, at] = [this.#answered.length, this.#world.agenda.now]
+    this.#query(this.#prng.pick([...this.#world.hosts.keys()]), RANKS, (items) => {
+      if (items === undefined) return
+      this.ways.add('index')
+      this.#pages.push({ items, answered, at })
+    })
+  }
+
+  #checkPages(scan: ReadonlyMap<string, readonly string[]>): Violation[] {
+    for (const { items, answered, at } of this.#pages)
+      for (const player of LASTING) {
+        const entries = items.filter(({ id }) => id === player)
+        const shown = (entries[0]?.fields.items ?? []) as readonly string[]
+        const missed = this.#answered
+          .slice(0, answered)
+          .find(([id, item]) => id === player && !shown.includes(item))
+        const stray = shown.find((item, index) => item !== scan.get(player)?.[index])
+        const fault =
+          (entries.length > 1 && `has ${entries.length} entries`) ||
+          (missed && `lacks ${missed[1]}, which was answered before`) ||
+          (stray && `has ${stray}, which was never committed`)
+        if (fault) return [{ check: 'index', message: `on a page, ${player} ${fault}`, at }]
+      }
+    return []
+  }
+
+  /** The items of each player that can be read. */
+  #scan(): Map<string, readonly string[]> {
+    const scan = new Map<string, readonly string[]>()
+    for (const player of PLAYERS) {
+      const key = orderedKey(`league/${player}`)
+      const response = this.#await<ClientResponse>((node, done) => this.#send(node, { op: 'get', key }, done))
+      if (response?.ok) scan.set(player, itemsOf(response) ?? [])
+    }
+    return scan
+  }
+
+  #difference(scan: ReadonlyMap<string, readonly string[]>): string | undefined {
+    for (const definition of [RANKS, ITEMS]) {
+      const [field = ''] = definition.key
+      const page = this.#await<IndexItem[] | undefined>((node, done) => this.#query(node, definition, done))
+      const found = page?.filter(({ id }) => scan.has(id)).map(({ id, fields }) => `${fields[field]} ${id}`)
+      const expected = [...scan]
+        .flatMap(([id, items]) =>
+          [...new Set(items.slice(definition === RANKS ? -1 : 0))].map((item) => `${item} ${id}`)
+        )
+        .sort()
+      if (found?.join() !== expected.join())
+        return `the index of ${field} has ${found} instead of ${expected}`
+    }
+    return undefined
+  }
+
+  #send(node: NodeId, request: ClientRequest, answered: (response: ClientResponse) => void): void {
+    this.#world.ask(node, 'player', request, { answered, broken: () => {} })
+  }
+
+  /** `done` gets nothing if the query fails, or if the index is being built. */
+  #query(node: NodeId, definition: IndexDefinition, done: (items: IndexItem[] | undefined) => void): void {
+    const span = spanOfRange(definition, {})
+    const question = { op: 'page', id: indexId('league', definition), span, limit: 1_000 } as const
+    this.#world.question(
+      node,
+      { type: 'order.ask', question: { kind: 'index', question } },
+      {
+        told: (report) => {
+          const answer =
+            report.type === 'operator.answered' && 'ready' in report.answer ? report.answer : undefined
+          done(
+            answer && answer.ready === answer.all
+              ? answer.entries.map((entry) => itemOfEntry(definition, entry))
+              : undefined
+          )
+        },
+        broken: () => {}
+      }
+    )
+  }
+
+  #await<T>(ask: (node: NodeId, done: (answer: T) => void) => void): T | undefined {
+    const { agenda, hosts } = this.#world
+    const answers: T[] = []
+    ask(this.#prng.pick([...hosts.values()].filter(({ isUp }) => isUp)).id, (answer) => answers.push(answer))
+    agenda.run(agenda.now + 10_000, () => answers.length > 0)
+    return answers[0]
+  }
+}

@@ -1,0 +1,199 @@
+// Runs one simulation with ordered objects: clients work while faults strike, the faults heal, and the Raft groups have to recover
+// (aftermath.ts). Then the clients' history is checked for linearizability (history.ts).
+import { bareKey, type ClientResponse, isOrdered, type Millis } from '@halley/model'
+import { groupOf } from '@halley/request-path'
+import type { Violation } from '../check/story.ts'
+import { progress, unbroken } from '../check/unbroken.ts'
+import { FOUNDING_MS, type Plan } from '../plan/plan.ts'
+import { Watching } from '../run/clients.ts'
+import { Faults, type Recovery } from '../run/faults.ts'
+import type { TraceEvent } from '../world/trace.ts'
+import type { World } from '../world/world.ts'
+import { Aftermath } from './aftermath.ts'
+import { Aims } from './aims.ts'
+import { Bank } from './bank.ts'
+import { type Call, itemsOf, OrderedClient, readCall } from './clients.ts'
+import { Eavesdropper } from './eavesdropper.ts'
+import { checkHistory, decisionsOf, revisionOf } from './history.ts'
+import { LEAGUE_KEY, League } from './league.ts'
+import { checkMargins } from './margins.ts'
+import { isTick } from './programs.ts'
+import { SIGNUPS_KEY, Signups } from './signups.ts'
+import type { OrderedWay } from './ways.ts'
+
+/** Faults last until the clients are done, or for this long. */
+const FAULTS_MS = 20_000
+
+/** Longer than a leader takes to step down without a majority. */
+const NOTICING_MS = 2_500
+
+/** @param world its first nodes have just started */
+export function runOrdered(plan: Plan, world: World): { violations: Violation[]; ways: OrderedWay[] } {
+  const { agenda, trace } = world
+  const history: Call[] = []
+  const faults = new Faults(plan, world)
+  const aims = new Aims(plan, world, faults, (node, thinkMs) => {
+    for (const [at, { key }] of plan.keys.entries()) {
+      const steps = [{ thinkMs, node, op: 'get', key, knowing: false } as const]
+      new OrderedClient({ name: `r${at}@${agenda.now}`, steps }, plan, world, history).begin()
+    }
+  })
+  const rolledBack = plan.faults.flatMap((step) => (step.do === 'restore' && step.unnoticed ? step.node : []))
+  const eavesdropper = new Eavesdropper((moment) => aims.notice(moment), rolledBack)
+  /** What each watcher saw last. */
+  const shown = new Map<string, TraceEvent & { type: 'shown' }>()
+  const batched = new Set<string>()
+  trace.listen((event) => {
+    if (event.type === 'invoking' && event.isBatched) batched.add(event.key)
+    trace.events.push(event)
+    if (event.type === 'sent' && event.message.type === 'ordered')
+      eavesdropper.hear(event.node, event.message.body, event.at)
+    if (event.type !== 'shown') return
+    const { watcher, at, response } = event
+    if (response.ok) history.push(readCall(watcher, event, shown.get(watcher)?.at ?? 0, at, response))
+    shown.set(watcher, event)
+  })
+  faults.begin()
+  agenda.run(FOUNDING_MS)
+
+  trace.add('', { type: 'phase', name: 'safety' })
+  const clients = plan.clients.map((client) => new OrderedClient(client, plan, world, history))
+  for (const client of clients) client.begin()
+  const bank = plan.world.node.destinations && new Bank(plan, world)
+  bank?.begin()
+  const hasKey = (wanted: string): boolean => plan.keys.some(({ key }) => bareKey(key) === wanted)
+  const league = hasKey(LEAGUE_KEY) ? new League(plan, world) : undefined
+  league?.begin()
+  const signups = hasKey(SIGNUPS_KEY) ? new Signups(plan, world) : undefined
+  signups?.begin()
+  for (const [at, watcher] of plan.watchers.entries()) new Watching(watcher, `w${at}`, world).begin()
+  const areDone = (): boolean => clients.every(({ isDone }) => isDone)
+  agenda.run(FOUNDING_MS + Math.max(0, ...plan.faults.map(({ atMs }) => atMs + 1)))
+  agenda.run(FOUNDING_MS + FAULTS_MS, areDone)
+  agenda.run(Number.POSITIVE_INFINITY, () => faults.isAwake)
+  for (const client of clients) client.stop()
+  bank?.close()
+  league?.close()
+  signups?.close()
+
+  trace.add('', { type: 'phase', name: 'healed' })
+  faults.end()
+  // A link stays blocked by a message that was delayed earlier, and a leader needs a moment to notice that a member has lost its disk.
+  agenda.run(Math.max(world.links.drainedAt, agenda.now + (faults.harms.length > 0 ? NOTICING_MS : 0)))
+  agenda.run(Number.POSITIVE_INFINITY, areDone)
+  const aftermath = new Aftermath(plan, world, faults, history, eavesdropper.changes)
+  const unwell = aftermath.run(() => {
+    const at = plan.watchers.findIndex(({ node, key }, number) => {
+      const last = history.findLast(({ id, step }) => id.startsWith('z') && step.key === key)?.response
+      const isFollowed = isOrdered(key) && last?.ok && world.hosts.get(node)?.isUp
+      return isFollowed && (revisionOf(shown.get(`w${number}`)?.response) ?? 0) < (revisionOf(last) ?? 0)
+    })
+    return at < 0 ? undefined : `w${at} has not seen the last write`
+  })
+
+  const unbalanced = unwell.length === 0 && aftermath.hasLostNothing ? (bank?.check() ?? []) : []
+  const misindexed = unwell.length === 0 ? (league?.check(aftermath.hasLostNothing) ?? []) : []
+  const duplicated = unwell.length === 0 && aftermath.hasLostNothing ? (signups?.check() ?? []) : []
+
+  const recoveriesOf = (key: string): Recovery[] =>
+    faults.recoveries.filter(
+      ({ groups }) => groups === 'all' || groups.includes(groupOf(key, plan.world.node.orderedGroups))
+    )
+  const violations = [
+    ...unbroken(trace),
+    ...progress(trace),
+    ...checkHistory(plan, history, (key) => recoveriesOf(key)[0]?.at ?? Number.POSITIVE_INFINITY),
+    ...eavesdropper.violations,
+    ...checkMargins(plan, eavesdropper.changes, faults),
+    ...checkFencing(plan, history, recoveriesOf),
+    ...checkAvailable(plan, history),
+    ...unwell,
+    ...unbalanced,
+    ...misindexed,
+    ...duplicated
+  ]
+  const has = (is: (call: Call) => boolean | undefined, way: OrderedWay): OrderedWay[] =>
+    history.some((call) => isOrdered(call.step.key) && is(call)) ? [way] : []
+  const ways: OrderedWay[] = [
+    ...eavesdropper.ways,
+    ...(bank?.ways ?? []),
+    ...(league?.ways ?? []),
+    ...(signups?.ways ?? []),
+    ...has((call) => decisionsOf(call).length > 1, 'receipt'),
+    ...has(
+      ({ step, response }) => step.waitMs !== undefined && itemsOf(response) !== undefined,
+      'later reply'
+    ),
+    ...has(({ response }) => itemsOf(response)?.some(isTick), 'tick'),
+    ...has(({ step }) => batched.has(step.key), 'batch'),
+    ...has(() => rolledBack.length > 0, 'rollback'),
+    ...has(({ step }) => recoveriesOf(step.key).length > 0, 'recovery')
+  ]
+  return { violations, ways }
+}
+
+/** The last write to a recovered group has a later revision than all that clients saw before the first recovery. */
+function checkFencing(
+  plan: Plan,
+  history: readonly Call[],
+  recoveriesOf: (key: string) => readonly Recovery[]
+): Violation[] {
+  return plan.keys.flatMap(({ key }) => {
+    const recoveries = recoveriesOf(key)
+    const [first] = recoveries
+    // Groups that were created again write under a new name, so no old context matches.
+    if (!isOrdered(key) || first === undefined || recoveries.some(({ groups }) => groups === 'all')) return []
+    const calls = history.filter(({ step }) => step.key === key)
+    const last =
+      revisionOf(calls.find(({ step, start }) => step.tag === 'last' && start > first.at)?.response) ??
+      Number.POSITIVE_INFINITY
+    const earlier = calls.find(({ end, response }) => end < first.at && (revisionOf(response) ?? 0) >= last)
+    const message = `revision ${last} follows a recovery, but ${earlier?.id} had seen ${revisionOf(earlier?.response)}`
+    return earlier === undefined ? [] : [{ check: 'fencing', message }]
+  })
+}
+
+/** By then the groups have been founded, and have grown to their size. */
+const FORMED_MS: Millis = FOUNDING_MS + 4_000
+
+/** If one node or one link fails, and nothing else, all other nodes serve every request at its first attempt. */
+function checkAvailable({ faults, founders, world, nodes }: Plan, history: readonly Call[]): Violation[] {
+  const { links, disk, node } = world
+  const trouble = links.loss + links.latency.slowChance + disk.storeFails + disk.storing.slowChance
+  const [fault, ...others] = faults
+  const isFormed = (history[0]?.start ?? 0) + 3_000 < FOUNDING_MS + (fault?.atMs ?? Number.POSITIVE_INFINITY)
+  // A bank is so busy that a member may fall behind a short log. Its snapshot, in tiny pieces, then takes longer than a request waits.
+  const copiesSlowly = node.destinations !== undefined && node.logEntries <= 20 && node.pieceBytes <= 2_000
+  if (trouble > 0 || others.length > 0 || !isFormed || copiesSlowly) return []
+  const spared = nodes.filter((id) => fault === undefined || isSpared(id, fault))
+  if (fault !== undefined && (Math.min(founders, node.quorum.n) < 3 || spared.length < nodes.length - 1))
+    return []
+  const isRefusal = (response: ClientResponse): boolean =>
+    !response.ok && response.failure.details?.group !== undefined
+  const call = history.find(
+    ({ step, start, answers }) =>
+      start > FORMED_MS &&
+      spared.includes(step.node) &&
+      answers.some(({ attempt, response }) => attempt === 0 && isRefusal(response))
+  )
+  const message = `${call?.step.node} refused ${call?.id}, although a majority was within its reach`
+  return call === undefined ? [] : [{ check: 'available', message, at: call.start }]
+}
+
+/** Whether the node keeps running during the fault, and stays connected to the majority. */
+function isSpared(id: string, fault: Plan['faults'][number]): boolean {
+  switch (fault.do) {
+    case 'crash':
+    case 'stall':
+    case 'full-disk':
+      return fault.node !== id
+    case 'partition':
+      return !fault.from.includes(id)
+    case 'cut': {
+      const [few, many] = [fault.from, fault.to].sort((a, b) => a.length - b.length)
+      return (few?.length === 1 && many?.length === 1) || !few?.includes(id)
+    }
+    default:
+      return fault.do === 'flap'
+  }
+}

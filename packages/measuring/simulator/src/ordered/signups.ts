@@ -1,0 +1,177 @@
+// Checks unique indexes. In a world with signups, a few new instances at a time try to take the same name while the faults strike. Some
+// give it up again, and another instance tries to take it right afterwards. When the faults have healed:
+//
+// - No name has two holders.
+// - An instance that was answered has had its name, and one that was refused has not changed.
+// - A name that was refused has had a holder, and one without a holder can be taken.
+import {
+  type ClientRequest,
+  type ClientResponse,
+  createPrng,
+  encodeValue,
+  type IndexDefinition,
+  indexId,
+  type NodeId,
+  orderedKey,
+  type Prng
+} from '@halley/model'
+import type { IndexCatalog } from '@halley/request-path'
+import type { Violation } from '../check/story.ts'
+import type { Plan } from '../plan/plan.ts'
+import type { World } from '../world/world.ts'
+import { itemsOf, TERMS } from './clients.ts'
+import type { OrderedWay } from './ways.ts'
+
+/** A plan with this key has signups. */
+export const SIGNUPS_KEY = 'member/other'
+
+/** A call appends a name to the instance's items, and makes it the rank. So the last item is the name that the instance holds. */
+const NAMES: IndexDefinition = { key: ['rank'], unique: true }
+
+const CATALOG: IndexCatalog = {
+  revision: 1,
+  indexes: new Map([
+    [indexId('member', NAMES), { className: 'member', definition: NAMES, declared: new Map() }]
+  ])
+}
+
+const ROUNDS = 40
+
+/** After the faults, a violation counts if it lasts this long. A call that was delayed may still arrive. */
+const SETTLING_MS = 30_000
+
+/** One instance, and the name that it has tried to take. */
+interface Signup {
+  readonly id: string
+  readonly name: string
+  outcome?: 'answered' | 'refused'
+}
+
+export class Signups {
+  readonly ways = new Set<OrderedWay>()
+  readonly #plan: Plan
+  readonly #world: World
+  readonly #prng: Prng
+  readonly #signups: Signup[] = []
+  #isOpen = true
+
+  constructor(plan: Plan, world: World) {
+    this.#plan = plan
+    this.#world = world
+    this.#prng = createPrng(`${plan.seed}/signups`)
+    world.outside = { ...world.outside, indexes: () => CATALOG }
+  }
+
+  begin(): void {
+    this.#play(ROUNDS)
+  }
+
+  close(): void {
+    this.#isOpen = false
+  }
+
+  /** All that was committed must still be there. */
+  check(): Violation[] {
+    const { agenda } = this.#world
+    for (const until = agenda.now + SETTLING_MS; ; agenda.run(agenda.now + 5_000)) {
+      const message = this.#fault()
+      if (message === undefined) return []
+      if (agenda.now > until) return [{ check: 'unique', message, at: agenda.now }]
+    }
+  }
+
+  #play(left: number): void {
+    const [prng, { agenda }] = [this.#prng, this.#world]
+    if (left === 0 || !this.#isOpen) return
+    for (let rivals = 2 + prng.below(2); rivals > 0; rivals--)
+      agenda.after(prng.below(prng.pick([1, 30])), () =>
+        this.#signUp(`name ${left}`, prng.pick(this.#plan.nodes), (winner) => {
+          if (prng.chance(0.6)) agenda.after(prng.below(1_000), () => this.#passOn(winner))
+        })
+      )
+    agenda.after(prng.below(700), () => this.#play(left - 1))
+  }
+
+  /** The successor does not wait for the answer, so it may find the name given up by an entry that is never committed. */
+  #passOn({ id, name }: Signup): void {
+    const [prng, { nodes }] = [this.#prng, this.#plan]
+    if (!this.#isOpen) return
+    this.#call(prng.pick(nodes), id, `former ${id}`, () => {})
+    this.#world.agenda.after(prng.below(100), () => this.#signUp(name, prng.pick(nodes)))
+  }
+
+  #signUp(name: string, node: NodeId, won?: (signup: Signup) => void): Signup {
+    const signup: Signup = { id: `m${this.#signups.length}`, name }
+    this.#signups.push(signup)
+    this.#call(node, signup.id, name, (response) => {
+      if (response.ok) {
+        signup.outcome = 'answered'
+        won?.(signup)
+      } else if (
+        response.failure.code === 'UNIQUE_TAKEN' &&
+        response.failure.details?.outcome === undefined
+      ) {
+        signup.outcome = 'refused'
+        this.ways.add('unique')
+      }
+    })
+    return signup
+  }
+
+  #fault(): string | undefined {
+    const items = this.#scan()
+    if (items.size < this.#signups.length) return 'some instances cannot be read'
+    const newcomers: Signup[] = []
+    for (const [name, signups] of Map.groupBy(this.#signups, ({ name }) => name)) {
+      const takers = signups.filter(({ id }) => items.get(id)?.includes(name))
+      const holders = takers.filter(({ id }) => items.get(id)?.at(-1) === name)
+      if (holders.length > 1) return `${holders.map(({ id }) => id).join(' and ')} have the ${name}`
+      for (const signup of signups) {
+        const { id, outcome } = signup
+        if (outcome !== undefined && takers.includes(signup) !== (outcome === 'answered'))
+          return `${id} was ${outcome}, but has the items ${items.get(id)}`
+        if (outcome === 'refused' && takers.length === 0)
+          return `${id} was refused the ${name}, which nobody took`
+      }
+      if (holders.length === 0) newcomers.push(this.#signUp(name, this.#liveNode()))
+    }
+    this.#waitUntil(() => newcomers.every(({ outcome }) => outcome !== undefined))
+    const blocked = newcomers.find(({ outcome }) => outcome !== 'answered')
+    return blocked && `nobody has the ${blocked.name}, but ${blocked.id} could not take it`
+  }
+
+  /** The items of each instance that can be read. */
+  #scan(): Map<string, readonly string[]> {
+    const items = new Map<string, readonly string[]>()
+    let answers = 0
+    for (const { id } of this.#signups)
+      this.#send(this.#liveNode(), { op: 'get', key: keyOf(id) }, (response) => {
+        answers++
+        if (response.ok) items.set(id, itemsOf(response) ?? [])
+      })
+    this.#waitUntil(() => answers === this.#signups.length)
+    return items
+  }
+
+  #call(node: NodeId, id: string, name: string, answered: (response: ClientResponse) => void): void {
+    const payload = encodeValue([name, 'ranked'])
+    this.#send(node, { op: 'call', key: keyOf(id), payload, instance: TERMS }, answered)
+  }
+
+  #send(node: NodeId, request: ClientRequest, answered: (response: ClientResponse) => void): void {
+    this.#world.ask(node, 'member', request, { answered, broken: () => {} })
+  }
+
+  #liveNode(): NodeId {
+    return this.#prng.pick([...this.#world.hosts.values()].filter(({ isUp }) => isUp)).id
+  }
+
+  #waitUntil(isDone: () => boolean): void {
+    const { agenda } = this.#world
+    agenda.run(agenda.now + 10_000, isDone)
+  }
+}
+
+function keyOf(id: string): string {
+  return orderedKey(`member/${id}`)
+}

@@ -1,0 +1,195 @@
+// Writes and parses the plan of a simulated run (plan.ts) as text. People can read and change it, and a failure can be kept in a file and
+// run again. Parsing the text gives the same plan.
+//
+//   seed 3782
+//   nodes n0 n1 n2 n3, the last 1 joining
+//   behind-nat n1 n3                           nodes that nobody can dial
+//   node {"replicaTimeoutMs":434}              options that differ from the defaults
+//   links {"latency":{…},"farthest":1,…}
+//   key k2 quorum=1,1,1
+//   client c1
+//     +120 n2 put k2 tag=c1.15 knowing          120 ms after the previous answer
+//   watcher n1 k2                              a client that watches k2
+//   faults
+//     @19473 die node=n2                        milliseconds since the clients began
+//
+// Keys are percent-encoded. Empty lines are ignored, and so is everything after a #.
+import type { Quorum } from '@halley/model'
+import type { NodeOptions } from '@halley/request-path'
+import type { ClockOptions } from '../world/clock.ts'
+import { SIMULATED_DEFAULTS, type WorldOptions } from '../world/world.ts'
+import type { ClientPlan, ClientStep, FaultStep, KeyPlan, Plan, WatcherPlan } from './plan.ts'
+
+export function planText(plan: Plan): string {
+  const { seed, nodes, founders, behindNat, clocks, world, keys, clients, watchers, faults } = plan
+  const { node, ...parts } = world
+  const joining = nodes.length > founders ? `, the last ${nodes.length - founders} joining` : ''
+  const lines = [
+    `seed ${seed}`,
+    `nodes ${nodes.join(' ')}${joining}`,
+    ...(behindNat.length > 0 ? [`behind-nat ${behindNat.join(' ')}`] : []),
+    `node ${JSON.stringify(changedOptions(node))}`,
+    ...Object.entries(parts).map(([name, value]) => `${name} ${JSON.stringify(value)}`),
+    ...nodes.map((id, at) => `clock ${id} ${JSON.stringify(clocks[at])}`),
+    ...keys.map(
+      ({ key, program, quorum }) =>
+        `key ${encodeURIComponent(key)}${formatValues({ program, quorum: listOf(quorum) })}`
+    )
+  ]
+  for (const { name, steps } of clients) {
+    lines.push(`client ${name}`)
+    for (const { thinkMs, node: at, op, key, ...rest } of steps)
+      lines.push(`  +${thinkMs} ${at} ${op} ${encodeURIComponent(key)}${formatValues(rest)}`)
+  }
+  for (const { node, key } of watchers) lines.push(`watcher ${node} ${encodeURIComponent(key)}`)
+  lines.push('faults')
+  for (const { atMs, do: what, ...rest } of faults) lines.push(`  @${atMs} ${what}${formatValues(rest)}`)
+  return `${lines.join('\n')}\n`
+}
+
+/** @throws Error that names the line that cannot be read */
+export function readPlan(text: string): Plan {
+  const parser = new PlanParser()
+  text.split('\n').forEach((line, at) => {
+    const bare = line.replace(/(^|\s)#.*$/, '').trim()
+    if (bare === '') return
+    try {
+      parser.take(bare)
+    } catch (error) {
+      throw new Error(`line ${at + 1}, "${bare.slice(0, 80)}": ${(error as Error).message}`)
+    }
+  })
+  return parser.plan()
+}
+
+class PlanParser {
+  #seed = ''
+  #nodes: string[] = []
+  #joining = 0
+  #behindNat: readonly string[] = []
+  readonly #clocks = new Map<string, ClockOptions>()
+  readonly #parts: Record<string, unknown> = {}
+  readonly #keys: KeyPlan[] = []
+  readonly #clients: { name: string; steps: ClientStep[] }[] = []
+  readonly #watchers: WatcherPlan[] = []
+  readonly #faults: FaultStep[] = []
+
+  take(line: string): void {
+    const [head = '', ...words] = line.split(/\s+/)
+    const rest = line.slice(head.length).trim()
+    if (head.startsWith('+')) this.#step(Number(head.slice(1)), words)
+    else if (head.startsWith('@')) this.#fault(Number(head.slice(1)), words)
+    else if (head === 'seed') this.#seed = rest
+    else if (head === 'nodes') this.#nodesLine(rest)
+    else if (head === 'behind-nat') this.#behindNatLine(words)
+    else if (head === 'clock') this.#clocks.set(words[0] ?? '', JSON.parse(words.slice(1).join(' ')))
+    else if (head === 'key') this.#key(words)
+    else if (head === 'watcher')
+      this.#watchers.push({ node: words[0] ?? '', key: decodeURIComponent(words[1] ?? '') })
+    else if (head === 'client') this.#clients.push({ name: rest, steps: [] })
+    else if (PARTS.has(head)) this.#parts[head] = JSON.parse(rest)
+    else if (head !== 'faults') throw new Error(`"${head}" begins no line of a plan`)
+  }
+
+  plan(): Plan {
+    const { node, ...parts } = this.#parts
+    const missing = [...PARTS].filter((part) => !(part in this.#parts))
+    if (missing.length > 0) throw new Error(`the plan does not say: ${missing.join(', ')}`)
+    const clients: readonly ClientPlan[] = this.#clients
+    return {
+      seed: this.#seed,
+      nodes: this.#nodes,
+      founders: this.#nodes.length - this.#joining,
+      behindNat: this.#behindNat,
+      clocks: this.#nodes.map((id) => this.#clocks.get(id) ?? { offsetMs: 0, drift: 0 }),
+      world: { ...parts, node: { ...SIMULATED_DEFAULTS, ...(node as Partial<NodeOptions>) } } as WorldOptions,
+      keys: this.#keys,
+      clients,
+      watchers: this.#watchers,
+      faults: this.#faults
+    }
+  }
+
+  #nodesLine(rest: string): void {
+    const [names = '', joining] = rest.split(', the last ')
+    this.#nodes = names.split(' ')
+    this.#joining = joining === undefined ? 0 : Number.parseInt(joining, 10)
+  }
+
+  #behindNatLine(nodes: readonly string[]): void {
+    const unknown = nodes.find((node) => !this.#nodes.includes(node))
+    if (unknown !== undefined) throw new Error(`the nodes are ${this.#nodes.join(' ')}, not ${unknown}`)
+    this.#behindNat = nodes
+  }
+
+  #key([key = '', ...words]: string[]): void {
+    const { program, quorum } = parseValues(words)
+    const [n = 0, r = 0, w = 0] = String(quorum ?? '')
+      .split(',')
+      .map(Number)
+    this.#keys.push({
+      key: decodeURIComponent(key),
+      ...(program === undefined ? {} : { program: String(program) }),
+      ...(quorum === undefined ? {} : { quorum: { n, r, w } })
+    })
+  }
+
+  #step(thinkMs: number, [node = '', op = '', key = '', ...words]: string[]): void {
+    const client = this.#clients.at(-1)
+    if (client === undefined) throw new Error('no client takes this step')
+    const values = { knowing: false, ...parseValues(words) }
+    client.steps.push({ thinkMs, node, op: op as ClientStep['op'], key: decodeURIComponent(key), ...values })
+  }
+
+  #fault(atMs: number, [what = '', ...words]: string[]): void {
+    const values = parseValues(words)
+    if (what === 'cut' || what === 'partition')
+      for (const side of ['from', 'to']) if (side in values) values[side] = String(values[side]).split(',')
+    // The names and values are those of a FaultStep, as `planText` writes them.
+    this.#faults.push({ atMs, do: what, ...values } as unknown as FaultStep)
+  }
+}
+
+const PARTS: ReadonlySet<string> = new Set(
+  Object.keys({
+    node: 0,
+    links: 0,
+    disk: 0,
+    overlay: 0,
+    presence: 0,
+    handling: 0,
+    bytes: 0
+  } satisfies Record<Exclude<keyof WorldOptions, 'areAlike'>, 0>)
+)
+
+/** The options that differ from the defaults. */
+function changedOptions(node: NodeOptions): Partial<NodeOptions> {
+  const defaults: Readonly<Record<string, unknown>> = { ...SIMULATED_DEFAULTS }
+  return Object.fromEntries(
+    Object.entries(node).filter(([name, value]) => JSON.stringify(value) !== JSON.stringify(defaults[name]))
+  )
+}
+
+/** The values as ` name=value`. A value that is true is written as its name alone, and one that is false or absent not at all. */
+function formatValues(values: Readonly<Record<string, unknown>>): string {
+  return Object.entries(values)
+    .filter(([, value]) => value !== undefined && value !== false)
+    .map(([name, value]) => [name, name === 'key' ? encodeURIComponent(String(value)) : value])
+    .map(([name, value]) => (value === true ? ` ${name}` : ` ${name}=${String(value)}`))
+    .join('')
+}
+
+function parseValues(words: readonly string[]): Record<string, unknown> {
+  return Object.fromEntries(
+    words.map((word): [string, unknown] => {
+      const [name = '', value] = word.split('=')
+      if (value === undefined) return [name, true]
+      if (name === 'key') return [name, decodeURIComponent(value)]
+      return [name, name !== 'tag' && /^-?\d+(\.\d+)?$/.test(value) ? Number(value) : value]
+    })
+  )
+}
+
+function listOf(quorum: Quorum | undefined): string | undefined {
+  return quorum === undefined ? undefined : `${quorum.n},${quorum.r},${quorum.w}`
+}

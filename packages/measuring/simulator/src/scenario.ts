@@ -1,0 +1,434 @@
+// Scripted simulations: a small network in virtual time, in which nothing goes wrong unless the caller says so. The package
+// packages/measuring/testing builds on this.
+//
+//   const simulation = createSimulation({ nodes: 5 })
+//   const put = simulation.put('n0', { key: 'greeting', value: encodeValue('hello') })
+//   simulation.crash('n1')
+//   simulation.advance(1_000)
+//   put.response                                  // the answer, once there is one
+//   simulation.answer(simulation.get('n2', { key: 'greeting' }))
+//   simulation.lines()                            // the trace as text
+import {
+  type Caller,
+  type ClassVersion,
+  type ClientRequest,
+  type ClientResponse,
+  type Coordinate,
+  type DeleteRequest,
+  EMPTY_RECORD,
+  type GetRequest,
+  type InspectRequest,
+  isOrdered,
+  type Key,
+  type Millis,
+  type NodeId,
+  type PutRequest,
+  SHARED_CODE_CHARACTERS
+} from '@halley/model'
+import {
+  NODE_DEFAULTS,
+  Node,
+  type NodeOptions,
+  nextWorkOnDisk,
+  recordOnDisk,
+  type WatchCursor
+} from '@halley/request-path'
+import { EPOCH_MS } from './world/clock.ts'
+import type { Copy } from './world/disk.ts'
+import type { Build, Host } from './world/host.ts'
+import { exactly } from './world/latency.ts'
+import { OVERLAY_DEFAULTS } from './world/network/overlay.ts'
+import { NOTHING_OUTSIDE, type Outside } from './world/outside.ts'
+import { type Handle, handleAtOnce, type OnRejected } from './world/sandbox.ts'
+import type { TraceEvent } from './world/trace.ts'
+import { line } from './world/trace-text.ts'
+import {
+  type Machine,
+  type OperatorQuery,
+  type Report,
+  type RequestOptions,
+  SIMULATED_DEFAULTS,
+  World,
+  type WorldOptions
+} from './world/world.ts'
+
+export interface SimulationOptions {
+  /** The seed of all randomness. Default: `scenario`. */
+  readonly seed?: string
+  /** The number of nodes, which are called n0, n1 and so on, or their names. Default: 5. */
+  readonly nodes?: number | readonly NodeId[]
+  /** Options of all nodes that differ from the defaults. */
+  readonly options?: Partial<NodeOptions>
+  /** Milliseconds that a message takes, or a function that returns them for two nodes. Default: 1. */
+  readonly latencyMs?: Millis | ((from: NodeId, to: NodeId) => Millis)
+  /** Whether nodes measure round trips, and so have network coordinates. Default: true if `latencyMs` is a function. */
+  readonly coordinates?: boolean
+  /** Nodes that cannot be dialled (world/network/nat.ts). Default: none. */
+  readonly behindNat?: readonly NodeId[]
+  /** What the wall clocks show at the beginning, in milliseconds since 1970. Default: a day in 2030. */
+  readonly time?: Millis
+  /** Milliseconds until a store is durable. Default: 1. */
+  readonly storingMs?: Millis
+  /** Probability that a message is lost. Default: 0. */
+  readonly loss?: number
+  /** Whether messages are encoded and decoded, as on a real network. Default: true. */
+  readonly bytes?: boolean
+  /** Whether `events` and `lines()` keep the trace. A long one takes much memory. Default: true. */
+  readonly story?: boolean
+  /** Runs the handlers of objects. Default: a stand-in for the sandbox (world/sandbox.ts). */
+  readonly handle?: Handle
+  /** Is told which outcomes of handlers a node rejects. Default: they are ignored. */
+  readonly rejecting?: OnRejected
+  /** The version of the class that a key belongs to, as a node knows it. Default: there are no classes. */
+  readonly classOf?: (node: NodeId, key: Key) => ClassVersion | undefined
+  /** Plays the destinations of webhooks, and the catalog of classes. Default: there are none. */
+  readonly outside?: Outside
+}
+
+/** One request of a client. */
+export interface Call {
+  /** Absent until the node has answered. */
+  readonly response?: ClientResponse
+  /** The object has taken the request, and is to reply later. */
+  readonly isWaiting?: true
+  /** The node crashed before it answered. */
+  readonly broken: boolean
+}
+
+/** A client that waits for the next state of an object. */
+export interface Watch {
+  /** Absent until there is one. */
+  readonly seen?: WatchCursor
+  /** The node crashed before there was one. */
+  readonly broken: boolean
+  /** The client stops waiting. */
+  end(): void
+}
+
+type Without<T extends ClientRequest> = Omit<T, 'op'>
+
+/** A node that joins later. */
+export interface Newcomer extends Machine {
+  /** The node that it dials first. */
+  readonly via: NodeId
+  /** How far its wall clock is ahead of that of the first nodes. */
+  readonly aheadMs?: Millis
+  readonly behindNat?: boolean
+}
+
+export interface Simulation {
+  /** All nodes so far, in the order in which they have joined. */
+  readonly nodes: readonly NodeId[]
+  /** Virtual milliseconds since the beginning. */
+  readonly now: Millis
+  /** The trace so far. */
+  readonly events: readonly TraceEvent[]
+  /** The trace as text, one line per event. */
+  lines(): string[]
+  /** Sends a request to `node`. No time passes until `advance` or `answer` is called. */
+  ask(node: NodeId, request: ClientRequest, said?: RequestOptions): Call
+  /**
+   * A client waits at `node` for a state of an object that it has not seen.
+   *
+   * @param seen the last state, as a `Watch` had it
+   */
+  watch(node: NodeId, request: GetRequest, caller: Caller, seen?: unknown): Watch
+  put(node: NodeId, request: Without<PutRequest>): Call
+  get(node: NodeId, request: Without<GetRequest>): Call
+  delete(node: NodeId, request: Without<DeleteRequest>): Call
+  inspect(node: NodeId, request: Without<InspectRequest>): Call
+  /** An operator asks `node` about ordered objects. `report` is absent until it has answered, and `broken` says that it crashed before. */
+  question(node: NodeId, question: OperatorQuery): { readonly report?: Report; readonly broken: boolean }
+  /** The number of groups of ordered objects, if the node is up and knows that they were created. */
+  groups(node: NodeId): number | undefined
+  /** The latest form that all members read, as the node sees it. */
+  readByAll(node: NodeId): number
+  /** Whether the node runs, and takes that peer to be up. */
+  reaches(node: NodeId, peer: NodeId): boolean
+  /** Lets time pass, or ends earlier if `stop` returns true. */
+  advance(ms: Millis, stop?: () => boolean): void
+  /**
+   * Sets all wall clocks forward, and counts that in `now`: by `ms`, or to shortly before the next timer. It does nothing while a send waits,
+   * or soon after a fault. Unlike `advance` it costs nothing, because the nodes do no background work meanwhile.
+   */
+  skip(ms: Millis): void
+  /** The node's wall clock, in milliseconds since the epoch. */
+  clock(node: NodeId): Millis
+  /** The node's network coordinates, once it has measured a round trip. */
+  coordinates(node: NodeId): Coordinate | undefined
+  /** Whether a new node could dial this one: it is up, not stalled, and not behind NAT. */
+  isReachable(node: NodeId): boolean
+  /**
+   * Lets time pass until the call is answered, and returns the answer.
+   * @throws Error if the node crashed before, or if no answer came within a minute of virtual time
+   */
+  answer(call: Call): ClientResponse
+  /** Starts a node with an empty disk. It is cut off from the same nodes as `via`. */
+  join(node: NodeId, how: Newcomer): void
+  /** Stops the node in good order. With `leave` it first hands over what it holds, which takes time, and never returns. */
+  stop(node: NodeId, options?: { leave?: boolean }): void
+  /** The node's machine, as far as it concerns a test. */
+  machine(node: NodeId): Pick<Host, 'isUp' | 'role' | 'address'>
+  /** Ends the node as `kill -9` does. With `forGood`, the disk is lost as well. */
+  crash(node: NodeId, options?: { forGood?: boolean }): void
+  restart(node: NodeId): void
+  /** Stalls the node. Its inputs wait until the stall is over. */
+  stall(node: NodeId, ms: Millis): void
+  /** Cuts all links between these nodes and the others. */
+  partition(nodes: readonly NodeId[]): void
+  /** Cuts the link between two nodes, in both directions. */
+  cut(one: NodeId, other: NodeId): void
+  /** Ends all partitions and cuts. */
+  heal(): void
+  /** Loses this share of all messages from and to these nodes. A share of 0 ends this. */
+  lose(nodes: readonly NodeId[], share: number): void
+  /** The copy on the node's disk. It is empty if there is none, or if the disk is lost. */
+  copy(node: NodeId, key: Key): Copy
+  /** The keys of the always-writable objects on the node's disk. */
+  keys(node: NodeId): Key[]
+}
+
+export function createSimulation({
+  seed = 'scenario',
+  nodes = 5,
+  options = {},
+  latencyMs = 1,
+  time = EPOCH_MS,
+  storingMs = 1,
+  coordinates = typeof latencyMs === 'function',
+  behindNat = [],
+  loss = 0,
+  bytes = true,
+  story = true,
+  handle = handleAtOnce,
+  rejecting,
+  classOf,
+  outside = NOTHING_OUTSIDE
+}: SimulationOptions = {}): Simulation {
+  const names = typeof nodes === 'number' ? Array.from({ length: nodes }, (_, at) => `n${at}`) : [...nodes]
+  const farthestMs = typeof latencyMs === 'number' ? latencyMs : farthest(names, latencyMs)
+  const worldOptions = worldOptionsOf({ options, latencyMs, storingMs, coordinates, loss, bytes }, farthestMs)
+  const build: Build = (init) => new Node({ ...init, classOf: (key) => classOf?.(init.self, key) })
+  const world = new World(seed, worldOptions, build, { handle, rejecting })
+  world.outside = outside
+  if (!story) world.trace.listen(() => {})
+  // Nodes behind NAT start last, so that they can dial all others.
+  const isBehind = (name: NodeId): boolean => behindNat.includes(name)
+  const inOrder = [...names.filter((name) => !isBehind(name)), ...names.filter(isBehind)]
+  for (const [at, name] of inOrder.entries())
+    world.add(name, inOrder.slice(0, at), { offsetMs: time - EPOCH_MS, drift: 0 }, isBehind(name))
+  world.agenda.run(10 * farthestMs)
+
+  const ask = (node: NodeId, request: ClientRequest, said: RequestOptions = {}): Call => {
+    const call: { response?: ClientResponse; isWaiting?: true; broken: boolean } = { broken: false }
+    const caller = {
+      answered: (response: ClientResponse) => {
+        call.response = response
+      },
+      waits: () => {
+        call.isWaiting = true
+      },
+      broken: () => {
+        call.broken = true
+      }
+    }
+    const taken = world.ask(node, `client of ${node}`, request, caller, said)
+    if (!taken) call.broken = true
+    return call
+  }
+  let [skippedMs, faultAt] = [0, -Infinity]
+  const fault =
+    <Args extends unknown[]>(cause: (...args: Args) => void) =>
+    (...args: Args): void => {
+      faultAt = world.agenda.now
+      cause(...args)
+    }
+  const skip = (ms: Millis): void => {
+    const hosts = names.map((name) => world.host(name))
+    if (world.agenda.now - faultAt < SKIP.afterFaultMs || hosts.some(({ isStalled }) => isStalled)) return
+    const idle = hosts.map(({ isUp, disk, reading }) => {
+      const since = reading - SKIP.overdueMs
+      return isUp
+        ? Math.min(nextWorkOnDisk(disk.order, since), disk.timers.firstAfter(since)) - reading
+        : Infinity
+    })
+    const byMs = Math.floor(Math.min(ms, ...idle) - SKIP.leadMs)
+    if (!(byMs >= SKIP.leastMs && byMs < Infinity)) return
+    skippedMs += byMs
+    for (const host of hosts) host.stepClock(byMs)
+    for (const host of hosts) host.take({ type: 'time.reached' })
+  }
+  const across = (group: readonly NodeId[], act: (from: NodeId, to: NodeId) => void): void => {
+    for (const here of group)
+      for (const there of names.filter((name) => !group.includes(name))) {
+        act(here, there)
+        act(there, here)
+      }
+  }
+  return {
+    nodes: names,
+    get now() {
+      return world.agenda.now + skippedMs
+    },
+    events: world.trace.events,
+    lines: () => world.trace.events.map(line),
+    ask,
+    watch: (node, request, caller, seen) => {
+      const watch: { seen?: WatchCursor; broken: boolean; end(): void } = {
+        broken: false,
+        end: () => {
+          if (id !== undefined) world.unwatch(node, id)
+        }
+      }
+      const watcher = {
+        shown: (next: WatchCursor) => {
+          watch.seen = next
+        },
+        broken: () => {
+          watch.broken = true
+        }
+      }
+      const id = world.watch(node, request, seen as WatchCursor | undefined, watcher, caller)
+      watch.broken = id === undefined
+      return watch
+    },
+    put: (node, request) => ask(node, { op: 'put', ...request }),
+    get: (node, request) => ask(node, { op: 'get', ...request }),
+    delete: (node, request) => ask(node, { op: 'delete', ...request }),
+    inspect: (node, request) => ask(node, { op: 'inspect', ...request }),
+    question: (node, question) => {
+      const asked: { report?: Report; broken: boolean } = { broken: false }
+      world.question(node, question, {
+        told: (report) => {
+          asked.report = report
+        },
+        broken: () => {
+          asked.broken = true
+        }
+      })
+      return asked
+    },
+    groups: (node) => world.host(node).groups,
+    readByAll: (node) => world.host(node).readByAll,
+    reaches: (node, peer) => world.host(node).reaches(peer),
+    advance: (ms, stop) => world.agenda.run(world.agenda.now + ms, stop),
+    skip,
+    clock: (node) => world.host(node).reading,
+    coordinates: (node) => world.host(node).coordinates,
+    isReachable: (node) => {
+      const { isUp, isStalled } = world.host(node)
+      return isUp && !isStalled && !world.links.nat.isBehind(node)
+    },
+    answer: (call) => {
+      world.agenda.run(world.agenda.now + 60_000, () => call.response !== undefined || call.broken)
+      if (call.response !== undefined) return call.response
+      throw new Error(call.broken ? 'the node crashed before it answered' : 'no answer within a minute')
+    },
+    join: fault((node, { via, aheadMs = 0, behindNat = false, ...machine }) => {
+      for (const other of names.filter((name) => world.links.isCut(via, name))) {
+        world.links.cut(node, other)
+        world.links.cut(other, node)
+      }
+      names.push(node)
+      world.add(
+        node,
+        [via],
+        { offsetMs: time - EPOCH_MS + skippedMs + aheadMs, drift: 0 },
+        behindNat,
+        machine
+      )
+    }),
+    stop: fault((node, { leave = false } = {}) => {
+      if (!leave) world.close(node, false)
+      else if (worldOptions.node.placement === 'ring') world.leave(node, node)
+      else world.depart(node, true)
+    }),
+    machine: (node) => world.host(node),
+    crash: fault((node, { forGood = false } = {}) => world.crash(node, forGood)),
+    restart: fault((node) => world.start(node)),
+    stall: (node, ms) => world.host(node).stall(ms),
+    partition: fault((group) => across(group, (from, to) => world.cut(from, to))),
+    cut: fault((one, other) => {
+      world.cut(one, other)
+      world.cut(other, one)
+    }),
+    heal: fault(() => {
+      for (const from of names) for (const to of names) if (world.links.isCut(from, to)) world.heal(from, to)
+    }),
+    lose: (group, share) => {
+      for (const node of group) world.links.lose(node, share)
+    },
+    keys: (node) => [...world.host(node).disk.keys()],
+    copy: (node, key) => {
+      const { gone, disk } = world.host(node)
+      if (gone) return { record: EMPTY_RECORD, local: null }
+      return isOrdered(key) ? { record: recordOnDisk(disk.order, key), local: null } : disk.copy(key)
+    }
+  }
+}
+
+function worldOptionsOf(
+  {
+    options,
+    latencyMs,
+    storingMs,
+    coordinates,
+    loss,
+    bytes
+  }: Required<
+    Pick<SimulationOptions, 'options' | 'latencyMs' | 'storingMs' | 'coordinates' | 'loss' | 'bytes'>
+  >,
+  farthestMs: Millis
+): WorldOptions {
+  return {
+    node: {
+      ...SIMULATED_DEFAULTS,
+      ...(coordinates ? { coordinatesEveryMs: NODE_DEFAULTS.coordinatesEveryMs } : {}),
+      ...options
+    },
+    links: {
+      latency: exactly(farthestMs),
+      ...(typeof latencyMs === 'number' ? {} : { between: latencyMs }),
+      farthest: 1,
+      loss,
+      duplication: 0,
+      ordered: true
+    },
+    disk: {
+      storing: exactly(storingMs),
+      loading: exactly(0),
+      storeFails: 0,
+      loadFails: 0,
+      commits: 'alone',
+      sharedCode: SHARED_CODE_CHARACTERS
+    },
+    // The same as in a real node (packages/dht/network/src/options.ts), so that a request takes no longer than there.
+    overlay: { ...OVERLAY_DEFAULTS, refreshMs: 60_000 },
+    presence: {
+      told: 1,
+      noticing: exactly(farthestMs),
+      connecting: exactly(2 * farthestMs),
+      forgetAfterMs: OVERLAY_DEFAULTS.forgetAfterMs
+    },
+    handling: exactly(1),
+    bytes
+  }
+}
+
+const SKIP = {
+  /** Groups replace their lost members, and copies are repaired, within this time. */
+  afterFaultMs: 600_000,
+  /** A timer that is due for longer belongs to a member that is cut off. */
+  overdueMs: 60_000,
+  /** The groups agree on the new time within this, before the next timer is due. */
+  leadMs: 15_000,
+  leastMs: 120_000
+}
+
+/** The longest latency between any two nodes. */
+function farthest(names: readonly NodeId[], between: (from: NodeId, to: NodeId) => Millis): Millis {
+  return Math.max(
+    0,
+    ...names.map((from) => Math.max(0, ...names.map((to) => (from === to ? 0 : between(from, to)))))
+  )
+}

@@ -1,0 +1,362 @@
+// A simulated disk. It holds a node's copies of objects, and a "store" is one atomic write to it.
+//
+// 1. A store that was acknowledged survives every crash.
+// 2. A store that was in progress during a crash is there completely, or not at all.
+// 3. Stores become durable one by one or in batches, as in a group commit. A crash leaves the whole batch or nothing of it. A disk that
+//    tears batches may also leave the first stores of one.
+//
+// Faults make the disk slow, full or broken, and damage copies.
+import type { Key, Membership, Millis, NodeId, Prng } from '@halley/model'
+import {
+  type Effect,
+  type Input,
+  type OrderChange,
+  type StoredSources,
+  type StoredVersions,
+  withoutMembers
+} from '@halley/request-path'
+import type { Agenda } from './agenda.ts'
+import { KeyIndex, TimerIndex } from './disk-indexes.ts'
+import { draw, type Latency, steady } from './latency.ts'
+import { OrderMap } from './order-disk.ts'
+import type { Trace } from './trace.ts'
+
+export interface DiskOptions {
+  readonly storing: Latency
+  readonly loading: Latency
+  /** Probability that a store, or a batch of stores, fails. Nothing of it is written then. */
+  readonly storeFails: number
+  readonly loadFails: number
+  /**
+   * How stores become durable. `alone`: one by one, in any order. `batches`: all that arrive during one sync go into the next one. `torn`:
+   * as `batches`, but a crash may leave a part of a batch.
+   */
+  readonly commits: 'alone' | 'batches' | 'torn'
+  /** Code of at least this many characters counts as stored by its hash, so messages omit it. By default, none does. */
+  readonly sharedCode?: number
+}
+
+export type Copy = Extract<Input, { type: 'storage.loaded' }>['copy']
+
+type Debt = Extract<Effect, { type: 'storage.owe' }>['debts'][number]
+
+/** Why a copy cannot be read, as packages/dht/storage says it. */
+export type Unreadable = 'CORRUPT_VALUE' | 'READ_FAILED'
+
+/** One atomic change. */
+export type Store = Extract<Effect, { type: 'storage.store' }>['store'] & {
+  /** The members of the ring. Such a store contains nothing else. */
+  readonly membership?: Membership
+  /** Changes to the groups of ordered objects. Such a store contains nothing else. */
+  readonly order?: readonly OrderChange[]
+}
+
+type Done = (durable: boolean) => void
+
+interface Pending {
+  readonly store: Store
+  readonly askedAt: Millis
+  readonly done: Done
+}
+
+interface Sync {
+  readonly stores: readonly Pending[]
+  cancel: () => void
+}
+
+const NOTHING: Copy = { record: { context: {}, siblings: [] }, local: null }
+
+export class Disk {
+  readonly #node: NodeId
+  #options: DiskOptions
+  readonly #agenda: Agenda
+  readonly #trace: Trace
+  readonly #prng: Prng
+  index = new KeyIndex()
+  timers = new TimerIndex()
+  order = new OrderMap()
+  /** Whether the disk was restored from a backup, or replaced by an empty one. */
+  isReplaced = false
+  /** When the node last recorded that it was up. */
+  uptime: Extract<Effect, { type: 'storage.remember' }>['uptime'] | undefined
+  membership: Membership | undefined
+  versions: StoredVersions | undefined
+  /** The highest epoch of any copy. */
+  epoch = 0
+  #copies = new Map<Key, Copy>()
+  #debts = new Map<string, Debt>()
+  #hints = new Map<NodeId, Set<Key>>()
+  #damaged = new Set<Key>()
+  /** For each hash, the keys whose copies have had that code. */
+  readonly #uses = new Map<string, Set<Key>>()
+  readonly #syncs = new Set<Sync>()
+  /** Stores for the next batch. */
+  #waiting: Pending[] = []
+  /** Stores that failed on a broken disk. They may still be there after the next start. */
+  readonly #unsure: Pending[] = []
+  #addMs: Millis = 0
+  #full = false
+  #broken = false
+
+  constructor(node: NodeId, options: DiskOptions, agenda: Agenda, trace: Trace, prng: Prng) {
+    this.#node = node
+    this.#options = options
+    this.#agenda = agenda
+    this.#trace = trace
+    this.#prng = prng
+  }
+
+  /** Calls `done` with true once the store is durable, or with false if nothing of it was written. */
+  store(store: Store, done: Done): void {
+    const pending = { store, askedAt: this.#agenda.now, done }
+    if (this.#options.commits === 'alone') return this.#sync([pending])
+    this.#waiting.push(pending)
+    if (this.#syncs.size === 0) this.#syncWaiting()
+  }
+
+  /** Calls `done` with the copy, or with the reason why it cannot be read. */
+  load(key: Key, done: (found: Copy | Unreadable) => void): void {
+    const fails = this.#prng.chance(this.#options.loadFails)
+    this.#agenda.after(draw(this.#options.loading, this.#prng), () => {
+      const damaged = this.#damaged.has(key)
+      if (fails || damaged) this.#trace.add(this.#node, { type: 'unloaded', key })
+      done(damaged ? 'CORRUPT_VALUE' : fails ? 'READ_FAILED' : this.copy(key))
+    })
+  }
+
+  /** The power fails. Returns how many stores are lost. */
+  crash(): number {
+    let lost = this.#waiting.length
+    for (const { stores, cancel } of this.#syncs) {
+      cancel()
+      const kept = this.#broken ? 0 : this.#prng.chance(0.3) ? stores.length : this.#torn(stores.length)
+      for (const pending of stores.slice(0, kept)) this.#apply(pending)
+      lost += stores.length - kept
+    }
+    this.#syncs.clear()
+    this.#waiting = []
+    if (this.#prng.chance(0.5)) for (const pending of this.#unsure) this.#apply(pending)
+    this.#unsure.length = 0
+    this.#broken = false
+    return lost
+  }
+
+  /** From now on, every store takes `addMs` longer. */
+  slow(addMs: Millis): void {
+    this.#addMs = addMs
+  }
+
+  /** While the disk is full, every store fails. */
+  fill(full: boolean): void {
+    this.#full = full
+  }
+
+  /** From now on, every store fails until the node has crashed. */
+  breakDown(): void {
+    this.#broken = true
+  }
+
+  get isBroken(): boolean {
+    return this.#broken
+  }
+
+  /** Damages the copy. It cannot be read until it is written again. */
+  corrupt(key: Key): void {
+    if (!this.#copies.has(key)) return
+    this.#damaged.add(key)
+    this.#trace.add(this.#node, { type: 'damaged', key })
+  }
+
+  /**
+   * Makes a backup. The returned function restores it, while the node is down. To the checkers, each copy that has changed since is damaged,
+   * and then stored as it was, which may be damaged as well.
+   */
+  backUp({ from = this, isNoticed = true }: { from?: Disk; isNoticed?: boolean } = {}): () => void {
+    const { index, timers, uptime, membership, versions, epoch } = from
+    const order = from.order.copy()
+    // As a real node does when it starts on a backup, a copy, or files that were overwritten.
+    if (isNoticed) order.apply(withoutMembers(order))
+    const saved = {
+      index: index.copy(),
+      timers: timers.copy(),
+      uptime,
+      membership,
+      versions,
+      epoch,
+      order,
+      isReplaced: isNoticed || this.isReplaced
+    }
+    const [copies, debts, damaged] = [new Map(from.#copies), new Map(from.#debts), new Set(from.#damaged)]
+    const hints = new Map([...from.#hints].map(([home, keys]) => [home, new Set(keys)]))
+    return () => {
+      const keys = new Set([...this.#copies.keys(), ...copies.keys()])
+      const changed = [...keys].filter((key) => copies.get(key) !== this.#copies.get(key))
+      Object.assign(this, saved)
+      this.#copies = copies
+      this.#debts = debts
+      this.#damaged = damaged
+      this.#hints = hints
+      const askedAt = this.#agenda.now
+      for (const key of changed) {
+        this.#trace.add(this.#node, { type: 'damaged', key })
+        const { record, local } = this.copy(key)
+        const former = copies.has(key) ? { record, local } : { forgotten: true as const }
+        this.#trace.add(this.#node, { type: 'stored', key, ...former, hints: [], unhints: [], askedAt })
+        if (damaged.has(key)) this.#trace.add(this.#node, { type: 'damaged', key })
+      }
+    }
+  }
+
+  /** Empties the disk, while the node is down. */
+  wipe(): void {
+    this.backUp({ from: new Disk(this.#node, this.#options, this.#agenda, this.#trace, this.#prng) })()
+  }
+
+  /** Ends all faults of the disk. Damaged copies stay damaged. */
+  heal(): void {
+    const { storing, loading } = this.#options
+    this.#options = {
+      ...this.#options,
+      storing: steady(storing),
+      loading: steady(loading),
+      storeFails: 0,
+      loadFails: 0
+    }
+    this.#addMs = 0
+    this.#full = false
+  }
+
+  copy(key: Key): Copy {
+    return this.#copies.get(key) ?? NOTHING
+  }
+
+  readonly sources: StoredSources = {
+    has: ({ hash }) => this.sources.read(hash) !== undefined,
+    read: (hash) => {
+      for (const key of this.#uses.get(hash) ?? []) {
+        const version = this.copy(key).record.siblings.find(({ code }) => code?.hash === hash)
+        if (version !== undefined && !this.#damaged.has(key)) return version.code?.source
+      }
+      return undefined
+    }
+  }
+
+  keys(): IterableIterator<Key> {
+    return this.#copies.keys()
+  }
+
+  /** What decides whether a node that has left starts again. */
+  get state(): { readonly membership: Membership | undefined; readonly keys: number } {
+    return { membership: this.membership, keys: this.#copies.size }
+  }
+
+  isDamaged(key: Key): boolean {
+    return this.#damaged.has(key)
+  }
+
+  /** Stores the overdrafts of objects' CPU budgets. This takes no time, because no node waits for it. */
+  owe(debts: readonly Debt[]): void {
+    if (this.#full || this.#broken) return
+    for (const debt of debts) {
+      const name = `${debt.kind} ${debt.name}`
+      if (debt.state === undefined) this.#debts.delete(name)
+      else this.#debts.set(name, debt)
+    }
+  }
+
+  debts(): readonly Debt[] {
+    return [...this.#debts.values()]
+  }
+
+  /** The hints: for each unreachable replica, the keys whose copies are kept for it. */
+  hints(): ReadonlyMap<NodeId, ReadonlySet<Key>> {
+    return this.#hints
+  }
+
+  #syncWaiting(): void {
+    if (this.#waiting.length > 0) this.#sync(this.#waiting.splice(0))
+  }
+
+  #sync(stores: readonly Pending[]): void {
+    const { storing, storeFails, commits } = this.#options
+    const fails = this.#prng.chance(storeFails)
+    const sync: Sync = { stores, cancel: () => {} }
+    this.#syncs.add(sync)
+    sync.cancel = this.#agenda.after(draw(storing, this.#prng) + this.#addMs, () => {
+      if (!this.#syncs.delete(sync)) return
+      const durable = !fails && !this.#full && !this.#broken
+      // A kernel reports a failed sync once, and does not say which of its stores reached the disk.
+      if (this.#broken && this.#unsure.length === 0) this.#unsure.push(...stores)
+      for (const pending of stores) {
+        if (durable) this.#apply(pending)
+        else this.#trace.add(this.#node, { type: 'unstored', key: pending.store.key })
+      }
+      for (const { done } of stores) done(durable)
+      if (commits !== 'alone' && this.#syncs.size === 0) this.#syncWaiting()
+    })
+  }
+
+  #torn(stores: number): number {
+    return this.#options.commits === 'torn' ? this.#prng.below(stores) : 0
+  }
+
+  #apply({ store, askedAt }: Pending): void {
+    const {
+      key,
+      record,
+      local,
+      hints,
+      unhints,
+      index,
+      unindex,
+      schedule,
+      unschedule,
+      forgotten,
+      epoch,
+      membership
+    } = store
+    if (store.order !== undefined) return this.order.apply(store.order)
+    if (membership !== undefined) {
+      this.membership = membership
+      return
+    }
+    const before = this.copy(key)
+    const mark = index ?? before.mark
+    if (forgotten === true) this.#copies.delete(key)
+    else
+      this.#copies.set(key, {
+        record: record ?? before.record,
+        local: local === undefined ? before.local : local,
+        ...(mark === undefined ? {} : { mark: { n: mark.n, epoch: mark.epoch } })
+      })
+    for (const { code } of record?.siblings ?? [])
+      if (code !== undefined && code.source.length >= (this.#options.sharedCode ?? Number.POSITIVE_INFINITY))
+        this.#uses.set(code.hash, (this.#uses.get(code.hash) ?? new Set<Key>()).add(key))
+    if (record !== undefined || forgotten === true) this.#damaged.delete(key)
+    if (unindex !== undefined) this.index.remove(key, unindex)
+    if (index !== undefined) this.index.put(key, index)
+    if (unschedule !== undefined) this.timers.remove({ due: unschedule, key })
+    if (schedule !== undefined) this.timers.put({ due: schedule, key })
+    // Stores may become durable in another order than they arrived in.
+    if (epoch !== undefined) this.epoch = Math.max(this.epoch, epoch)
+    for (const home of hints) {
+      const keys = this.#hints.get(home) ?? new Set()
+      this.#hints.set(home, keys.add(key))
+    }
+    for (const home of unhints) {
+      const keys = this.#hints.get(home)
+      keys?.delete(key)
+      if (keys?.size === 0) this.#hints.delete(home)
+    }
+    this.#trace.add(this.#node, {
+      type: 'stored',
+      key,
+      ...(record === undefined ? {} : { record }),
+      ...(local === undefined ? {} : { local }),
+      ...(forgotten === undefined ? {} : { forgotten }),
+      hints,
+      unhints,
+      askedAt
+    })
+  }
+}

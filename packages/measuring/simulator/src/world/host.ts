@@ -1,0 +1,373 @@
+// A simulated machine: one node with its disk and its clock.
+//
+// A crash loses the memory of the node, and the stores that its disk had not finished. The machine then starts again on the same disk.
+// While the node is stalled, as by swapping or garbage collection, its inputs wait.
+import {
+  type Actor,
+  actorOfStart,
+  type Coordinate,
+  compareBits64,
+  type Deadline,
+  type IndexEntry,
+  type Millis,
+  type NodeId,
+  OWN_FORMS
+} from '@halley/model'
+import {
+  type ClientInput,
+  type CreationFacts,
+  type Effect,
+  type Input,
+  InputQueue,
+  type Node,
+  type NodeInit,
+  type NodeOptions,
+  type PeerVersions,
+  type RingStart,
+  type Way
+} from '@halley/request-path'
+import type { Agenda } from './agenda.ts'
+import type { Clock } from './clock.ts'
+import type { Disk } from './disk.ts'
+import type { Load, Trace } from './trace.ts'
+import { VERIFIER } from './users.ts'
+
+/** The part of a node that the world uses. Tests put a faulty node here, to see whether the checkers notice. */
+export interface NodeLike {
+  step(input: Input, now: Millis, wall: Millis): Effect[]
+  deadline(): Deadline | undefined
+  readonly load: Load
+  /** The number of groups of ordered objects, if the node knows of their founding. */
+  readonly groups?: number | undefined
+  readonly counts?: Readonly<Record<string, number>>
+  readonly standing?: Pick<NonNullable<Node['standing']>, 'isEstablished' | 'role'> | undefined
+  readonly waysTaken?: ReadonlySet<Way>
+  readonly peers?: {
+    readonly coordinates: { readonly own: Coordinate | undefined }
+    readonly liveness: { isDown(node: NodeId): boolean }
+    readonly versions: PeerVersions
+  }
+}
+
+export type Build = (init: NodeInit) => NodeLike
+
+export interface HostInit {
+  readonly id: NodeId
+  /** The name of the database on the disk. */
+  readonly database: Actor
+  /** Draws the number at which the message ids of the next start begin. */
+  readonly boot: () => number
+  readonly options: NodeOptions
+  /** The machine's IP address. */
+  readonly address: string
+  /** In a ring: what the node tells the other members about itself. */
+  readonly profile: RingStart['profile']
+  /** In a ring: the nodes that it asks for the members. */
+  readonly seeds: readonly NodeId[]
+  /** Who is the first candidate for creating the groups of ordered objects. */
+  readonly creationFacts: () => CreationFacts
+  /** The other nodes that it knows in the overlay. */
+  readonly contacts: () => readonly NodeId[]
+  readonly build: Build
+  readonly agenda: Agenda
+  readonly trace: Trace
+  readonly clock: Clock
+  readonly disk: Disk
+  readonly perform: (host: Host, effect: Effect) => void
+}
+
+export class Host {
+  readonly id: NodeId
+  readonly disk: Disk
+  /** The node's incarnation, which counts its starts. An answer to an earlier incarnation is dropped. */
+  life = 0
+  /** Whether the machine died, and its disk with it. */
+  gone = false
+  /** Whether the node has left the ring and stopped. */
+  left = false
+  readonly #init: HostInit
+  #node: NodeLike | undefined
+  #earlierWays: readonly Way[] = []
+  #stalledUntil: Millis = 0
+  #inbox = new InputQueue()
+  /** The calls of this moment, which the node gets as one input. */
+  #calls: ClientInput[] = []
+  /** The node's deadline after its latest step. */
+  #deadline: Deadline | undefined
+  /** The world's time of the next wake-up. */
+  #wakesAt = Number.POSITIVE_INFINITY
+
+  constructor(init: HostInit) {
+    this.id = init.id
+    this.disk = init.disk
+    this.#init = init
+  }
+
+  get isUp(): boolean {
+    return this.#node !== undefined
+  }
+
+  get options(): NodeOptions {
+    return this.#init.options
+  }
+
+  get address(): string {
+    return this.#init.address
+  }
+
+  /** Undefined in a ring, and while the node is down. */
+  get role(): NonNullable<NodeLike['standing']>['role'] | undefined {
+    return this.#node?.standing?.role
+  }
+
+  get load(): Load | undefined {
+    return this.#node?.load
+  }
+
+  get groups(): number | undefined {
+    return this.#node?.groups
+  }
+
+  /** The latest form that all members read. A node that is down refuses requests for that reason, not for their forms. */
+  get readByAll(): number {
+    return this.#node?.peers?.versions.readByAll() ?? OWN_FORMS
+  }
+
+  /** Whether the node runs, and takes that peer to be up. */
+  reaches(peer: NodeId): boolean {
+    return this.#node?.peers?.liveness.isDown(peer) === false
+  }
+
+  /** Whether the node takes part without storing, by its operator's choice. */
+  get isVisitor(): boolean {
+    return this.#init.options.isVisitor === true
+  }
+
+  /** Whether the node tells newcomers to wait. */
+  get isEstablished(): boolean {
+    return this.#node?.standing?.isEstablished === true
+  }
+
+  get counts(): NodeLike['counts'] {
+    return this.#node?.counts
+  }
+
+  /** The ways (dht/request-path/src/request/plan.ts) that requests have taken at this node, in all its incarnations. */
+  get ways(): readonly Way[] {
+    return [...this.#earlierWays, ...(this.#node?.waysTaken ?? [])]
+  }
+
+  /** The node's network coordinates, once it has measured a round trip. */
+  get coordinates(): Coordinate | undefined {
+    return this.#node?.peers?.coordinates.own
+  }
+
+  /** What the wall clock shows. */
+  get reading(): Millis {
+    return this.#init.clock.wall(this.#init.agenda.now)
+  }
+
+  /** Starts the node with what the disk holds. */
+  start(): void {
+    const { id, database, boot, options, build, clock, trace } = this.#init
+    if (this.isUp || this.gone || this.left) return
+    this.life++
+    const drawn = boot()
+    const actor = actorOfStart(database, drawn)
+    this.#node = build({
+      self: id,
+      actor,
+      database,
+      boot: drawn,
+      secret: `${id} ${drawn}`,
+      epoch: this.disk.epoch,
+      uptime: this.disk.uptime,
+      versions: this.disk.versions,
+      options,
+      disk: this.disk.order,
+      sources: this.disk.sources,
+      electorate: () => ({ nodes: this.#init.contacts(), mayHaveForgotten: this.disk.isReplaced }),
+      verifier: VERIFIER
+    })
+    trace.add(id, { type: 'started', actor, clock: clock.options })
+    this.feedCreationFacts()
+    if (options.placement === 'ring') this.#enterRing()
+    for (const [home, keys] of this.disk.hints())
+      for (const key of keys) this.take({ type: 'storage.hinted', home, key })
+    this.take({ type: 'storage.owed', debts: this.disk.debts() })
+    this.take(this.disk.timers.page())
+    this.#readIndex(this.life)
+  }
+
+  feedCreationFacts(): void {
+    this.take({ type: 'order.creationFacts', ...this.#init.creationFacts() })
+  }
+
+  #enterRing(): void {
+    const { id, profile, seeds, trace } = this.#init
+    const { membership } = this.disk
+    if (membership !== undefined) trace.add(id, { type: 'members', members: membership.members })
+    const known = membership === undefined ? {} : { membership }
+    this.take({ type: 'membership.started', start: { profile, seeds, rejoin: false, ...known } })
+  }
+
+  /** The node has left the ring, and its process ends. */
+  leave(): void {
+    this.crash()
+    this.left = true
+    this.#init.trace.add(this.id, { type: 'left' })
+  }
+
+  /** Gives the node its index in pieces, each after the last entry of the one before. The node may write between two pieces. */
+  #readIndex(life: number, after?: IndexEntry): void {
+    const { agenda, disk } = this.#init
+    agenda.after(INDEX_MS, () => {
+      if (life !== this.life) return
+      const rest = disk.index.entries().filter((entry) => after === undefined || isBehind(entry, after))
+      const entries = rest.slice(0, INDEX_PIECE)
+      const last = rest.length <= INDEX_PIECE
+      this.take({ type: 'storage.indexed', entries, last })
+      if (!last) this.#readIndex(life, entries.at(-1))
+    })
+  }
+
+  /** Ends the node as `kill -9` does. With `forGood`, the disk is lost as well. */
+  crash(forGood = false): void {
+    const { id, trace } = this.#init
+    this.#earlierWays = this.ways
+    // A real node stores them within half a second of each change.
+    this.disk.versions = this.#node?.peers?.versions.stored ?? this.disk.versions
+    this.#node = undefined
+    this.#deadline = undefined
+    this.#inbox = new InputQueue()
+    this.#calls = []
+    this.#stalledUntil = 0
+    this.#wakesAt = Number.POSITIVE_INFINITY
+    trace.add(id, { type: 'crashed', lostStores: this.disk.crash() })
+    if (!forGood) return
+    this.gone = true
+    trace.add(id, { type: 'gone' })
+  }
+
+  /** Stalls the node. Its inputs wait until the stall is over. */
+  stall(ms: Millis): void {
+    const { id, agenda, trace } = this.#init
+    if (!this.isUp || ms <= 0) return
+    trace.add(id, { type: 'paused', ms })
+    this.#stalledUntil = Math.max(this.#stalledUntil, agenda.now + ms)
+    const { life } = this
+    agenda.after(ms, () => {
+      if (life === this.life && this.isUp) this.#resume()
+    })
+  }
+
+  /** Suspends the machine: the node is stalled, and its monotonic clock stops. */
+  suspend(ms: Millis): void {
+    if (!this.isUp) return
+    this.#init.clock.suspend(this.#init.agenda.now, ms)
+    this.stall(ms)
+  }
+
+  /** Sets the wall clock. The node notices it a little later, as on a real machine. */
+  stepClock(byMs: Millis): void {
+    const { id, agenda, clock, trace } = this.#init
+    clock.step(byMs)
+    trace.add(id, { type: 'clock', byMs, clock: clock.options })
+    const { life } = this
+    agenda.after(CLOCK_LOOK_MS, () => this.answer(life, { type: 'time.reached' }))
+  }
+
+  /** Ends a stall at once. */
+  wake(): void {
+    this.#stalledUntil = 0
+    if (this.isUp) this.#resume()
+  }
+
+  /** Gives the node an input. */
+  take(input: Input): void {
+    if (!this.isUp) return
+    if (input.type === 'client.request' && input.request.op === 'call') {
+      if (this.#calls.push(input) === 1) this.#init.agenda.after(0, () => this.#passCalls())
+      return
+    }
+    if (input.type === 'client.request' || input.type === 'client.gone') this.#passCalls()
+    if (this.isStalled) this.#inbox.add(input)
+    else if (this.isUp) this.#step(input)
+  }
+
+  #passCalls(): void {
+    if (this.#calls.length > 0) this.take({ type: 'batch', inputs: this.#calls.splice(0) })
+  }
+
+  /** Gives the node the answer to an effect, unless it has crashed since. */
+  answer(life: number, input: Input): void {
+    if (life === this.life) this.take(input)
+  }
+
+  get isStalled(): boolean {
+    return this.#init.agenda.now < this.#stalledUntil
+  }
+
+  #resume(): void {
+    if (this.isStalled) return
+    this.#inbox.add({ type: 'time.resumed' })
+    for (let input = this.#inbox.take(); input !== undefined; input = this.#inbox.take()) this.#step(input)
+    this.#wake()
+  }
+
+  #step(input: Input): void {
+    const { id, agenda, clock, trace, perform } = this.#init
+    if (this.#node === undefined) return
+    let effects: Effect[]
+    try {
+      effects = this.#node.step(input, clock.steady(agenda.now), clock.wall(agenda.now))
+    } catch (error) {
+      trace.add(id, { type: 'threw', error: `${input.type}: ${(error as Error).stack ?? String(error)}` })
+      this.crash()
+      return
+    }
+    for (const effect of effects) perform(this, effect)
+    this.#deadline = this.#node?.deadline()
+    this.#arrangeWaking()
+  }
+
+  // There is one wake-up at a time. If it comes too early, it arranges the next one.
+  #arrangeWaking(): void {
+    const deadline = this.#deadline
+    if (deadline === undefined) return
+    const { agenda, clock } = this.#init
+    const at = Math.max(agenda.now, clock.worldTimeOf(deadline.at))
+    if (at >= this.#wakesAt) return
+    this.#wakesAt = at
+    const { life } = this
+    agenda.after(at - agenda.now, () => {
+      if (life !== this.life || this.#wakesAt !== at) return
+      this.#wakesAt = Number.POSITIVE_INFINITY
+      if (!this.isStalled) this.#wake()
+    })
+  }
+
+  #wake(): void {
+    const { id, agenda, clock, trace } = this.#init
+    const now = clock.steady(agenda.now)
+    const deadline = this.#deadline
+    if (deadline === undefined) return
+    if (deadline.at > now) return this.#arrangeWaking()
+    this.#step({ type: 'time.reached' })
+    const next = this.#deadline?.at
+    trace.add(id, { type: 'ticked', now, deadline: deadline.at, ...(next === undefined ? {} : { next }) })
+    // A faulty node may name the same deadline again. Virtual time would then never advance, so the node is stalled.
+    if (next !== undefined && next <= now) this.stall(1_000)
+  }
+}
+
+/** How often a node checks whether its wall clock was set. */
+const CLOCK_LOOK_MS = 5_000
+
+/** Entries in one piece of the index, and how long it takes to read them. They are few, so that writes happen between two pieces. */
+const INDEX_PIECE = 3
+const INDEX_MS = 5
+
+function isBehind(a: IndexEntry, b: IndexEntry): boolean {
+  return a.n !== b.n ? a.n > b.n : compareBits64(a.position, b.position) > 0
+}

@@ -1,0 +1,80 @@
+// Runs the vote on the quorum for each simulated node, as packages/dht/network/src/cluster/gate.ts does for a real one.
+import { type NodeId, type QuorumSettings, QuorumVote, quorumSettingsOf, quorumsDiffer } from '@halley/model'
+import type { Host } from '../host.ts'
+import type { Overlay } from './overlay.ts'
+
+interface Voter {
+  readonly host: Host
+  readonly quorum: QuorumSettings
+  readonly vote: QuorumVote
+  /** The nodes that it dialled at its start. */
+  readonly trusted: ReadonlySet<NodeId>
+  readonly connected: Set<NodeId>
+  /** What its node was last told. */
+  outvotedBy?: QuorumSettings | undefined
+}
+
+export class Votes {
+  readonly #overlay: Overlay
+  readonly #voters = new Map<NodeId, Voter>()
+  readonly #quorums = new Set<string>()
+
+  constructor(overlay: Overlay) {
+    this.#overlay = overlay
+  }
+
+  /** Whether nodes have had different quorums. Until then, nothing has to be counted. */
+  get isContested(): boolean {
+    return this.#quorums.size > 1
+  }
+
+  started(host: Host, contacts: readonly NodeId[]): void {
+    const { id, options } = host
+    const quorum = quorumSettingsOf(options)
+    const vote = new QuorumVote(id, quorum, options.guardsCopies === true && options.placement === 'xor')
+    this.#quorums.add(quorum.join())
+    this.#voters.set(id, { host, quorum, vote, trusted: new Set(contacts), connected: new Set() })
+  }
+
+  /** A newcomer has met its first node. Returns whether it has another quorum than the network. */
+  joined(node: NodeId, first: NodeId): boolean {
+    if (!this.isContested) return false
+    const [voter, { agreed }] = [this.#voter(node), this.#count(first)]
+    voter.vote.joined(agreed)
+    this.#count(node)
+    return quorumsDiffer(voter.quorum, agreed)
+  }
+
+  /** A connection of `node` has begun or ended, or its peer has declared a role. */
+  changed(node: NodeId, peer: NodeId, isConnected: boolean): void {
+    const { connected } = this.#voter(node)
+    if (isConnected && peer !== node) connected.add(peer)
+    else connected.delete(peer)
+    if (this.isContested) this.#count(node)
+  }
+
+  #count(node: NodeId): QuorumVote {
+    const voter = this.#voter(node)
+    const { host, vote, trusted, connected } = voter
+    const homes = [...connected].filter((peer) => !this.#overlay.isVisitor(peer))
+    const votes = homes.map((peer) => ({
+      node: peer,
+      quorum: this.#voter(peer).vote.abstains ? undefined : this.#voter(peer).quorum,
+      isTrusted: host.options.isPrivate === true || trusted.has(peer)
+    }))
+    vote.count(votes, !this.#overlay.isVisitor(node))
+    const { outvotedBy } = vote
+    if (outvotedBy?.join() === voter.outvotedBy?.join()) return vote
+    voter.outvotedBy = outvotedBy
+    host.take({
+      type: 'cluster.misfit',
+      reason: outvotedBy && `the usual quorum is ${outvotedBy}`,
+      outvotedBy
+    })
+    return vote
+  }
+
+  #voter(node: NodeId): Voter {
+    return this.#voters.get(node) as Voter
+  }
+}

@@ -1,0 +1,255 @@
+// The simulator's stand-in for the sandbox. The code of an object is JSON that names one of the programs in programs.ts.
+//
+// The simulator tests what a node does around a handler, not the JavaScript engine. So a program runs in no time, and the world then waits
+// as long as a handler would take. packages/measuring/testing puts the real sandbox in its place.
+import {
+  ChangedAttachments,
+  decodeValue,
+  type EncodedValue,
+  encodeValue,
+  NO_USAGE,
+  type NodeId,
+  type Prng,
+  RowTransaction,
+  type Value
+} from '@halley/model'
+import type { Effect } from '@halley/request-path'
+import { ORDERED_PROGRAMS } from '../ordered/programs.ts'
+import type { Agenda } from './agenda.ts'
+import type { Host } from './host.ts'
+import { draw, type Latency } from './latency.ts'
+import {
+  type CallResult,
+  type HandlerCall,
+  type Invocation,
+  type LaterInvocation,
+  type LaterOutcome,
+  type Outcome,
+  PROGRAMS,
+  type Properties,
+  programOf,
+  type Resumption
+} from './programs.ts'
+import type { Trace } from './trace.ts'
+
+/**
+ * Runs a handler for a node, or resumes one that waited for an answer. It passes the outcome to `yielded`, with those of as many invocations
+ * `behind` it as it chooses to run in the same job.
+ */
+export type Handle = (
+  node: NodeId,
+  asked: Invocation | Resumption,
+  yielded: (outcome: Outcome, behind?: readonly LaterOutcome[]) => void,
+  behind?: readonly LaterInvocation[]
+) => void
+
+/** Called with each handler outcome that a node rejects. */
+export type OnRejected = (node: NodeId, rejected: Effect & { type: 'sandbox.rejected' }) => void
+
+export interface SandboxInit {
+  readonly handle: Handle
+  readonly rejecting: OnRejected
+  /** How long a handler runs. */
+  readonly handling: Latency
+  readonly agenda: Agenda
+  readonly trace: Trace
+  readonly prng: Prng
+}
+
+/** Executes the sandbox effects of all nodes, and writes them into the trace. */
+export class Sandbox {
+  readonly #init: SandboxInit
+
+  constructor(init: SandboxInit) {
+    this.#init = init
+  }
+
+  invoke(host: Host, { turn, invocation, behind }: Effect & { type: 'sandbox.invoke' }): void {
+    const { trace, prng } = this.#init
+    const { key, event, timer } = invocation
+    const tick = timer === undefined ? {} : { tick: timer }
+    trace.add(host.id, { type: 'invoking', turn, key, event, ...tick })
+    // A real job may end after any invocation, when it has done enough work.
+    this.#run(
+      host,
+      turn,
+      invocation,
+      behind && prng.chance(0.3) ? behind.slice(0, prng.below(behind.length)) : behind
+    )
+  }
+
+  /** A handler that ran in a batch counts from now on. */
+  taken({ id }: Host, { turn, invocation, outcome }: Effect & { type: 'sandbox.taken' }): void {
+    const { key, event, source } = invocation
+    const { trace } = this.#init
+    outcome.writeLog?.()
+    trace.add(id, { type: 'invoking', turn, key, event, isBatched: true })
+    trace.add(id, {
+      type: 'invoked',
+      turn,
+      key,
+      event,
+      program: programOf(source),
+      outcome: wordFor(outcome),
+      usage: outcome.usage
+    })
+  }
+
+  /** The answer has come that the handler waited for. */
+  resume(host: Host, { turn, resumption }: Effect & { type: 'sandbox.resume' }): void {
+    this.#run(host, turn, resumption)
+  }
+
+  /** The node gives up a handler that waits. */
+  drop({ id }: Host, { turn, key }: Effect & { type: 'sandbox.drop' }): void {
+    this.#init.trace.add(id, { type: 'given up', turn, key })
+  }
+
+  rejected({ id }: Host, effect: Effect & { type: 'sandbox.rejected' }): void {
+    this.#init.rejecting(id, effect)
+  }
+
+  #run(host: Host, turn: number, asked: Invocation | Resumption, later?: readonly LaterInvocation[]): void {
+    const { life, id } = host
+    const { handle, handling, agenda, trace, prng } = this.#init
+    const { key, event, source } = 'chain' in asked ? asked.invocation : asked
+    const yielded: Parameters<Handle>[2] = (outcome, behind) => {
+      agenda.after(draw(handling, prng), () => {
+        if (life !== host.life || !host.isUp) return
+        const program = programOf(source)
+        const used = 'chain' in outcome ? {} : { usage: outcome.usage }
+        trace.add(id, { type: 'invoked', turn, key, event, program, outcome: wordFor(outcome), ...used })
+        host.take({ type: 'sandbox.finished', turn, outcome, ...(behind && { behind }) })
+      })
+    }
+    handle(id, asked, yielded, later)
+  }
+}
+
+/** In the trace, the outcome of a handler that has not ended: it waits for an answer from the network. */
+export const WAITS = 'waits'
+
+function wordFor(outcome: Outcome): string {
+  if (!outcome.ok) return outcome.failure.code
+  return 'chain' in outcome ? WAITS : outcome.decision
+}
+
+// ── running a program ──
+
+/** The handler that each event calls. */
+const HANDLERS = {
+  put: 'onPut',
+  update: 'onUpdate',
+  get: 'onGet',
+  delete: 'onDelete',
+  merge: 'onMerge',
+  timer: 'onTimer',
+  select: 'selectReplicas',
+  upgrade: 'onUpgrade',
+  message: 'onMessage',
+  answer: 'onAnswer',
+  load: ''
+} as const
+
+/** Events after which the object stays as it was, unless the handler says otherwise. */
+const KEEPING: ReadonlySet<string> = new Set(['get', 'timer', 'select', 'message', 'answer'])
+
+/** The stand-in. It yields at once. */
+export const handleAtOnce: Handle = (_, asked, yielded, behind) => {
+  const outcome = 'chain' in asked ? resumeProgram(asked) : runProgram(asked, [])
+  if ('chain' in asked || 'chain' in outcome || behind === undefined) yielded(outcome)
+  else yielded(outcome, runBehind(asked, outcome, behind))
+}
+
+/** Runs each later invocation of a batch on what the successful ones before it have left, as the real sandbox does. */
+function runBehind(
+  first: Invocation,
+  ofFirst: LaterOutcome,
+  behind: readonly LaterInvocation[]
+): LaterOutcome[] {
+  const outcomes = [ofFirst]
+  const attachments = first.attachments && new ChangedAttachments(first.attachments)
+  let object = attachments === undefined ? first : { ...first, attachments }
+  for (const later of behind) {
+    const last = outcomes.at(-1) as LaterOutcome
+    if (last.ok) {
+      if (last.deleteSelf) break
+      object = { ...object, state: last.state, local: last.local }
+      for (const [name, value] of last.attached ?? []) attachments?.set(name, value)
+    }
+    const outcome = runProgram({ ...object, ...later }, [])
+    if ('chain' in outcome) break
+    outcomes.push(outcome)
+  }
+  return outcomes.slice(1)
+}
+
+// A program that waited runs again from its beginning, with all answers so far. The id of the chain holds the earlier answers.
+function resumeProgram({ chain, results, invocation }: Resumption): Outcome {
+  const before = decodeValue(Buffer.from(chain, 'base64')) as unknown as CallResult[]
+  return runProgram(invocation, [...before, ...results])
+}
+
+function runProgram(invocation: Invocation, results: readonly CallResult[]): Outcome {
+  const program = programOf(invocation.source)
+  const handlers = PROGRAMS[program] ?? ORDERED_PROGRAMS[program]
+  if (handlers === undefined) return failed('CODE_INVALID', 'the source names no program')
+  const state = propertiesOf(invocation.state)
+  const local = propertiesOf(invocation.local)
+  const handler = handlers[HANDLERS[invocation.event]]
+  const rows = invocation.attachments && new RowTransaction(invocation.attachments)
+  const result =
+    handler?.({
+      key: invocation.key,
+      caller: invocation.caller,
+      payload: invocation.payload && decodeValue(invocation.payload),
+      results,
+      state,
+      local,
+      rows,
+      incoming: propertiesOf(invocation.incoming),
+      siblings: (invocation.siblings ?? []).map((version) => propertiesOf(version.state)),
+      seed: invocation.seed,
+      timer: invocation.timer,
+      neighbors: invocation.neighbors ?? []
+    }) ?? {}
+  if (result.asks !== undefined) return waits(result.asks, results, result.signed ?? false)
+  if (result.fails !== undefined) return failed(result.fails, 'the handler failed, as it always does')
+  return {
+    ok: true,
+    decision: result.decision ?? (KEEPING.has(invocation.event) ? 'keep' : 'accept'),
+    state: encodeValue(result.state ?? state),
+    stateChanged: result.state !== undefined,
+    local: encodeValue(result.local ?? local),
+    localChanged: result.local !== undefined,
+    ...(result.reply === undefined ? {} : { reply: encodeValue(result.reply) }),
+    deleteSelf: result.deleteSelf ?? false,
+    ...(result.replies === undefined ? {} : { replies: result.replies }),
+    ...(result.timers === undefined ? {} : { timers: result.timers }),
+    attached: rows?.changes,
+    ...(result.sends === undefined ? {} : { sends: result.sends }),
+    handlers: Object.keys(handlers),
+    usage: { instructions: 20, steps: 5, memory: 1_000 }
+  }
+}
+
+function waits(asks: Omit<HandlerCall, 'id'>, results: readonly CallResult[], privileged: boolean): Outcome {
+  const chain = Buffer.from(encodeValue(results)).toString('base64')
+  const calls = [{ id: results.length + 1, ...asks }]
+  return { ok: true, chain, calls, privileged, usage: NO_USAGE }
+}
+
+function failed(code: string, message: string): Outcome {
+  return { ok: false, failure: { code, message }, usage: NO_USAGE }
+}
+
+function propertiesOf(encoded: EncodedValue | undefined): Properties {
+  const value = encoded === undefined ? {} : decodeValue(encoded)
+  return isProperties(value) ? value : { value }
+}
+
+function isProperties(value: Value): value is Properties {
+  return (
+    typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof Uint8Array)
+  )
+}

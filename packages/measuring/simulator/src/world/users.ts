@@ -1,0 +1,49 @@
+// Simulated users. Their proofs have the real format (packages/dht/request-path/src/request/proofs.ts), but a hash stands in for the signature: the
+// simulator tests what the cores do with a proof, not the cryptography.
+import { type ClientRequest, type Millis, type SignedEntry, sha256, signedText } from '@halley/model'
+import { signedPart, type Verdict, type Verifier } from '@halley/request-path'
+
+const CLUSTER = 'simulated'
+
+export const VERIFIER: Verifier = {
+  isSigned: (user, text, signature) => signature.slice(0, 64) === sha256(`${user} ${text}`),
+  isOwnCluster: (name) => name === CLUSTER
+}
+
+export interface Signing {
+  readonly user: string
+  /** Whose key signs. A forger signs in the name of another user. */
+  readonly signer: string
+  readonly id: string
+  readonly at: Millis
+  readonly ttlMs: Millis | 'keep' | undefined
+}
+
+export function sign(request: ClientRequest, { user, signer, id, at, ttlMs }: Signing): string {
+  const terms = request.op === 'put' ? { ...request.quorum, ttl: ttlMs } : {}
+  const req = sha256(signedPart(request))
+  const claims = { sub: user, iat: Math.floor(at / 1_000), jti: id, aud: CLUSTER, req, ...terms }
+  const text = [{ alg: 'EdDSA' }, claims]
+    .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
+    .join('.')
+  return `${text}.${sha256(`${signer} ${text}`)}`
+}
+
+/** A name in the form of a public key. */
+export function publicKeyOf(name: string): string {
+  return name.padEnd(43, 'A')
+}
+
+/** Signs an entry of an owned key. The hash is padded to the length of a signature. */
+export function signEntry(
+  key: string,
+  entry: Omit<SignedEntry, 'signature'>,
+  signer = entry.author
+): SignedEntry {
+  return { ...entry, signature: sha256(`${signer} ${signedText(key, entry)}`).padEnd(86, 'A') }
+}
+
+/** The source of a simulated validator is a word, and it refuses the entries that contain it. */
+export function verdictOf(validator: string, { kind, body }: SignedEntry): Verdict {
+  return kind !== 'rules' && body.includes(validator) ? { refusal: `no ${validator}` } : {}
+}

@@ -1,0 +1,644 @@
+// The simulated world: machines, the network between them, the overlay, and a stand-in for the sandbox.
+//
+// A node's logic is a state machine that returns effects, such as "send this" or "store that". The world does for the nodes what
+// packages/interfaces/library/src/driver/driver.ts does on a real machine: it executes their effects, and returns the outcomes as inputs. Time is
+// virtual, and all randomness comes from one seed. The world does not judge: it writes a trace, which the checkers read.
+import {
+  type ClientRequest,
+  type ClientResponse,
+  createPrng,
+  decodeMessage,
+  encodeMessage,
+  FORMS,
+  type GetRequest,
+  type IndexMark,
+  type Key,
+  type Membership,
+  type Message,
+  type Millis,
+  type NodeId,
+  type Prng,
+  sha256
+} from '@halley/model'
+import {
+  type CreationFacts,
+  type Effect,
+  type Input,
+  membersOn,
+  NODE_DEFAULTS,
+  Node,
+  type NodeOptions,
+  type ResponseEvent,
+  type RingStart,
+  ringStatusOf,
+  type WatchCursor
+} from '@halley/request-path'
+import { Agenda } from './agenda.ts'
+import { withCaches } from './caches.ts'
+import { Clock, type ClockOptions } from './clock.ts'
+import { type Copy, Disk, type DiskOptions, type Unreadable } from './disk.ts'
+import { type Build, Host } from './host.ts'
+import type { Latency } from './latency.ts'
+import { Links, type LinksOptions } from './network/links.ts'
+import { Neighbours } from './network/neighbours.ts'
+import { Overlay, type OverlayOptions } from './network/overlay.ts'
+import { Presence, type PresenceOptions } from './network/presence.ts'
+import { Roles } from './network/roles.ts'
+import { Votes } from './network/votes.ts'
+import { NOTHING_OUTSIDE } from './outside.ts'
+import { type Handle, handleAtOnce, type OnRejected, Sandbox } from './sandbox.ts'
+import { MALFORMED, Trace } from './trace.ts'
+import { verdictOf } from './users.ts'
+
+export interface WorldOptions {
+  /** All nodes of a ring have the weight 1, and no zone. By default both are drawn. */
+  readonly areAlike?: boolean
+  readonly node: NodeOptions
+  readonly links: LinksOptions
+  readonly disk: DiskOptions
+  readonly overlay: OverlayOptions
+  readonly presence: PresenceOptions
+  /** How long a handler runs. */
+  readonly handling: Latency
+  /** Whether messages are encoded and decoded on their way, as on a real network. This tests the codec, and costs time. */
+  readonly bytes: boolean
+}
+
+/** Options of simulated nodes: those of real ones, but without probation, which would outlast most runs, and without measuring round trips, which makes worlds smaller and faster. */
+export const SIMULATED_DEFAULTS: NodeOptions = {
+  ...NODE_DEFAULTS,
+  probationMs: 0,
+  coordinatesEveryMs: 365 * 24 * 3_600_000
+}
+
+/** How one machine differs from the others. */
+export interface Machine {
+  readonly options?: Partial<NodeOptions>
+  /** Its IP address. By default, no two nodes have the same. */
+  readonly address?: string
+  /** Milliseconds that its link adds to each message. */
+  readonly delayMs?: Millis
+}
+
+/** The callbacks that run handlers, and that learn which outcomes a node rejects. */
+export interface Handlers {
+  readonly handle?: Handle | undefined
+  readonly rejecting?: OnRejected | undefined
+}
+
+/** What a client may add to its request: who it is, if not the node itself, and how long it waits for a later reply. */
+export type RequestOptions = Partial<Pick<Input & { type: 'client.request' }, 'caller' | 'waitMs'>>
+
+/** A client that waits for the answer to one request. */
+export interface Caller {
+  answered(response: ClientResponse): void
+  /** The wait for a later reply begins. */
+  waits?(): void
+  /** The node crashed before it answered. */
+  broken(): void
+}
+
+/** A client that waits for the next state of an object. */
+export interface Watcher {
+  shown(seen: WatchCursor): void
+  /** The node crashed before there was a new state. */
+  broken(): void
+}
+
+/** An operator's question about ordered objects, without its id. */
+export type OperatorQuery =
+  | { readonly type: 'order.survey' | 'order.recover' }
+  | Omit<Input & { type: 'order.ask' }, 'id'>
+
+export type Report = Extract<Effect, { type: 'operator.surveyed' | 'operator.answered' }>
+
+/** An operator who waits for the answer to one question. */
+export interface Operator {
+  told(report: Report): void
+  /** The node crashed before it answered. */
+  broken(): void
+}
+
+/** How long the validator of an owned key runs. */
+const VALIDATING_MS = 2
+
+/** The ids of watchers start here, apart from those of requests. */
+const FIRST_WATCHER = 1_000_000_000
+
+export class World {
+  readonly agenda = new Agenda()
+  readonly trace = new Trace(() => this.agenda.now)
+  readonly links: Links
+  readonly overlay: Overlay
+  readonly presence: Presence
+  readonly hosts = new Map<NodeId, Host>()
+  outside = NOTHING_OUTSIDE
+  readonly #options: WorldOptions
+  readonly #prng: Prng
+  readonly #build: Build
+  readonly #sandbox: Sandbox
+  readonly #calls = new Calls<Caller>(1)
+  readonly #watchers = new Calls<Watcher>(FIRST_WATCHER)
+  /** The requests of workflows that are in flight, by node, life and id. */
+  readonly #connections = new Map<string, AbortController>()
+  readonly #operators = new Calls<Operator>(1)
+  readonly #neighbours: Neighbours
+  readonly #roles: Roles
+  readonly #votes: Votes
+  /** Nodes that have joined later, and have not heard about groups from any node of the cluster yet. Real ones would lack its id. */
+  readonly #strangers = new Set<NodeId>()
+
+  constructor(
+    seed: string,
+    options: WorldOptions,
+    build: Build = (init) => new Node(init),
+    { handle = withCaches(handleAtOnce), rejecting = () => {} }: Handlers = {}
+  ) {
+    this.#options = options
+    this.#build = (init) => build({ indexes: () => this.outside.indexes?.(init.self), ...init })
+    const prng = createPrng(`${seed}/world`)
+    this.#prng = prng
+    const { agenda, trace } = this
+    this.#sandbox = new Sandbox({ handle, rejecting, handling: options.handling, agenda, trace, prng })
+    this.overlay = new Overlay(options.overlay)
+    this.#neighbours = new Neighbours(this.overlay, agenda, this.hosts)
+    this.links = new Links(
+      options.links,
+      this.hosts,
+      agenda,
+      trace,
+      prng.fork('links'),
+      (from, to, message) => this.#arrive(from, to, message)
+    )
+    this.#votes = new Votes(this.overlay)
+    this.presence = new Presence(
+      options.presence,
+      this.hosts,
+      this.links,
+      this.overlay,
+      this.#votes,
+      agenda,
+      trace,
+      prng.fork('presence')
+    )
+    const { hosts, overlay, presence } = this
+    const roundTrip = (from: NodeId, to: NodeId) => this.#roundTrip(from, to)
+    this.#roles = new Roles({
+      hosts,
+      overlay,
+      presence,
+      neighbours: this.#neighbours,
+      votes: this.#votes,
+      agenda,
+      roundTrip
+    })
+  }
+
+  /**
+   * Adds a machine with an empty disk, and starts it.
+   * @param contacts the nodes that it knows
+   * @param behindNat whether the machine is behind NAT, so that nobody can dial it (network/nat.ts)
+   */
+  add(
+    id: NodeId,
+    contacts: readonly NodeId[],
+    clock: ClockOptions,
+    behindNat = false,
+    { options, address = addressOf(this.hosts.size), delayMs }: Machine = {}
+  ): void {
+    const { agenda, trace } = this
+    const { node, disk } = this.#options
+    const boots = this.#prng.fork(`boots of ${id}`)
+    const host = new Host({
+      id,
+      database: sha256(`actor of ${id}`).slice(0, 16),
+      // Far apart, and yet short enough to be read in a trace.
+      boot: () => 10_000 * boots.below(100_000),
+      options: options === undefined ? node : { ...node, ...options },
+      address,
+      profile: this.#options.areAlike
+        ? { weight: 1, addresses: [] }
+        : profileOf(this.#prng.fork(`profile of ${id}`)),
+      seeds: contacts,
+      creationFacts: () => this.#creationFactsAt(id),
+      contacts: () => this.overlay.contacts(id),
+      build: this.#build,
+      agenda,
+      trace,
+      clock: new Clock(clock),
+      disk: new Disk(id, disk, agenda, trace, this.#prng.fork(`disk ${id}`)),
+      perform: (performer, effect) => this.#perform(performer, effect)
+    })
+    this.hosts.set(id, host)
+    if (agenda.now > 0 && this.hosts.size > 1) this.#strangers.add(id)
+    // The first node is not alone any more.
+    if (this.hosts.size === 2) this.hosts.values().next().value?.feedCreationFacts()
+    if (behindNat) this.links.nat.hide(id)
+    if (delayMs !== undefined) this.links.delay(id, delayMs)
+    for (const contact of contacts) this.overlay.meet(id, contact)
+    this.start(id, contacts)
+  }
+
+  /** @param contacts the nodes that it dials first */
+  start(id: NodeId, contacts = this.overlay.contacts(id)): void {
+    const host = this.host(id)
+    if (host.isUp || host.gone || host.left) return
+    // As on a real machine, a node does not start if it has left the ring and holds no copies and no member of a group.
+    const { membership, keys } = host.disk.state
+    if (ringStatusOf(membership, id) === 'left' && keys + membersOn(host.disk.order) === 0)
+      return host.leave()
+    this.links.nat.ended(id)
+    host.start()
+    this.#votes.started(host, contacts)
+    const { guardsCopies, probationMs } = this.#options.node
+    if (host.isVisitor || (guardsCopies && (probationMs > 0 || this.#votes.isContested)))
+      this.#roles.started(host, contacts)
+    this.overlay.join(id, this.agenda.now, (from, to) => this.#roundTrip(from, to))
+    this.presence.started(id)
+    if (this.#options.node.placement === 'xor') this.#neighbours.watch(host)
+  }
+
+  crash(id: NodeId, forGood = false): void {
+    const host = this.host(id)
+    if (!host.isUp) return
+    host.crash(forGood)
+    this.links.nat.ended(id)
+    this.presence.ended(id)
+    this.#broken(id)
+  }
+
+  /** Ends the node after it has closed its connections, so that its peers need no timeout to notice. */
+  close(id: NodeId, forGood: boolean): void {
+    const peers = this.presence.peersOf(id).map((peer) => [peer, this.#roundTrip(id, peer)] as const)
+    this.crash(id, forGood)
+    for (const [peer, took] of peers)
+      if (took !== undefined) this.agenda.after(took / 2, () => this.presence.broke(id, peer))
+  }
+
+  /**
+   * The node hands over what it holds, closes its connections, and never returns.
+   * @param forGood its operator has asked for that
+   */
+  depart(id: NodeId, forGood = false): void {
+    this.host(id).take({ type: 'placement.leave', forGood })
+  }
+
+  /** An operator asks the node `asked` to remove `member` from the ring. Nothing happens if `asked` is down. */
+  leave(asked: NodeId, member: NodeId): void {
+    this.hosts.get(asked)?.take({ type: 'membership.leave', id: 0, member })
+  }
+
+  cut(from: NodeId, to: NodeId): void {
+    this.links.cut(from, to)
+    this.presence.cut(from, to)
+  }
+
+  heal(from: NodeId, to: NodeId): void {
+    this.links.heal(from, to)
+    if (!this.links.isCut(to, from)) this.presence.connect(from, to)
+  }
+
+  /**
+   * A client waits at a node for a state of an object that it has not seen. Returns the client's number there, or undefined if the node is
+   * down.
+   */
+  watch(
+    node: NodeId,
+    request: GetRequest,
+    seen: WatchCursor | undefined,
+    watcher: Watcher,
+    caller: RequestOptions['caller'] = { id: node }
+  ): number | undefined {
+    const host = this.hosts.get(node)
+    if (host?.isUp !== true) return undefined
+    const id = this.#watchers.open(node, watcher)
+    host.take({ type: 'client.watch', id, request, caller, seen })
+    return id
+  }
+
+  /** The client stops waiting. */
+  unwatch(node: NodeId, id: number): void {
+    if (this.#watchers.take(node, id) !== undefined) this.host(node).take({ type: 'client.gone', id })
+  }
+
+  /** A client sends a request to a node. Returns false if the node is down. */
+  ask(
+    node: NodeId,
+    client: string,
+    request: ClientRequest,
+    caller: Caller,
+    requestOptions: RequestOptions = {}
+  ): boolean {
+    const host = this.hosts.get(node)
+    if (host?.isUp !== true) return false
+    const id = this.#calls.open(node, caller)
+    const { attempt, proof } = requestOptions.caller ?? {}
+    const extras = { ...(attempt && { id: attempt.id }), ...(proof && { proof }) }
+    this.trace.add(node, { type: 'asked', call: id, client, request, ...extras })
+    // To a coordinator, the client's node is the caller.
+    host.take({ type: 'client.request', id, request, caller: { id: node }, ...requestOptions })
+    return true
+  }
+
+  /** An operator asks a node about ordered objects. */
+  question(node: NodeId, question: OperatorQuery, operator: Operator): void {
+    const host = this.host(node)
+    if (host.isUp) host.take({ ...question, id: this.#operators.open(node, operator) })
+    else operator.broken()
+  }
+
+  /** The node notices that the connection of a client is closed. */
+  hangUp(node: NodeId, caller: Caller): void {
+    const id = this.#calls.find(node, caller)
+    if (id !== undefined) this.host(node).take({ type: 'client.gone', id })
+  }
+
+  host(id: NodeId): Host {
+    const host = this.hosts.get(id)
+    if (host === undefined) throw new Error(`there is no node ${id}`)
+    return host
+  }
+
+  #perform(host: Host, effect: Effect): void {
+    const { life } = host
+    switch (effect.type) {
+      case 'client.respond':
+        return this.#respond(host.id, effect.id, effect.response)
+      case 'client.waits':
+        return this.#calls.get(host.id, effect.id)?.waits?.()
+      case 'client.changed':
+        // The client asks for the next state when the node is done with this input.
+        return void this.agenda.after(0, () => this.#watchers.take(host.id, effect.id)?.shown(effect.seen))
+      case 'message.send':
+        return this.#send(host.id, effect.to, effect.message)
+      case 'placement.find':
+        return this.#locate(host, effect.key, effect.isFull)
+      case 'storage.load':
+        return host.disk.load(effect.key, (found) =>
+          host.answer(life, loaded(effect.key, found, host.disk.index.markOf(effect.key)))
+        )
+      case 'storage.store':
+        return host.disk.store(effect.store, (durable) => host.answer(life, written(effect.id, durable)))
+      case 'order.write':
+        return host.disk.store(
+          { key: 'the groups', hints: [], unhints: [], order: effect.changes },
+          (durable) => host.answer(life, { type: durable ? 'order.written' : 'order.unwritten' })
+        )
+      case 'order.post':
+        return this.outside.post(host.id, effect.webhook, (result) =>
+          this.agenda.after(0, () => host.answer(life, { type: 'order.posted', id: effect.id, result }))
+        )
+      case 'order.request': {
+        const connection = new AbortController()
+        this.#connections.set(`${host.id} ${life} ${effect.id}`, connection)
+        const report = (event: ResponseEvent): void =>
+          void this.agenda.after(0, () => host.answer(life, { type: 'order.response', id: effect.id, event }))
+        if (this.outside.request === undefined) return report({ problem: 'this world has no destinations' })
+        return this.outside.request(host.id, effect.request, report, connection.signal)
+      }
+      case 'order.disconnect':
+        this.#connections.get(`${host.id} ${life} ${effect.id}`)?.abort()
+        return void this.#connections.delete(`${host.id} ${life} ${effect.id}`)
+      case 'order.findClass':
+        return this.outside.findClass(
+          host.id,
+          effect.key,
+          (result) =>
+            this.agenda.after(0, () => host.answer(life, { type: 'order.class', id: effect.id, result })),
+          effect.query
+        )
+      case 'order.undelivered':
+        return this.#sandbox.rejected(host, { ...effect, type: 'sandbox.rejected', turn: 0, event: 'answer' })
+      case 'operator.surveyed':
+      case 'operator.answered':
+        return this.#operators.take(host.id, effect.id)?.told(effect)
+      case 'storage.remember':
+        host.disk.uptime = effect.uptime
+        return
+      case 'storage.owe':
+        return host.disk.owe(effect.debts)
+      case 'storage.list':
+        return void this.agenda.after(LISTING_MS, () =>
+          host.answer(life, {
+            type: 'storage.listed',
+            id: effect.id,
+            page: host.disk.index.page(effect.listing)
+          })
+        )
+      case 'storage.timers':
+        return void this.agenda.after(LISTING_MS, () => host.answer(life, host.disk.timers.page(effect)))
+      case 'sandbox.invoke':
+        return this.#sandbox.invoke(host, effect)
+      case 'sandbox.taken':
+        return this.#sandbox.taken(host, effect)
+      case 'sandbox.resume':
+        return this.#sandbox.resume(host, effect)
+      case 'sandbox.drop':
+        return this.#sandbox.drop(host, effect)
+      case 'sandbox.rejected':
+        return this.#sandbox.rejected(host, effect)
+      case 'owned.validate': {
+        const validated = {
+          type: 'owned.validated',
+          id: effect.id,
+          verdict: verdictOf(effect.source, effect.entry)
+        } as const
+        return void this.agenda.after(VALIDATING_MS, () => host.answer(life, validated))
+      }
+      case 'membership.store':
+        return this.#keepMembership(host, effect.membership)
+      case 'invariant.broken':
+        return this.trace.add(host.id, { type: 'broken', message: effect.message })
+      case 'placement.declare':
+        return this.#roles.declare(host, effect.stores)
+      case 'placement.explore':
+        return this.#roles.lookAround(host)
+      case 'placement.left':
+        return void this.agenda.after(CLOSING_MS, () => this.close(host.id, true))
+      case 'membership.gone':
+        return this.#retire(host)
+      case 'owned.refused':
+      case 'membership.departed':
+      case 'peer.addresses':
+        return
+    }
+  }
+
+  /** The first node has generated the cluster's id. It forgets that when its disk is replaced. */
+  #creationFactsAt(id: NodeId): CreationFacts {
+    if (this.#strangers.has(id)) return { isAlone: true }
+    const [first] = this.hosts.keys()
+    const creator = id === first && this.host(id).disk.isReplaced ? undefined : first
+    return { creator, isAlone: this.hosts.size === 1 }
+  }
+
+  /** If only strangers are left, they agree on an id of their own. */
+  #hasClusterId(id: NodeId): boolean {
+    const isMember = ({ id, gone }: Host): boolean => !gone && !this.#strangers.has(id)
+    return !this.#strangers.has(id) || ![...this.hosts.values()].some(isMember)
+  }
+
+  #broken(node: NodeId): void {
+    this.#calls.broken(node)
+    this.#watchers.broken(node)
+    this.#operators.broken(node)
+  }
+
+  #keepMembership(host: Host, membership: Membership): void {
+    const { life, id, disk } = host
+    this.trace.add(id, { type: 'members', members: membership.members })
+    disk.store({ key: 'the membership', hints: [], unhints: [], membership }, (durable) =>
+      host.answer(life, { type: durable ? 'membership.stored' : 'membership.unstored' })
+    )
+  }
+
+  /** The node has left the ring. Its process ends a moment later, so that the operator still gets an answer. */
+  #retire(host: Host): void {
+    const { life } = host
+    this.agenda.after(RETIRING_MS, () => {
+      if (life !== host.life || !host.isUp) return
+      host.leave()
+      this.presence.ended(host.id)
+      this.#broken(host.id)
+    })
+  }
+
+  #respond(node: NodeId, id: number, response: ClientResponse): void {
+    this.trace.add(node, { type: 'answered', call: id, response })
+    this.#calls.take(node, id)?.answered(response)
+  }
+
+  #send(from: NodeId, to: NodeId, message: Message): void {
+    if (!this.hosts.has(to)) throw new Error(`${from} writes to ${to}, which does not exist`)
+    if (!this.links.nat.passes(from, to)) {
+      this.trace.add(to, { type: 'dropped', from, message, why: 'behind NAT' })
+      return this.presence.undeliverable(from, to)
+    }
+    const { forms } = this.#options.presence
+    const isLegacy = Math.min(forms?.[from] ?? FORMS.fields, forms?.[to] ?? FORMS.fields) < FORMS.fields
+    if (!this.#options.bytes && !isLegacy) return this.links.send(from, to, message)
+    const bytes = encodeMessage(message, isLegacy)
+    try {
+      this.links.send(from, to, decodeMessage(bytes))
+    } catch (error) {
+      // A receiver drops a message that it cannot decode.
+      this.trace.add(to, { type: 'dropped', from, message, why: `${MALFORMED}${(error as Error).message}` })
+    }
+  }
+
+  #arrive(from: NodeId, to: NodeId, message: Message): void {
+    const host = this.host(to)
+    if (!host.isUp) {
+      this.trace.add(to, { type: 'dropped', from, message, why: 'nobody there' })
+      this.presence.undeliverable(from, to)
+      return
+    }
+    this.trace.add(to, { type: 'received', from, message })
+    if (message.type === 'ordered' && this.#hasClusterId(from) && this.#strangers.delete(to))
+      host.feedCreationFacts()
+    host.take({ type: 'message.received', from, message })
+  }
+
+  #locate(host: Host, key: Key, isFull?: boolean): void {
+    const { life, id } = host
+    const found = this.overlay.lookup(
+      id,
+      key,
+      this.agenda.now,
+      (from, to) => this.#roundTrip(from, to),
+      isFull
+    )
+    this.agenda.after(found.tookMs, () => {
+      if (life !== host.life) return
+      this.trace.add(id, { type: 'located', key, list: found.list, tookMs: found.tookMs })
+      host.answer(life, { type: 'placement.found', key, list: found.list })
+    })
+  }
+
+  #roundTrip(from: NodeId, to: NodeId): Millis | undefined {
+    const reachable =
+      this.hosts.get(to)?.isUp === true && !this.links.isCut(from, to) && !this.links.isCut(to, from)
+    return reachable && this.links.nat.passes(from, to)
+      ? this.links.takes(from, to) + this.links.takes(to, from)
+      : undefined
+  }
+}
+
+/** How long a disk takes to read one page of an index. */
+const LISTING_MS = 1
+
+/** How long a node that has handed over lets its last messages travel. A real connection delivers them before it closes. */
+const CLOSING_MS = 300
+
+/** How long a node that has left the ring stays up. */
+const RETIRING_MS = 2_000
+
+/** 10.0.0.1 for the first machine, and so on. */
+function addressOf(index: number): string {
+  return `10.${(index + 1) >> 16}.${((index + 1) >> 8) & 255}.${(index + 1) & 255}`
+}
+
+/** Draws a node's weight and zone in a ring. */
+function profileOf(prng: Prng): RingStart['profile'] {
+  const zones = prng.pick([0, 2, 3])
+  const weight = prng.pick([1, 1, 2, 4])
+  return { weight, ...(zones === 0 ? {} : { zone: `z${prng.below(zones)}` }), addresses: [] }
+}
+
+/** The input that tells a node the outcome of a load. */
+function loaded(key: Key, found: Copy | Unreadable, mark?: IndexMark): Input {
+  if (typeof found !== 'string') return { type: 'storage.loaded', key, copy: found }
+  const message = `the disk cannot read: ${found}`
+  return {
+    type: 'storage.unloaded',
+    key,
+    failure: { code: 'STORAGE_FAILED', message, details: { reason: found } },
+    ...(found === 'CORRUPT_VALUE' ? { damage: mark === undefined ? {} : { mark } } : {})
+  }
+}
+
+/** The input that tells a node the outcome of a store. */
+function written(id: number, durable: boolean): Input {
+  if (durable) return { type: 'storage.written', id }
+  return { type: 'storage.unwritten', id, failure: { code: 'STORAGE_FAILED', message: 'the disk is full' } }
+}
+
+/** Clients that nodes have not answered so far. */
+class Calls<Client extends Pick<Caller, 'broken'>> {
+  readonly #open = new Map<NodeId, Map<number, Client>>()
+  #next: number
+
+  constructor(first: number) {
+    this.#next = first
+  }
+
+  /** Returns a number that names the request for the whole run. */
+  open(node: NodeId, caller: Client): number {
+    const id = this.#next++
+    const calls = this.#open.get(node) ?? new Map<number, Client>()
+    this.#open.set(node, calls.set(id, caller))
+    return id
+  }
+
+  find(node: NodeId, caller: Client): number | undefined {
+    return [...(this.#open.get(node) ?? [])].find(([, open]) => open === caller)?.[0]
+  }
+
+  get(node: NodeId, id: number): Client | undefined {
+    return this.#open.get(node)?.get(id)
+  }
+
+  /** The node answers. The client takes the first answer only. A second one is in the trace, where a checker finds it. */
+  take(node: NodeId, id: number): Client | undefined {
+    const caller = this.get(node, id)
+    this.#open.get(node)?.delete(id)
+    return caller
+  }
+
+  /** The node has crashed. */
+  broken(node: NodeId): void {
+    const calls = this.#open.get(node)
+    this.#open.delete(node)
+    for (const caller of calls?.values() ?? []) caller.broken()
+  }
+}

@@ -1,0 +1,114 @@
+// What a deploy tells its author about the step from one version to the next.
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { after, test } from 'node:test'
+import { warningLines } from '@halley/model'
+import { classCode } from '../../../../test/support/class-code.ts'
+import { createTestNetwork } from '../src/index.ts'
+
+const network = await createTestNetwork({ nodes: 1, n: 1, r: 1, w: 1, story: false })
+after(network.close)
+const { classes } = network.nodes[0]!
+
+const codeOf = (members: string) => classCode(`export default class Shop { ${members} }`)
+
+test('each surprising edit has its warning, and an ordinary one has none', async () => {
+  const effects = `comet.setTimer('sweep', { every: '1h' }); comet.rows.put('a', 1); comet.send('shop/b').hello()`
+  const edits = [
+    ['n = 1; a() {}', [], /^$/],
+    ['n = 1; m = 2; a() {} b() {} private c() {}', ['b'], /^$/],
+    ['n = 1; a() {} private b() {}', [], /^clients can no longer call b; [^\n]*$/],
+    ['n = 1; a() {} onUpgrade({ n, ...rest }) { return rest }', [], /^onUpgrade leaves .* field n; [^\n]*$/],
+    ['n = 1; a() {} note?: string = "x"', [], /^existing instances get .* optional field note; [^\n]*$/],
+    ['count = 1; a() {} onUpgrade() { delete this.n }', [], /^onUpgrade deletes the field n, [^\n]*$/],
+    [
+      `count = 1; a() {} constructor() { ${effects} } onTimer() {} onAnswer() {}`,
+      [],
+      /^what the constructor now adds \(the timer sweep, rows, messages or webhooks\) [^\n]*$/
+    ],
+    [`#count = 1; a() {} constructor() { ${effects} }`, [], /^onTimer is gone.*\nonAnswer is gone[^\n]*$/]
+  ] as const
+  for (const [members, methods, expected] of edits) {
+    const { newMethods, warnings = [] } = await classes.deploy('shop', { code: await codeOf(members) })
+    assert.deepEqual(newMethods, methods, members)
+    assert.match(warnings.join('\n'), expected)
+  }
+})
+
+test('a field that becomes an accessor is not blamed on onUpgrade', async () => {
+  const inRow = `get n() { return comet.rows.get('n') } set n(n) { comet.rows.put('n', n) }`
+  const edits = [
+    ['n', inRow],
+    ['#n', `${inRow} onUpgrade() {}`],
+    ['n', 'get n() { return 1 }']
+  ] as const
+  for (const [at, [field, members]] of edits.entries()) {
+    await classes.deploy(`accessor${at}`, { code: await codeOf(`${field} = 1`) })
+    const { warnings = [] } = await classes.deploy(`accessor${at}`, { code: await codeOf(members) })
+    assert.match(
+      warnings.join('\n'),
+      new RegExp(`^the field ${field} is now an accessor, so a rollback[^\n]*$`)
+    )
+  }
+})
+
+test("the bundler's warnings appear once, and its changes only after an earlier release", async () => {
+  const lines = warningLines([
+    { kind: 'warning', message: 'look\nhere' },
+    { kind: 'change', message: 'it differs' }
+  ])
+  const deploy = async (name: string, members: string) => {
+    const { warnings = [] } = await classes.deploy(name, { code: (await codeOf(members)) + lines })
+    return warnings.filter((warning) => !warning.startsWith('clients'))
+  }
+  assert.deepEqual([await deploy('new', ''), await deploy('new', 'a() {}')], [['look here'], []])
+  await classes.deploy('old', {
+    code: readFileSync(new URL('vouchers-687cd01b.txt', import.meta.url), 'utf8')
+  })
+  assert.deepEqual(await deploy('old', ''), ['it differs', 'look here'])
+})
+
+test('code that an earlier release ran differently is named when it replaces a version of that release', async () => {
+  const code = await classCode(`export default class Shop {
+      async #check() {}
+      async save() {}
+      async good(list, by = 1) { await this.save(); this.save().catch(() => {}) }
+      bad(list: unknown = []) { this.#check(); list.forEach(async () => {}) }
+    }`)
+  assert.deepEqual((await classes.deploy('fresh', { code })).warnings, [])
+  await classes.deploy('dated', {
+    code: readFileSync(new URL('vouchers-687cd01b.txt', import.meta.url), 'utf8')
+  })
+  const { warnings = [] } = await classes.deploy('dated', { code })
+  assert.deepEqual(
+    warnings.filter((text) => !text.startsWith('clients')).map((text) => text.split(/[;,]/)[0]),
+    [
+      'nothing awaits the async callback of forEach',
+      'nothing awaits this.#check()',
+      'null no longer selects the default value of a parameter of bad'
+    ]
+  )
+})
+
+test('a class that had localeCompare without Intl keeps its order until it is deployed again', async () => {
+  const code = await codeOf("order() { return 'a'.localeCompare('B') < 0 }")
+  const shop = network.nodes[0]!.object<{ order(): boolean }>('sorted', 'a')
+  await classes.deploy('sorted', { code: code.replace('// halley globals: intl\n', '') })
+  assert.equal(await shop.order(), false)
+  assert.match(
+    String((await classes.deploy('sorted', { code })).warnings),
+    /localeCompare .* now follow en-US/
+  )
+})
+
+test('a class keeps the DOMException of its release until it is deployed again', async () => {
+  const code = await codeOf("number() { return new DOMException('late', 'TimeoutError').code ?? null }")
+  const thrower = network.nodes[0]!.object<{ number(): number | null }>('thrower', 'a')
+  await classes.deploy('thrower', { code: code.replace(/^\/\/ halley rules: .*\n/m, '') })
+  assert.equal(await thrower.number(), null)
+  assert.match(
+    String((await classes.deploy('thrower', { code })).warnings),
+    /DOMException now follow the standard/
+  )
+  assert.equal(await thrower.number(), 23)
+})

@@ -1,0 +1,119 @@
+// Each mistake gets a warning at its line. Similar but correct code gets none, and neither does any example.
+import assert from 'node:assert/strict'
+import { globSync } from 'node:fs'
+import { test } from 'node:test'
+import { fileURLToPath } from 'node:url'
+import { readObject } from '@halley/aso'
+import fc from 'fast-check'
+import { warningsOf } from '../src/trial/warnings.ts'
+
+const messages = (code: string) => warningsOf(code, []).map(({ message }) => message)
+
+const WARNED: readonly (readonly [RegExp, ...string[]])[] = [
+  [
+    /^a handler changes kept, which is forgotten/,
+    'let kept = 0; export default { onUpdate() { kept++ } }',
+    'let kept; export default { onUpdate: (value) => { kept = value } }',
+    'const kept = new Map(); export default { onUpdate({ name }) { kept.set(name, 1) } }',
+    'const kept = []; export default { kept, onUpdate(item) { kept.push(item) } }',
+    'const kept = { n: 0 }; export default { ...kept, onTimer() { kept.n += 1 } }',
+    'const kept = { a: {} }; export default { onUpdate() { const { a } = kept; delete a.b } }',
+    'const kept = {}; function note(it) { Object.assign(kept, it) } export default { onUpdate(it) { note(it) } }',
+    'let kept = 0; function onUpdate() { ++kept } const it = { onUpdate }; export { it as default }',
+    'const next = (() => { let kept = 0; return () => kept++ })(); export default { onGet: () => next() }',
+    'function make() { let kept = 0; return { onUpdate() { kept++ } } } export default make()',
+    'class Store { #n = 0; bump() { this.#n++ } } const kept = new Store(); export default { onUpdate() { kept.bump() } }',
+    'const kept = Object.freeze({ items: [], onUpdate(it) { kept.items.push(it) } }), other = 1; export default { ...kept, other }'
+  ],
+  [
+    /^onGet changes the object without looking at caller\.watching/,
+    'export default { n: 0, onGet() { return this.n++ } }',
+    'export default { onGet() { const { secret } = this; delete this.secret; return secret } }',
+    'export default { onGet() { const { jobs } = this; return jobs.shift() } }',
+    'export default { onGet() { return this.take() }, take() { return this.jobs.pop() } }',
+    'export default { onGet() { /* watching */ comet.deleteSelf(); return this.secret } }',
+    'const queue = { jobs: [], onGet: () => queue.jobs.pop() }; export default queue'
+  ],
+  [
+    /is not a handler, and never runs by itself: the handler is called (onGet|selectReplicas)$/,
+    'export default { onget() {} }',
+    'export default { OnGet: () => 1 }',
+    'export default { on_get() {} }',
+    'export default { selectReplica() {} }'
+  ],
+  [
+    /^onDelete returns null, which deletes the object/,
+    'export default { onDelete({ user }) { if (user !== this.owner) return null } }',
+    'export default { onDelete({ user }) { return user === this.owner ? this : null } }',
+    'export default { onDelete: () => null }',
+    'function refuse() { return null } export default { onUpdate: refuse, onDelete: refuse }'
+  ],
+  [/^onUpdat is not a handler/, 'export default { onUpdat() {} }'],
+  [/^onUpdate is an arrow function/, 'export default { onUpdate: (it) => { this.it = it } }'],
+  [
+    /^an instance of Secret is stored as a plain object/,
+    'class Secret { #text } export default { secret: new Secret() }',
+    'class Secret { #text } export default { onUpdate() { const it = new Secret(); this.all.push(it) } }'
+  ],
+  [
+    /gets a locale or options/,
+    "export default { onGet() { return this.price.toLocaleString('de-DE') } }",
+    "export default { onGet: () => ['a', 'B'].sort((a, b) => a.localeCompare(b, 'en')) }"
+  ]
+]
+
+test('each mistake gives one warning', () => {
+  for (const [expected, ...codes] of WARNED) {
+    for (const code of codes) {
+      const [message = '', ...others] = messages(code)
+      assert.match(message, expected, code)
+      assert.deepEqual(others, [], code)
+    }
+  }
+})
+
+test('correct code gives none', () => {
+  for (const code of [
+    'const cart = { items: [], onUpdate: (it) => { cart.items.push(it) } }; export default cart',
+    "const jobs = comet.rows.within('job/'), all = comet.rows; export default { onUpdate(id) { jobs.delete(id); all.delete(id) } }",
+    'let n = 0; export default { onUpdate() { let n = 0; n++; [1].forEach(() => n++) } }',
+    'const table = []; for (let i = 0; i < 9; i++) table.push(i); export default { onGet: () => table }',
+    'function build() { const all = []; [1].forEach((i) => all.push(i)); return all } const all = build(); export default { onGet: () => all }',
+    'function sum(all) { let n = 0; for (const i of all) n += i; return n } const three = sum([1, 2]); export default { onGet: () => sum([three]) }',
+    'export default { onGet({ watching }) { if (!watching) this.n++ } }',
+    'export default { onGet() { local.n = 1; return [...this.items].sort() }, onUpdate() { this.n++ } }',
+    'export default { onGet() { let { n } = this; n++; return this.items.map((it) => it).reverse() } }',
+    'export default { onDelete({ user = null }) { return [user].map(() => null)[0] !== null } }',
+    'export default { online() {}, once: 1, onGet: () => "a".localeCompare("b") }'
+  ])
+    assert.deepEqual(messages(code), [], code)
+})
+
+test('a warning names its place, and handlers that only loading shows are checked, too', () => {
+  const [misnamed, forgotten] = warningsOf('let n\r\nexport default {\r\n  onPut() { n = 1 }\r\n}', ['onGte'])
+  assert.match(misnamed?.message ?? '', /^onGte is not a handler/)
+  assert.deepEqual([forgotten?.line, forgotten?.column], [3, 13])
+})
+
+test('no example is warned of', async () => {
+  const root = fileURLToPath(new URL('../../../../', import.meta.url))
+  const files = globSync(['examples/*/*.aso.[jt]s', 'packages/tools/cli/template/object/*.aso.ts'], {
+    cwd: root
+  })
+  assert.ok(files.length > 20)
+  const found = await Promise.all(
+    files.map(async (file) => messages(await readObject(root + file)).map((text) => `${file}: ${text}`))
+  )
+  assert.deepEqual(found.flat(), [])
+})
+
+test('broken code does not throw', () => {
+  const words = WARNED.flatMap(([, ...codes]) => codes.flatMap((code) => code.split(' ')))
+  fc.assert(
+    fc.property(
+      fc.array(fc.constantFrom(...words), { maxLength: 30, size: 'max' }),
+      (parts) => void warningsOf(parts.join(' '), [])
+    ),
+    { seed: 1, numRuns: 300 }
+  )
+})

@@ -1,0 +1,307 @@
+// Where a call of a method begins, at the client's node; docs/internals/architecture.md tells its whole life. This file finds the class in
+// the catalog (classes/catalog.ts), and names the version that the instance should have. The object's coordinator creates or upgrades the
+// instance if needed (dht/objects/src/events/instance.ts). A watch of a method is a watch of the instance's key, and of what the method
+// reads (reads.ts).
+
+import {
+  abortable,
+  type Client,
+  checked,
+  countUnsentCall,
+  encodeCall,
+  HalleyError,
+  isOutOfTurn,
+  type MethodCall,
+  type MethodChange,
+  methodError,
+  publicError
+} from '@halley/local-client'
+import {
+  type ClassVersion,
+  CodedError,
+  type ConnectionTerms,
+  DECODER,
+  decodeBoxed,
+  decoderOf,
+  type EncodedValue,
+  EXCHANGE_BYTES,
+  encodeValue,
+  type Failure,
+  HTTP_METHOD,
+  instanceKey,
+  LruMap,
+  markUndefined,
+  type Rate,
+  type Source,
+  sourceOf,
+  TokenBucket,
+  type Value
+} from '@halley/model'
+import type { CallOptions, CallResult, Classes } from '../classes/api.ts'
+import type { Catalog, Records } from '../classes/catalog.ts'
+import type { ClassParts } from '../classes/parts.ts'
+import { type ClassRecord, takesCalls, targetOf } from '../classes/record.ts'
+import { afterReads, FollowedReads, InstanceReads, withdrawsValue } from './reads.ts'
+
+/** The rate at which visitors (clients with a page's shared token) at one address, or one signed-in user, may create instances through one node. */
+const CREATIONS: Rate = { size: 100, gain: 1, everyMs: 1_000 }
+const CREATORS = 10_000
+
+/** Errors that waiting cannot cure, so they end a watch. */
+const PERMANENT_ERRORS = /^(METHOD_WRITES|METHOD_UNKNOWN|ARGUMENTS_INVALID|NOT_AN_INSTANCE)$/
+
+const WATCH_RETRY_MS = 1_000
+
+const NO_RESULT = encodeValue(null)
+
+type WatchOptions = NonNullable<Parameters<Classes['watch']>[4]>
+
+type Seen = Partial<Pick<MethodChange, 'value' | 'revision' | 'error' | 'reads' | 'usage'>>
+
+export class Calls {
+  readonly reads: InstanceReads
+  readonly #parts: ClassParts
+  readonly #catalog: Catalog
+  readonly #creations = new LruMap<Source | string, TokenBucket>(CREATORS)
+
+  constructor(parts: ClassParts, catalog: Catalog) {
+    this.#parts = parts
+    this.#catalog = catalog
+    this.reads = new InstanceReads(parts, catalog, (key) => receiverOf(catalog, key))
+  }
+
+  /** @param connection only ../rooms passes it */
+  readonly call = async (
+    name: string,
+    id: string,
+    method: string,
+    args: readonly (Value | undefined)[] = [],
+    options: CallOptions = {},
+    connection?: ConnectionTerms
+  ): Promise<CallResult> => {
+    const { steady, tally, clients } = this.#parts
+    const since = steady()
+    const count = (record: ClassRecord | undefined, hasFailed: boolean): void => {
+      if (takesCalls(record)) tally?.called(name, record.methods, method, steady() - since, hasFailed)
+    }
+    let record: ClassRecord | undefined
+    try {
+      // The caller may change the arguments while the call waits for the catalog.
+      const payload = this.#payloadOf(method, args)
+      const key = instanceKey(name, id)
+      const found = this.#catalog.find(name)
+      record = usable(name, found instanceof Promise ? await found : found, this.#catalog.records)
+      const { version, hash } = targetOf(record, key)
+      const mode = options.isVisitor ? 'call-existing' : 'call'
+      const call: MethodCall = { payload, instance: { version, hash, mode }, connection }
+      const result = await (options.isVisitor
+        ? this.#visit(record, key, call, options)
+        : clientOf(this.#parts, record).call(key, call, options))
+      count(record, false)
+      return result
+    } catch (error) {
+      if (record === undefined) {
+        countUnsentCall(clients.ordered)
+        count(this.#catalog.records.get(name), true)
+        throw publicError(error)
+      }
+      const isOwn = error instanceof HalleyError
+      if (!(isOwn && isOutOfTurn(error, options.after))) count(record, true)
+      throw isOwn ? methodError(error, method) : error
+    }
+  }
+
+  /** Only the instance knows whether a visitor's call would create it. So the call is first made without the right to. */
+  async #visit(
+    record: ClassRecord,
+    key: string,
+    call: MethodCall,
+    options: CallOptions
+  ): Promise<CallResult> {
+    const client = clientOf(this.#parts, record)
+    try {
+      return await client.call(key, call, options)
+    } catch (error) {
+      if (!(error instanceof HalleyError) || error.code !== 'TOO_MANY_INSTANCES') throw error
+      // A user with a key of its own counts as its address, because keys cost nothing.
+      const { jwt, address } = options
+      this.#chargeCreation(error, jwt === undefined ? sourceOf(address) : `user ${await client.userOf(jwt)}`)
+      const mode = record.isWorkflow ? 'visit' : 'call'
+      return client.call(key, { ...call, instance: { ...call.instance, mode } }, options)
+    }
+  }
+
+  readonly watch: Classes['watch'] = (name, id, method, args = [], options = {}) => {
+    // The arguments are taken now, but wrong ones are reported by the first result, like all errors.
+    const payload = new Promise<Value>((resolve) => resolve(decodeBoxed(this.#payloadOf(method, args))))
+    payload.catch(() => 'the watch may never be read')
+    return abortable(
+      (signal) => this.#results(name, id, method, payload, { ...options, signal }),
+      options.signal
+    )
+  }
+
+  async *#results(
+    name: string,
+    id: string,
+    method: string,
+    payload: Promise<Value>,
+    options: WatchOptions
+  ): ReturnType<Classes['watch']> {
+    let lastResult: { readonly value: Value } | undefined
+    let lastBytes: EncodedValue | undefined
+    let lastError: HalleyError | undefined
+    // A result is decoded only if its bytes have changed.
+    const undecoded = { ...options, [DECODER]: (bytes: EncodedValue) => bytes }
+    for await (const change of this.#changes(name, id, await payload, undecoded)) {
+      this.reads.charge(change, `${name}/${id}/${method}`, options.address)
+      const { revision } = change
+      const bytes = change.value instanceof Uint8Array ? change.value : NO_RESULT
+      if (change.error !== undefined) {
+        const error = afterReads(methodError(change.error, method), change.reads?.length ?? 0)
+        // The error of a read may have any code, and passes when the other instance or its class changes.
+        if (withdrawsValue(error)) lastResult = undefined
+        else if (PERMANENT_ERRORS.test(error.code)) throw error
+        // A repetition would tell a watcher who is refused when the instance changes.
+        const isKnown =
+          lastError &&
+          withdrawsValue(lastError) &&
+          lastError.code === error.code &&
+          lastError.message === error.message
+        lastError = error
+        if (!isKnown) yield { ...lastResult, error }
+      } else if (
+        lastError !== undefined ||
+        lastBytes === undefined ||
+        Buffer.compare(lastBytes, bytes) !== 0
+      ) {
+        const value = decoderOf(options)(bytes, 'the reply')
+        lastResult = { value }
+        lastBytes = bytes
+        lastError = undefined
+        yield { value, ...(revision === undefined ? {} : { revision }) }
+      }
+    }
+  }
+
+  /** Restarts the watch whenever its result may have changed although the instance has not. */
+  async *#changes(name: string, id: string, payload: Value, options: WatchOptions): AsyncGenerator<Seen> {
+    const key = checked(() => instanceKey(name, id))
+    const reader = { object: key, ...(options.address !== undefined && { address: options.address }) }
+    let outdated = new AbortController()
+    const followed = new FollowedReads(this.reads, () => outdated.abort())
+    // Nobody may ask for the next result, so the reads have to be left without that.
+    options.signal?.addEventListener('abort', () => followed.stop())
+    try {
+      do {
+        outdated = new AbortController()
+        for await (const change of this.#changesOfVersion(name, key, payload, options, outdated)) {
+          followed.update(change.reads ?? [], reader)
+          yield change
+        }
+      } while (outdated.signal.aborted && !options.signal?.aborted)
+    } finally {
+      followed.stop()
+    }
+  }
+
+  /** Aborts `outdated` with a new version of the class, because an instance that does not exist yet would not notice the deploy. */
+  async *#changesOfVersion(
+    name: string,
+    key: string,
+    payload: Value,
+    options: WatchOptions,
+    outdated: AbortController
+  ): AsyncGenerator<Seen> {
+    const found = yield* this.#recordToWatch(name, options.signal)
+    if (options.signal?.aborted) return
+    const record = usable(name, found, this.#catalog.records)
+    const [client, terms, { isWorkflow }] = [clientOf(this.#parts, record), targetOf(record, key), record]
+    const check = (): void => {
+      const current = this.#catalog.records.get(name)
+      if (!takesCalls(current) || targetOf(current, key).version !== terms.version) outdated.abort()
+    }
+    const unfollow = this.#catalog.follow(check)
+    const signal = AbortSignal.any([outdated.signal, ...(options.signal ? [options.signal] : [])])
+    try {
+      check()
+      const mode = isWorkflow && options.isVisitor ? 'visit' : 'call'
+      const authorize = isWorkflow ? options.authorizeRun : undefined
+      authorize?.()
+      for await (const change of client.watch(key, { ...options, payload, signal }, { ...terms, mode })) {
+        authorize?.()
+        yield change
+      }
+    } finally {
+      unfollow()
+    }
+  }
+
+  /** A watch outlasts an outage, so it reports that the catalog cannot be read, and tries again. */
+  async *#recordToWatch(name: string, signal?: AbortSignal): AsyncGenerator<Seen, ClassRecord | undefined> {
+    const { sleep, stopping } = this.#parts
+    while (!signal?.aborted) {
+      try {
+        return await this.#catalog.find(name)
+      } catch (error) {
+        const isKnown = takesCalls(this.#catalog.records.get(name))
+        if (!(error instanceof HalleyError) || !isKnown || stopping.aborted) throw error
+        yield { error }
+        await sleep(WATCH_RETRY_MS)
+      }
+    }
+    return undefined
+  }
+
+  #payloadOf(method: string, args: readonly (Value | undefined)[]): EncodedValue {
+    if (typeof method !== 'string') throw new HalleyError('METHOD_UNKNOWN', 'the name of a method is text')
+    if (!Array.isArray(args))
+      throw new HalleyError('ARGUMENTS_INVALID', 'the arguments of a method are an array')
+    return encodeCall(method, markUndefined(args), method === HTTP_METHOD ? EXCHANGE_BYTES : undefined)
+  }
+
+  #chargeCreation({ code, message }: HalleyError, source: Source | string): void {
+    const now = this.#parts.steady()
+    const bucket = this.#creations.get(source) ?? new TokenBucket(CREATIONS, now)
+    this.#creations.set(source, bucket)
+    if (!bucket.take(now)) throw new HalleyError(code, message, { retryAfterMs: CREATIONS.everyMs })
+  }
+}
+
+/** A failure to read the catalog becomes CLASS_UNAVAILABLE, after which the message is delivered again. */
+export async function receiverOf(catalog: Catalog, key: string): Promise<ClassVersion | Failure> {
+  const name = key.slice(0, key.indexOf('/'))
+  try {
+    const record = usable(name, await catalog.find(name), catalog.records)
+    if (record.ordered) return targetOf(record, key)
+    return {
+      code: 'OUTBOX_UNSUPPORTED',
+      message: `the class ${name} is always-writable, so it takes no messages`
+    }
+  } catch (error) {
+    if (!(error instanceof CodedError)) throw error
+    return { code: error.code === 'CLASS_UNKNOWN' ? error.code : 'CLASS_UNAVAILABLE', message: error.message }
+  }
+}
+
+export function clientOf({ clients }: ClassParts, { ordered }: ClassRecord): Client {
+  return ordered ? clients.ordered : clients.plain
+}
+
+/** @throws HalleyError CLASS_UNKNOWN unless the class takes calls */
+export function usable(name: string, record: ClassRecord | undefined, all: Records): ClassRecord {
+  if (takesCalls(record)) return record
+  throw record === undefined
+    ? unknown(name, all)
+    : new HalleyError('CLASS_UNKNOWN', `the class ${name} was removed`)
+}
+
+function unknown(name: string, all: Records): HalleyError {
+  const similar = [...all].find(
+    ([other, { state }]) => state !== 'removed' && other.toLowerCase() === name.toLowerCase()
+  )
+  return new HalleyError(
+    'CLASS_UNKNOWN',
+    `there is no class or workflow ${name}${similar ? `, but there is ${similar[0]}` : ''}`
+  )
+}

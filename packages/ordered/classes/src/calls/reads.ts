@@ -1,0 +1,157 @@
+// Follows what a watched method or query function has read of other instances (dht/model/src/reads.ts). The watcher's node watches each read
+// like any method, and runs the reader again when one gives another result than the reader has seen.
+
+import { HalleyError, type MethodChange, readsThrough } from '@halley/local-client'
+import {
+  type Caller,
+  type ClassVersion,
+  type ClientResponse,
+  type Failure,
+  type InstanceRead,
+  priceOfWork,
+  requestOfRead,
+  type SeenRead,
+  seenRead
+} from '@halley/model'
+import { READ_STEPS } from '@halley/objects'
+import type { Catalog } from '../classes/catalog.ts'
+import type { ClassParts } from '../classes/parts.ts'
+
+/** The key of the instance or the query functions that read, and the address of the watcher who pays for following. */
+export type Reader = Pick<Caller, 'object' | 'address'>
+
+/** The version that the instance should have, or why there is none. */
+type VersionOf = (key: string) => Promise<ClassVersion | Failure>
+
+/** A read that differs at once may do so each time, for example if the node has no room for its watch. So the reader waits this long. */
+const REPEAT_MS = 250
+
+export class InstanceReads {
+  readonly #parts: ClassParts
+  readonly #catalog: Catalog
+  readonly #versionOf: VersionOf
+
+  constructor(parts: ClassParts, catalog: Catalog, versionOf: VersionOf) {
+    this.#versionOf = versionOf
+    this.#parts = parts
+    this.#catalog = catalog
+  }
+
+  /** For a query function. The reads of a method begin at its leader (dht/request-path/src/ordered.ts). */
+  async read(read: InstanceRead, object: string): Promise<ClientResponse> {
+    const found = await this.#versionOf(read.key)
+    if ('code' in found) return { ok: false, failure: found }
+    return readsThrough(this.#parts.clients.ordered).read(requestOfRead(read, found), object)
+  }
+
+  /**
+   * Charges a visitor for a run of a watched method that has read, also if its result is the same as before.
+   * @param path `CLASS/ID/METHOD`
+   */
+  charge(
+    { reads, usage, error }: Partial<Pick<MethodChange, 'reads' | 'usage' | 'error'>>,
+    path: string,
+    address: string | undefined
+  ): void {
+    if (reads === undefined || address === undefined) return
+    // A failure has no usage, and names its steps only if they are many.
+    const steps = Math.max(Number(error?.details.steps ?? 0), reads.length * READ_STEPS)
+    const ms = priceOfWork(error === undefined && usage ? usage : { instructions: 0, steps })
+    this.#parts.queries?.onPrice?.({ node: this.#parts.self, address, path, isWatch: true, ms })
+  }
+
+  /** Resolves when the read gives another result, when it cannot be followed any further, or when `stop` aborts. */
+  async untilChanged(seen: SeenRead, reader: Reader, stop: AbortSignal): Promise<void> {
+    for (let isFirst = true; !stop.aborted; ) {
+      // A deploy may change the result without changing the instance.
+      const deployed = new AbortController()
+      const unfollow = this.#catalog.follow(() => deployed.abort())
+      try {
+        for await (const response of this.#responses(
+          seen,
+          reader,
+          AbortSignal.any([stop, deployed.signal])
+        )) {
+          const { digest, revision } = seenRead(seen, response)
+          // A method that reads the clock gives another result each time.
+          const isSame = digest === seen.digest || (isFirst && response.ok && revision === seen.revision)
+          if (!isSame) return isFirst ? await this.#parts.sleep(REPEAT_MS) : undefined
+          isFirst = false
+        }
+      } finally {
+        unfollow()
+      }
+      if (!deployed.signal.aborted) return
+    }
+  }
+
+  async *#responses(read: InstanceRead, reader: Reader, signal: AbortSignal): AsyncGenerator<ClientResponse> {
+    const found = await this.#versionOf(read.key)
+    if (!('code' in found))
+      return yield* readsThrough(this.#parts.clients.ordered).follow(
+        requestOfRead(read, found),
+        reader,
+        signal
+      )
+    yield { ok: false, failure: found }
+    if (!signal.aborted) await new Promise((resolve) => signal.addEventListener('abort', resolve))
+  }
+}
+
+/** The reads of one watch. */
+export class FollowedReads {
+  readonly #reads: Pick<InstanceReads, 'untilChanged'>
+  readonly #changed: () => void
+  readonly #followed = new Map<string, AbortController>()
+  #isStopped = false
+
+  /** @param changed is called when the reader has to run again */
+  constructor(reads: Pick<InstanceReads, 'untilChanged'>, changed: () => void) {
+    this.#reads = reads
+    this.#changed = changed
+  }
+
+  get size(): number {
+    return this.#followed.size
+  }
+
+  /** Follows the reads of the reader's latest run, and no others. */
+  update(reads: readonly SeenRead[], reader: Reader): void {
+    if (this.#isStopped) return
+    const wanted = new Map(reads.map((read) => [nameOf(read), read]))
+    for (const [name, following] of this.#followed) {
+      if (wanted.delete(name)) continue
+      following.abort()
+      this.#followed.delete(name)
+    }
+    for (const [name, read] of wanted) void this.#follow(name, read, reader)
+  }
+
+  stop(): void {
+    this.update([], {})
+    this.#isStopped = true
+  }
+
+  async #follow(name: string, read: SeenRead, reader: Reader): Promise<void> {
+    const following = new AbortController()
+    this.#followed.set(name, following)
+    await this.#reads.untilChanged(read, reader, following.signal)
+    if (following.signal.aborted) return
+    this.#followed.delete(name)
+    this.#changed()
+  }
+}
+
+function nameOf({ key, payload, digest }: SeenRead): string {
+  return `${digest} ${Buffer.from(payload).toString('base64')} ${key}`
+}
+
+/** Marks what a method or a query function has thrown after reads. Such a refusal withdraws the last value of a watch. */
+export function afterReads(error: HalleyError, reads: number): HalleyError {
+  if (reads === 0 || error.details.method === undefined) return error
+  return new HalleyError(error.code, error.message, { ...error.details, reads })
+}
+
+export function withdrawsValue({ details }: HalleyError): boolean {
+  return details.reads !== undefined
+}

@@ -1,0 +1,163 @@
+// Begins the sweep of a class again (sweep.ts) when an import or a recovery may have brought back instances of earlier versions, or
+// unfinished migrations.
+//
+// The sweep waits for the end of the import, because an upgrade needs the former code and may send, and both code and sends can come after
+// the instance. The importing node says in the catalog that it is at work, and renews that. If it dies, the other nodes stop waiting.
+
+import type { ExportedVersion, WriteResult } from '@halley/local-client'
+import { CodedError, isPlainObject, migrationTimerOf, orderedKey, parseStub, type Value } from '@halley/model'
+import type { Ownership } from './api.ts'
+import { CATALOG_KEY, type Catalog, type Change, merged } from './catalog.ts'
+import { adopted, checkOwner, ownedRelease, RELEASES_KEY } from './owners.ts'
+import type { ClassParts } from './parts.ts'
+import { type ClassRecord, latestOf, reopened, unlessRemoved } from './record.ts'
+import type { Admitted, Seeds } from './seeds.ts'
+
+/** An import counts as over when nothing has come for this long. */
+const QUIET_MS = 2_000
+/** A third of the time for which sweeps wait. */
+const RENEW_MS = 5_000
+const CHECK_MS = 500
+/** An always-writable object is imported without a majority too, so it does not wait longer for the catalog. */
+const CATALOG_WAIT_MS = 1_000
+
+export class Arrivals {
+  readonly #parts: ClassParts
+  readonly #catalog: Catalog
+  readonly #seeds: Seeds
+  /** The classes to sweep, and when the catalog was last told. */
+  readonly #due = new Map<string, number>()
+  #inFlight = 0
+  #lastAt = Number.NEGATIVE_INFINITY
+  #isRunning = false
+
+  constructor(parts: ClassParts, catalog: Catalog, seeds: Seeds) {
+    this.#parts = parts
+    this.#catalog = catalog
+    this.#seeds = seeds
+  }
+
+  /** Checks an entry of an import against the classes, and changes nothing. @param key marked as ordered, if the object is */
+  readonly admit = async (
+    key: string,
+    versions: readonly ExportedVersion[],
+    ownership: Ownership = {}
+  ): Promise<Admitted> => {
+    if (key === orderedKey(RELEASES_KEY)) return this.#admitReleases(versions, ownership)
+    if (key !== orderedKey(CATALOG_KEY)) return this.#seeds.admit(key, versions, ownership)
+    const records = (await this.#parts.hasGroups()) ? (await this.#catalog.read()).records : new Map()
+    merged(records, versions.at(-1)?.value ?? null, this.#asOwner(ownership))
+    return { versions }
+  }
+
+  /** Checks each class that an import would change, and gives a new one its owner. */
+  #asOwner(ownership: Ownership): Change {
+    return (name, record, own) => {
+      if (record === own) return record
+      const what = `the class ${name}`
+      if (unlessRemoved(own) === undefined) return adopted(this.#parts, what, record, ownership)
+      checkOwner(this.#parts, what, own, ownership)
+      return record
+    }
+  }
+
+  async #admitReleases(versions: readonly ExportedVersion[], ownership: Ownership): Promise<Admitted> {
+    const [parts, what] = [this.#parts, 'the list of releases']
+    if (parts.open && (await parts.hasGroups()))
+      checkOwner(parts, what, ownedRelease((await parts.clients.ordered.get(RELEASES_KEY)).value), ownership)
+    const adopt = (one: Value) => (isPlainObject(one) ? adopted(parts, what, one, ownership) : one)
+    return {
+      versions: versions.map((one) =>
+        Array.isArray(one.value) ? { ...one, value: one.value.map(adopt) } : one
+      )
+    }
+  }
+
+  /** Runs one step of an import. @param key marked as ordered, if the object is */
+  readonly importing = async <T>(
+    step: () => Promise<T>,
+    key = '',
+    versions: readonly ExportedVersion[] = []
+  ): Promise<T> => {
+    this.#inFlight++
+    try {
+      const name = this.#classToSweep(key, versions)
+      if (name !== undefined && !this.#due.has(name)) {
+        this.#add([name])
+        await Promise.race([this.#tell(name, true), this.#parts.sleep(CATALOG_WAIT_MS)])
+      }
+      return await step()
+    } finally {
+      this.#inFlight--
+      this.#lastAt = this.#parts.steady()
+    }
+  }
+
+  /** Instances may have come before their class, or before the version that it has now. */
+  importCatalog(value: Value, ownership: Ownership = {}): Promise<WriteResult> {
+    return this.importing(() =>
+      this.#catalog.import(value, (name, ...records) => {
+        const record = this.#asOwner(ownership)(name, ...records)
+        if (latestOf(record).version === 1) return record
+        this.#add([name])
+        return reopened(record, true)
+      })
+    )
+  }
+
+  /** A recovered group may be back before an upgrade or a removal. If it has the catalog, instances may be ahead of that. */
+  async recovered(): Promise<void> {
+    this.#add(this.#catalog.records.keys())
+    for (const [name, { ordered }] of this.#catalog.records)
+      await this.#update(name, (record) =>
+        record.state === 'removed' && ordered ? { ...record, state: 'removing' } : reopened(record, false)
+      )
+  }
+
+  #classToSweep(key: string, versions: readonly ExportedVersion[]): string | undefined {
+    const target = this.#catalog.classOf(key)
+    if (target === undefined) return undefined
+    const stubs = versions.flatMap(({ code }) => parseStub(code) ?? [])
+    const isOther = stubs.some(({ version, hash }) => version !== target.version || hash !== target.hash)
+    const isMigrating = versions.some(({ timers }) => migrationTimerOf(timers))
+    return isOther || isMigrating ? this.#catalog.nameOf(key) : undefined
+  }
+
+  #add(names: Iterable<string>): void {
+    for (const name of names) this.#due.set(name, this.#parts.steady())
+    if (!this.#isRunning) void this.#run()
+  }
+
+  async #run(): Promise<void> {
+    const { sleep, steady, stopping } = this.#parts
+    this.#isRunning = true
+    while (this.#due.size > 0 && !stopping.aborted) {
+      await sleep(CHECK_MS)
+      for (const [name, toldAt] of [...this.#due]) {
+        const isOver = this.#inFlight === 0 && steady() - this.#lastAt >= QUIET_MS
+        if (stopping.aborted || (!isOver && steady() - toldAt < RENEW_MS)) continue
+        if (isOver) this.#due.delete(name)
+        const isTold = await this.#tell(name, !isOver)
+        if (!isOver || !isTold) this.#due.set(name, steady())
+        if (!isTold) await sleep(RENEW_MS)
+      }
+    }
+    this.#isRunning = false
+  }
+
+  #tell(name: string, isImporting: boolean): Promise<boolean> {
+    return this.#update(name, (record) => reopened(record, isImporting))
+  }
+
+  async #update(name: string, change: (record: ClassRecord) => ClassRecord): Promise<boolean> {
+    try {
+      await this.#catalog.update(name, (record) => record && change(record))
+      return true
+    } catch (error) {
+      if (!(error instanceof CodedError)) throw error
+      if (!this.#parts.stopping.aborted)
+        this.#parts.warn(`the sweep of the class ${name} cannot begin yet: ${error.message}`)
+      return false
+    }
+  }
+}

@@ -1,0 +1,256 @@
+// The catalog lists the deployed classes and their versions (record.ts). It is stored as one ordered (linearizable) value, so all nodes see
+// deploys in the same order. Each node caches it on disk: a call then needs no extra read, and instances of always-writable classes keep
+// working without a majority.
+//
+// A node that gets a new revision announces it to its peers, and to each peer that connects later. They then read the catalog.
+// Announcements can be lost or late, so a lease says how long calls may use the copy (catalog-lease.ts).
+
+import type { WriteResult } from '@halley/local-client'
+import { HalleyError } from '@halley/local-client'
+import {
+  bareKey,
+  type ClassVersion,
+  CodedError,
+  isClassName,
+  isOrdered,
+  type Key,
+  RESERVED_PREFIX,
+  toJson,
+  type Value
+} from '@halley/model'
+import { CatalogLease } from './catalog-lease.ts'
+import type { ClassParts } from './parts.ts'
+import { type ClassRecord, imported, isClassRecord, latestOf, takesCalls, targetOf } from './record.ts'
+
+export type Records = ReadonlyMap<string, ClassRecord>
+
+export const CATALOG_KEY = `${RESERVED_PREFIX}classes`
+const CACHE_KEY = 'catalog'
+
+const RETRY_MS = { first: 250, longest: 5_000 }
+
+export class Catalog {
+  readonly #parts: ClassParts
+  readonly #onChange: (before: Records) => Promise<void>
+  readonly #listeners = new Set<() => void>()
+  readonly #lease: CatalogLease
+  #records: Records = new Map()
+  #revision = 0
+  /** Of the last read. */
+  #context: string | undefined
+  /** The read in flight, and the one that follows it. */
+  #reading: Promise<unknown> = Promise.resolve()
+  #nextRead: Promise<Snapshot> | undefined
+  #isRefreshing = false
+  #isRefreshWanted = false
+  #hasFailed = false
+
+  /** @param changed is called with each new revision, before that is written to the disk */
+  constructor(parts: ClassParts, changed: (before: Records) => Promise<void>) {
+    this.#parts = parts
+    this.#onChange = changed
+    this.#lease = new CatalogLease(parts, this)
+    const cached = parts.cache.read(CACHE_KEY)
+    if (cached === undefined) return
+    const { revision, records } = JSON.parse(cached) as { revision: number; records: object }
+    this.#revision = revision
+    this.#records = recordsOf(records)
+  }
+
+  /** This node's copy. */
+  get records(): Records {
+    return this.#records
+  }
+
+  /** 0 if this node knows of no catalog. */
+  get revision(): number {
+    return this.#revision
+  }
+
+  /** The record for a call, as of the last deploy that was answered. Returns synchronously while the lease holds. */
+  find(name: string): ClassRecord | undefined | Promise<ClassRecord | undefined> {
+    const record = this.#records.get(name)
+    if (!takesCalls(record)) return this.#findAfter(this.read(), name)
+    const renewal = this.#lease.wait(record.ordered)
+    return renewal === undefined ? record : this.#findAfter(renewal, name)
+  }
+
+  async #findAfter(wait: Promise<unknown>, name: string): Promise<ClassRecord | undefined> {
+    await wait
+    return this.#records.get(name)
+  }
+
+  /** The version that an instance under this key should have, by this node's copy. Undefined if no class has the key. */
+  classOf(key: Key): ClassVersion | undefined {
+    if (this.#records.size === 0) return undefined
+    const record = this.#records.get(this.nameOf(key))
+    return takesCalls(record) && record.ordered === isOrdered(key)
+      ? targetOf(record, bareKey(key))
+      : undefined
+  }
+
+  /** Whether this node's copy is older than the deploy of this version of the key's class. */
+  isBehind(key: Key, { version }: ClassVersion): boolean {
+    const record = this.#records.get(this.nameOf(key))
+    return record === undefined || latestOf(record).version < version
+  }
+
+  /** The name of the class that would have an instance under this key. */
+  nameOf(key: Key): string {
+    const bare = bareKey(key)
+    return bare.slice(0, Math.max(0, bare.indexOf('/')))
+  }
+
+  /** Calls `listener` with each new revision, until the returned function is called. */
+  follow(listener: () => void): () => void {
+    this.#listeners.add(listener)
+    return () => this.#listeners.delete(listener)
+  }
+
+  /** A peer has announced this revision. */
+  heard(revision: number, from?: string): void {
+    this.#lease.heard(revision, from)
+    if (revision > this.#revision) void this.refresh()
+  }
+
+  /** Reads the catalog in the background, until that succeeds. */
+  async refresh(): Promise<void> {
+    const { sleep, stopping, warn } = this.#parts
+    this.#isRefreshWanted = true
+    if (this.#isRefreshing) return
+    this.#isRefreshing = true
+    for (let pauseMs = RETRY_MS.first; this.#isRefreshWanted && !stopping.aborted; ) {
+      this.#isRefreshWanted = false
+      try {
+        await this.read()
+        this.#hasFailed = false
+      } catch (error) {
+        if (!(error instanceof CodedError)) throw error
+        if (!this.#hasFailed && !stopping.aborted)
+          warn(`the catalog of classes cannot be read: ${error.message}`)
+        this.#hasFailed = true
+        this.#isRefreshWanted = true
+        await sleep(pauseMs)
+        pauseMs = Math.min(2 * pauseMs, RETRY_MS.longest)
+      }
+    }
+    this.#isRefreshing = false
+  }
+
+  /** Brings the copy up to date. The catalog can be large, so it is read only if it has changed. */
+  async check(): Promise<void> {
+    const renew = this.#lease.renewal()
+    const { context } = await this.#parts.clients.ordered.inspect(CATALOG_KEY)
+    if (context === this.#context) renew()
+    else await this.read()
+  }
+
+  /** The catalog as it is now. Reads are made one at a time, so that an earlier one cannot overwrite a later one. */
+  read(): Promise<Snapshot> {
+    if (this.#nextRead !== undefined) return this.#nextRead
+    const start = (): Promise<Snapshot> => {
+      this.#nextRead = undefined
+      return this.#read()
+    }
+    this.#nextRead = this.#reading.then(start, start)
+    this.#reading = this.#nextRead
+    return this.#nextRead
+  }
+
+  /** Changes the record of one class. `change` is called again if another node has changed the catalog meanwhile. */
+  async update<T extends ClassRecord | undefined>(
+    name: string,
+    change: (record: ClassRecord | undefined) => T
+  ): Promise<T> {
+    for (;;) {
+      const { records, context } = await this.read()
+      const record = change(records.get(name))
+      if (record === undefined || record === records.get(name)) return record
+      if (await this.#write(new Map([...records, [name, record]]), context)) return record
+    }
+  }
+
+  /** Resolves when no node's calls use an earlier revision than this node's. @throws HalleyError STOPPING */
+  spread(): Promise<void> {
+    return this.#lease.spread()
+  }
+
+  /** Adds the classes of an exported catalog. Replacing it would drop later classes, and count versions twice. */
+  async import(value: Value, change?: Change): Promise<WriteResult> {
+    for (;;) {
+      const { records, context } = await this.read()
+      const written = await this.#write(merged(records, value, change), context)
+      if (written === undefined) continue
+      if (records.size > 0) await this.spread()
+      return written
+    }
+  }
+
+  /** Undefined if another node has changed the catalog since the read with this context. */
+  async #write(records: Records, context: string): Promise<WriteResult | undefined> {
+    try {
+      const value = Object.fromEntries(records) as unknown as Value
+      const written = await this.#parts.clients.ordered.put(CATALOG_KEY, { value, context })
+      await this.read()
+      return written
+    } catch (error) {
+      if (error instanceof HalleyError && error.code === 'CONFLICT') return undefined
+      throw error
+    }
+  }
+
+  async #read(): Promise<Snapshot> {
+    const { clients } = this.#parts
+    const renew = this.#lease.renewal()
+    const { found, value = {}, revision = 0, context } = await clients.ordered.get(CATALOG_KEY)
+    if (found ? revision !== this.#revision : this.#revision !== 0)
+      this.#adopt(found ? revision : 0, value as object)
+    this.#context = context
+    renew()
+    return { records: this.#records, context }
+  }
+
+  #adopt(revision: number, records: object): void {
+    const { announce, cache } = this.#parts
+    const before = this.#records
+    this.#revision = revision
+    this.#records = recordsOf(records)
+    announce(revision)
+    for (const listener of this.#listeners) listener()
+    void this.#onChange(before).then(async () => {
+      if (this.#revision === revision)
+        await cache.write(CACHE_KEY, JSON.stringify({ revision, records: toJson(records as Value) }))
+    })
+  }
+}
+
+/** The records in a node's own copy of the catalog, if it has one. */
+export function cachedRecords(cached: (name: string) => string | undefined): Records {
+  const text = cached(CACHE_KEY)
+  return text === undefined ? new Map() : recordsOf((JSON.parse(text) as { records: object }).records)
+}
+
+/** @param own the record before the import */
+export type Change = (name: string, record: ClassRecord, own: ClassRecord | undefined) => ClassRecord
+
+/** The records with the classes of an exported catalog. @throws HalleyError CONFLICT */
+export function merged(own: Records, value: Value, change: Change = (_, record) => record): Records {
+  const records = new Map(own)
+  for (const [name, other] of recordsOf(value as object)) {
+    const record = imported(name, own.get(name), other)
+    if (record !== undefined) records.set(name, change(name, record, own.get(name)))
+  }
+  return records
+}
+
+interface Snapshot {
+  readonly records: Records
+  readonly context: string
+}
+
+/** Any admitted node can write the catalog, so a malformed one must not crash the other nodes. */
+function recordsOf(value: object | null): Records {
+  return new Map(
+    Object.entries(value ?? {}).filter(([name, record]) => isClassName(name) && isClassRecord(record))
+  )
+}

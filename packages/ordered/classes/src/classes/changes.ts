@@ -1,0 +1,252 @@
+// What a deploy tells its author: the methods that clients can now call, and what might surprise in the step from one version to the next.
+//
+// The node compares the versions, because only it has the former code. It runs their constructors as trials, whose effects are dropped
+// (dht/objects/src/events/class-upgrade.ts). A constructor that fails there, for example without a signed-in caller, shows nothing.
+import { withCurrentUpgrade } from '@halley/aso/construction'
+import {
+  type ClassFields,
+  classFieldsOf,
+  declaredRules,
+  decodeValue,
+  encodeValue,
+  hasIntl,
+  hasMigrations,
+  hasReads,
+  migrationProgressOf,
+  NO_ATTACHMENTS,
+  OWN_FORMS,
+  orderedKey,
+  PLAIN_VALUE_BYTES,
+  planUpgrade,
+  RULES,
+  rulesOfLevel,
+  sha256,
+  TRIAL_PAYLOAD,
+  type UpgradePlan,
+  upgradeInput,
+  warningsIn
+} from '@halley/model'
+import type { Invocation, Succeeded } from '@halley/objects'
+import type { ClassView } from './api.ts'
+import type { ClassParts } from './parts.ts'
+import type { Description } from './record.ts'
+
+export interface Version extends Description {
+  /** Undefined if the cluster cannot supply it. */
+  readonly code: string | undefined
+}
+
+/** A version whose constructor has run. */
+interface Tried {
+  readonly outcome: Succeeded
+  readonly fields: ClassFields
+  upgrade(given: Partial<Invocation>): Promise<Succeeded | undefined>
+}
+
+type Parts = Pick<ClassParts, 'self' | 'wall' | 'evaluate' | 'isPrivate' | 'readByAll'>
+
+/** @param former undefined for a new class */
+export async function changesOf(
+  parts: Parts,
+  name: string,
+  former: Version | undefined,
+  next: Version & { readonly code: string }
+): Promise<Pick<ClassView, 'newMethods' | 'warnings'>> {
+  const methodsOf = ({ methods, queries = [] }: Version) =>
+    [...methods, ...queries].map((method) => method.name)
+  const newMethods = without(methodsOf(next), methodsOf(former ?? next))
+  const closed = without(methodsOf(former ?? next), methodsOf(next))
+  const warnings = bundlerWarnings(former?.code, next.code)
+  // A run keeps the rules that it began with, but an instance gets those of the node that runs it.
+  const hasOlderMember = declaredRules(next.code) > rulesOfLevel(parts.readByAll?.() ?? OWN_FORMS)
+  if (hasOlderMember && !next.isWorkflow && USES_STANDARDS.test(next.code)) warnings.push(MIXED_STREAMS)
+  if (!next.ordered && hasReads(next.code))
+    warnings.push(
+      'comet.object fails in an always-writable class; only ordered ones can read other instances'
+    )
+  if (closed.length > 0)
+    warnings.push(`clients can no longer call ${closed.join(', ')}; if some still do, roll back`)
+  if (former === undefined || former.code === next.code) return { newMethods, warnings }
+  const [before, after] = [await tried(parts, name, former), await tried(parts, name, next)]
+  if (before !== undefined && after !== undefined)
+    warnings.push(
+      ...addedEffects(before.outcome, after.outcome),
+      ...removedHandlers(ownHandlers(before.outcome, former), ownHandlers(after.outcome, next)),
+      ...removedMigrations(before.outcome, after.outcome),
+      ...(await fieldWarnings(before, after))
+    )
+  return { newMethods, warnings }
+}
+
+/** The warnings in the code that the author has not had with the former version. */
+function bundlerWarnings(former: string | undefined, code: string): string[] {
+  const isFromEarlierRelease = former?.includes(TRIAL_PAYLOAD) === false
+  const applying = warningsIn(code).filter(({ kind }) => kind === 'warning' || isFromEarlierRelease)
+  return without(
+    [
+      ...applying.map(({ message }) => message),
+      ...localeWarnings(former ?? '', code),
+      ...streamWarnings(former ?? '', code)
+    ],
+    warningsIn(former ?? '').map(({ message }) => message)
+  )
+}
+
+/** Signs that code can tell the standards from the first rules: it makes streams or exceptions, or may read the code of an abort. */
+const OWN_STREAMS = /\b(?:new|extends) (?:(?:Readable|Writable|Transform)Stream|DOMException)\b/
+const ABORTS = /\bAbort(?:Signal|Controller)\b/
+
+const USES_STANDARDS = /\b(?:(?:Readable|Writable|Transform)Stream|DOMException)\b/
+const MIXED_STREAMS =
+  'a node of the cluster runs 0.3.0, whose streams and DOMException do not follow the standard; calls that it serves behave differently until it is upgraded'
+
+function streamWarnings(former: string, code: string): string[] {
+  const isRevised = declaredRules(former) < RULES.standards && declaredRules(code) >= RULES.standards
+  return isRevised && (OWN_STREAMS.test(former) || (ABORTS.test(former) && /\.code\b/.test(former)))
+    ? [
+        'streams and DOMException now follow the standard, as in Node.js: an abort or a timeout has a number as its code, and a stream refuses invalid calls'
+      ]
+    : []
+}
+
+/** Code that an earlier release bundled has these methods without Intl. */
+function localeWarnings(former: string, code: string): string[] {
+  return hasIntl(code) &&
+    !hasIntl(former) &&
+    /\.(?:localeCompare|toLocale(?:Date|Time)?String)\b/.test(former)
+    ? [
+        'localeCompare and toLocaleString now follow en-US, as in browsers: "a" sorts before "B", and 1000 is written 1,000'
+      ]
+    : []
+}
+
+/** Undefined if the code does not tell them. */
+export async function fieldsOf(
+  parts: Parts,
+  name: string,
+  version: Version
+): Promise<ClassFields | undefined> {
+  return (await tried(parts, name, version))?.fields
+}
+
+/** Runs the constructor of a version. Undefined if its code is gone, or does not tell its fields. */
+export async function tried(
+  { self, wall, evaluate, isPrivate }: Parts,
+  name: string,
+  { code, ordered }: Pick<Version, 'code' | 'ordered'>
+): Promise<Tried | undefined> {
+  if (code === undefined) return undefined
+  const source = withCurrentUpgrade(code)
+  const key = `${name}/trial`
+  const upgrade = async (given: Partial<Invocation>): Promise<Succeeded | undefined> => {
+    const outcome = await evaluate({
+      ...(isPrivate && { isDeployed: true }),
+      ...(ordered ? { key: orderedKey(key), attachments: NO_ATTACHMENTS } : { key }),
+      ...{ source, hash: sha256(source), event: 'upgrade', isTrial: true, caller: { id: self } },
+      ...{ time: wall(), seed: () => name, ...given }
+    })
+    return outcome.ok && !('chain' in outcome) ? outcome : undefined
+  }
+  const outcome = await upgrade({ payload: encodeValue(TRIAL_PAYLOAD), incoming: encodeValue({}) })
+  const fields = classFieldsOf(outcome?.reply)
+  return outcome && fields && { outcome, fields, upgrade }
+}
+
+function addedEffects(before: Succeeded, after: Succeeded): string[] {
+  const timersOf = ({ timers = [] }: Succeeded) =>
+    timers.flatMap(({ type, name }) => (type === 'set' ? `the timer ${name}` : []))
+  const hasMore = (kind: 'attached' | 'sends') => (after[kind]?.length ?? 0) > (before[kind]?.length ?? 0)
+  const added = [
+    ...without(timersOf(after), timersOf(before)),
+    ...(hasMore('attached') ? ['rows'] : []),
+    ...(hasMore('sends') ? ['messages or webhooks'] : [])
+  ]
+  if (added.length === 0) return []
+  return [
+    `what the constructor now adds (${added.join(', ')}) reaches only new instances; for existing ones, add it in onUpgrade`
+  ]
+}
+
+/** Those that the author has written. Migrations bring an onTimer for their own timer, which an upgrade clears when they are gone. */
+function ownHandlers({ handlers }: Succeeded, { code = '' }: Version): readonly string[] {
+  return hasMigrations(code) && !/\bonTimer\(/.test(code) ? without(handlers, ['onTimer']) : handlers
+}
+
+function removedHandlers(before: readonly string[], after: readonly string[]): string[] {
+  const advice: Record<string, string> = {
+    onTimer: 'timers that are set keep failing; clear them in onUpgrade with comet.clearTimer(name)',
+    onAnswer: 'answers to earlier sends fail; keep an empty onAnswer until they have arrived'
+  }
+  return without(before, after).flatMap((handler) =>
+    handler in advice ? `${handler} is gone, so ${advice[handler]}` : []
+  )
+}
+
+function removedMigrations(before: Succeeded, after: Succeeded): string[] {
+  const namesIn = ({ state }: Succeeded) => Object.keys(migrationProgressOf(state) ?? {})
+  return without(namesIn(before), namesIn(after)).map(
+    (name) =>
+      `the migration ${name} is gone, and the rows that it has changed stay so; if it returns it takes no row again, so rows that get the old shape meanwhile need a migration with another name`
+  )
+}
+
+async function fieldWarnings(before: Tried, after: Tried): Promise<string[]> {
+  const { added } = planOf(before, after)
+  const deleted = await deletedFields(before, after)
+  const isDeclared = (field: string) => planOf(before, after).fields.includes(field)
+  return [
+    ...added
+      .filter((field) => after.fields.optional.includes(field))
+      .map(
+        (field) =>
+          `existing instances get the initial value of the new optional field ${field}; if they should not, delete it in onUpgrade`
+      ),
+    ...deleted.map((field) =>
+      isDeclared(field)
+        ? `onUpgrade leaves instances without the field ${field}; if it should, declare the field as optional`
+        : `${causeOfLoss(field, planOf(before, after), after.fields)}, so a rollback would fail or reset it for upgraded instances; to go back, deploy the earlier code with an onUpgrade that sets it`
+    )
+  ]
+}
+
+function causeOfLoss(
+  field: string,
+  { renamed }: UpgradePlan,
+  { hasOnUpgrade, setters }: ClassFields
+): string {
+  return hasOnUpgrade && !setters?.includes(new Map(renamed).get(field) ?? field)
+    ? `onUpgrade deletes the field ${field}`
+    : `the field ${field} is now an accessor`
+}
+
+function planOf(from: Tried, to: Tried) {
+  return planUpgrade(from.fields.valued, undefined, from.fields, to.fields).plan
+}
+
+/** The fields that a new instance of one version needs, and loses in the upgrade to the other. */
+async function deletedFields(from: Tried, to: Tried): Promise<string[]> {
+  const plan = planOf(from, to)
+  const moved = plan.renamed.filter(([, name]) => plan.fields.includes(name))
+  // Only an onUpgrade can take a field that both versions declare.
+  const safe = to.fields.hasOnUpgrade
+    ? [...to.fields.empty, ...to.fields.optional.filter((field) => plan.fields.includes(field))]
+    : plan.fields
+  const gone = without(from.fields.valued, [
+    ...safe,
+    ...moved.map(([field]) => field),
+    ...from.fields.optional
+  ])
+  if (gone.length === 0) return []
+  const upgraded = await to.upgrade({
+    incoming: from.outcome.state,
+    state: upgradeInput({}, to.outcome.state, plan, to.fields),
+    payload: encodeValue(plan)
+  })
+  return upgraded
+    ? without(gone, Object.keys(decodeValue(upgraded.state, 'the state', PLAIN_VALUE_BYTES) ?? {}))
+    : []
+}
+
+function without(names: readonly string[], others: readonly string[]): string[] {
+  return names.filter((name) => !others.includes(name))
+}

@@ -1,0 +1,461 @@
+// Classes at one node (docs/build/classes.md). A class is code that is deployed once and shared by many objects, its instances. This file has the
+// operator's commands, such as deploy and rollback, and connects the parts: the catalog of classes and versions, their source code, calls,
+// and the sweep that upgrades idle instances.
+//
+//   deploy ──► sources, catalog ──announcement──► the catalogs of the other nodes ──► their sources, and a sweep
+//   call ──► catalog: which version? ──► the instance (../calls) ──► where it runs, sources: which code?
+
+import { checked, errorOf, HalleyError } from '@halley/local-client'
+import {
+  CLASS_BYTES,
+  DEPLOYED_CLASS_BYTES,
+  decodeValue,
+  encodeValue,
+  FORMS,
+  hasMigrations,
+  isWorkflow,
+  LruMap,
+  OWN_FORMS,
+  parseClassName,
+  parseIndexDefinitions,
+  sha256
+} from '@halley/model'
+import type { ClassResult, QueryLetter } from '@halley/request-path'
+import { Calls, receiverOf, usable } from '../calls/calls.ts'
+import { httpCalls } from '../calls/http.ts'
+import { NOTHING_TRIED, tryUpgrade } from '../dry-run/dry-run.ts'
+import { TriedKeys } from '../dry-run/unique.ts'
+import { Queries } from '../queries/queries.ts'
+import { answerStep } from '../queries/steps.ts'
+import { roomPartsOf } from '../rooms/parts.ts'
+import { NodeRooms } from '../rooms/rooms.ts'
+import { countRuns, listRuns } from '../workflows/listing.ts'
+import type {
+  Classes,
+  ClassOptions,
+  ClassStatus,
+  ClassView,
+  FailedUpgrade,
+  InstancesOptions,
+  InstancesPage,
+  Ownership,
+  TriedUpgrade,
+  TryUpgradeOptions
+} from './api.ts'
+import { Arrivals } from './arrivals.ts'
+import { Catalog, type Records } from './catalog.ts'
+import { changesOf, type Version } from './changes.ts'
+import { withDuplicates } from './duplicates.ts'
+import { FailingTimers } from './failing-timers.ts'
+import { Indexes } from './indexes.ts'
+import { migrationWarning, UnfinishedMigrations } from './migrations.ts'
+import { refuseNewerFeatures } from './newer-features.ts'
+import { openWarnings, partialMark } from './open-network.ts'
+import { checkOwner, newOwner } from './owners.ts'
+import type { ClassParts } from './parts.ts'
+import {
+  type ClassRecord,
+  type Description,
+  deployed,
+  latestOf,
+  migratingOf,
+  paused,
+  resumed,
+  rollbackTarget,
+  rolledBack,
+  takesCalls,
+  targetOf,
+  unlessRemoved,
+  versionReader,
+  viewOf
+} from './record.ts'
+import { Seeds } from './seeds.ts'
+import { ShapeChecks } from './shape-checks.ts'
+import { Sources } from './sources.ts'
+import { Stragglers } from './stragglers.ts'
+import { hashesIn, Sweeps, scan, scannerOf } from './sweep.ts'
+import { type ExportedRules, refuseNewerRules, withChosenRules } from './workflow-rules.ts'
+
+/** Between attempts to fetch the sources of a new catalog. */
+const PREFETCH_MS = 2_000
+
+export class NodeClasses {
+  readonly catalog: Catalog
+  readonly sources: Sources
+  readonly arrivals: Arrivals
+  readonly stragglers: Stragglers
+  readonly indexes: Indexes
+  readonly rooms: NodeRooms
+  readonly api: Classes
+  readonly #parts: ClassParts
+  readonly #queries: Queries
+  readonly #shapes: ShapeChecks
+  readonly #sweeps: Sweeps
+  /** Of the dry runs that have further pages, by class and code. */
+  readonly #triedKeys = new LruMap<string, TriedKeys>(2)
+
+  constructor(parts: ClassParts) {
+    this.#parts = parts
+    this.catalog = new Catalog(parts, (before) => this.#catalogChanged(before))
+    this.sources = new Sources(parts, this.catalog)
+    this.#sweeps = new Sweeps(parts, this.catalog, this.sources)
+    this.arrivals = new Arrivals(parts, this.catalog, new Seeds(parts, this.catalog, this.sources))
+    this.stragglers = new Stragglers(parts, this.catalog)
+    this.#shapes = new ShapeChecks(parts, this.sources)
+    this.indexes = new Indexes(parts, this.catalog, this.#shapes)
+    const { call, watch, reads } = new Calls(parts, this.catalog)
+    this.rooms = new NodeRooms(roomPartsOf(parts, call), this.catalog)
+    this.#queries = new Queries(parts, this.catalog, this.sources, this.indexes, reads)
+    this.api = {
+      ...this.indexes.api,
+      join: this.rooms.join,
+      connections: this.rooms.connections,
+      deploy: (name, options) => this.#deploy(name, options),
+      tryUpgrade: (name, options) => this.#tryUpgrade(name, options),
+      rollback: (name, version, ownership) => this.#rollback(name, version, ownership),
+      pause: (name, ownership) => this.#changeRollout(name, (record) => paused(name, record), ownership),
+      resume: (name, ownership) => this.#changeRollout(name, resumed, ownership),
+      remove: (name, ownership) => this.#remove(name, ownership),
+      list: () => this.#list(),
+      status: (name) => this.#status(name),
+      instances: (name, options) => this.#instances(name, options),
+      runs: async (name, options) => listRuns(this.api, await this.#workflow(name), options),
+      countRuns: async (name) => countRuns(this.api, await this.#workflow(name)),
+      hasSessions: () => true,
+      callQuery: (name, called, args, options) => this.#queries.call(name, called, args, options),
+      watchQuery: this.#queries.watch,
+      fetch: httpCalls(this.catalog, call),
+      call,
+      watch
+    }
+  }
+
+  /** The version that the instance with this key should have when it gets a message, or why there is none. For a query, its answer. */
+  receiverOf(key: string, query?: QueryLetter): Promise<ClassResult> {
+    if (query !== undefined) return answerStep(this.#queries, this.catalog.nameOf(key), query)
+    return receiverOf(this.catalog, key)
+  }
+
+  /** For the health of the node: the migrations that have not ended, by its copy of the catalog. */
+  get warnings(): string[] {
+    return [...this.catalog.records].flatMap(([name, record]) => {
+      if (record.state !== 'upgrading') return []
+      const migrating = migratingOf(record)
+      const mayMigrate = migrating ?? hasMigrations(this.sources.peek(latestOf(record).hash) ?? '')
+      return mayMigrate ? migrationWarning(name, migrating) : []
+    })
+  }
+
+  /** A node that knew classes before its restart catches up, and resumes their sweeps. */
+  start(): void {
+    if (this.catalog.revision === 0) return
+    this.#parts.announce(this.catalog.revision)
+    void this.catalog.refresh()
+    this.#sweeps.review()
+    this.indexes.review()
+    this.stragglers.review(new Map(), this.#sweeps.turns)
+  }
+
+  /** Prefetches the code of current versions, so that the node has it during a partition. */
+  async #catalogChanged(before: Records): Promise<void> {
+    const { records } = this.catalog
+    const { sleep, stopping } = this.#parts
+    this.#sweeps.review()
+    this.indexes.review()
+    this.stragglers.review(before, this.#sweeps.turns)
+    const hashesInUse = hashesIn(records.values())
+    for (const hash of hashesIn(before.values())) if (!hashesInUse.has(hash)) await this.sources.forget(hash)
+    // An upgrade also runs the code that it replaces.
+    const hasOutdated = ({ state, failures }: ClassRecord) => state === 'upgrading' || failures.length > 0
+    const needed = [...records.values()].flatMap((record) =>
+      record.versions.filter(
+        ({ version, hash }) => (version >= record.stable || hasOutdated(record)) && hashesInUse.has(hash)
+      )
+    )
+    while (records === this.catalog.records && !stopping.aborted) {
+      const fetched = await Promise.allSettled(needed.map(({ hash }) => this.sources.get(hash)))
+      // A call that needs the missing source will report the error.
+      if (fetched.every((one) => one.status === 'fulfilled' || one.reason.code === 'CLASS_UNKNOWN')) return
+      await sleep(PREFETCH_MS)
+    }
+  }
+
+  async #deploy(name: string, options: ClassOptions, isRollback = false): Promise<ClassView> {
+    const { dryRun } = options
+    const { code, aboutRules, description, before, after, change } = await this.#plan(
+      name,
+      options,
+      isRollback
+    )
+    const former = takesCalls(before) ? await this.#latestVersion(before) : undefined
+    const next = { ...description, code }
+    const changes = await changesOf(this.#parts, name, former, next)
+    const aboutQueries = takesCalls(before) ? await this.#shapes.warnings(before, after, code) : []
+    const record = dryRun ? after : await this.sources.store(code, () => this.catalog.update(name, change))
+    const warnings = [
+      ...(changes.warnings ?? []),
+      ...aboutRules,
+      ...aboutQueries,
+      ...openWarnings(this.#parts, next, former === undefined, record.owner)
+    ]
+    // A node that does not know a class reads the catalog at each call.
+    if (!dryRun && latestOf(record).version > 1) await this.catalog.spread()
+    return { ...viewOf(name, record), ...changes, warnings }
+  }
+
+  async #tryUpgrade(name: string, options: TryUpgradeOptions): Promise<TriedUpgrade> {
+    const { before, after } = await this.#plan(name, { ...options, dryRun: true })
+    if (!takesCalls(before) || before.isWorkflow) return NOTHING_TRIED
+    const { hash, indexes } = latestOf(after)
+    const run = `${name} ${hash}`
+    const keys = (options.next && this.#triedKeys.get(run)) || new TriedKeys(indexes)
+    const tried = await tryUpgrade(this.#parts, this.sources, name, { before, after, keys }, options)
+    if (tried.next === undefined) this.#triedKeys.delete(run)
+    else this.#triedKeys.set(run, keys)
+    return { ...tried, ...partialMark(this.#parts, tried.silent) }
+  }
+
+  /** Checks a deploy before anything is stored, so that one that is refused leaves no source behind. */
+  async #plan(name: string, options: ClassOptions, isRollback = false) {
+    const { percent = 100, dryRun } = options
+    checked(() => parseClassName(name))
+    if (!Number.isInteger(percent) || percent < 1 || percent > 100)
+      throw new HalleyError(
+        'REQUEST_INVALID',
+        `the share is ${percent}; a whole number from 1 to 100 is allowed`
+      )
+    const { rules, unknownRules, ...description } = await this.#describe(name, options.code)
+    // Reading the catalog would create the Raft groups in a cluster that has none.
+    const isEmpty = dryRun && !(await this.#parts.hasGroups())
+    const before = isEmpty ? undefined : (await this.catalog.read()).records.get(name)
+    const former =
+      description.isWorkflow && !isRollback && takesCalls(before)
+        ? await this.#latestVersion(before)
+        : undefined
+    const { code, warnings: aboutRules } = description.isWorkflow
+      ? withChosenRules(options.code, { rules, unknownRules }, former?.code)
+      : { code: options.code, warnings: [] }
+    refuseNewerRules(code, this.#parts.readByAll?.() ?? OWN_FORMS)
+    if ((this.#parts.readByAll?.() ?? OWN_FORMS) < FORMS.fields) refuseNewerFeatures(description, code)
+    const version = { hash: sha256(code), deployedAt: Math.round(this.#parts.wall()) }
+    const change = (before: ClassRecord | undefined): ClassRecord => {
+      const existing = unlessRemoved(before)
+      checkOwner(this.#parts, `the class ${name}`, existing, options)
+      const after = deployed(
+        isRollback && before !== undefined ? rolledBack(before, version.hash) : before,
+        description,
+        version,
+        percent
+      )
+      // Only a first deploy names the owner. Otherwise anybody could take over a class that has none.
+      return existing === undefined ? { ...after, ...newOwner(this.#parts, options) } : after
+    }
+    return { code, aboutRules, description, before, after: change(before), change }
+  }
+
+  /** Missing code must not block the deploy that replaces it. */
+  async #latestVersion(record: ClassRecord): Promise<Version> {
+    try {
+      return { ...record, code: await this.sources.get(latestOf(record).hash) }
+    } catch (error) {
+      if (!(error instanceof HalleyError)) throw error
+      return { ...record, code: undefined }
+    }
+  }
+
+  /** Loads the code, and asks for its kind and its methods. A compiled class answers a get whose payload is an empty array with these. */
+  async #describe(name: string, source: string): Promise<Description & ExportedRules> {
+    if (typeof source !== 'string' || !source.isWellFormed())
+      throw new HalleyError('CODE_INVALID', 'the code of a class is well-formed text, as readObject gives it')
+    this.#checkSize(Buffer.byteLength(source))
+    const { self, wall, evaluate, isPrivate } = this.#parts
+    if (isWorkflow(source) && !isPrivate)
+      throw new HalleyError('CODE_INVALID', 'workflows need a private cluster; give its nodes a secret')
+    const outcome = await evaluate({
+      ...(isPrivate && { isDeployed: true }),
+      ...{ key: name, source, hash: sha256(source), event: 'get', caller: { id: self } },
+      ...{ state: encodeValue({}), payload: encodeValue([]), time: wall(), seed: () => name }
+    })
+    if (!outcome.ok && outcome.failure.code !== 'HANDLER_THREW') throw errorOf(outcome.failure)
+    const reply =
+      'reply' in outcome && outcome.reply !== undefined ? decodeValue(outcome.reply, 'the reply') : null
+    const {
+      ordered,
+      methods,
+      queries = [],
+      indexes,
+      hasGrace,
+      rules,
+      unknownRules
+    } = { ...(reply as Partial<Description & ExportedRules>) }
+    if (indexes !== undefined && ordered === false)
+      throw new HalleyError(
+        'CODE_INVALID',
+        'only an ordered class can have indexes, and this one is always-writable'
+      )
+    const indexed = indexes && { queries, indexes: checked(() => parseIndexDefinitions(indexes)) }
+    if (typeof ordered === 'boolean' && Array.isArray(methods))
+      return {
+        ordered,
+        methods,
+        ...indexed,
+        ...(hasGrace && { hasGrace: true }),
+        ...(isWorkflow(source) && { isWorkflow: true, rules, unknownRules })
+      }
+    throw new HalleyError(
+      'CODE_INVALID',
+      'this is not the code of a class. Write "export default class", and read the file with readObject or deploy it with "halley deploy"'
+    )
+  }
+
+  #checkSize(used: number): void {
+    const allowed = this.#parts.isPrivate ? DEPLOYED_CLASS_BYTES : CLASS_BYTES
+    if (used <= allowed) return
+    const condition = used > DEPLOYED_CLASS_BYTES ? '' : ' in a cluster without a secret'
+    const message = `the class takes ${used} bytes with all that it imports; at most ${allowed} are allowed${condition}`
+    throw new HalleyError('CODE_TOO_LARGE', message, { used, allowed })
+  }
+
+  async #rollback(name: string, version?: number, ownership?: Ownership): Promise<ClassView> {
+    const record = await this.#findRecord(name)
+    checkOwner(this.#parts, `the class ${name}`, record, ownership)
+    const { versions } = record
+    const number = version ?? rollbackTarget(record)
+    const earlier = versions.find((one) => one.version === number)
+    if (earlier !== undefined)
+      return this.#deploy(name, { ...ownership, code: await this.sources.get(earlier.hash) }, true)
+    const wanted = version === undefined ? 'earlier code' : `version ${version}`
+    throw new HalleyError(
+      'CLASS_UNKNOWN',
+      `the class ${name} has no ${wanted}; its versions are ${versions.map((one) => one.version).join(', ')}`
+    )
+  }
+
+  async #changeRollout(
+    name: string,
+    change: (record: ClassRecord) => ClassRecord,
+    ownership?: Ownership
+  ): Promise<ClassView> {
+    await this.#findRecord(name)
+    const changed = await this.catalog.update(name, (found) => {
+      const record = usable(name, found, this.catalog.records)
+      checkOwner(this.#parts, `the class ${name}`, record, ownership)
+      return change(record)
+    })
+    await this.catalog.spread()
+    return viewOf(name, changed)
+  }
+
+  async #remove(name: string, ownership?: Ownership): Promise<void> {
+    await this.#findRecord(name, true)
+    await this.catalog.update(name, (record): ClassRecord => {
+      checkOwner(this.#parts, `the class ${name}`, unlessRemoved(record), ownership)
+      return record?.state === 'removing'
+        ? record
+        : { ...usable(name, record, this.catalog.records), state: 'removing' }
+    })
+    await this.catalog.spread()
+  }
+
+  async #list(): Promise<readonly ClassView[]> {
+    // Reading the catalog would create the Raft groups in a cluster that has none.
+    if (!(await this.#parts.hasGroups())) return []
+    const { records } = await this.catalog.read()
+    const present = [...records].filter(([, { state }]) => state !== 'removed')
+    return present
+      .sort(([a], [b]) => (a < b ? -1 : 1))
+      .map(([name, record]) => viewOf(name, record, this.#sweeps.stallOf(name)))
+  }
+
+  async #status(name: string): Promise<ClassStatus> {
+    const record = await this.#findRecord(name, true)
+    const counts = new Map<number, number>()
+    const failures: FailedUpgrade[] = []
+    const failingTimers = new FailingTimers()
+    const migrations = new UnfinishedMigrations()
+    const silent = new Set<string>()
+    let [instances, outdated] = [0, 0]
+    for await (const page of this.#instancePages(name, record, undefined, true)) {
+      failingTimers.add(name, page.objects)
+      migrations.add(name, page.objects)
+      for (const node of page.silent) silent.add(node)
+      for (const { id, version, isOutdated } of page.instances) {
+        counts.set(version, (counts.get(version) ?? 0) + 1)
+        instances++
+        if (!isOutdated) continue
+        outdated++
+        failures.push(...record.failures.filter((failure) => failure.id === id))
+      }
+    }
+    const indexes = await withDuplicates(this.#parts, name, await this.indexes.statusOf(name, record))
+    const versions = record.versions.map((one) => ({ ...one, instances: counts.get(one.version) ?? 0 }))
+    const { migrating: _, ...view } = viewOf(name, record, this.#sweeps.stallOf(name))
+    return {
+      ...view,
+      versions,
+      instances,
+      outdated,
+      failures,
+      ...failingTimers.status,
+      ...migrations.status,
+      ...(indexes.length > 0 && { indexes }),
+      silent: [...silent],
+      ...partialMark(this.#parts, [...silent])
+    }
+  }
+
+  async #instances(
+    name: string,
+    { outdated = false, next: from }: InstancesOptions = {}
+  ): Promise<InstancesPage> {
+    const instances: { id: string; version: number }[] = []
+    let silent: readonly string[] = []
+    let next: string | undefined
+    for await (const page of this.#instancePages(name, await this.#findRecord(name, true), from)) {
+      for (const { id, version, isOutdated } of page.instances)
+        if (isOutdated || !outdated) instances.push({ id, version })
+      silent = [...new Set([...silent, ...page.silent])]
+      next = page.next
+      if (instances.length >= PAGE) break
+    }
+    return { instances, silent, ...partialMark(this.#parts, silent), ...(next !== undefined && { next }) }
+  }
+
+  async *#instancePages(name: string, record: ClassRecord, from?: string, withTimers = false) {
+    const versionOf = versionReader(record)
+    for await (const { objects, silent, next } of scan(
+      scannerOf(this.#parts, record),
+      name,
+      from,
+      withTimers
+    )) {
+      const instances = objects.flatMap(({ key, codeHashes }) => {
+        const version = versionOf(codeHashes)
+        if (version === undefined) return []
+        return {
+          id: key.slice(name.length + 1),
+          version,
+          isOutdated: !record.isWorkflow && version < targetOf(record, key).version
+        }
+      })
+      yield { instances, objects, silent, next }
+    }
+  }
+
+  async #workflow(name: string): Promise<string> {
+    if ((await this.#findRecord(name)).isWorkflow) return name
+    throw new HalleyError('CLASS_UNKNOWN', `${name} is a class, not a workflow`)
+  }
+
+  async #findRecord(name: string, mayBeRemoving = false): Promise<ClassRecord> {
+    checked(() => parseClassName(name))
+    // Reading the catalog would create the Raft groups in a cluster that has none.
+    const hasCatalog = this.catalog.revision > 0 || (await this.#parts.hasGroups())
+    const { records } = hasCatalog ? await this.catalog.read() : this.catalog
+    const record = records.get(name)
+    return mayBeRemoving && record?.state === 'removing' ? record : usable(name, record, records)
+  }
+}
+
+/** A page of instances ends when it has this many. */
+const PAGE = 1_000

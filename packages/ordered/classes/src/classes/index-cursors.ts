@@ -1,0 +1,123 @@
+// The cursors of an index's pages. A cursor is the position of the last entry that a page has covered, and says to which query it belongs.
+//
+//   q, 8 hex digits, position   a hash of the query: its index, its direction, and the values and prefixes in its `where`
+//   8 hex digits, position      a hash of the class and the key. Release 0.3.0 writes and reads only this form
+//   s, tag, encrypted position  of a query with a filter. The tag covers the position and the hash of the query
+//
+// Bounds such as `gt`, lists and filters are not in the hash, because one like `{ gt: new Date() }` moves from page to page. That is safe,
+// since a cursor only ever narrows what the query selects.
+//
+// A filtered page may end at a hidden entry, hence the encryption. And with cursors of its own making, a client could find hidden entries
+// by bisection, from where pages reach the limit of a scan; hence the tag. Sealing is deterministic (the tag is the IV, as in SIV), because
+// a watch compares results.
+//
+// A live page has both its borders, as `after.until`. Either is empty at that end of the query (interfaces/client/src/react/pages.ts).
+import { createCipheriv, createHmac, timingSafeEqual } from 'node:crypto'
+import { HalleyError } from '@halley/local-client'
+import {
+  declaredTypes,
+  type IndexDefinition,
+  type IndexQuery,
+  isPlainObject,
+  isValueList,
+  POSITION_BYTES,
+  sha256,
+  spanOfRange
+} from '@halley/model'
+
+export interface Paging {
+  readonly className: string
+  readonly index: string
+  readonly definition: IndexDefinition
+  readonly query: IndexQuery
+}
+
+/** The positions between which a page lies. `until` belongs to it, and `after` does not. */
+export interface Borders {
+  readonly after: string | undefined
+  readonly until: string | undefined
+}
+
+const TAG_BYTES = 16
+
+/** The cursors in a query's `after`. Only a live page has `until`. @throws HalleyError REQUEST_INVALID */
+export function cursorsIn({ after }: IndexQuery): { readonly after?: string; readonly until?: string } {
+  if (after === undefined) return {}
+  const parts = typeof after === 'string' && /^([\w-]{0,2000})(?:\.([\w-]{0,2000}))?$/.exec(after)
+  if (!parts || after === '') throw foreign()
+  const [, first, until] = parts
+  return { ...(first && { after: first }), ...(until !== undefined && { until }) }
+}
+
+/** @param secret seals the cursors, if the query has a filter. @throws HalleyError REQUEST_INVALID */
+export function bordersOf(paging: Paging, secret: string | undefined): Borders {
+  const positionIn = (cursor: string | undefined): string | undefined => {
+    if (!cursor) return undefined
+    const position = secret === undefined ? plainPosition(cursor, paging) : unsealed(cursor, paging, secret)
+    if (position === '' || position.length > POSITION_BYTES) throw foreign()
+    return position
+  }
+  const { after, until } = cursorsIn(paging.query)
+  return { after: positionIn(after), until: positionIn(until) }
+}
+
+/** @param isLegacy whether a node of release 0.3.0 may be asked for the next page */
+export function plainCursor(position: string, paging: Paging, isLegacy: boolean): string {
+  return (isLegacy ? keyMark : queryMark)(paging) + Buffer.from(position, 'latin1').toString('base64url')
+}
+
+function plainPosition(cursor: string, paging: Paging): string {
+  const mark = cursor.startsWith('q') ? queryMark(paging) : keyMark(paging)
+  return cursor.startsWith(mark) ? Buffer.from(cursor.slice(mark.length), 'base64url').toString('latin1') : ''
+}
+
+/** @param isHidden whether the filter may have hidden the entry. The cursor then has the greatest length, so that it shows not even that */
+export function sealedCursor(position: string, paging: Paging, secret: string, isHidden: boolean): string {
+  const text = Buffer.alloc(2 + (isHidden ? POSITION_BYTES : position.length))
+  text.write(position, text.writeUInt16BE(position.length), 'latin1')
+  const tag = tagOf(text, paging, secret)
+  return `s${Buffer.concat([tag, crypted(text, tag, secret)]).toString('base64url')}`
+}
+
+function unsealed(cursor: string, paging: Paging, secret: string): string {
+  const bytes = Buffer.from(cursor.slice(1), 'base64url')
+  if (!cursor.startsWith('s') || bytes.length < TAG_BYTES + 2) return ''
+  const tag = bytes.subarray(0, TAG_BYTES)
+  const text = crypted(bytes.subarray(TAG_BYTES), tag, secret)
+  if (!timingSafeEqual(tag, tagOf(text, paging, secret))) return ''
+  return text.toString('latin1', 2, 2 + text.readUInt16BE())
+}
+
+function tagOf(text: Buffer, paging: Paging, secret: string): Buffer {
+  const mac = createHmac('sha256', secret).update(`tag ${queryHash(paging)}`)
+  return mac.update(text).digest().subarray(0, TAG_BYTES)
+}
+
+/** Encrypts, and decrypts. */
+function crypted(bytes: Buffer, tag: Buffer, secret: string): Buffer {
+  return createCipheriv('aes-256-ctr', createHmac('sha256', secret).update('key').digest(), tag).update(bytes)
+}
+
+function queryMark(paging: Paging): string {
+  return `q${queryHash(paging).slice(0, 8)}`
+}
+
+function queryHash({ className, index, definition, query: { where = {}, reverse = false } }: Paging): string {
+  const fixed = Object.entries(where).map(([field, value]) => {
+    if (isValueList(value)) return [field, null]
+    return [field, isPlainObject(value) ? { prefix: value.prefix } : value]
+  })
+  const { after } = spanOfRange(definition, { where: Object.fromEntries(fixed) })
+  return sha256(JSON.stringify([className, index, definition.key, declaredTypes(definition), reverse, after]))
+}
+
+function keyMark({ className, definition }: Paging): string {
+  return sha256(JSON.stringify([className, definition.key])).slice(0, 8)
+}
+
+function foreign(): HalleyError {
+  return new HalleyError(
+    'REQUEST_INVALID',
+    '"after" is not the "next" of a page of this query: the index, "where" or "reverse" differs, only one of the two has a filter, or a deploy has changed the key. Begin with the first page'
+  )
+}

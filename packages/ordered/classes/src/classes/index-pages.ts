@@ -1,0 +1,235 @@
+// Makes pages and counts from the answers of the groups (indexes.ts asks them). The groups select by position. Filters run here, at the
+// client's node, so they cost the leaders no decoding, and see the fields that instances have yet to get from an upgrade.
+//
+// A page reads until it is full, the entries end, or it has scanned as many as one query may. Without a filter, that takes one read.
+
+import { checked, HalleyError } from '@halley/local-client'
+import {
+  type Attachment,
+  compileFilter,
+  declaredTypes,
+  INDEX_LIMITS,
+  type IndexCount,
+  type IndexDefinition,
+  type IndexItem,
+  type IndexPage,
+  type IndexQuery,
+  type IndexRange,
+  isInSpan,
+  itemOfEntry,
+  mistypedField,
+  type Span,
+  spansOfRange,
+  type Value
+} from '@halley/model'
+import type { IndexAnswer, IndexQuestion } from '@halley/request-path'
+import { type Borders, bordersOf, cursorsIn, plainCursor, sealedCursor } from './index-cursors.ts'
+import type { Variant } from './index-variants.ts'
+
+/** One index, for one query. */
+export interface IndexSource {
+  readonly className: string
+  readonly index: string
+  /** Whether a node of release 0.3.0 may be asked for the next page. */
+  readonly isLegacy: boolean
+  /** Asks all groups. The first read chooses the definition, and the others keep to it. */
+  read(questionFor: (variant: Variant) => IndexQuestion): Promise<Found>
+  /** What seals the cursors of the class. */
+  secret(): Promise<string>
+}
+
+export interface Found {
+  readonly definition: IndexDefinition
+  readonly answer: IndexAnswer
+  /** The values of the fields that instances lack until they are upgraded. */
+  readonly missing: Readonly<Record<string, Value>>
+}
+
+/** A page ends early at this size, so that it fits into the value that a query function gets. */
+const PAGE_BYTES = 512 * 1024
+
+/** The ranges that a count asks for at once. */
+const PARALLEL_COUNTS = 8
+
+const NOTHING: Span = { after: '', before: '' }
+
+export async function readPage(source: IndexSource, query: IndexQuery): Promise<IndexPage> {
+  const { className, index, isLegacy } = source
+  const { limit = INDEX_LIMITS.defaultPage, filter } = query
+  const { after, until } = cursorsIn(query)
+  const isLive = until !== undefined
+  const isSealed = filter !== undefined
+  const secret = isSealed && (after || until) ? await source.secret() : undefined
+  const scan = await scanned(source, query, {
+    room: { items: limit, bytes: PAGE_BYTES },
+    // The borders of a live page keep its read short.
+    firstRead: filter === undefined ? limit : isLive ? INDEX_LIMITS.page : Math.max(100, 4 * limit),
+    bordersIn: (definition) => bordersOf({ className, index, definition, query }, secret)
+  })
+  const { definition, positions, matches, end, unindexed } = scan
+  const pageOf = (covered: number): IndexPage => ({
+    items: matches.filter(({ at }) => at < covered).map(({ item }) => item),
+    ...(unindexed > 0 && { unindexed })
+  })
+  if (end === 'entries') return { ...pageOf(positions.length), ...(until && { next: until }) }
+
+  // A live page that has outgrown its borders is halved, so that both parts have room to grow.
+  const kept = (length: number): number => (isLive ? Math.ceil(length / 2) : length)
+  const last = end === 'room' ? (matches[kept(matches.length) - 1] as Match).at : kept(positions.length) - 1
+  const [position, paging] = [positions[last] as string, { className, index, definition, query }]
+  const next = isSealed
+    ? sealedCursor(position, paging, await source.secret(), end === 'limit')
+    : plainCursor(position, paging, isLegacy)
+  return { ...pageOf(last + 1), next, ...(end === 'limit' && { isPartial: true }) }
+}
+
+export async function readCount(source: IndexSource, range: IndexRange): Promise<IndexCount> {
+  const { count, unindexed } = await (range.filter === undefined ? countSpans : countMatches)(source, range)
+  return { count, ...(unindexed > 0 && { unindexed }) }
+}
+
+async function countSpans(source: IndexSource, range: IndexRange) {
+  let spans: Span[] = []
+  const { answer } = await source.read(({ id, definition }) => {
+    spans = spansOfRange(definition, range)
+    return { op: 'count', id, span: spans.shift() ?? NOTHING }
+  })
+  let { count } = answer
+  while (spans.length > 0) {
+    const some = spans.splice(0, PARALLEL_COUNTS)
+    const found = await Promise.all(some.map((span) => source.read(({ id }) => ({ op: 'count', id, span }))))
+    for (const { answer } of found) count += answer.count
+  }
+  return { count, unindexed: answer.unindexed }
+}
+
+async function countMatches(source: IndexSource, range: IndexRange) {
+  const { matches, end, unindexed } = await scanned(source, range, {
+    room: { items: Infinity, bytes: Infinity },
+    firstRead: INDEX_LIMITS.page,
+    bordersIn: () => ({ after: undefined, until: undefined })
+  })
+  if (end === 'entries') return { count: matches.length, unindexed }
+  const { scanned: allowed, scannedBytes } = INDEX_LIMITS
+  throw new HalleyError(
+    'SCAN_EXCEEDED',
+    `a count with a filter can scan ${allowed} entries or ${scannedBytes} bytes, and "where" selects more of the index ${source.index}. Put the filter's fields into the key, and move them to "where"`,
+    { allowed }
+  )
+}
+
+interface Plan {
+  /** How many matches to collect. */
+  readonly room: { readonly items: number; readonly bytes: number }
+  /** How many entries to ask for at first. */
+  readonly firstRead: number
+  bordersIn(definition: IndexDefinition): Borders
+}
+
+interface Match {
+  readonly item: IndexItem
+  /** In `positions`. */
+  readonly at: number
+}
+
+interface Scan {
+  readonly definition: IndexDefinition
+  /** Of the entries that were scanned, in turn. */
+  readonly positions: readonly string[]
+  readonly matches: readonly Match[]
+  /** What has run out: the entries, the room for matches, or the limit of a scan. */
+  readonly end: 'entries' | 'room' | 'limit'
+  readonly unindexed: number
+}
+
+async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Promise<Scan> {
+  const { reverse = false, filter } = query
+  const positions: string[] = []
+  const matches: Match[] = []
+  let [scannedBytes, matchedBytes, mistyped] = [0, 0, 0]
+  const isFull = (): boolean => matches.length >= plan.room.items || matchedBytes >= plan.room.bytes
+
+  /** What is left to read, in the direction of the query. */
+  let spans: Span[] = []
+  let passes = (_: IndexItem): boolean => true
+  let found = await source.read(({ id, definition }) => {
+    const all = spansOfRange(definition, query)
+    if (filter !== undefined) passes = compileFilter(definition, filter)
+    spans = narrowed(reverse ? all.reverse() : all, plan.bordersIn(definition), reverse)
+    return pageQuestion(id, spans, reverse, plan.firstRead)
+  })
+  const { definition } = found
+  const types = declaredTypes(definition)
+
+  /** Returns false if there is a match that has no room. */
+  const take = (entry: Attachment): boolean => {
+    const [position, value] = entry
+    // While a member runs 0.3.0, the groups also return what lies between the spans.
+    if (!spans.some((span) => isInSpan(position, span))) return true
+    const bytes = position.length + value.length
+    if (mistypedField(position, types)) mistyped++
+    else {
+      const { id, fields } = itemOfEntry(definition, entry)
+      const item = { id, fields: { ...found.missing, ...fields } }
+      if (passes(item)) {
+        if (isFull()) return false
+        matches.push({ item, at: positions.length })
+        matchedBytes += bytes
+      }
+    }
+    positions.push(position)
+    scannedBytes += bytes
+    return true
+  }
+
+  for (;;) {
+    const { entries, hasMore, unindexed, versions } = found.answer
+    // Only a census knows of the instances with a value of the wrong type.
+    const ended = (end: Scan['end']): Scan => {
+      return { definition, positions, matches, end, unindexed: unindexed + (versions ? 0 : mistyped) }
+    }
+    if (!checked(() => entries.every(take))) return ended('room')
+    if (!hasMore) return ended('entries')
+    // A filtered page looks for one more match, because `next` must not betray that only hidden entries follow.
+    if (isFull() && filter === undefined) return ended('room')
+    const left = INDEX_LIMITS.scanned - positions.length
+    if (left <= 0 || scannedBytes >= INDEX_LIMITS.scannedBytes) return ended(isFull() ? 'room' : 'limit')
+    const [after] = entries.at(-1) ?? []
+    if (after === undefined || !isInSpan(after, hullOf(spans, reverse)))
+      throw new HalleyError(
+        'MESSAGE_INVALID',
+        'a leader has answered with other entries than it was asked for'
+      )
+    spans = narrowed(spans, { after, until: undefined }, reverse)
+    const wanted = filter === undefined && mistyped === 0 ? plan.firstRead : left
+    found = await source.read(({ id }) => pageQuestion(id, spans, reverse, wanted))
+  }
+}
+
+function pageQuestion(id: string, spans: readonly Span[], reverse: boolean, wanted: number): IndexQuestion {
+  const [span, limit] = [{ ...hullOf(spans, reverse), reverse }, Math.min(wanted, INDEX_LIMITS.page)]
+  return { op: 'page', id, span, limit, ...(spans.length > 1 && { spans }) }
+}
+
+/** The least span that contains all of these. */
+function hullOf(spans: readonly Span[], reverse: boolean): Span {
+  const [first = NOTHING, last = NOTHING] = [spans[0], spans.at(-1)]
+  return reverse ? { after: last.after, before: first.before } : { after: first.after, before: last.before }
+}
+
+/** The parts of the spans that lie between the borders. */
+function narrowed(spans: readonly Span[], { after, until }: Borders, reverse: boolean): Span[] {
+  const [lower, upper] = reverse ? [until && justBelow(until), after] : [after, until && `${until}\0`]
+  return spans
+    .map((span) => ({
+      after: lower !== undefined && lower > span.after ? lower : span.after,
+      before: upper !== undefined && upper < span.before ? upper : span.before
+    }))
+    .filter((span) => span.after < span.before)
+}
+
+/** A bound between a position and all lower ones. A position ends with an id, which never has the byte 255. */
+function justBelow(position: string): string {
+  const last = position.charCodeAt(position.length - 1)
+  return position.slice(0, -1) + (last === 0 ? '' : String.fromCharCode(last - 1, 255))
+}

@@ -1,0 +1,433 @@
+// The indexes of classes at one node: it tells the groups that the node leads which indexes the catalog asks for, and queries all groups
+// (docs/internals/indexes.md).
+//
+// An answer is used only if all groups have built the index, and if the asking code knows the shapes of all instances (shapes.ts).
+import { randomBytes } from 'node:crypto'
+import { checked, errorOf, HalleyError } from '@halley/local-client'
+import {
+  CodedError,
+  declaredTypes,
+  FORMS,
+  INDEX_LIMITS,
+  type IndexCount,
+  type IndexDefinition,
+  type IndexPage,
+  type IndexQuery,
+  type IndexRange,
+  type IndexStatus,
+  indexId,
+  isPlainObject,
+  OWN_FORMS,
+  parseClassName
+} from '@halley/model'
+import type { IndexAnswer, IndexCatalog, IndexQuestion, WantedIndex } from '@halley/request-path'
+import { usable } from '../calls/calls.ts'
+import type { VersionView } from './api.ts'
+import type { Catalog } from './catalog.ts'
+import { type Found, type IndexSource, readCount, readPage } from './index-pages.ts'
+import type { IndexReader } from './index-reader.ts'
+import { indexStatus } from './index-status.ts'
+import { definitionsOf, type Variant, type Variants, variantsOf, withIndexed } from './index-variants.ts'
+import type { ClassParts } from './parts.ts'
+import { type ClassRecord, isSameRollout, latestOf, reopened } from './record.ts'
+import type { ShapeChecks } from './shape-checks.ts'
+
+/** An index, and the code that asks for it. Without code, any definition that serves will do. */
+interface Asked {
+  readonly className: string
+  readonly index: string
+  readonly only: IndexDefinition | undefined
+  readonly version: VersionView | undefined
+}
+
+/** What a query has cost besides its result. */
+export interface Effort {
+  /** How often the groups were asked. */
+  reads: number
+  /** The ranges of keys in these questions. */
+  ranges: number
+  /** The entries that they have returned. */
+  entries: number
+}
+
+/** How long a query waits for a build or for upgrades, and its pauses meanwhile. */
+const BUILD_WAIT_MS = 5_000
+/** How long after its deploy new code waits for a changed index, so that a small class never shows the earlier code. */
+const FALLBACK_MS = 1_000
+const RETRY_MS = { first: 10, longest: 250 }
+
+/** A query that has waited this long for an outdated instance begins the sweep again, unless this node has done that lately. */
+const RESWEEP_MS = { after: 1_000, every: 60_000 }
+
+/** Between the notices to watchers, and after a poll that has failed. */
+const NOTICE_MS = 200
+const FAILED_POLL_MS = 1_000
+
+/** Between two looks at a build that replaces an index. */
+const CHECK_MS = 1_000
+
+export class Indexes {
+  readonly api: IndexReader
+  readonly #parts: ClassParts
+  readonly #catalog: Catalog
+  readonly #shapes: ShapeChecks
+  readonly #variants = new WeakMap<ClassRecord, Variants>()
+  #wanted: IndexCatalog & { readonly of?: unknown } = { revision: 0, indexes: new Map() }
+  /** The classes whose builds this node waits for. */
+  readonly #replacing = new Set<string>()
+  /** The listeners of each polled index, by its id. */
+  readonly #polls = new Map<string, Set<() => void>>()
+  /** When this node last began the sweep of a class again. */
+  readonly #resweptAt = new Map<string, number>()
+
+  constructor(parts: ClassParts, catalog: Catalog, shapes: ShapeChecks) {
+    this.#shapes = shapes
+    this.#parts = parts
+    this.#catalog = catalog
+    this.api = {
+      query: (name, index, query = {}) => this.query(name, index, query),
+      count: (name, index, range = {}) => this.count(name, index, range),
+      countEntries: (name, index, range = {}) => this.countEntries(name, index, range),
+      indexes: async (name) => {
+        checked(() => parseClassName(name))
+        const { records } = await catalog.read()
+        return this.statusOf(name, usable(name, records.get(name), records))
+      },
+      watchIndex: (name, index, changed) => this.#watch(name, index, changed)
+    }
+  }
+
+  /** For the groups. It is the same object until the catalog changes. */
+  get wanted(): IndexCatalog {
+    const { records, revision } = this.#catalog
+    if (this.#wanted.of === records) return this.#wanted
+    const indexes = new Map<string, WantedIndex>()
+    for (const [className, record] of records) {
+      const declarations = record.versions.flatMap((version) =>
+        Object.entries(definitionsOf(version)).map(([name, definition]) => {
+          return {
+            id: indexId(className, definition),
+            version: version.version,
+            name,
+            types: definition.types
+          }
+        })
+      )
+      for (const { id, definition } of [...this.#variantsOf(className, record).values()].flat()) {
+        const declared = new Map(declarations.filter((one) => one.id === id).map((one) => [one.version, one]))
+        indexes.set(id, { className, definition, declared })
+      }
+    }
+    this.#wanted = { revision, indexes, of: records }
+    return this.#wanted
+  }
+
+  /** The catalog has changed. */
+  review(): void {
+    for (const name of this.#catalog.records.keys())
+      if (this.#isReplacing(name) && !this.#replacing.has(name)) void this.#finishReplacing(name)
+  }
+
+  async statusOf(className: string, record: ClassRecord): Promise<IndexStatus[]> {
+    const all = [...this.#variantsOf(className, record)].flatMap(([name, variants]) =>
+      variants.map((variant, at) =>
+        indexStatus(
+          (question) => this.#ask(question),
+          (versions) => this.#shapes.check(record, name, variant.version, versions),
+          { ...variant, name, isReplaced: at > 0 }
+        )
+      )
+    )
+    return Promise.all(all)
+  }
+
+  // ── queries ──
+
+  /**
+   * @param only the definition that the asking code was written for. Default: any that serves
+   * @param version the version of that code. Default: the latest that has the definition
+   * @param effort is added to
+   */
+  async query(
+    className: string,
+    index: string,
+    query: IndexQuery,
+    only?: IndexDefinition,
+    version?: VersionView,
+    effort?: Effort
+  ): Promise<IndexPage> {
+    checkOptions(query, ['where', 'reverse', 'limit', 'after', 'filter'])
+    const { reverse = false, limit = INDEX_LIMITS.defaultPage } = query
+    if (!Number.isInteger(limit) || limit < 1 || limit > INDEX_LIMITS.page)
+      throw new HalleyError(
+        'REQUEST_INVALID',
+        `the limit must be a whole number from 1 to ${INDEX_LIMITS.page}`
+      )
+    if (typeof reverse !== 'boolean')
+      throw new HalleyError('REQUEST_INVALID', '"reverse" must be true or false')
+    return readPage(this.#sourceOf({ className, index, only, version }, effort), query)
+  }
+
+  async count(className: string, index: string, range: IndexRange, only?: IndexDefinition): Promise<number> {
+    return (await this.countEntries(className, index, range, only)).count
+  }
+
+  async countEntries(
+    className: string,
+    index: string,
+    range: IndexRange,
+    only?: IndexDefinition,
+    version?: VersionView,
+    effort?: Effort
+  ): Promise<IndexCount> {
+    checkOptions(range, ['where', 'filter'])
+    return readCount(this.#sourceOf({ className, index, only, version }, effort), range)
+  }
+
+  #sourceOf(asked: Asked, effort: Effort = { reads: 0, ranges: 0, entries: 0 }): IndexSource {
+    const { className, index } = asked
+    let { only } = asked
+    return {
+      className,
+      index,
+      isLegacy: (this.#parts.readByAll?.() ?? OWN_FORMS) < FORMS.fields,
+      secret: () => this.#cursorSecret(asked),
+      read: async (questionFor) => {
+        let ranges = 1
+        const found = await this.#read({ ...asked, only }, (variant) => {
+          const question = questionFor(variant)
+          ranges = question.spans?.length ?? 1
+          return question
+        })
+        only = found.definition
+        effort.reads++
+        effort.ranges += ranges
+        effort.entries += found.answer.entries.length
+        return found
+      }
+    }
+  }
+
+  /** Every node must read the cursors of every other, so the secret is in the catalog. */
+  async #cursorSecret(asked: Asked): Promise<string> {
+    const [record] = await this.#find(asked)
+    if (record.cursorSecret !== undefined) return record.cursorSecret
+    const cursorSecret = randomBytes(32).toString('hex')
+    await this.#catalog.update(asked.className, (own) =>
+      own && own.cursorSecret === undefined ? { ...own, cursorSecret } : own
+    )
+    return this.#cursorSecret(asked)
+  }
+
+  /** Waits a few seconds for an index that cannot answer yet. */
+  async #read(asked: Asked, questionFor: (variant: Variant) => IndexQuestion): Promise<Found> {
+    const { steady, sleep, announce } = this.#parts
+    const [since, first] = [steady(), this.#catalog.records.get(asked.className)]
+    for (let pauseMs = RETRY_MS.first; ; pauseMs = Math.min(2 * pauseMs, RETRY_MS.longest)) {
+      const found = await this.#readOnce(asked, questionFor)
+      if (!(found instanceof HalleyError)) return found
+      if (steady() - since >= BUILD_WAIT_MS || !(await this.#isWorthWaiting(asked, found))) throw found
+      // This node or a leader may have missed a deploy.
+      if (pauseMs === 4 * RETRY_MS.first) {
+        await this.#catalog.read()
+        announce(this.#catalog.revision)
+      }
+      if (isBlocked(found) && first?.state === 'current' && steady() - since >= RESWEEP_MS.after)
+        await this.#sweepAgain(asked.className, first)
+      await sleep(pauseMs)
+    }
+  }
+
+  /** Asks the latest definition that can answer, and that the query fits. Returns the reason if none can answer yet. */
+  async #readOnce(
+    asked: Asked,
+    questionFor: (variant: Variant) => IndexQuestion
+  ): Promise<Found | HalleyError> {
+    const { className, index, only } = asked
+    const onlyId = only && indexId(className, only)
+    const [record, variants] = await this.#find(asked)
+    let obstacle: HalleyError | undefined
+    let misfit: unknown
+    for (const variant of variants.filter(({ id }) => id === (onlyId ?? id))) {
+      const [definition, version] = [only ?? variant.definition, asked.version ?? variant.version]
+      let question: IndexQuestion
+      try {
+        question = checked(() => questionFor({ ...variant, definition }))
+      } catch (error) {
+        misfit ??= error
+        continue
+      }
+      const answer = await this.#ask({ ...question, types: declaredTypes(definition) })
+      if (answer.ready < answer.all) {
+        obstacle ??= building(asked, answer)
+        continue
+      }
+      // An instance that is ahead of this node's catalog shows that the node has missed a deploy.
+      if (answer.versions?.some((one) => one.version > latestOf(record).version)) await this.#catalog.read()
+      const now = this.#catalog.records.get(className) ?? record
+      const fit = await this.#shapes.check(now, index, version, answer.versions)
+      if ('missing' in fit) return { definition, answer, missing: fit.missing }
+      obstacle ??= blocked(asked, fit.misfit, fit.version)
+    }
+    if (obstacle !== undefined) return obstacle
+    throw misfit ?? new HalleyError('INDEX_BUILDING', `a deploy has just changed the index ${index}`)
+  }
+
+  async #isWorthWaiting({ className, index, version }: Asked, obstacle: HalleyError): Promise<boolean> {
+    const record = this.#catalog.records.get(className)
+    if (record === undefined) return false
+    const latest = latestOf(record)
+    if (version !== undefined && version.hash !== latest.hash) return false
+    // A share, and an upgrade that has failed, stay as they are until the next deploy.
+    if (isBlocked(obstacle)) return record.percent === 100 && record.failures.length === 0
+    // If another definition serves, the code of its version may answer instead (queries/queries.ts).
+    const earlier = this.#variantsOf(className, record).get(index)?.[1]
+    if (version === undefined || earlier === undefined) return true
+    if (this.#parts.wall() - latest.deployedAt < FALLBACK_MS) return true
+    return 'misfit' in (await this.#shapes.check(record, index, earlier.version, [latest]))
+  }
+
+  /** A node that had missed a deploy can create an instance of the earlier version after the sweep, and nothing else would upgrade that. */
+  async #sweepAgain(className: string, record: ClassRecord): Promise<void> {
+    const now = this.#parts.steady()
+    if (now - (this.#resweptAt.get(className) ?? -Infinity) < RESWEEP_MS.every) return
+    this.#resweptAt.set(className, now)
+    await this.#catalog.update(className, (own) =>
+      own && isSameRollout(record, own) ? reopened(own, false) : own
+    )
+  }
+
+  async #find({ className, index }: Asked): Promise<[ClassRecord, readonly Variant[]]> {
+    checked(() => parseClassName(className))
+    const cached = await this.#catalog.find(className)
+    const known = cached && this.#variantsOf(className, cached).get(index)
+    if (cached && known) return [cached, known]
+    const { records } = await this.#catalog.read()
+    const record = usable(className, records.get(className), records)
+    const all = this.#variantsOf(className, record)
+    const variants = all.get(index)
+    if (variants !== undefined) return [record, variants]
+    const others = all.size === 0 ? 'it has none' : `it has ${[...all.keys()].join(', ')}`
+    const name = JSON.stringify(String(index).slice(0, 80))
+    throw new HalleyError('INDEX_UNKNOWN', `the class ${className} has no index ${name}; ${others}`)
+  }
+
+  async #ask(question: IndexQuestion): Promise<IndexAnswer> {
+    const answer = await this.#parts.askIndex?.(question)
+    if (answer === undefined) throw new HalleyError('INDEX_UNSUPPORTED', 'this node cannot reach indexes')
+    if ('code' in answer) throw errorOf(answer)
+    return answer
+  }
+
+  #variantsOf(className: string, record: ClassRecord): Variants {
+    const variants = this.#variants.get(record) ?? variantsOf(className, record)
+    this.#variants.set(record, variants)
+    return variants
+  }
+
+  #current(className: string): Variants {
+    const record = this.#catalog.records.get(className)
+    return record === undefined ? new Map() : this.#variantsOf(className, record)
+  }
+
+  // ── replacing an index ──
+
+  #isReplacing(name: string): boolean {
+    const record = this.#catalog.records.get(name)
+    if (record === undefined || latestOf(record).isIndexed || this.#parts.stopping.aborted) return false
+    return this.#variantsOf(name, record)
+      .values()
+      .some(({ length }) => length > 1)
+  }
+
+  async #finishReplacing(name: string): Promise<void> {
+    const { sleep, warn } = this.#parts
+    const longer = (ms: number): number => Math.min(2 * ms, 60 * CHECK_MS)
+    this.#replacing.add(name)
+    for (let pauseMs = CHECK_MS; this.#isReplacing(name); await sleep(pauseMs)) {
+      const record = this.#catalog.records.get(name) as ClassRecord
+      const { version } = latestOf(record)
+      try {
+        const all = await this.statusOf(name, record)
+        // On an open network, this is left to a node that may ask all groups.
+        if (all.some(({ silent }) => silent)) pauseMs = longer(pauseMs)
+        else if (all.every(({ state }) => state !== 'building'))
+          await this.#catalog.update(name, (now) => now && withIndexed(now, version))
+      } catch (error) {
+        if (!(error instanceof CodedError)) throw error
+        pauseMs = longer(pauseMs)
+        if (this.#isReplacing(name))
+          warn(`the class ${name} keeps its replaced indexes for now: ${error.message}`)
+      }
+    }
+    this.#replacing.delete(name)
+  }
+
+  // ── watching ──
+
+  #watch(className: string, index: string, changed: () => void): () => void {
+    const listener = (): void => changed()
+    let ids: readonly string[] = []
+    const subscribe = (wanted: readonly string[]): void => {
+      for (const id of ids) this.#polls.get(id)?.delete(listener)
+      ids = wanted
+      for (const id of ids) if (!this.#polls.get(id)?.add(listener)) void this.#poll(id, new Set([listener]))
+    }
+    const idsNow = (): string[] => (this.#current(className).get(index) ?? []).map(({ id }) => id)
+    const unfollow = this.#catalog.follow(() => {
+      if (idsNow().join() === ids.join()) return
+      subscribe(idsNow())
+      changed()
+    })
+    subscribe(idsNow())
+    return () => {
+      unfollow()
+      subscribe([])
+    }
+  }
+
+  /** The first poll returns at once, and counts as a change: a listener may have queried before the stamps were taken. */
+  async #poll(id: string, listeners: Set<() => void>): Promise<void> {
+    const { sleep, stopping } = this.#parts
+    this.#polls.set(id, listeners)
+    for (let stamps: readonly number[] = []; listeners.size > 0 && !stopping.aborted; ) {
+      const former = stamps
+      try {
+        stamps = (await this.#ask({ op: 'watch', id, stamps })).stamps
+        if (stamps.every((stamp, group) => stamp === former[group]) && stamps.length > 0) continue
+      } catch (error) {
+        // The listeners' own queries tell them why.
+        if (!(error instanceof CodedError)) throw error
+        stamps = []
+      }
+      for (const listener of [...listeners]) listener()
+      await sleep(stamps.length === 0 ? FAILED_POLL_MS : NOTICE_MS)
+    }
+    this.#polls.delete(id)
+  }
+}
+
+function building({ className, index }: Asked, { ready, all }: IndexAnswer): HalleyError {
+  const message = `the index ${index} of the class ${className} is being built; "halley class status ${className}" shows how far it is`
+  return new HalleyError('INDEX_BUILDING', message, { ready, groups: all })
+}
+
+function blocked({ className, index }: Asked, why: string, version: number): HalleyError {
+  const message = `the index ${index} of the class ${className} cannot answer until its instances are upgraded: ${why}. "halley class status ${className}" shows which are left`
+  return new HalleyError('INDEX_BUILDING', message, { version })
+}
+
+/** Whether an error INDEX_BUILDING is due to the shapes of instances, and not to a build. */
+export function isBlocked({ details }: HalleyError): boolean {
+  return details.version !== undefined
+}
+
+/** A misspelled option would otherwise widen the query. */
+function checkOptions(options: unknown, known: readonly string[]): void {
+  const isStray = ([name, value]: [string, unknown]): boolean => value !== undefined && !known.includes(name)
+  if (isPlainObject(options) && !Object.entries(options).some(isStray)) return
+  throw new HalleyError(
+    'REQUEST_INVALID',
+    `the query must be an object, and can have only these: ${known.join(', ')}`
+  )
+}

@@ -1,0 +1,69 @@
+// What a class or a workflow uses that release 0.3.0 lacks. A deploy refuses it beside such a member, and `halley downgrade` refuses to go
+// back while a class has it.
+
+import { HalleyError } from '@halley/local-client'
+import { declaredRules, hasFilters, hasReads, isWorkflow, RULES } from '@halley/model'
+import type { VersionView } from './api.ts'
+import { cachedRecords } from './catalog.ts'
+import { servingVersionsOf, takesCalls } from './record.ts'
+
+export interface NewerClass {
+  readonly name: string
+  /** In words, such as `a unique index`. */
+  readonly features: readonly string[]
+}
+
+type Declared = Pick<VersionView, 'indexes' | 'hasGrace'>
+
+interface Feature {
+  readonly name: string
+  /** Of the deploy's error. */
+  readonly code: HalleyError['code']
+  isUsed(declared: Declared, source: string): boolean
+}
+
+const FEATURES: readonly Feature[] = [
+  {
+    name: 'a unique index',
+    code: 'INDEX_UNSUPPORTED',
+    isUsed: ({ indexes = {} }) => Object.values(indexes).some(({ unique }) => unique)
+  },
+  {
+    name: 'filters or lists of values',
+    code: 'INDEX_UNSUPPORTED',
+    isUsed: (_, source) => hasFilters(source)
+  },
+  { name: 'reads of other instances', code: 'READ_UNSUPPORTED', isUsed: (_, source) => hasReads(source) },
+  { name: 'a grace period', code: 'CODE_INVALID', isUsed: ({ hasGrace }) => hasGrace === true },
+  {
+    name: 'a wait for several signals',
+    code: 'CODE_INVALID',
+    isUsed: (_, source) => isWorkflow(source) && /\bcomet\d*\.receive\(\[/.test(source)
+  },
+  {
+    name: "rules = '0.5'",
+    code: 'CODE_INVALID',
+    isUsed: (_, source) => declaredRules(source) >= RULES.declaredCleanup
+  }
+]
+
+/** For a deploy while a member runs 0.3.0. @throws HalleyError */
+export function refuseNewerFeatures(declared: Declared, source: string): void {
+  const feature = FEATURES.find(({ isUsed }) => isUsed(declared, source))
+  if (feature === undefined) return
+  throw new HalleyError(
+    feature.code,
+    `the code uses ${feature.name}, but a member of the cluster runs 0.3.0, which lacks that. Upgrade all nodes first; "halley status" shows their versions`
+  )
+}
+
+/** Versions that are kept only for a rollback do not count. @param cached reads a node's copies of the catalog and the sources */
+export function newerClasses(cached: (name: string) => string | undefined): NewerClass[] {
+  return [...cachedRecords(cached)].flatMap(([name, record]) => {
+    const versions = takesCalls(record) ? servingVersionsOf(record) : []
+    const features = FEATURES.filter(({ isUsed }) =>
+      versions.some((version) => isUsed(version, cached(version.hash) ?? ''))
+    ).map((feature) => feature.name)
+    return features.length === 0 ? [] : { name, features }
+  })
+}

@@ -1,0 +1,354 @@
+// The record of one class in the catalog (catalog.ts), and the pure functions by which deploys, rollbacks and imports change it.
+//
+// A rollout gives the latest version to `percent` of the instances, chosen by the hash of their keys; the rest keep the `stable` version. A
+// "sweep" upgrades idle instances in the background (sweep.ts). While a rollout is paused, `stable` is the target of all instances. None
+// ever goes back, so those that have the latest version keep it. Instead of the class's source, an instance stores a "stub" with the
+// version's number and hash.
+
+import { HalleyError } from '@halley/local-client'
+import { type ClassVersion, isInShare, sha256, stubOf } from '@halley/model'
+import type { ClassView, FailedUpgrade, Migrating, VersionView } from './api.ts'
+
+export interface ClassRecord
+  extends Omit<ClassView, 'name' | 'state' | 'stalled' | 'migrating' | 'newMethods' | 'warnings'> {
+  /** A removed class keeps its latest version, so that a new class of that name continues the count. */
+  readonly state: ClassView['state'] | 'removed'
+  /** The instances that the last sweep failed to upgrade. */
+  readonly failures: readonly FailedUpgrade[]
+  /** Of an unfinished sweep. Older nodes carry it into another rollout, so it names its own. */
+  readonly progress?: Progress & { readonly rollout: string }
+  readonly stall?: Stall
+  /** What the sweep of that rollout waits for. */
+  readonly migrating?: Migrating & { readonly rollout: string }
+  /** Until a rollout to all instances has ended: the version that becomes `stable` again if it is paused. */
+  readonly former?: number
+  /** Counts how often the sweep of this version was begun again (arrivals.ts). */
+  readonly round?: number
+  /** The sweep of this round waits for an import. */
+  readonly isImporting?: boolean
+  /** Seals the cursors of filtered queries (index-cursors.ts). The first node that needs it adds it. */
+  readonly cursorSecret?: string
+}
+
+/** Why the sweep of a rollout cannot finish. */
+export interface Stall {
+  readonly rollout: string
+  readonly reason: string
+}
+
+/** What the passes of some nodes over the instances have found. */
+interface Progress {
+  readonly nodes: readonly string[]
+  /** The nodes or groups that none of them could list. */
+  readonly missing: readonly string[]
+  /** The versions that instances still have. */
+  readonly inUse: readonly number[]
+  readonly failures: readonly FailedUpgrade[]
+}
+
+export const MAX_REPORTED_FAILURES = 20
+
+/** What the code of a class says about itself. */
+export type Description = Pick<ClassView, 'ordered' | 'isWorkflow' | 'methods' | 'queries'> &
+  Pick<VersionView, 'indexes' | 'hasGrace'>
+
+/** Versions that stay available for a rollback, although no instance has them. */
+const KEPT_VERSIONS = 10
+
+export function isClassRecord(value: unknown): value is ClassRecord {
+  const {
+    ordered,
+    versions,
+    percent,
+    stable,
+    methods,
+    queries = [],
+    state,
+    failures,
+    progress,
+    stall,
+    migrating,
+    owner = '',
+    cursorSecret = '',
+    round = 1
+  } = {
+    ...(value as Partial<ClassRecord>)
+  }
+  const isList = <T>(list: readonly T[] | undefined, isItem: (item: Partial<T>) => boolean): boolean =>
+    Array.isArray(list) && list.every((item) => isItem({ ...item }))
+  const isNumber = (number: unknown): boolean =>
+    Number.isInteger(number) && Number(number) >= 1 && Number(number) < 2 ** 40
+  return (
+    typeof ordered === 'boolean' &&
+    typeof owner === 'string' &&
+    typeof cursorSecret === 'string' &&
+    [percent, stable, round, versions?.length].every(isNumber) &&
+    (!stall || typeof stall.reason === 'string') &&
+    (!migrating || [migrating.instances, migrating.failing].every(Number.isInteger)) &&
+    ['current', 'upgrading', 'removing', 'removed'].some((known) => known === state) &&
+    isList(
+      versions,
+      ({ version, hash }) => isNumber(version) && typeof hash === 'string' && /^[0-9a-f]{64}$/.test(hash)
+    ) &&
+    [methods, queries].every((list) =>
+      isList(list, ({ name, parameters }) => typeof name === 'string' && Array.isArray(parameters))
+    ) &&
+    [failures, ...(progress ? [progress.failures] : [])].every((list) =>
+      isList(list, ({ id }) => typeof id === 'string')
+    ) &&
+    (!progress || [progress.nodes, progress.missing, progress.inUse].every(Array.isArray))
+  )
+}
+
+export function latestOf({ versions }: Pick<ClassView, 'versions'>): VersionView {
+  return versions.at(-1) as VersionView
+}
+
+/** The latest version and, during a rollout to a share, the stable one. */
+export function servingVersionsOf(record: ClassRecord): VersionView[] {
+  return record.versions.filter((one) => one === latestOf(record) || one.version === record.stable)
+}
+
+export function takesCalls(
+  record: ClassRecord | undefined
+): record is ClassRecord & { state: 'current' | 'upgrading' } {
+  return record?.state === 'current' || record?.state === 'upgrading'
+}
+
+/** Undefined if the name is free. */
+export function unlessRemoved(record: ClassRecord | undefined): ClassRecord | undefined {
+  return record?.state === 'removed' ? undefined : record
+}
+
+/** The version that an instance should have at least. */
+export function targetOf(record: ClassRecord, key: string): ClassVersion {
+  const { versions, percent, stable, isPaused } = record
+  const getsLatest = !isPaused && isInShare(key, percent)
+  const { version, hash } =
+    (getsLatest ? undefined : versions.find((one) => one.version === stable)) ?? latestOf(record)
+  return { version, hash }
+}
+
+/** Returns a function that finds an instance's version from the hashes of its stubs, or undefined if the object is not an instance. */
+export function versionReader({
+  versions
+}: ClassRecord): (codeHashes: readonly string[]) => number | undefined {
+  const byStub = new Map(versions.map((version) => [sha256(stubOf(version)), version.version]))
+  return (codeHashes) => {
+    const found = codeHashes.flatMap((hash) => byStub.get(hash) ?? [])
+    return found.length === 0 ? undefined : Math.min(...found)
+  }
+}
+
+/** The record after a deploy. @throws HalleyError CODE_INVALID, REQUEST_INVALID */
+export function deployed(
+  before: ClassRecord | undefined,
+  { ordered, isWorkflow, methods, queries, indexes, hasGrace }: Description,
+  { hash, deployedAt }: Omit<VersionView, 'version'>,
+  percent: number
+): ClassRecord {
+  const version = before === undefined ? 1 : latestOf(before).version + 1
+  const added = { version, hash, deployedAt, ...(indexes && { indexes }), ...(hasGrace && { hasGrace }) }
+  const described = { ordered, methods, ...(isWorkflow && { isWorkflow }), ...(queries && { queries }) }
+  if (before === undefined || before.state === 'removed')
+    return {
+      ...described,
+      versions: [added],
+      percent: 100,
+      stable: version,
+      state: 'current',
+      failures: []
+    }
+  if (before.state === 'removing')
+    throw new HalleyError('REQUEST_INVALID', 'the class is being removed; deploy it when it is gone')
+  if (before.isWorkflow !== isWorkflow)
+    throw new HalleyError(
+      'CODE_INVALID',
+      `this is the name of a ${isWorkflow ? 'class' : 'workflow'}; deploy the ${isWorkflow ? 'workflow' : 'class'} under another name`
+    )
+  if (before.ordered !== ordered) {
+    const message = `the instances of this class are ${before.ordered ? 'ordered' : 'always-writable'}, and cannot change their kind. Add "static ordered = ${before.ordered}" to the class, or deploy it under another name`
+    throw new HalleyError('CODE_INVALID', message)
+  }
+  const isKnownVersion = latestOf(before).hash === hash
+  // No instance goes back to an earlier version, so a share cannot shrink. A paused version spreads only after a resume.
+  if (isKnownVersion && (percent <= before.percent || before.isPaused)) return before
+  const replaced = { ...latestOf(before), ...(before.percent < 100 && { percent: before.percent }) }
+  const versions = isKnownVersion ? before.versions : [...before.versions.slice(0, -1), replaced, added]
+  const stable = percent === 100 ? latestOf({ versions }).version : before.stable
+  const { owner, cursorSecret } = before
+  return {
+    ...described,
+    ...(owner && { owner }),
+    ...(cursorSecret && { cursorSecret }),
+    versions,
+    percent,
+    stable,
+    ...(percent === 100 && { former: formerOf(before) ?? before.stable }),
+    state: 'upgrading',
+    failures: []
+  }
+}
+
+/** The version before a rollout that has not reached all instances. Undefined if there is no such rollout. */
+function formerOf({ percent, isPaused, stable, state, former }: ClassRecord): number | undefined {
+  if (percent < 100 || isPaused) return stable
+  return state === 'upgrading' ? former : undefined
+}
+
+/** The record with its rollout paused. @throws HalleyError REQUEST_INVALID */
+export function paused(name: string, record: ClassRecord): ClassRecord {
+  if (record.isPaused) return record
+  const stable = formerOf(record)
+  if (stable !== undefined) return { ...record, stable, isPaused: true }
+  const message = `the class ${name} has no rollout in progress; "halley undo" and "halley class rollback" take back one that has ended`
+  throw new HalleyError('REQUEST_INVALID', message)
+}
+
+export function resumed(record: ClassRecord): ClassRecord {
+  const { isPaused, ...rest } = record
+  if (!isPaused) return record
+  const whole = record.percent === 100 && { stable: latestOf(record).version, former: record.stable }
+  return reopened({ ...rest, ...whole }, false)
+}
+
+/** The version that a rollback goes to by default. Skipping those that were rolled back keeps a second rollback from undoing the first. */
+export function rollbackTarget(record: ClassRecord): number | undefined {
+  const { versions, percent, stable, isPaused } = record
+  if (percent < 100 || isPaused) return stable
+  return versions.findLast(({ hash, isRolledBack }) => hash !== latestOf(record).hash && !isRolledBack)
+    ?.version
+}
+
+/** The record with the latest code marked as rolled back. A rollback to that very code asks for it, and so ends a pause. */
+export function rolledBack(record: ClassRecord, wantedHash: string): ClassRecord {
+  const { hash } = latestOf(record)
+  if (hash === wantedHash) return resumed(record)
+  return {
+    ...record,
+    versions: record.versions.map((one) => (one.hash === hash ? { ...one, isRolledBack: true } : one))
+  }
+}
+
+/**
+ * The record after an import. A class that exists keeps its code, because instances may have states that only this code knows. It learns the
+ * versions that the imported instances have, and continues above all of them.
+ * @throws HalleyError CONFLICT
+ */
+export function imported(
+  name: string,
+  own: ClassRecord | undefined,
+  { progress: _, ...other }: ClassRecord
+): ClassRecord | undefined {
+  if (other.state === 'removed' || other.state === 'removing') return own
+  if (own === undefined) return other
+  const wasRemoved = own.state === 'removed'
+  if (
+    own.state === 'removing' ||
+    (!wasRemoved && (own.ordered !== other.ordered || own.isWorkflow !== other.isWorkflow))
+  ) {
+    const why = own.state === 'removing' ? 'is being removed' : 'is of the other kind here'
+    throw new HalleyError('CONFLICT', `the class ${name} ${why}; import it when it is gone`)
+  }
+  // `kept` is the record whose code stays in use. `past` only contributes version numbers.
+  const [kept, past] = wasRemoved ? [other, own] : [own, other]
+  const isKnownVersion = ({ version, hash }: VersionView): boolean =>
+    kept.versions.some((one) => one.version === version && one.hash === hash)
+  const added = wasRemoved ? [] : past.versions.filter((one) => !isKnownVersion(one))
+  const versions = [...added, ...kept.versions].sort((a, b) => a.version - b.version)
+  const last = latestOf(past)
+  if (last.version < latestOf(kept).version || (!wasRemoved && isKnownVersion(last)))
+    return { ...kept, versions }
+  const version = last.version + 1
+  const continued = { ...kept, versions: [...versions, { ...latestOf(kept), version }] }
+  // Paused code must not become stable, so the imported instances keep their versions until the pause ends.
+  return kept.isPaused ? continued : { ...continued, percent: 100, stable: version }
+}
+
+/** The record if an instance has a version that the catalog has lost or never had. The class continues above that one. */
+export function withUnknownVersion(name: string, record: ClassRecord, version: VersionView): ClassRecord {
+  const isKnown = record.versions.some((one) => one.version === version.version && one.hash === version.hash)
+  const lead = version.version - latestOf(record).version
+  if (isKnown || lead < 0 || lead > MAX_LEAD || !takesCalls(record)) return record
+  return imported(name, record, { ...record, versions: [version] }) ?? record
+}
+
+/** A made-up version must not use up the numbers. */
+const MAX_LEAD = 2 ** 20
+
+/** The record with a new sweep for its rollout. */
+export function reopened(record: ClassRecord, isImporting: boolean): ClassRecord {
+  if (!takesCalls(record)) return record
+  return { ...record, state: 'upgrading', round: (record.round ?? 0) + 1, isImporting }
+}
+
+export function withFailure(record: ClassRecord, failure: FailedUpgrade): ClassRecord {
+  const { failures } = record
+  if (failures.length >= MAX_REPORTED_FAILURES || failures.some(({ id }) => id === failure.id)) return record
+  return { ...record, failures: [...failures, failure] }
+}
+
+export function stallOf(record: ClassRecord, stall = record.stall): string | undefined {
+  return stall?.rollout === rolloutOf(record) ? stall.reason : undefined
+}
+
+export function migratingOf(record: ClassRecord): Migrating | undefined {
+  const { migrating } = record
+  if (migrating?.rollout !== rolloutOf(record)) return undefined
+  return { instances: migrating.instances, failing: migrating.failing }
+}
+
+export function progressOf(record: ClassRecord): Progress | undefined {
+  return record.progress?.rollout === rolloutOf(record) ? record.progress : undefined
+}
+
+/** The record after one more pass. The sweep is complete when each node or group was listed by some pass. */
+export function swept(before: ClassRecord, pass: Progress): ClassRecord {
+  const { progress: _, stall: __, migrating: ___, ...record } = before
+  const earlier = progressOf(before)
+  const missing = pass.missing.filter((part) => earlier?.missing.includes(part) ?? true)
+  const nodes = [...new Set([...(earlier?.nodes ?? []), ...pass.nodes])]
+  const inUse = new Set([...(earlier?.inUse ?? []), ...pass.inUse])
+  const byId = new Map([...(earlier?.failures ?? []), ...pass.failures].map((one) => [one.id, one]))
+  const failures = [...byId.values()].slice(0, MAX_REPORTED_FAILURES)
+  if (missing.length === earlier?.missing.length && nodes.length === earlier.nodes.length) return before
+  if (missing.length > 0)
+    return {
+      ...record,
+      progress: { rollout: rolloutOf(record), nodes, missing, inUse: [...inUse], failures }
+    }
+  if (record.state === 'removing')
+    return { ...record, versions: [latestOf(record)], methods: [], state: 'removed', failures: [] }
+  const versions = record.versions.filter(
+    ({ version }, at, all) =>
+      at >= all.length - KEPT_VERSIONS || version === record.stable || inUse.has(version)
+  )
+  const { former: _former, ...ended } = record
+  return { ...ended, versions, state: 'current', failures }
+}
+
+/** Whether both ask for the same sweep. */
+export function isSameRollout(a: ClassRecord, b: ClassRecord | undefined): boolean {
+  return b !== undefined && rolloutOf(a) === rolloutOf(b)
+}
+
+export function rolloutOf(record: ClassRecord): string {
+  return `${record.state} ${record.percent} ${latestOf(record).version} ${record.round ?? 0}${record.isPaused ? ' paused' : ''}`
+}
+
+/** @param own what has stopped this node's sweep. It may have been unable to write that into the catalog */
+export function viewOf(name: string, record: ClassRecord, own?: Stall): ClassView {
+  const { ordered, methods, queries, versions, percent, stable, state } = record
+  const stalled = stallOf(record) ?? stallOf(record, own)
+  const migrating = migratingOf(record)
+  return {
+    ...{ name, ordered, methods, versions, percent, stable },
+    ...(record.isWorkflow && { isWorkflow: true }),
+    ...(record.owner && { owner: record.owner }),
+    ...(record.isPaused && { isPaused: true }),
+    ...(queries && { queries }),
+    state: state === 'removed' ? 'removing' : state,
+    ...(migrating && { migrating }),
+    ...(stalled !== undefined && { stalled })
+  }
+}

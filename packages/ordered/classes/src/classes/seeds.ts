@@ -1,0 +1,232 @@
+// Checks what an import brings under the keys of classes, and turns seeds into instances. A seed is a version that somebody has written by
+// hand, with a value for some of the fields. Stored as it is, it would be a plain value that blocks its id.
+//
+// Every version in an export has an `owner`, and a seed has none. So an object that had its key before the class was deployed comes back
+// as it was.
+import { withCurrentUpgrade } from '@halley/aso/construction'
+import type { ExportedVersion } from '@halley/local-client'
+import { checked, errorOf, HalleyError } from '@halley/local-client'
+import {
+  bareKey,
+  type ClassFields,
+  classFieldsOf,
+  decodeValue,
+  type ExportedRow,
+  encodeValue,
+  isClassName,
+  isOrdered,
+  isPlainObject,
+  type Key,
+  keyText,
+  NO_ATTACHMENTS,
+  PLAIN_VALUE_BYTES,
+  parseStub,
+  ROWS_TABLE,
+  renamedFields,
+  sha256,
+  stubOf,
+  TRIAL_PAYLOAD,
+  type Value
+} from '@halley/model'
+import { firstTimers, type Invocation, OBJECTS_DEFAULTS, type Succeeded } from '@halley/objects'
+import type { Ownership } from './api.ts'
+import type { Catalog } from './catalog.ts'
+import { checkOwner } from './owners.ts'
+import type { ClassParts } from './parts.ts'
+import { type ClassRecord, targetOf } from './record.ts'
+import type { Sources } from './sources.ts'
+
+/** What to store for an entry of an import. */
+export interface Admitted {
+  readonly versions: readonly ExportedVersion[]
+  /** The rows that the constructor has put. */
+  readonly rows?: readonly ExportedRow[]
+}
+
+type State = Record<string, Value>
+
+export class Seeds {
+  readonly #parts: ClassParts
+  readonly #catalog: Catalog
+  readonly #sources: Sources
+  /** The lines of a batch share one read of the catalog. */
+  #reading: Promise<unknown> | undefined
+
+  constructor(parts: ClassParts, catalog: Catalog, sources: Sources) {
+    this.#parts = parts
+    this.#catalog = catalog
+    this.#sources = sources
+  }
+
+  /**
+   * Changes nothing.
+   * @param key marked as ordered, if the object is
+   * @param versions well-formed
+   * @throws HalleyError REQUEST_INVALID, VALUE_INVALID, CONFLICT, NOT_OWNER, and the failures of the constructor
+   */
+  async admit(key: Key, versions: readonly ExportedVersion[], ownership: Ownership): Promise<Admitted> {
+    const name = this.#catalog.nameOf(key)
+    if (!isClassName(name)) return { versions }
+    const isEmpty = versions.every(isPlaceholder)
+    // An always-writable object is imported without a majority too, so it goes by this node's copy of the catalog.
+    if (isOrdered(key) && (this.#parts.open || (!isEmpty && versions.some(isHandWritten))))
+      await this.#readCatalog()
+    const record = this.#catalog.records.get(name)
+    if (record === undefined || record.state === 'removed') return { versions }
+    if (record.ordered === isOrdered(key)) checkOwner(this.#parts, `the class ${name}`, record, ownership)
+    if (isEmpty) return { versions }
+    const admitted: Admitted[] = []
+    for (const version of versions) {
+      check(name, record, key, version)
+      const isSeed = isHandWritten(version) && version.code === undefined
+      admitted.push(isSeed ? await this.#instanceOf(name, record, key, version) : { versions: [version] })
+    }
+    return { ...admitted[0], versions: admitted.flatMap((one) => one.versions) }
+  }
+
+  #readCatalog(): Promise<unknown> {
+    // Reading the catalog would create the Raft groups in a cluster that has none.
+    this.#reading ??= this.#parts
+      .hasGroups()
+      .then((hasGroups) => (hasGroups ? this.#catalog.read() : undefined))
+      .finally(() => {
+        this.#reading = undefined
+      })
+    return this.#reading
+  }
+
+  /** Creates the instance as a first call would, without its sends, and then sets the fields of the seed. */
+  async #instanceOf(name: string, record: ClassRecord, key: Key, seed: ExportedVersion): Promise<Admitted> {
+    const { self, wall, evaluate, isPrivate } = this.#parts
+    const target = targetOf(record, bareKey(key))
+    const code = await this.#sources.get(target.hash)
+    const now = wall()
+    const run = (given: Pick<Invocation, 'event'> & Partial<Invocation>) =>
+      evaluate({
+        ...(isPrivate && { isDeployed: true }),
+        ...(record.ordered && { attachments: NO_ATTACHMENTS, withholdLocal: true }),
+        ...{ key, source: code, hash: target.hash, caller: { id: self } },
+        ...{ time: now, seed: () => this.#seedOf(key, now), ...given }
+      })
+    const source = withCurrentUpgrade(code)
+    const trial = await run({
+      ...{ event: 'upgrade', isTrial: true, source, hash: sha256(source) },
+      ...{ payload: encodeValue(TRIAL_PAYLOAD), incoming: encodeValue({}) }
+    })
+    if (!trial.ok) throw errorOf(trial.failure)
+    const fields = 'chain' in trial ? undefined : classFieldsOf(trial.reply)
+    if ('chain' in trial || fields === undefined)
+      throw invalid(`the class ${name} does not tell its fields; deploy it again`)
+    // An onPut may insist on a signed-in caller, which an operator is not. The constructor alone has to do then.
+    const put = await run({ event: 'put' })
+    const created = put.ok && !('chain' in put) && put.decision !== 'refuse' ? put : trial
+    const initial = decodeValue(created.state, 'the state', PLAIN_VALUE_BYTES) as State
+    const value = stateOf(name, seed.value as State, initial, fields)
+
+    // A get with an empty array runs no method. It fails if the state is too large for the class.
+    const state = checked(() => encodeValue(value, 'the value', PLAIN_VALUE_BYTES))
+    const loaded = await run({ event: 'get', state, payload: encodeValue([]) })
+    if (!loaded.ok) throw errorOf(loaded.failure)
+
+    const { handlers, timers = [] } = created
+    const first = firstTimers({ handlers, timers }, [], { key, now, options: OBJECTS_DEFAULTS })
+    const rows = rowsOf(created)
+    return {
+      versions: [{ ...first, ...seed, value, code: stubOf(target), handlers }],
+      ...(rows.length > 0 && { rows })
+    }
+  }
+
+  /** A constructor may draw a secret, such as an invitation code, so nobody must be able to guess this. */
+  #seedOf(key: Key, now: number): string {
+    return sha256(`${this.#parts.queries?.secret} ${key} ${now}`)
+  }
+}
+
+function isHandWritten({ owner }: ExportedVersion): boolean {
+  return owner === undefined
+}
+
+/** `halley undo` replaces an instance by this before it deletes it, so that onDelete does not run. */
+function isPlaceholder({ value, code, expiresAt }: ExportedVersion): boolean {
+  return value === null && code === undefined && expiresAt !== undefined
+}
+
+/** @throws HalleyError unless the version is an instance that can work, a seed of one, or another object from an export */
+function check(name: string, record: ClassRecord, key: Key, version: ExportedVersion): void {
+  const stub = parseStub(version.code)
+  // The instances of a class that is being removed may return in another kind.
+  if (!isHandWritten(version) && (stub === undefined || record.state === 'removing')) return
+  if (stub === undefined && record.isWorkflow)
+    throw invalid(`the key is that of a run of the workflow ${name}, and a run has to be started`)
+  if (record.ordered !== isOrdered(key))
+    throw invalid(
+      record.ordered
+        ? `the instances of the class ${name} are ordered; add "ordered": true`
+        : `the instances of the class ${name} are always-writable; leave out "ordered"`
+    )
+  if (!isPlainObject(version.value))
+    throw new HalleyError('VALUE_INVALID', `the value of an instance of ${name} is an object with its fields`)
+  if (stub !== undefined && !version.handlers?.includes('onGet'))
+    throw invalid('the "handlers" of an instance have to be as in an export')
+  if (!isHandWritten(version)) return
+  if (record.state === 'removing')
+    throw new HalleyError('CONFLICT', `the class ${name} is being removed; deploy it again first`)
+  const isKnown = record.versions.some((one) => one.version === stub?.version && one.hash === stub.hash)
+  if (version.code !== undefined && !isKnown)
+    throw invalid(`the code is no version of the class ${name}; leave out "code" and "handlers"`)
+  if (bareKey(key) === `${name}/`) throw new HalleyError('KEY_INVALID', `the key has no id after "${name}/"`)
+}
+
+/** The initial state with the given values. A private field may be given without its `#`. @throws HalleyError VALUE_INVALID */
+function stateOf(name: string, given: State, initial: State, fields: ClassFields): State {
+  const known = [...new Set([...fields.valued, ...fields.empty, ...fields.optional, ...Object.keys(initial)])]
+  const renamed = new Map(renamedFields(Object.keys(given), known))
+  const entries = Object.entries(given).map(([written, value]): [string, Value] => {
+    const field = renamed.get(written) ?? written
+    // It may be misspelt, and it would hide a method of that name.
+    if (!known.includes(field))
+      throw new HalleyError(
+        'VALUE_INVALID',
+        `the class ${name} has no field ${JSON.stringify(written)}; its fields are ${known.join(', ') || 'none'}`
+      )
+    const form = formOf(initial[field])
+    if (form !== undefined && formOf(value) !== form)
+      throw new HalleyError('VALUE_INVALID', `the field ${field} of ${name} holds ${form}`)
+    return [field, value]
+  })
+  const state = { ...initial, ...Object.fromEntries(entries) }
+  const missing = fields.valued.find((field) => !Object.hasOwn(state, field))
+  if (fields.failure === undefined || missing === undefined) return state
+  throw new HalleyError('VALUE_INVALID', `the field ${missing} needs a value, because ${fields.failure}`)
+}
+
+/** Undefined for null, which says nothing about a field's type. On a value of another form, methods would throw, or add 1 to "5". */
+function formOf(value: Value | undefined): string | undefined {
+  if (value === undefined || value === null) return undefined
+  if (typeof value !== 'object') return `a ${typeof value}`
+  return FORMS.find(([type]) => value instanceof type)?.[1] ?? 'an object'
+}
+
+const FORMS: readonly (readonly [abstract new (...args: never[]) => object, string])[] = [
+  [Array, 'an array'],
+  [Date, 'a Date, which is written {"$object": ["Date", "2026-01-31T12:00:00Z"]}'],
+  [Map, 'a Map, which is written {"$object": ["Map", [[key, value], …]]}'],
+  [Set, 'a Set, which is written {"$object": ["Set", [member, …]]}'],
+  [Uint8Array, 'bytes, which are written {"$bytes": "aGk="} in base64']
+]
+
+function rowsOf({ attached = [] }: Succeeded): ExportedRow[] {
+  return [...new Map(attached)].flatMap(([name, value]) =>
+    name.startsWith(ROWS_TABLE) && value
+      ? {
+          key: keyText(name.slice(ROWS_TABLE.length)),
+          value: decodeValue(value, 'the row', PLAIN_VALUE_BYTES)
+        }
+      : []
+  )
+}
+
+function invalid(message: string): HalleyError {
+  return new HalleyError('REQUEST_INVALID', message)
+}

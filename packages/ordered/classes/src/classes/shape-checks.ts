@@ -1,0 +1,163 @@
+// Applies the rule of shapes.ts to the versions of a class: for a query, to those that its instances have, and for a deploy, to those that it
+// replaces. A node learns the shape of a version by running its constructor. It does that once, and only when it meets two different codes.
+
+import { HalleyError } from '@halley/local-client'
+import {
+  type ClassVersion,
+  decodeValue,
+  FieldReader,
+  LruMap,
+  type UpgradeNotes,
+  upgradeNotesOf,
+  type Value
+} from '@halley/model'
+import type { VersionView } from './api.ts'
+import { tried } from './changes.ts'
+import { definitionsOf } from './index-variants.ts'
+import type { ClassParts } from './parts.ts'
+import { type ClassRecord, latestOf } from './record.ts'
+import { type Fit, fitOf, type Shape, UNFOLLOWED } from './shapes.ts'
+import type { Sources } from './sources.ts'
+
+/** A misfit is a whole clause here, and comes with the version of the instances. */
+export type Verdict = Exclude<Fit, { misfit: string }> | { readonly misfit: string; readonly version: number }
+
+type CodeShape = Omit<Shape, 'version' | 'origin' | 'indexes'>
+
+const UNKNOWN: CodeShape = { fields: undefined, initial: new Map(), upgrade: undefined }
+
+const CACHED_SHAPES = 256
+
+/** Between the two runs of a constructor. Every part of the date differs after it. */
+const TRIALS_APART_MS = 400 * 86_400_000 + 3_661_001
+
+export class ShapeChecks {
+  readonly #parts: ClassParts
+  readonly #sources: Sources
+  /** By the hash of the code. */
+  readonly #shapes = new LruMap<string, Promise<CodeShape>>(CACHED_SHAPES)
+
+  constructor(parts: ClassParts, sources: Sources) {
+    this.#parts = parts
+    this.#sources = sources
+  }
+
+  /**
+   * Whether the code of `reader` may read the index.
+   * @param present the versions that the instances have. Default: those that the record suggests
+   */
+  async check(
+    record: ClassRecord,
+    index: string,
+    reader: VersionView,
+    present: readonly ClassVersion[] = presumedVersions(record)
+  ): Promise<Verdict> {
+    const missing = {}
+    for (const { version, hash } of present) {
+      if (hash === reader.hash) continue
+      const instance = await this.#shapeOf(record, { version, hash })
+      const fit = fitOf(await this.#shapeOf(record, reader), index, instance)
+      const later = Math.max(version, reader.version)
+      if ('misfit' in fit)
+        return {
+          misfit: `some instances have version ${version}, and version ${later} ${fit.misfit}`,
+          version
+        }
+      Object.assign(missing, fit.missing)
+    }
+    return { missing }
+  }
+
+  /** Names the indexes that will not answer at once after a deploy. @param code of the latest version, which need not be stored yet */
+  async warnings(before: ClassRecord, after: ClassRecord, code: string): Promise<string[]> {
+    const next = latestOf(after)
+    if (next.indexes === undefined || next.hash === latestOf(before).hash) return []
+    const reader = await this.#shapeOf(after, next, code)
+    const replaced = before.versions.filter(({ version }) => version >= before.stable)
+    const instances = await Promise.all(replaced.map((version) => this.#shapeOf(before, version))).catch(
+      (error) => {
+        // Code that cannot be fetched must not block the deploy that replaces it.
+        if (error instanceof HalleyError) return []
+        throw error
+      }
+    )
+    const until =
+      after.percent < 100 ? 'for as long as only a share is upgraded' : 'until all instances are upgraded'
+    return Object.keys(reader.indexes).flatMap((index) => {
+      const fit = instances.map((instance) => fitOf(reader, index, instance)).find((one) => 'misfit' in one)
+      return fit === undefined
+        ? []
+        : `queries of the index ${index} fail ${until}, because this version ${fit.misfit}; ${adviceOn(fit.misfit, reader)}`
+    })
+  }
+
+  async #shapeOf(
+    record: ClassRecord,
+    given: ClassVersion & Pick<VersionView, 'indexes'>,
+    code?: string
+  ): Promise<Shape> {
+    const { version, hash } = given
+    const first = record.versions.find((one) => one.hash === hash) ?? given
+    const reading = this.#shapes.get(hash) ?? this.#read(hash, code)
+    this.#shapes.set(hash, reading)
+    let shape = UNKNOWN
+    try {
+      shape = await reading
+      return { ...shape, version, origin: first.version, indexes: definitionsOf(first) }
+    } finally {
+      // An import may still bring the code, and a trial may have failed under load.
+      if (shape.fields === undefined) this.#shapes.delete(hash)
+    }
+  }
+
+  async #read(hash: string, given: string | undefined): Promise<CodeShape> {
+    const code = given ?? (await this.#codeOf(hash))
+    if (code === undefined) return UNKNOWN
+    const version = { code, ordered: true }
+    const later = { ...this.#parts, wall: () => this.#parts.wall() + TRIALS_APART_MS }
+    const [first, second] = [await tried(this.#parts, 'one', version), await tried(later, 'other', version)]
+    if (first === undefined || second === undefined) return { ...UNKNOWN, upgrade: upgradeNotesOf(code) }
+    const { fields, outcome } = first
+    const initial = new Map<string, Value>()
+    for (const field of fields.valued) {
+      const reader = new FieldReader([field])
+      const [value] = reader.encoded(outcome.state)
+      if (value !== undefined && reader.isSame(outcome.state, second.outcome.state))
+        initial.set(field, decodeValue(value, field, value.length))
+    }
+    const unread: UpgradeNotes | undefined = fields.hasOnUpgrade ? { digest: hash, writes: [] } : undefined
+    return { fields, initial, upgrade: upgradeNotesOf(code) ?? unread }
+  }
+
+  async #codeOf(hash: string): Promise<string | undefined> {
+    try {
+      return await this.#sources.get(hash)
+    } catch (error) {
+      if (error instanceof HalleyError && error.code === 'CLASS_UNKNOWN') return undefined
+      throw error
+    }
+  }
+}
+
+function adviceOn(misfit: string, { origin, version }: Shape): string {
+  if (origin < version) return 'to bring back the earlier states too, use "halley undo"'
+  return misfit.endsWith(UNFOLLOWED)
+    ? 'to avoid that, set each field by name, as in this.count = 0, and pass neither this nor an indexed object to other code; or remove an onUpgrade that has done its work'
+    : 'to avoid that, fill a new field in one deploy, and index it in the next'
+}
+
+/** For groups that do not count their instances, as beside a node of release 0.3.0. */
+function presumedVersions({
+  versions,
+  stable,
+  percent,
+  state,
+  failures,
+  round
+}: ClassRecord): readonly ClassVersion[] {
+  const current = versions.filter(({ version }) => version >= stable)
+  if (state === 'current' && failures.length === 0) return current
+  // A further round of the sweep follows an import or a recovery, which may bring any version.
+  if (round !== undefined) return versions
+  return percent < 100 ? current : versions.slice(-2)
+}

@@ -1,0 +1,211 @@
+// Stores and fetches the source code of classes. An instance holds only a stub with the hash of its class's source, which is resolved here
+// before a handler runs. Each source is an ordered value in the cluster, and each node caches those that it has needed, in memory and on
+// disk.
+//
+//   source/HASH     the source; or, if it does not fit into one value, the number of its pieces
+//   source/HASH/0   the first piece, as bytes
+import { withCurrentUpgrade } from '@halley/aso/construction'
+import { HalleyError } from '@halley/local-client'
+import {
+  CLASS_BYTES,
+  type ClassFields,
+  CodedError,
+  DEPLOYED_CLASS_BYTES,
+  type Failure,
+  interned,
+  LruMap,
+  mentionsUnique,
+  NO_USAGE,
+  parseStub,
+  RESERVED_PREFIX,
+  sha256,
+  type Value
+} from '@halley/model'
+import type { Failed, Invocation } from '@halley/objects'
+import type { Catalog } from './catalog.ts'
+import type { ClassParts } from './parts.ts'
+import { unlessUnmet } from './unmet.ts'
+
+/** How many sources are cached in memory. */
+const CACHED_SOURCES = 32
+
+export class Sources {
+  readonly #parts: ClassParts
+  readonly #catalog: Catalog
+  readonly #inMemory = new LruMap<string, string>(CACHED_SOURCES)
+  /** The code that runs upgrades, by the hash of its source. */
+  readonly #upgrading = new LruMap<string, string>(CACHED_SOURCES)
+  readonly #fetching = new Map<string, Promise<string>>()
+
+  constructor(parts: ClassParts, catalog: Catalog) {
+    this.#parts = parts
+    this.#catalog = catalog
+  }
+
+  /** The invocation with the source of its class in place of an instance's stub. Any other invocation is returned as it is. */
+  resolve(invocation: Invocation): Invocation | Promise<Invocation | Failed> {
+    const stub = parseStub(invocation.source)
+    if (stub === undefined) return invocation
+    const { hash } = stub
+    const found = this.#catalog.isBehind(invocation.key, stub) ? this.#getAhead(hash) : this.get(hash)
+    if (typeof found === 'string') return this.#withSource(invocation, hash, found)
+    return found
+      .then(
+        (source) => this.#withSource(invocation, hash, source),
+        (error) => this.#standIn(invocation, hash, error)
+      )
+      .catch(unavailable)
+  }
+
+  #withSource(invocation: Invocation, hash: string, source: string): Invocation {
+    return {
+      ...invocation,
+      source: invocation.event === 'upgrade' ? this.#forUpgrade(hash, source) : source,
+      hash
+    }
+  }
+
+  /** A leader enforces only the unique indexes that its node's catalog has. So code with one waits until the node has read the catalog. */
+  #getAhead(hash: string): string | Promise<string> {
+    const caughtUp = (source: string) =>
+      mentionsUnique(source) ? this.#catalog.read().then(() => source) : source
+    const found = this.get(hash)
+    return typeof found === 'string' ? caughtUp(found) : found.then(caughtUp)
+  }
+
+  /** Gives the bundle of an earlier release today's upgrade, if it has room for that. */
+  #forUpgrade(hash: string, source: string): string {
+    const known = this.#upgrading.get(hash)
+    if (known !== undefined) return known
+    const current = withCurrentUpgrade(source)
+    const code = Buffer.byteLength(current) > CLASS_BYTES ? source : current
+    this.#upgrading.set(hash, code)
+    return code
+  }
+
+  /** The source if it is in memory, as those of current versions are. */
+  peek(hash: string): string | undefined {
+    return this.#inMemory.get(hash)
+  }
+
+  /** @throws HalleyError, in the promise */
+  get(hash: string): string | Promise<string> {
+    const known = this.#inMemory.get(hash) ?? this.#fetching.get(hash)
+    if (known !== undefined) return known
+    const cached = this.#parts.cache.read(hash)
+    if (cached !== undefined) {
+      this.#inMemory.set(hash, interned(cached))
+      return cached
+    }
+    const fetching = this.#fetch(hash).finally(() => this.#fetching.delete(hash))
+    this.#fetching.set(hash, fetching)
+    return fetching
+  }
+
+  /**
+   * Stores a source for `publish`, which puts it into the catalog. If the source was there already, a sweep may be about to delete it.
+   * Writing it again afterwards defeats that deletion, or undoes it.
+   */
+  async store<T>(source: string, publish: () => Promise<T>): Promise<T> {
+    const { ordered } = this.#parts.clients
+    const existing: [string, Value][] = []
+    for (const [key, value] of valuesOf(sha256(source), source))
+      if ((await unlessUnmet(ordered.put(key, { value, ifAbsent: true }))) === undefined)
+        existing.push([key, value])
+    const published = await publish()
+    for (const [key, value] of existing) await ordered.put(key, { value })
+    return published
+  }
+
+  /** Stores this node's copy of a source again if the cluster has lost it, as a recovery may. */
+  async putBack(hash: string): Promise<void> {
+    const { cache, clients } = this.#parts
+    const source = this.#inMemory.get(hash) ?? cache.read(hash)
+    for (const [key, value] of source === undefined ? [] : valuesOf(hash, source))
+      if ((await clients.ordered.inspect(key)).versions.length === 0)
+        await clients.ordered.put(key, { value })
+  }
+
+  /** Keeps the names of a version's fields, before its source is deleted. An instance of that version may still arrive. */
+  async keepFields(hash: string, fields: ClassFields): Promise<void> {
+    await this.#parts.clients.ordered.put(fieldsKeyOf(hash), { value: JSON.stringify(fields) })
+  }
+
+  /** Stands in for a deleted source in the trial that asks for its fields. @throws HalleyError `gone` if they were not kept */
+  async #standIn(invocation: Invocation, hash: string, gone: HalleyError): Promise<Invocation> {
+    if (gone.code !== 'CLASS_UNKNOWN' || invocation.isTrial !== true) throw gone
+    const { value } = await this.#parts.clients.ordered.get(fieldsKeyOf(hash))
+    if (typeof value !== 'string') throw gone
+    const source = `export default { onUpgrade() { comet.answer(JSON.parse(${JSON.stringify(value)})) } }`
+    return { ...invocation, source, hash: sha256(source) }
+  }
+
+  /** Deletes a source from the cluster, unless a deploy has brought it back. */
+  async delete(hash: string, isNeeded: (hash: string) => Promise<boolean>): Promise<void> {
+    const { ordered } = this.#parts.clients
+    const { value } = await ordered.get(keyOf(hash))
+    // The number of pieces goes last, so that a deletion which is interrupted can be repeated.
+    for (const key of [...pieceKeysOf(hash, value), keyOf(hash)]) {
+      const { context } = await ordered.inspect(key)
+      if (!(await isNeeded(hash))) await unlessUnmet(ordered.delete(key, { ifMatch: context }))
+    }
+  }
+
+  /** Deletes this node's copy. */
+  forget(hash: string): Promise<void> {
+    this.#inMemory.delete(hash)
+    return this.#parts.cache.write(hash, null)
+  }
+
+  async #fetch(hash: string): Promise<string> {
+    const { clients, cache } = this.#parts
+    const { value: first } = await clients.ordered.get(keyOf(hash))
+    const pieces = await Promise.all(pieceKeysOf(hash, first).map((key) => clients.ordered.get(key)))
+    const bytes = pieces.map(({ value }) => value).filter((value) => value instanceof Uint8Array)
+    const value = typeof first === 'string' ? first : Buffer.concat(bytes).toString()
+    if (sha256(value) !== hash)
+      throw new HalleyError(
+        'CLASS_UNKNOWN',
+        `the cluster has no source with the hash ${hash}; deploy the class again`
+      )
+    this.#inMemory.set(hash, interned(value))
+    await cache.write(hash, value)
+    return value
+  }
+}
+
+function keyOf(hash: string): string {
+  return `${RESERVED_PREFIX}source/${hash}`
+}
+
+/** The keys and values that hold a source, with the pieces first. */
+function valuesOf(hash: string, source: string): [string, Value][] {
+  const bytes = Buffer.from(source)
+  if (bytes.length <= CLASS_BYTES) return [[keyOf(hash), source]]
+  const count = Math.ceil(bytes.length / CLASS_BYTES)
+  const pieces = pieceKeysOf(hash, count).map((key, index): [string, Value] => [
+    key,
+    new Uint8Array(bytes.subarray(index * CLASS_BYTES, (index + 1) * CLASS_BYTES))
+  ])
+  return [...pieces, [keyOf(hash), count]]
+}
+
+/** @param first the value under the source's own key, which an import may have set to anything */
+function pieceKeysOf(hash: string, first: Value | undefined): string[] {
+  const length = typeof first === 'number' ? Math.min(first, DEPLOYED_CLASS_BYTES / CLASS_BYTES) : 0
+  return Array.from({ length }, (_, index) => `${keyOf(hash)}/${index}`)
+}
+
+function fieldsKeyOf(hash: string): string {
+  return `${RESERVED_PREFIX}fields/${hash}`
+}
+
+function unavailable(error: unknown): Failed {
+  if (!(error instanceof CodedError)) throw error
+  const failure: Failure = {
+    code: 'CLASS_UNAVAILABLE',
+    message: `the node of this instance cannot get the code of its class: ${error.message}`,
+    ...(error.code === 'CLASS_UNKNOWN' ? { details: { source: 'gone' } } : {})
+  }
+  return { ok: false, failure, usage: NO_USAGE }
+}

@@ -1,0 +1,352 @@
+// A sweep is the background job that upgrades the idle instances of a class after a deploy, or deletes all instances after a removal. Every
+// node that knows of an unfinished sweep tries to take its lease, so another node continues if the holder dies. Each step is idempotent:
+// the lease only avoids duplicate work. An upgrade may begin migrations, and the sweep lasts until these have ended, too.
+//
+// In an open network a node may list only its own groups and copies. The nodes then take turns: each visits what it can list, and notes in
+// the catalog what is still missing (record.ts). The sweep ends when nothing is.
+
+import { HalleyError } from '@halley/local-client'
+import { CodedError, hasMigrations, isTemporary, parseStub, RESERVED_PREFIX } from '@halley/model'
+import { clientOf } from '../calls/calls.ts'
+import type { FailedUpgrade, Migrating } from './api.ts'
+import type { Catalog } from './catalog.ts'
+import { fieldsOf } from './changes.ts'
+import { UnfinishedMigrations } from './migrations.ts'
+import type { ClassParts, Scan, ScannedPage } from './parts.ts'
+import {
+  type ClassRecord,
+  isSameRollout,
+  latestOf,
+  MAX_REPORTED_FAILURES,
+  migratingOf,
+  progressOf,
+  rolloutOf,
+  type Stall,
+  stallOf,
+  swept,
+  takesCalls,
+  targetOf,
+  versionReader,
+  withUnknownVersion
+} from './record.ts'
+import type { Sources } from './sources.ts'
+import { unlessUnmet } from './unmet.ts'
+
+const LEASE_MS = 15_000
+/** Instances that are upgraded at a time. The limit leaves most of a node's capacity to its clients. */
+const CONCURRENCY = 16
+/** Between two notes in the catalog of how many instances still migrate. Every node reads each. */
+const NOTE_MS = 5_000
+/** Nodes or groups in a message. */
+const NAMED = 3
+/** Between the passes of a sweep that met a failure. A pass over always-writable objects is expensive, so the pause grows. */
+export const PAUSE_MS = { first: 2_000, longest: 300_000 }
+
+/** The objects under the keys of a class's instances. */
+export async function* scan(
+  list: Scan,
+  name: string,
+  from?: string,
+  withTimers = false
+): AsyncIterable<ScannedPage> {
+  let cursor = from
+  do {
+    const page: ScannedPage = await list(`${name}/`, cursor, withTimers)
+    yield page
+    cursor = page.next
+  } while (cursor !== undefined)
+}
+
+export function scannerOf(parts: ClassParts, { ordered }: ClassRecord): Scan {
+  return ordered ? parts.scanOrdered : parts.scanPlain
+}
+
+/**
+ * Upgrades one instance, or deletes it if its class is removed. Resolves to the failure, if there is one that would only happen again.
+ * @throws CodedError if a retry may succeed
+ */
+export async function visit(
+  parts: ClassParts,
+  name: string,
+  record: ClassRecord,
+  key: string
+): Promise<FailedUpgrade | undefined> {
+  const { version, hash } = takesCalls(record) ? targetOf(record, key) : latestOf(record)
+  const terms = { version, hash, mode: takesCalls(record) ? 'upgrade' : 'remove' } as const
+  try {
+    await clientOf(parts, record).get(key, {}, terms)
+    return undefined
+  } catch (error) {
+    if (!(error instanceof CodedError) || isTemporary(error.code)) throw error
+    return { id: key.slice(name.length + 1), code: error.code, message: shortened(error.message) }
+  }
+}
+
+function shortened(message: string): string {
+  return message.slice(0, 400).toWellFormed()
+}
+
+export class Sweeps {
+  readonly #parts: ClassParts
+  readonly #catalog: Catalog
+  readonly #sources: Sources
+  /** For each class that this node is sweeping or waiting to sweep, how far the sweep was, and the function that ends its pause. */
+  readonly #running = new Map<string, { readonly stage: string; readonly wake: () => void }>()
+  readonly #stalls = new Map<string, Stall>()
+  /** The classes in whose latest sweep this node has had a turn. */
+  readonly turns = new Set<string>()
+
+  constructor(parts: ClassParts, catalog: Catalog, sources: Sources) {
+    this.#parts = parts
+    this.#catalog = catalog
+    this.#sources = sources
+  }
+
+  /** The catalog has changed. */
+  review(): void {
+    for (const [name, { stage, wake }] of this.#running)
+      if (stage !== stageOf(this.#recordToSweep(name))) wake()
+    for (const name of this.#catalog.records.keys())
+      if (this.#recordToSweep(name) !== undefined && !this.#running.has(name)) void this.#run(name)
+  }
+
+  /** What has last stopped this node's sweep of the class. */
+  stallOf(name: string): Stall | undefined {
+    return this.#stalls.get(name)
+  }
+
+  #recordToSweep(name: string): ClassRecord | undefined {
+    const record = this.#catalog.records.get(name)
+    const isDue = record?.state === 'upgrading' || record?.state === 'removing'
+    return isDue && !this.#parts.stopping.aborted ? record : undefined
+  }
+
+  async #run(name: string): Promise<void> {
+    const lease = new Lease(this.#parts, `${RESERVED_PREFIX}sweep/${name}`)
+    let pauseMs = PAUSE_MS.first
+    let isWoken = false
+    let awaitedImport: string | undefined
+    let checkedRound: number | undefined
+    for (let record = this.#recordToSweep(name); record !== undefined; record = this.#recordToSweep(name)) {
+      const stage = stageOf(record)
+      const woken = new Promise<true>((resolve) =>
+        this.#running.set(name, { stage, wake: () => resolve(true) })
+      )
+      let waitMs = LEASE_MS
+      try {
+        if (record.round !== checkedRound && !record.isImporting) {
+          for (const hash of hashesIn([record])) await this.#sources.putBack(hash)
+          checkedRound = record.round
+        }
+        // The importing node begins a new round before this wait is over, unless it has died.
+        if (record.isImporting && takesCalls(record) && awaitedImport !== rolloutOf(record))
+          awaitedImport = rolloutOf(record)
+        // A node that has had its turn leaves the lease to the others, which the same change has woken.
+        else if (isWoken && progressOf(record)?.nodes.includes(this.#parts.self)) waitMs = pauseMs
+        else if (await lease.hold()) await this.#pass(name, record, lease).finally(() => lease.release())
+        else await this.#catalog.read()
+        this.#stalls.delete(name)
+      } catch (error) {
+        if (!(error instanceof CodedError)) throw error
+        if (this.#recordToSweep(name) === undefined) break
+        waitMs = pauseMs
+        pauseMs = Math.min(2 * pauseMs, PAUSE_MS.longest)
+        this.#parts.warn(`the sweep of the class ${name} continues in ${waitMs / 1_000} s: ${error.message}`)
+        await this.#report(name, { rollout: rolloutOf(record), reason: shortened(error.message) })
+      }
+      isWoken = (await Promise.race([woken, this.#parts.sleep(waitMs)])) === true
+    }
+    this.#running.delete(name)
+    this.#stalls.delete(name)
+  }
+
+  /** Tells all nodes why the sweep cannot finish, so that the one that an operator asks knows it. */
+  async #report(name: string, stall: Stall): Promise<void> {
+    this.#stalls.set(name, stall)
+    try {
+      await this.#catalog.update(name, (now) =>
+        now && stallOf(now, stall) !== undefined && stallOf(now) !== stall.reason ? { ...now, stall } : now
+      )
+    } catch (error) {
+      // The log has the reason. A node that cannot write the catalog cannot take the lease either, so each has a reason of its own.
+      if (!(error instanceof CodedError)) throw error
+    }
+  }
+
+  /** An instance whose version the catalog has lost or never had may be ahead of its class, and would then ignore deploys. */
+  async #overtake(name: string, record: ClassRecord, codes: readonly string[]): Promise<void> {
+    for (const stub of codes.flatMap((code) => parseStub(code) ?? [])) {
+      const version = { ...stub, deployedAt: Math.round(this.#parts.wall()) }
+      if (withUnknownVersion(name, record, version) !== record)
+        await this.#catalog.update(name, (now) => now && withUnknownVersion(name, now, version))
+    }
+  }
+
+  /** Visits all instances that this node can list, unless the class changes meanwhile. @throws HalleyError if some may have been missed */
+  async #pass(name: string, record: ClassRecord, lease: Lease): Promise<void> {
+    const versionOf = versionReader(record)
+    const scanner = scannerOf(this.#parts, record)
+    // Listing the code is expensive, so a page is read again for it only if it has an unknown version.
+    const list: Scan = async (prefix, cursor) => {
+      const page = await scanner(prefix, cursor)
+      const isClear = page.objects.every(
+        ({ codeHashes, codes }) => (codes ?? versionOf(codeHashes)) !== undefined
+      )
+      return isClear ? page : scanner(prefix, cursor, true)
+    }
+    const inUse = new Set<number>()
+    const failures: FailedUpgrade[] = []
+    const missing = new Set<string>()
+    let retryableError: CodedError | undefined
+
+    const sweepOne = async ({
+      key,
+      codeHashes,
+      codes = []
+    }: ScannedPage['objects'][number]): Promise<void> => {
+      const version = versionOf(codeHashes) ?? 0
+      // A run keeps its code, so the sweep only notes which versions are still needed.
+      const isKept = record.isWorkflow ? version > 0 : version >= targetOf(record, key).version
+      if (takesCalls(record) && isKept) return void inUse.add(version)
+      try {
+        await this.#overtake(name, record, codes)
+        const failure = await visit(this.#parts, name, record, key)
+        if (failure === undefined) return
+        if (failure.code === 'NOT_AN_INSTANCE') return
+        if (failures.length < MAX_REPORTED_FAILURES) failures.push(failure)
+      } catch (error) {
+        if (!(error instanceof CodedError)) throw error
+        retryableError = error
+      }
+      inUse.add(version)
+    }
+
+    for await (const { objects, silent } of scan(list, name)) {
+      for (const part of silent) missing.add(part)
+      for (let at = 0; at < objects.length; at += CONCURRENCY) {
+        if (!isSameRollout(record, this.#recordToSweep(name)) || !(await lease.hold())) return
+        await Promise.all(objects.slice(at, at + CONCURRENCY).map(sweepOne))
+      }
+    }
+    if (retryableError !== undefined) throw retryableError
+    if (!(await this.#awaitMigrations(name, record, lease))) return
+    // The update wakes the other nodes, and the next one needs the lease.
+    await lease.release()
+    this.turns.add(name)
+    const pass = { nodes: [this.#parts.self], missing: [...missing], inUse: [...inUse], failures }
+    const updated = await this.#catalog.update(name, (now) =>
+      now && isSameRollout(record, now) ? swept(now, pass) : now
+    )
+    const left = updated && progressOf(updated)?.missing
+    if (left !== undefined && progressOf(record)?.nodes.includes(this.#parts.self))
+      throw new HalleyError(
+        'NO_REPLICA',
+        `no node could list the instances at ${left.slice(0, NAMED).join(', ')}${left.length > NAMED ? ` and ${left.length - NAMED} more` : ''}. Start the nodes that are down, and update the older ones`
+      )
+    const hashesInUse = hashesIn(this.#catalog.records.values())
+    const isNeeded = async (hash: string): Promise<boolean> =>
+      hashesIn((await this.#catalog.read()).records.values()).has(hash)
+    for (const hash of hashesIn([record])) {
+      if (hashesInUse.has(hash)) continue
+      if (takesCalls(record)) await this.#keepFields(name, record, hash)
+      await this.#sources.delete(hash, isNeeded)
+    }
+  }
+
+  /** Resolves to false if the class has changed meanwhile, or another node has the lease. */
+  async #awaitMigrations(name: string, record: ClassRecord, lease: Lease): Promise<boolean> {
+    // Listing the timers is expensive.
+    if (!takesCalls(record) || !record.ordered || !(await this.#mayMigrate(record))) return true
+    const { scanOrdered, steady } = this.#parts
+    const isMine = async () => isSameRollout(record, this.#recordToSweep(name)) && (await lease.hold())
+    const unfinished = new UnfinishedMigrations()
+    for await (const { objects } of scan(scanOrdered, name, undefined, true)) {
+      if (!(await isMine())) return false
+      unfinished.add(name, objects)
+    }
+    let notedAt = Number.NEGATIVE_INFINITY
+    return unfinished.follow(this.#parts, async (count) => {
+      if (steady() - notedAt >= NOTE_MS) {
+        notedAt = steady()
+        await this.#noteMigrating(name, record, count)
+      }
+      return isMine()
+    })
+  }
+
+  /** Whether a version that instances get has migrations. Code that is lost runs none. */
+  async #mayMigrate({ versions, stable }: ClassRecord): Promise<boolean> {
+    for (const { version, hash } of versions)
+      if (version >= stable && hasMigrations((await this.#codeOf(hash)) ?? '')) return true
+    return false
+  }
+
+  async #noteMigrating(name: string, record: ClassRecord, count: Migrating): Promise<void> {
+    await this.#catalog.update(name, (now) => {
+      if (now === undefined || !isSameRollout(record, now)) return now
+      const noted = migratingOf(now)
+      if (noted?.instances === count.instances && noted.failing === count.failing) return now
+      // A sweep that has got this far is no longer stalled.
+      const { stall: _, ...rest } = now
+      return { ...rest, migrating: { ...count, rollout: rolloutOf(record) } }
+    })
+  }
+
+  /** Undefined if the cluster no longer has it. */
+  #codeOf(hash: string): Promise<string | undefined> {
+    return Promise.resolve(this.#sources.get(hash)).catch((error: HalleyError) => {
+      if (error.code !== 'CLASS_UNKNOWN') throw error
+      return undefined
+    })
+  }
+
+  async #keepFields(name: string, record: ClassRecord, hash: string): Promise<void> {
+    const code = await this.#codeOf(hash)
+    const fields = await fieldsOf(this.#parts, name, { ...record, code })
+    if (fields !== undefined) await this.#sources.keepFields(hash, fields)
+  }
+}
+
+/** Changes whenever a waiting node has something new to do. */
+function stageOf(record: ClassRecord | undefined): string {
+  return record === undefined ? '' : JSON.stringify([rolloutOf(record), progressOf(record)])
+}
+
+/** The sources that these classes need. */
+export function hashesIn(records: Iterable<ClassRecord>): Set<string> {
+  const versions = [...records].flatMap(({ state, versions }) => (state === 'removed' ? [] : versions))
+  return new Set(versions.map(({ hash }) => hash))
+}
+
+class Lease {
+  readonly #parts: ClassParts
+  readonly #key: string
+  #held: { readonly context: string; readonly since: number } | undefined
+
+  constructor(parts: ClassParts, key: string) {
+    this.#parts = parts
+    this.#key = key
+  }
+
+  /** Takes or renews the lease. Returns false if another node has it. */
+  async hold(): Promise<boolean> {
+    const { clients, steady, self } = this.#parts
+    const [held, since] = [this.#held, steady()]
+    if (held !== undefined && since - held.since < LEASE_MS / 3) return true
+    this.#held = undefined
+    const condition = held === undefined ? { ifAbsent: true } : { ifMatch: held.context }
+    const written = await unlessUnmet(
+      clients.ordered.put(this.#key, { value: self, ttl: LEASE_MS, ...condition })
+    )
+    this.#held = written && { context: written.context, since }
+    // If the renewal failed, the lease may merely have expired, so try to take it afresh.
+    return written !== undefined || (held !== undefined && this.hold())
+  }
+
+  async release(): Promise<void> {
+    const held = this.#held
+    this.#held = undefined
+    if (held !== undefined)
+      await unlessUnmet(this.#parts.clients.ordered.delete(this.#key, { ifMatch: held.context }))
+  }
+}

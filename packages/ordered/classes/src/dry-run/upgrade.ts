@@ -1,0 +1,183 @@
+// Upgrades the copy of one instance, with all steps of its migrations, under the rules that its coordinator would apply.
+import { withCurrentUpgrade } from '@halley/aso/construction'
+import type { HalleyError } from '@halley/local-client'
+import {
+  type AttachmentChange,
+  type Attachments,
+  ChangedAttachments,
+  type Code,
+  type EncodedValue,
+  encodeValue,
+  type Failure,
+  MIGRATION_TIMER,
+  NO_ATTACHMENTS,
+  NO_TOTALS,
+  orderedKey,
+  ROW_BYTES,
+  rowName,
+  type Send,
+  sha256,
+  stubOf
+} from '@halley/model'
+import {
+  checkSends,
+  checkTimers,
+  EARLY_READ,
+  type Invocation,
+  NOT_UPGRADED,
+  nextUpgradeRun,
+  OBJECTS_DEFAULTS,
+  type Outcome,
+  type Succeeded,
+  type TimerAction
+} from '@halley/objects'
+import type { ClassParts, StoredVersion } from '../classes/parts.ts'
+import type { Sources } from '../classes/sources.ts'
+
+/** The rows of an instance are copied into memory, if its upgrade uses them. */
+const ROWS_BYTES = 64 * 1024 * 1024
+
+/** A migration that puts further rows into its own range never ends. */
+const MIGRATION_STEPS = 2_000
+
+/** Small handlers run on the node's main thread, which has other work too. */
+const BUSY_MS = 20
+
+/** The sum of an upgrade and the steps of its migrations. */
+export interface Upgraded {
+  readonly state: EncodedValue
+  readonly deleteSelf: boolean
+  readonly formerRows: Attachments
+  readonly attached: readonly AttachmentChange[]
+  readonly timers: readonly TimerAction[]
+  readonly sends: readonly Send[]
+  /** Its migrations have more steps than were tried. */
+  readonly isUnfinished: boolean
+}
+
+export class Upgrade {
+  readonly hash: string
+  readonly #parts: ClassParts
+  readonly #sources: Sources
+  readonly #isOrdered: boolean
+  readonly #code: Omit<Code, 'handlers'>
+  #busySince: number
+
+  constructor(parts: ClassParts, sources: Sources, isOrdered: boolean, code: string) {
+    this.#parts = parts
+    this.#sources = sources
+    this.#isOrdered = isOrdered
+    this.hash = sha256(code)
+    this.#code = { source: withCurrentUpgrade(code), hash: this.hash }
+    this.#busySince = parts.steady()
+  }
+
+  /** Most upgrades leave the rows alone, so these are fetched only if a first attempt has asked for them. */
+  async try(key: string, version: StoredVersion): Promise<Upgraded | Failure | 'skipped'> {
+    let usesRows = false
+    const use = <T>(nothing: T) => {
+      usesRows = true
+      return nothing
+    }
+    const probe: Attachments = {
+      get: () => use(undefined),
+      scan: () => use([]),
+      totals: () => use(NO_TOTALS)
+    }
+    const first = await this.#upgrade(key, version, probe)
+    if (!usesRows && !(first.ok && first.attached)) return this.#migrate(key, NO_ATTACHMENTS, first)
+    const rows = await this.#rowsOf(key)
+    return rows === undefined ? 'skipped' : this.#migrate(key, rows, await this.#upgrade(key, version, rows))
+  }
+
+  async #upgrade(key: string, version: StoredVersion, rows: Attachments): Promise<Outcome> {
+    for (const outcomes: Outcome[] = []; ; ) {
+      const step = nextUpgradeRun(outcomes, version, this.#code)
+      if ('outcome' in step) return step.outcome
+      const { source, hash } = step.code
+      outcomes.push(await this.#run(key, rows, outcomes.length, { source, hash, ...step.parts }))
+    }
+  }
+
+  /** Takes the steps that the migration's timer would take after the upgrade. */
+  async #migrate(key: string, formerRows: Attachments, upgrade: Outcome): Promise<Upgraded | Failure> {
+    if (!upgrade.ok) return upgrade.failure
+    if (upgrade.decision === 'refuse') return NOT_UPGRADED
+    const rows = new ChangedAttachments(formerRows)
+    const [timers, sends]: [TimerAction[], Send[]] = [[], []]
+    for (let [last, steps]: [Succeeded, number] = [upgrade, 0]; ; steps++) {
+      const { state, deleteSelf } = last
+      for (const [name, value] of last.attached ?? []) rows.set(name, value)
+      timers.push(...(last.timers ?? []).filter(({ name }) => name !== MIGRATION_TIMER))
+      sends.push(...(last.sends ?? []))
+      const isUnfinished = last.timers?.findLast(({ name }) => name === MIGRATION_TIMER)?.type === 'set'
+      if (!isUnfinished || steps === MIGRATION_STEPS)
+        return { state, deleteSelf, formerRows, attached: rows.changes, timers, sends, isUnfinished }
+      const timer = { name: MIGRATION_TIMER, on: 'primary', due: this.#parts.wall(), missed: 0 } as const
+      const step = await this.#run(key, rows, `step ${steps}`, {
+        ...this.#code,
+        event: 'timer',
+        state,
+        timer
+      })
+      if (!step.ok) return { ...step.failure, message: `its migration stops: ${step.failure.message}` }
+      last = step
+    }
+  }
+
+  /** @param seed differs for each run of the instance */
+  async #run(
+    key: string,
+    attachments: Attachments,
+    seed: string | number,
+    given: Pick<Invocation, 'source' | 'hash'> & Partial<Invocation>
+  ): Promise<Outcome> {
+    const { self, wall, steady, sleep, evaluate, isPrivate } = this.#parts
+    if (steady() - this.#busySince > BUSY_MS) {
+      await sleep(0)
+      this.#busySince = steady()
+    }
+    const invocation: Invocation = {
+      ...(isPrivate && { isDeployed: true }),
+      ...(this.#isOrdered ? { key: orderedKey(key), attachments, withholdLocal: true } : { key }),
+      ...{ event: 'upgrade', caller: { id: self }, time: wall(), seed: () => `${key}/${seed}`, ...given }
+    }
+    const resolved = await this.#sources.resolve(invocation)
+    const outcome = 'ok' in resolved ? resolved : await evaluate(resolved)
+    if ('chain' in outcome)
+      return { ok: false, failure: outcome.reads ? EARLY_READ : WAITS, usage: outcome.usage }
+    return invocation.isTrial ? outcome : this.#checked(invocation, outcome)
+  }
+
+  /** The outcome, or the failure if the coordinator would refuse its timers or sends. */
+  #checked(invocation: Invocation, outcome: Outcome): Outcome {
+    const { eventRules } = this.#parts
+    if (eventRules === undefined) return outcome
+    const timed = checkTimers(invocation, outcome, { ...OBJECTS_DEFAULTS, ...eventRules })
+    // Only an instance has a class, by which a destination admits it.
+    const asInstance = { ...invocation, source: stubOf({ version: 1, hash: this.hash }) }
+    const event = { request: { op: 'get', key: invocation.key }, outcomes: [] } as const
+    return checkSends(event, asInstance, timed, eventRules.destinations)
+  }
+
+  /** Undefined if they are too large, or the instance is gone. */
+  async #rowsOf(key: string): Promise<Attachments | undefined> {
+    const copy = new ChangedAttachments(NO_ATTACHMENTS)
+    let after: string | undefined
+    do {
+      const page = await this.#parts.listRows?.(key, { after, limit: 1_000 }).catch((error: HalleyError) => {
+        if (error.code !== 'NOT_FOUND') throw error
+        return undefined
+      })
+      if (page === undefined || page.bytes > ROWS_BYTES) return undefined
+      for (const row of page.rows) copy.set(rowName(row.key), encodeValue(row.value, 'the row', ROW_BYTES))
+      after = page.next
+    } while (after !== undefined)
+    return copy
+  }
+}
+
+const WAITS: Failure = {
+  code: 'PROMISE_PENDING',
+  message: 'onUpgrade waits for other nodes, which a dry run does not ask'
+}

@@ -1,0 +1,312 @@
+// Calls and watches the query functions of classes, at the client's node (docs/build/indexes.md). This file verifies the caller and finds
+// the code; run.ts runs a function, and watches.ts shares runs among watchers.
+
+import type { SignIn } from '@halley/local-client'
+import {
+  abortable,
+  callerOf,
+  checked,
+  checkGuards,
+  encodeCall,
+  errorOf,
+  HalleyError,
+  NO_PROVIDER
+} from '@halley/local-client'
+import {
+  type Caller,
+  decoderOf,
+  type EncodedValue,
+  markUndefined,
+  parseClassName,
+  sha256,
+  type Value
+} from '@halley/model'
+import { usable } from '../calls/calls.ts'
+import { type InstanceReads, withdrawsValue } from '../calls/reads.ts'
+import type { Classes, QueryOptions, VersionView } from '../classes/api.ts'
+import type { Catalog } from '../classes/catalog.ts'
+import { type Indexes, isBlocked } from '../classes/indexes.ts'
+import type { ClassParts, QueryParts } from '../classes/parts.ts'
+import { type ClassRecord, latestOf } from '../classes/record.ts'
+import type { Sources } from '../classes/sources.ts'
+import { readFor } from './reads.ts'
+import {
+  type Answer,
+  ask,
+  type FunctionCall,
+  keyOf,
+  type Question,
+  type Result,
+  runFunction,
+  type Surroundings
+} from './run.ts'
+import { type Watcher, Watches, type WatchesInit } from './watches.ts'
+
+/** Errors that waiting cannot cure, so they end a watch, unless they are those of a read. */
+const PERMANENT_ERRORS = /^(METHOD_WRITES|METHOD_UNKNOWN|ARGUMENTS_INVALID|CLASS_UNKNOWN)$/
+
+type Asked = Omit<FunctionCall, 'caller' | 'hidden'>
+
+export class Queries {
+  readonly #parts: ClassParts
+  readonly #catalog: Catalog
+  readonly #sources: Sources
+  readonly #indexes: Indexes
+  readonly #reads: InstanceReads
+  /** By the name of the class. */
+  readonly #watches = new Map<string, Watches>()
+  #runs = 0
+
+  constructor(parts: ClassParts, catalog: Catalog, sources: Sources, indexes: Indexes, reads: InstanceReads) {
+    this.#parts = parts
+    this.#catalog = catalog
+    this.#sources = sources
+    this.#indexes = indexes
+    this.#reads = reads
+    catalog.follow(() => {
+      for (const watches of this.#watches.values()) watches.invalidate()
+    })
+  }
+
+  /** @param object the key of the run that calls, if one does */
+  async call(
+    className: string,
+    name: string,
+    args: readonly (Value | undefined)[] = [],
+    options: QueryOptions = {},
+    object?: string
+  ): ReturnType<Classes['callQuery']> {
+    const asked = askedOf(className, name, args)
+    const caller = { ...this.#proven(asked, await this.#callerOf(options)), ...(object && { object }) }
+    const charge = this.#chargerOf(asked, caller, false)
+    const { steady, tally } = this.#parts
+    const since = steady()
+    const result = await this.#run(
+      { ...asked, caller, hidden: [] },
+      {
+        time: this.#parts.wall(),
+        charge,
+        answer: async (question) => {
+          const answer = await ask(this.#indexes, question.className, question)
+          charge(answer.ms)
+          return answer
+        }
+      }
+    )
+    const functions = this.#catalog.records.get(className)?.queries
+    if (functions !== undefined)
+      tally?.called(className, functions, name, steady() - since, 'error' in result)
+    if ('value' in result)
+      return { value: decoderOf(options)(result.value, 'the result'), usage: result.usage }
+    throw (result as { error: HalleyError }).error
+  }
+
+  readonly watch: Classes['watchQuery'] = (className, name, args = [], options = {}) => {
+    // The arguments are taken now, but wrong ones are reported by the first result, like all errors.
+    const asked = new Promise<Asked>((resolve) => resolve(askedOf(className, name, args)))
+    asked.catch(() => 'the watch may never be read')
+    return abortable((signal) => this.#results(asked, options, signal), options.signal)
+  }
+
+  async *#results(
+    asking: Promise<Asked>,
+    options: QueryOptions,
+    signal: AbortSignal
+  ): ReturnType<Classes['watchQuery']> {
+    const { stopping } = this.#parts
+    const decode = decoderOf(options)
+    const asked = await asking
+    const claimed = await this.#callerOf(options)
+    const caller = this.#proven(asked, claimed)
+    // An outage does not end the watch. Its first run reports it.
+    await this.#recordFor(asked).catch((error: unknown) => {
+      if (!(error instanceof HalleyError) || PERMANENT_ERRORS.test(error.code)) throw error
+    })
+
+    // A reader that is slow gets only the latest result.
+    let latest: Parameters<Watcher['show']>[0] | undefined
+    let failure: { readonly error: unknown } | undefined
+    let wake = (): void => {}
+    const watcher: Watcher = {
+      call: { ...asked, caller },
+      charge: this.#chargerOf(asked, caller, true),
+      show: (result) => {
+        latest = result
+        wake()
+      },
+      fail: (error) => {
+        failure = { error }
+        wake()
+      }
+    }
+    const watches = this.#watchesOf(asked.className)
+    const left = new AbortController()
+    const ended = AbortSignal.any([signal, stopping, left.signal])
+    if (ended.aborted) return
+    watches.add(watcher)
+    // Nobody may ask for the next result, so the watcher has to leave without that.
+    const leave = (): void => {
+      watches.remove(watcher)
+      wake()
+    }
+    ended.addEventListener('abort', leave)
+    if (options.jwt !== undefined) this.#signIn.follow(options.jwt, ended).catch(watcher.fail)
+    try {
+      let value: EncodedValue | undefined
+      let error: HalleyError | undefined
+      while (!ended.aborted) {
+        if (failure !== undefined) throw failure.error
+        const result = latest
+        latest = undefined
+        if (result === undefined) {
+          await new Promise<void>((resolve) => {
+            wake = resolve
+          })
+          continue
+        }
+        const isKnown =
+          'error' in result
+            ? result.error.code === error?.code && result.error.message === error.message
+            : error === undefined && value !== undefined && Buffer.compare(value, result.value) === 0
+        if (isKnown) continue
+        // A signature expires.
+        this.#proven(asked, claimed)
+        error = 'error' in result ? result.error : undefined
+        if ('value' in result) value = result.value
+        else if (withdrawsValue(result.error)) value = undefined
+        else if (PERMANENT_ERRORS.test(result.error.code)) throw error
+        yield error === undefined
+          ? { value: decode(value as EncodedValue, 'the result') }
+          : { ...(value && { value: decode(value, 'the result') }), error }
+      }
+    } finally {
+      left.abort()
+    }
+  }
+
+  #watchesOf(className: string): Watches {
+    const watches =
+      this.#watches.get(className) ??
+      new Watches({ ...this.#parts, indexes: this.#indexes, reads: this.#reads, run: this.#run })
+    this.#watches.set(className, watches)
+    return watches
+  }
+
+  /**
+   * Runs the latest version of a function. If that needs a changed index which is still being built, an earlier version runs instead:
+   * new code would misread the earlier index, which may have another order, other fields and other instances. No earlier version runs in
+   * place of one that waits for upgrades.
+   */
+  readonly #run: WatchesInit['run'] = async (call, surroundings) => {
+    /** What the last attempt has met: whether an index could not answer, and which one if it is being built. */
+    let isRefused = false
+    let building: string | undefined
+    const attempt = (version: VersionView): Promise<Result> => {
+      isRefused = false
+      building = undefined
+      const answer = async (question: Question): Promise<Answer> => {
+        const found = await surroundings.answer(question)
+        if (!('error' in found) || found.error.code !== 'INDEX_BUILDING') return found
+        isRefused = true
+        if (!isBlocked(found.error)) building = question.index
+        return found
+      }
+      const { time, charge } = surroundings
+      const parts = { ...this.#parts, reads: this.#reads, run: this.#run }
+      return this.#runVersion(call, version, {
+        time,
+        charge,
+        answer,
+        read: (read) => readFor(parts, call, read, surroundings)
+      })
+    }
+    try {
+      const record = await this.#recordFor(call)
+      const result = await attempt(latestOf(record))
+      let later = latestOf(record)
+      for (const version of record.versions.slice(0, -1).reverse()) {
+        if (building === undefined || !Object.hasOwn(version.indexes ?? {}, building)) break
+        if (JSON.stringify(version.indexes?.[building]) === JSON.stringify(later.indexes?.[building]))
+          continue
+        later = version
+        const earlier = await attempt(version)
+        if ('error' in earlier && PERMANENT_ERRORS.test(earlier.error.code)) break
+        if (!isRefused) return 'value' in earlier ? { ...earlier, isFleeting: true } : earlier
+      }
+      // The build may have ended between the attempts, or the node may have learnt of a later version.
+      const now = isRefused ? await this.#recordFor(call) : record
+      return now === record ? result : await attempt(latestOf(now))
+    } catch (error) {
+      if (!(error instanceof HalleyError)) throw error
+      return { error }
+    }
+  }
+
+  async #runVersion(
+    call: FunctionCall,
+    version: VersionView,
+    surroundings: Pick<Surroundings, 'time' | 'answer' | 'read' | 'charge'>
+  ): Promise<Result> {
+    const { run, secret } = this.#queryParts
+    const source = await this.#sources.get(version.hash)
+    const seed = sha256(`${secret} ${this.#runs++}`)
+    const trust = this.#parts.isPrivate ? { isDeployed: true as const } : {}
+    return runFunction(run, call, { ...surroundings, ...trust, source, version, seed: () => seed })
+  }
+
+  /** @throws HalleyError CLASS_UNKNOWN, METHOD_UNKNOWN */
+  async #recordFor({ className, name }: Asked): Promise<ClassRecord> {
+    const record = usable(className, await this.#catalog.find(className), this.#catalog.records)
+    const names = record.queries?.map((one) => one.name) ?? []
+    if (names.includes(name)) return record
+    const known =
+      names.length > 0
+        ? `it has ${names.join(', ')}`
+        : 'these are the public "static async" methods of a class with indexes'
+    throw new HalleyError(
+      'METHOD_UNKNOWN',
+      `the class ${className} has no query function ${name.slice(0, 64)}; ${known}`
+    )
+  }
+
+  /** Its proof is yet to be checked. @throws HalleyError unless its JWT is valid */
+  async #callerOf(options: QueryOptions): Promise<Caller> {
+    checkGuards(options, 'pin')
+    const caller = callerOf(this.#parts.self, options)
+    if (options.jwt !== undefined) caller.login = (await this.#signIn.verify(options.jwt)).login
+    return caller
+  }
+
+  get #signIn(): SignIn {
+    return this.#queryParts.signIn ?? NO_PROVIDER
+  }
+
+  /** The caller with its user. @throws HalleyError PROOF_INVALID, PROOF_EXPIRED */
+  #proven({ className, payload }: Asked, claimed: Caller): Caller {
+    const caller = this.#queryParts.prove({ op: 'get', key: keyOf(className), payload }, claimed)
+    if ('code' in caller) throw errorOf(caller)
+    return caller
+  }
+
+  #chargerOf({ className, name }: Asked, { id: node, address }: Caller, isWatch: boolean) {
+    return (ms: number): void => {
+      if (address !== undefined)
+        this.#queryParts.onPrice?.({ node, address, path: `${className}/${name}`, isWatch, ms })
+    }
+  }
+
+  get #queryParts(): QueryParts {
+    const { queries } = this.#parts
+    if (queries === undefined) throw new TypeError('query functions cannot run here')
+    return queries
+  }
+}
+
+function askedOf(className: string, name: string, args: readonly (Value | undefined)[]): Asked {
+  checked(() => parseClassName(className))
+  if (typeof name !== 'string')
+    throw new HalleyError('METHOD_UNKNOWN', 'the name of a query function is text')
+  if (!Array.isArray(args))
+    throw new HalleyError('ARGUMENTS_INVALID', 'the arguments of a query function are an array')
+  return { className, name, payload: encodeCall(name, markUndefined(args)) }
+}

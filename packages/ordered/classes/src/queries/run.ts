@@ -1,0 +1,250 @@
+// One run of a query function, in the sandbox of the client's node. The function is suspended while the groups answer its queries and
+// its reads. dht/aso/src/guest/queries.js is the other side, in the bundle.
+
+import { errorOf, HalleyError, methodError } from '@halley/local-client'
+import {
+  type Caller,
+  CodedError,
+  decodeBoxed,
+  type EncodedValue,
+  encodeValue,
+  type Failure,
+  FieldReader,
+  type IndexDefinition,
+  type IndexItem,
+  type IndexQuery,
+  PLAIN_VALUE_BYTES,
+  type Usage,
+  type Value
+} from '@halley/model'
+import {
+  type Call,
+  type CallResult,
+  hasSideEffects,
+  type Invocation,
+  priceOf,
+  type ReadCall
+} from '@halley/objects'
+import { afterReads } from '../calls/reads.ts'
+import type { VersionView } from '../classes/api.ts'
+import type { Indexes } from '../classes/indexes.ts'
+import type { QueryParts } from '../classes/parts.ts'
+
+/** What distinguishes one caller from another, as a query function sees them. */
+export const PERSONAL = ['user', 'claims', 'address'] as const
+
+export type Personal = (typeof PERSONAL)[number]
+
+/** A call of a query function. */
+export interface FunctionCall {
+  readonly className: string
+  readonly name: string
+  /** `[name, ...arguments]` */
+  readonly payload: EncodedValue
+  readonly caller: Caller
+  /** What `caller` withholds. The run ends as soon as the function asks for one of these. */
+  readonly hidden: readonly Personal[]
+  /** Another query function reads this one. */
+  readonly isRead?: true
+}
+
+/** A call of `query` or `count` by the function. */
+export interface Question {
+  readonly kind: 'query' | 'count'
+  readonly className: string
+  readonly index: string
+  /** The function's version of the class, and the index as that declares it. */
+  readonly version: VersionView
+  readonly definition: IndexDefinition
+  /** Equal for equal questions. */
+  readonly id: string
+  readonly range: IndexQuery
+}
+
+export type Answer = ({ readonly value: EncodedValue } | { readonly error: HalleyError }) & {
+  /** Its price in milliseconds of CPU. */
+  readonly ms: number
+}
+
+/** `isFleeting`: the value may change although no index does, as when the function has read the clock. */
+export type Result =
+  | { readonly value: EncodedValue; readonly usage: Usage; readonly isFleeting: boolean }
+  | { readonly error: HalleyError }
+  | { readonly needs: readonly Personal[] }
+
+/** What a read has given. After an `outage` the function fails, whatever it catches. */
+export type ReadResult =
+  | { readonly result: CallResult; readonly isFleeting?: boolean }
+  | { readonly outage: HalleyError }
+
+/** What a run gets from the call or the watch that it belongs to. */
+export interface Surroundings extends Pick<Invocation, 'source' | 'isDeployed' | 'time' | 'seed'> {
+  readonly version: VersionView
+  answer(question: Question): Promise<Answer>
+  read(call: ReadCall): Promise<ReadResult>
+  /** Is told the price of the function itself, in milliseconds of CPU. */
+  charge(ms: number): void
+}
+
+/** The key under which the query functions of a class run, log, and are signed. No instance has it, because an id is never empty. */
+export function keyOf(className: string): string {
+  return `${className}/`
+}
+
+export async function runFunction(
+  run: QueryParts['run'],
+  { className, name, payload, caller, hidden }: FunctionCall,
+  { version, answer, read, charge, ...code }: Surroundings
+): Promise<Result> {
+  const state = encodeValue({ hidden })
+  const { hash } = version
+  const invocation: Invocation = {
+    ...code,
+    hash,
+    key: keyOf(className),
+    event: 'get',
+    caller,
+    payload,
+    state
+  }
+  const failures: HalleyError[] = []
+  const resultOf = async (call: Call): Promise<CallResult> => {
+    const { id } = call
+    const question = questionOf(call, className, version)
+    if (question === undefined) return { id, ok: false, failure: ONLY_QUERIES }
+    const found = await answer(question)
+    if ('value' in found) return { id, ok: true, answer: { value: found.value } }
+    failures.push(found.error)
+    return { id, ok: false, failure: found.error }
+  }
+  const reads = new RunReads(read)
+  let outcome = await run(invocation)
+  const hasAsked = 'chain' in outcome
+  // The sandbox limits the number of calls, so this ends.
+  while ('chain' in outcome)
+    outcome = await run({
+      chain: outcome.chain,
+      results: await Promise.all([
+        ...outcome.calls.map(resultOf),
+        ...(outcome.reads ?? []).map(reads.resultOf)
+      ]),
+      invocation
+    })
+  charge(priceOf(invocation, outcome, 0).micros / 1_000)
+
+  if (reads.outage !== undefined) return { error: reads.outage }
+  if (!outcome.ok) {
+    const error = afterReads(methodError(errorOf(outcome.failure), name), reads.count)
+    if (error.code === 'ACTIONS_EXCEEDED' && hasAsked && reads.count === 0) {
+      const advice =
+        'and each query is one. Ask for larger pages, or return "next" and let the client continue'
+      return { error: new HalleyError('ACTIONS_EXCEEDED', `${error.message}, ${advice}`, error.details) }
+    }
+    // A failed query that the function has not caught stays Halley's own error, so that clients retry it.
+    return {
+      error: failures.find(({ code, message }) => code === error.code && message === error.message) ?? error
+    }
+  }
+  if (hasSideEffects(outcome)) {
+    const message = `${name} is a query function, so it cannot send, set timers or write; nothing was done. Do that in a method of an instance`
+    return { error: new HalleyError('METHOD_WRITES', message) }
+  }
+  // The result stays encoded, because building a large one would hold the thread.
+  const [value = NULL, encodedNeeds = NULL] = REPLY.encoded(outcome.reply ?? NULL)
+  const needs = decodeBoxed(encodedNeeds, 'the result', PLAIN_VALUE_BYTES)
+  const needed = hidden.filter((one) => Array.isArray(needs) && needs.includes(one))
+  if (needed.length > 0) return { needs: needed }
+  // The sandbox reports the clock only for a run that has waited.
+  const isFleeting = !hasAsked || outcome.hasReadClock === true || failures.length > 0 || reads.isFleeting
+  return { value, usage: outcome.usage, isFleeting }
+}
+
+/** The reads of one run. */
+class RunReads {
+  count = 0
+  isFleeting = false
+  outage: HalleyError | undefined
+  readonly #read: Surroundings['read']
+
+  constructor(read: Surroundings['read']) {
+    this.#read = read
+  }
+
+  readonly resultOf = async (call: ReadCall): Promise<CallResult> => {
+    const found = this.outage === undefined ? await this.#read(call) : { outage: this.outage }
+    this.count++
+    if ('outage' in found) {
+      this.outage = found.outage
+      return { id: call.id, ok: false, failure: found.outage }
+    }
+    this.isFleeting ||= found.isFleeting === true
+    return found.result
+  }
+}
+
+const REPLY = new FieldReader(['value', 'needs'])
+const NULL = encodeValue(null)
+
+const ONLY_QUERIES: Failure = {
+  code: 'FOREIGN_KEY',
+  message:
+    'a query function can only use query(), count(), comet.object() and comet.queries(); it cannot reach single objects'
+}
+
+function questionOf(
+  { type, key: kind, payload }: Call,
+  className: string,
+  version: VersionView
+): Question | undefined {
+  const { hash, indexes = {} } = version
+  if (type !== 'get' || (kind !== 'query' && kind !== 'count') || payload === undefined) return undefined
+  const { index, range } = {
+    ...(decodeBoxed(payload, 'the query') as { index?: unknown; range?: IndexQuery })
+  }
+  if (typeof index !== 'string' || !Object.hasOwn(indexes, index)) return undefined
+  const id = `${className} ${hash} ${kind} ${Buffer.from(payload).toString('latin1')}`
+  return {
+    kind,
+    className,
+    index,
+    version,
+    definition: indexes[index] as IndexDefinition,
+    id,
+    range: range ?? {}
+  }
+}
+
+/** Prices in milliseconds of CPU, over all nodes: of asking the groups, of a byte of the answer, and of an entry that is counted. */
+const QUERY_MS = 0.5
+const BYTE_MS = 0.000_1
+const COUNTED_MS = 0.000_5
+/** Of each further range of a list, and of an entry that a filter has read. */
+const RANGE_MS = 0.2
+const FILTERED_MS = 0.005
+
+export async function ask(
+  indexes: Indexes,
+  className: string,
+  { kind, index, version, definition, range }: Question
+): Promise<Answer> {
+  const effort = { reads: 0, ranges: 0, entries: 0 }
+  const readingMs = (): number =>
+    Math.max(1, effort.reads) * QUERY_MS +
+    (effort.ranges - effort.reads) * RANGE_MS +
+    (range.filter === undefined ? 0 : effort.entries * FILTERED_MS)
+  try {
+    const method = kind === 'count' ? 'countEntries' : kind
+    const found = await indexes[method](className, index, range, definition, version, effort)
+    const missing = Object.fromEntries((definition.with ?? []).map((field) => [field, null]))
+    const completed = ({ id, fields }: IndexItem) => ({ id, fields: { ...missing, ...fields } })
+    const shown = 'items' in found ? { ...found, items: found.items.map(completed) } : found
+    const value = encodeValue(shown as Value, `the page of the index ${index}`, PLAIN_VALUE_BYTES)
+    return { value, ms: readingMs() + ('items' in found ? value.length * BYTE_MS : found.count * COUNTED_MS) }
+  } catch (error) {
+    if (!(error instanceof CodedError)) throw error
+    return {
+      error: error instanceof HalleyError ? error : new HalleyError(error.code, error.message),
+      ms: readingMs()
+    }
+  }
+}

@@ -1,0 +1,40 @@
+// Answers a workflow's call of a query function. The run sends it as a message, so that it is retried and its result journaled like that of
+// any call. The inbox hands it here instead of to an instance (ordered/order/src/outbox/inbox.ts).
+import {
+  CodedError,
+  checkAnswer,
+  decodeBoxed,
+  encodeValue,
+  NOT_THE_HANDLERS_FAULT,
+  RUN_QUERY,
+  SEND_BYTES,
+  unmarkUndefined,
+  type Value
+} from '@halley/model'
+import type { ClassResult, QueryLetter } from '@halley/request-path'
+import type { Queries } from './queries.ts'
+
+/** After these errors of Halley's own, the run's outbox asks again. */
+const PASSING =
+  /^(NO_MAJORITY|FOUNDER_UNREACHABLE|TIMEOUT|STOPPING|STORAGE_FAILED|INDEX_BUILDING|CHAIN_TIMEOUT|WALL_CLOCK_EXCEEDED)$/
+
+export async function answerStep(
+  queries: Queries,
+  className: string,
+  { from, method, args }: QueryLetter
+): Promise<ClassResult> {
+  const name = method.slice(RUN_QUERY.length)
+  try {
+    const list = decodeBoxed(args, 'the arguments')
+    const given = Array.isArray(list) ? unmarkUndefined<Value | undefined>(list, undefined) : []
+    const { value } = await queries.call(className, name, given, {}, from)
+    const encoded = encodeValue(value, `the result of ${name} for a workflow`, SEND_BYTES)
+    checkAnswer(value)
+    return { answer: { value: encoded } }
+  } catch (error) {
+    if (!(error instanceof CodedError)) throw error
+    const { code, message, details } = error
+    const isPassing = details.method === undefined && (PASSING.test(code) || NOT_THE_HANDLERS_FAULT.has(code))
+    return isPassing ? { code, message } : { answer: { error: { code, message } } }
+  }
+}

@@ -1,0 +1,69 @@
+// Stores the pieces of pages (dht/model/src/page.ts) as ordered values under their hashes, and removes those that no release uses.
+
+import { HalleyError } from '@halley/local-client'
+import { RESERVED_PREFIX, sha256 } from '@halley/model'
+import type { ClassParts } from '../classes/parts.ts'
+import { unlessUnmet } from '../classes/unmet.ts'
+
+const PREFIX = `${RESERVED_PREFIX}page/`
+
+/** A piece that is younger may belong to a deploy that is still uploading. */
+const UPLOAD_MS = 3_600_000
+
+/** Requests in flight. */
+const WIDTH = 16
+
+export class Pieces {
+  readonly #parts: ClassParts
+
+  constructor(parts: ClassParts) {
+    this.#parts = parts
+  }
+
+  async store(piece: Uint8Array): Promise<string> {
+    const name = sha256(piece)
+    await this.#parts.clients.ordered.put(PREFIX + name, { value: new Uint8Array(piece) })
+    return name
+  }
+
+  /** @throws HalleyError RELEASE_UNKNOWN */
+  async read(name: string): Promise<Uint8Array> {
+    const { value } = await this.#parts.clients.ordered.get(PREFIX + name)
+    if (value instanceof Uint8Array && sha256(value) === name) return value
+    throw new HalleyError('RELEASE_UNKNOWN', `the cluster lacks the piece ${name} of a page; deploy it again`)
+  }
+
+  async absent(names: Iterable<string>): Promise<string[]> {
+    const absent: string[] = []
+    await inParallel(names, async (name) => {
+      const { versions } = await this.#parts.clients.ordered.inspect(PREFIX + name)
+      if (versions.length === 0) absent.push(name)
+    })
+    return absent
+  }
+
+  /** A deploy uploads a piece again unless a release uses it, and the condition of the deletion then fails. */
+  async sweep(used: ReadonlySet<string>): Promise<void> {
+    const { scanOrdered, clients, wall } = this.#parts
+    let cursor: string | undefined
+    do {
+      const { objects, next } = await scanOrdered(PREFIX, cursor)
+      const unused = objects.filter(({ key }) => !used.has(key.slice(PREFIX.length)))
+      await inParallel(unused, async ({ key }) => {
+        const { versions, context } = await clients.ordered.inspect(key)
+        if (versions.some(({ writtenAt }) => wall() - writtenAt > UPLOAD_MS))
+          await unlessUnmet(clients.ordered.delete(key, { ifMatch: context }))
+      })
+      cursor = next
+    } while (cursor !== undefined)
+  }
+}
+
+async function inParallel<T>(items: Iterable<T>, work: (item: T) => Promise<void>): Promise<void> {
+  const queue = [...items].values()
+  await Promise.all(
+    Array.from({ length: WIDTH }, async () => {
+      for (const item of queue) await work(item)
+    })
+  )
+}

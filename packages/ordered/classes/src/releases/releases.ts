@@ -1,0 +1,230 @@
+// The releases of a cluster's application (api.ts). Their list is one ordered value, so a page changes at all nodes at once. The list of a
+// page's files is stored like a piece of a file (pieces.ts).
+
+import { checked, HalleyError } from '@halley/local-client'
+import {
+  CodedError,
+  isPlainObject,
+  keptPages,
+  PAGE_LIMITS,
+  type PageFile,
+  parsePageFiles,
+  type Value
+} from '@halley/model'
+import type { Classes, ClassView, Ownership } from '../classes/api.ts'
+import { checkOwner, newOwner, ownedRelease, RELEASES_KEY } from '../classes/owners.ts'
+import type { ClassParts } from '../classes/parts.ts'
+import { unlessUnmet } from '../classes/unmet.ts'
+import type { Release, ReleaseOptions, Releases } from './api.ts'
+import { Pieces } from './pieces.ts'
+
+const WHAT = 'the list of releases'
+
+/** As many as a class keeps versions. */
+const KEPT = 10
+
+/** Ten deploys may take only minutes, while a tab stays open. So a page outlasts its release for this long. */
+const RETIRED_MS = 24 * 3_600_000
+/** Limits the storage of such pages, and the lists that a request for a missing file searches. */
+const MOST_RETIRED = 40
+
+export function releasesOf(parts: ClassParts, classes: Classes): Releases {
+  const { ordered } = parts.clients
+  const pieces = new Pieces(parts)
+
+  async function read() {
+    const { found, value, context } = await ordered.get(RELEASES_KEY)
+    // An import may have set the value to anything.
+    return {
+      releases: Array.isArray(value) ? (value as unknown[]).filter(isRelease) : [],
+      unchanged: found ? { ifMatch: context } : { ifAbsent: true }
+    }
+  }
+
+  // Reading would create the Raft groups in a cluster that has none.
+  const list = async () => ((await parts.hasGroups()) ? (await read()).releases : [])
+
+  /** Returns the list before and after. `change` returns undefined to leave it as it is. */
+  async function update(change: (releases: readonly Release[]) => readonly Release[] | undefined) {
+    for (;;) {
+      const { releases: before, unchanged } = await read()
+      const after = change(before)
+      if (after === undefined) return { before, after: before }
+      if (await unlessUnmet(ordered.put(RELEASES_KEY, { value: after as unknown as Value, ...unchanged })))
+        return { before, after }
+    }
+  }
+
+  async function files(page: string): Promise<PageFile[]> {
+    return JSON.parse(Buffer.from(await pieces.read(page)).toString())
+  }
+
+  /** The pieces of these releases. A page whose list is lost has none. */
+  async function usedBy(releases: readonly Release[]): Promise<Set<string>> {
+    const used = new Set(keptPages(releases))
+    for (const page of [...used]) {
+      const all = await files(page).catch((error: HalleyError) => {
+        if (error.code !== 'RELEASE_UNKNOWN') throw error
+        return []
+      })
+      for (const piece of piecesOf(all)) used.add(piece)
+    }
+    return used
+  }
+
+  async function storePage(page: readonly PageFile[]): Promise<NonNullable<Release['page']>> {
+    const all = checked(() => parsePageFiles(page))
+    const [absent] = await pieces.absent(piecesOf(all))
+    if (absent !== undefined) {
+      const { path } = all.find((file) => file.pieces.includes(absent)) as PageFile
+      throw new HalleyError(
+        'REQUEST_INVALID',
+        `the piece ${absent} of ${JSON.stringify(path)} was not uploaded`
+      )
+    }
+    const hash = await pieces.store(Buffer.from(JSON.stringify(all)))
+    return { hash, files: all.length, bytes: all.reduce((sum, one) => sum + one.bytes, 0) }
+  }
+
+  async function add({
+    classes: names = [],
+    page: given,
+    returnTo,
+    ...ownership
+  }: ReleaseOptions): Promise<Release> {
+    const deployed = (await classes.list()).filter(({ state }) => state !== 'removing')
+    const unknown = names.find((name) => !deployed.some((view) => view.name === name))
+    if (unknown !== undefined)
+      throw new HalleyError('CLASS_UNKNOWN', `there is no class ${JSON.stringify(unknown)}`)
+    const stored = given ? await storePage(given) : undefined
+    const { before, after } = await update((found) => {
+      if (returnTo !== undefined) checkOwner(parts, WHAT, ownedRelease(found), ownership)
+      const releases = returnTo === undefined ? found : returnedTo(found, returnTo)
+      const current = releases.findLast(isInForce)
+      const included = new Set([...names, ...(current?.classes ?? []).map(({ name }) => name)])
+      const code = deployed.filter(({ name }) => included.has(name)).map(stableCodeOf)
+      const page = given === undefined ? current?.page : stored
+      if (
+        current &&
+        JSON.stringify([current.classes, current.page?.hash]) === JSON.stringify([code, page?.hash])
+      )
+        return releases === found ? undefined : releases
+      checkOwner(parts, WHAT, ownedRelease(releases), ownership)
+      const { owner } = releases.length === 0 ? newOwner(parts, ownership) : { ...ownedRelease(releases) }
+      const number = (releases.at(-1)?.number ?? 0) + 1
+      return appended(releases, {
+        number,
+        at: Math.round(parts.wall()),
+        classes: code,
+        ...(page && { page }),
+        ...(owner && { owner })
+      })
+    })
+    // The release that has just left the list keeps its pieces this once, because a concurrent deploy may count on them.
+    if (after !== before && keptPages(before).length > 0) void sweep([...before, ...after])
+    return after.findLast(isInForce) as Release
+  }
+
+  async function sweep(releases: readonly Release[]): Promise<void> {
+    try {
+      await pieces.sweep(await usedBy(releases))
+    } catch (error) {
+      if (!(error instanceof CodedError)) throw error
+      if (!parts.stopping.aborted)
+        parts.warn(`the files of earlier pages stay until the next deploy: ${error.message}`)
+    }
+  }
+
+  // The list changes last, so that the same command completes a rollback that has failed halfway.
+  async function rollback(ownership?: Ownership): ReturnType<Releases['rollback']> {
+    const all = await list()
+    checkOwner(parts, WHAT, ownedRelease(all), ownership)
+    const [current, release] = all.filter(isInForce).reverse()
+    if (current === undefined || release === undefined)
+      throw new HalleyError('RELEASE_UNKNOWN', 'there is no earlier release to return to')
+    const deployed = await classes.list()
+    const steps = release.classes.flatMap(({ name, hash }) => {
+      const view = deployed.find((one) => one.name === name)
+      const { versions = [], state } = view ?? {}
+      const version = versions.findLast((one) => one.hash === hash)
+      if (version !== undefined && version === versions.at(-1)) return []
+      checkOwner(parts, `the class ${name}`, view, ownership)
+      if (version !== undefined && state !== 'removing') return { name, ...version }
+      const message = `the cluster no longer has the code that ${name} had in release ${release.number}, so nothing was changed; deploy that code again`
+      throw new HalleyError('CLASS_UNKNOWN', message)
+    })
+    const views: ClassView[] = []
+    for (const { name, version } of steps) views.push(await classes.rollback(name, version, ownership))
+    await update((releases) =>
+      releases.map((one) => (one.number === current.number ? { ...one, isRolledBack: true } : one))
+    )
+    return { release, classes: views }
+  }
+
+  return {
+    list,
+    add,
+    rollback,
+    files,
+    async missing(page) {
+      const wanted = piecesOf(checked(() => parsePageFiles(page)))
+      // Any other piece may be swept at any moment.
+      const safe = wanted.intersection(await usedBy(await list()))
+      return [...wanted.difference(safe), ...(await pieces.absent(safe))]
+    },
+    async upload(piece) {
+      const [used, allowed] = [piece.length, PAGE_LIMITS.pieceBytes]
+      if (used <= allowed) return pieces.store(piece)
+      throw new HalleyError('VALUE_TOO_LARGE', `a piece has at most ${allowed} bytes`, { used, allowed })
+    },
+    async read(file) {
+      const all: Uint8Array[] = []
+      for (const piece of file.pieces) all.push(await pieces.read(piece))
+      return Buffer.concat(all)
+    }
+  }
+}
+
+/** The list with a new release. If the list is full, another one leaves it, and its page is retired. */
+function appended(releases: readonly Release[], release: Release): Release[] {
+  // One that was rolled back is the first to go, so that a series of failed attempts keeps the last good release.
+  const surplus =
+    releases.length < KEPT ? undefined : (releases.find((one) => !isInForce(one)) ?? releases[0])
+  const staying = releases.filter((one) => one !== surplus).map(({ retiredPages: _, ...one }) => one)
+  // The latest release has them, unless a node of 0.3.0 has added it.
+  const retired = releases.flatMap((one) => one.retiredPages ?? [])
+  const leaving = surplus?.page?.hash
+  const retiredPages = [
+    ...(leaving === undefined ? [] : [{ hash: leaving, at: release.at }]),
+    ...retired.filter(({ hash, at }) => hash !== leaving && release.at - at < RETIRED_MS)
+  ].slice(0, MOST_RETIRED)
+  return [...staying, { ...release, ...(retiredPages.length > 0 && { retiredPages }) }]
+}
+
+function isInForce({ isRolledBack }: Release): boolean {
+  return isRolledBack === undefined
+}
+
+/** The list with that release as the current one. @throws HalleyError RELEASE_UNKNOWN */
+function returnedTo(releases: readonly Release[], number: number): Release[] {
+  if (!releases.some((one) => one.number === number))
+    throw new HalleyError('RELEASE_UNKNOWN', `there is no release ${number} to return to`)
+  return releases.map((one) => {
+    if (one.number < number) return one
+    const { isRolledBack: _, ...inForce } = one
+    return one.number === number ? inForce : { ...one, isRolledBack: true }
+  })
+}
+
+function piecesOf(files: readonly PageFile[]): Set<string> {
+  return new Set(files.flatMap(({ pieces }) => pieces))
+}
+
+/** A version that only a share of the instances has is not released yet. */
+function stableCodeOf({ name, versions, stable }: ClassView): Release['classes'][number] {
+  return { name, hash: versions.find(({ version }) => version === stable)?.hash ?? '' }
+}
+
+function isRelease(value: unknown): value is Release {
+  return isPlainObject(value) && typeof value.number === 'number' && Array.isArray(value.classes)
+}

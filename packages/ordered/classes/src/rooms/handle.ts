@@ -1,0 +1,49 @@
+// `node.room`: gives the handle of a room (dht/aso/src/rooms/handle.ts) its connections at this node.
+import { type RoomHandle, type RoomTransport, roomHandle } from '@halley/aso/room'
+import { HalleyError } from '@halley/local-client'
+import type { Value } from '@halley/model'
+import { recoveryPauseMs } from '@halley/model/recovery'
+import type { Classes } from '../classes/api.ts'
+import { objectOf } from '../classes/object.ts'
+import type { NodeRoomOptions, RoomCommands } from './api.ts'
+import { encodePresence } from './connection.ts'
+import type { RoomParts } from './parts.ts'
+
+type HandleParts = Pick<RoomCommands, 'join'> &
+  Pick<RoomParts, 'sleep' | 'stopping'> &
+  Pick<RoomTransport, 'during'>
+
+export function roomOf<T>(
+  { join, sleep, stopping, during }: HandleParts,
+  name: string,
+  id: string,
+  { presence, keepTrying, args = [] as never, ...caller }: NodeRoomOptions<T>
+): RoomHandle<T> {
+  let latest: string | undefined
+  const transport: RoomTransport = {
+    HalleyError,
+    ...(during && { during }),
+    check: (value) => void encodePresence(value as Value),
+    join: (value, hear) => {
+      const options = { ...caller, args: args as Value[], presence: value as Value, replaces: latest }
+      const connection = join(name, id, options, hear)
+      latest = connection.id
+      const call: Classes['call'] = (_name, _id, ...rest) => connection.call(...rest)
+      // This keeps the calls in order.
+      const object = objectOf({ call } as Classes, name, id)
+      return {
+        setPresence: (next) => connection.setPresence(next as Value),
+        call: (method, given) => (object[method] as (...all: unknown[]) => Promise<unknown>)(...given),
+        emit: (method, given) => void connection.emit(method, given as Value[]),
+        leave: () => connection.leave()
+      }
+    },
+    backOff: async (failures, { reason, error = {} }) => {
+      // The program has no other JWT to join with.
+      if (reason === 'expired') return false
+      await sleep(reason === 'lost' ? Math.min(100 * 2 ** failures, 2_000) : recoveryPauseMs(error, failures))
+      return !stopping.aborted
+    }
+  }
+  return roomHandle(transport, { presence, keepTrying })
+}

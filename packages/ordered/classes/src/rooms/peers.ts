@@ -1,0 +1,83 @@
+// The peers of one room, as a gateway has heard of them. Each value is decoded once, for all connections of the gateway.
+import type { Peer, RoomUpdate } from '@halley/aso/room'
+import {
+  decodeResult,
+  type EncodedValue,
+  type Millis,
+  ModelError,
+  ROOM_LIMITS,
+  type Value,
+  withinSize
+} from '@halley/model'
+import type { RoomPeers } from '@halley/request-path'
+
+type Update = RoomUpdate & { type: 'peers' }
+
+/** A new leader knows no values. The former peers stay for this long, so that none flickers before its gateway has announced it again. */
+const GRACE_MS = 3_000
+
+export class Peers {
+  readonly #peers = new Map<string, Peer>()
+  /** The peers that the current stream has not named yet. */
+  #unconfirmed: { readonly ids: Set<string>; readonly until: Millis } | undefined
+  #all: Update | undefined
+
+  get all(): Update {
+    this.#all ??= { type: 'peers', changed: [...this.#peers.values()], gone: [], isComplete: true }
+    return this.#all
+  }
+
+  get hasUnconfirmed(): boolean {
+    return this.#unconfirmed !== undefined
+  }
+
+  /** Returns what the connections have to hear, if anything. @param isShown whether a connection has been shown the peers so far */
+  take({ isFirst, changes }: Omit<RoomPeers, 'key'>, now: Millis, isShown: boolean): Update | undefined {
+    if (isFirst)
+      this.#unconfirmed = { ids: new Set(this.#peers.keys()), until: isShown ? now + GRACE_MS : now }
+    const [changed, gone]: [Peer[], string[]] = [[], []]
+    for (const { id, presence: bytes, identity } of changes) {
+      const known = this.#peers.get(id)
+      this.#unconfirmed?.ids.delete(id)
+      if (bytes === undefined) {
+        if (this.#peers.delete(id)) gone.push(id)
+        continue
+      }
+      const presence = readValue(bytes, ROOM_LIMITS.presenceBytes)
+      if (known !== undefined) {
+        this.#peers.set(id, { ...known, presence })
+        changed.push({ id, presence })
+      } else if (identity !== undefined && this.#peers.size < 2 * ROOM_LIMITS.connections) {
+        const { user, info } = identity
+        const peer = {
+          id,
+          ...(user !== undefined && { user }),
+          ...(info && { info: readValue(info, ROOM_LIMITS.presenceBytes) }),
+          presence
+        }
+        this.#peers.set(id, peer)
+        changed.push(peer)
+      }
+    }
+    if (
+      this.#unconfirmed !== undefined &&
+      (now >= this.#unconfirmed.until || this.#unconfirmed.ids.size === 0)
+    ) {
+      for (const id of this.#unconfirmed.ids) if (this.#peers.delete(id)) gone.push(id)
+      this.#unconfirmed = undefined
+    }
+    if (changed.length + gone.length === 0) return undefined
+    this.#all = undefined
+    return { type: 'peers', changed, gone }
+  }
+}
+
+/** Another node has encoded the value. If that node is faulty, the value is null, and the room goes on. */
+export function readValue(bytes: EncodedValue, limit: number, decode = decodeResult): Value {
+  try {
+    return decode(withinSize(bytes, 'the value', limit), 'the value')
+  } catch (error) {
+    if (error instanceof ModelError) return null
+    throw error
+  }
+}

@@ -1,0 +1,209 @@
+// Rooms at a gateway, which is any node whose clients join one (docs/build/rooms.md). This file admits joins. A join is a call of the
+// instance, and the connection counts as joined when the stream from the leader names it (subscription.ts).
+import type { RoomError, RoomHandle } from '@halley/aso/room'
+import type { CallResult } from '@halley/local-client'
+import { checked, encodeCall, errorOf, HalleyError } from '@halley/local-client'
+import {
+  CONNECTION_ID_CHARACTERS,
+  instanceKey,
+  JOIN_METHOD,
+  type Key,
+  LruMap,
+  orderedKey,
+  type Rate,
+  ROOM_LIMITS,
+  type Source,
+  sessionOf,
+  sourceOf,
+  TokenBucket
+} from '@halley/model'
+import { groupOf } from '@halley/request-path'
+import { usable } from '../calls/calls.ts'
+import type { Catalog } from '../classes/catalog.ts'
+import type { ConnectionsPage, JoinOptions, NodeRoomOptions, RoomCommands } from './api.ts'
+import { Connection } from './connection.ts'
+import { roomOf } from './handle.ts'
+import type { RoomParts } from './parts.ts'
+import { readValue } from './peers.ts'
+import { Subscription } from './subscription.ts'
+
+/** Connections of one node, with those that are joining. */
+const CONNECTIONS = 50_000
+
+/** The visitors at one address: their connections at a node, and how fast they may join. */
+const VISITORS = { connections: 1_000, joins: { size: 1_000, gain: 50, everyMs: 1_000 } satisfies Rate }
+
+/** Joins of one node that are in flight for a group. Others wait here, so that the calls of those who have joined find room. */
+const JOINS_IN_FLIGHT = 64
+
+/** Failures of a join that another attempt may not meet. */
+const PASSING =
+  /^(BUSY|TIMEOUT|STOPPING|NO_MAJORITY|STORAGE_FAILED|CLASS_UNAVAILABLE|INSTANCE_UNREACHABLE|FOUNDER_UNREACHABLE|BUDGET_EXCEEDED|TOO_MANY_INSTANCES|JWT_KEYS_UNAVAILABLE|WALL_CLOCK_EXCEEDED|SANDBOX_FAULT)$/
+
+interface Group {
+  readonly subscription: Subscription
+  joinsInFlight: number
+  /** Joins that wait, by source. The sources take turns. */
+  readonly waiting: Map<Source, (() => void)[]>
+}
+
+export class NodeRooms implements RoomCommands {
+  /** Connections at this node. */
+  size = 0
+  readonly #parts: RoomParts
+  readonly #catalog: Catalog
+  readonly #groups = new Map<number, Group>()
+  readonly #visitors = new Map<Source, number>()
+  readonly #visitorJoins = new LruMap<Source, TokenBucket>(10_000)
+
+  constructor(parts: RoomParts, catalog: Catalog) {
+    this.#parts = parts
+    this.#catalog = catalog
+  }
+
+  readonly join: RoomCommands['join'] = (name, instance, options, listener) => {
+    const parts = this.#parts
+    const { presence: _, meter: __, replaces = '', args = [], ...caller } = options
+    if (!Array.isArray(args))
+      throw new HalleyError('ARGUMENTS_INVALID', 'the arguments of a join are an array')
+    encodeCall(
+      JOIN_METHOD,
+      args.map((arg) => arg ?? null)
+    )
+    const random = Buffer.from(parts.random((CONNECTION_ID_CHARACTERS * 6) / 8)).toString('base64url')
+    const session = sessionOf(replaces)
+    const id = session + random.slice(session.length)
+    const connection = new Connection({ parts, id, name, instance, options, listener })
+    const send = () => parts.call(name, instance, JOIN_METHOD, args, caller, { id, event: 'join' })
+    this.#join(connection, name, instance, options, send).catch((error: unknown) => {
+      if (!(error instanceof HalleyError)) throw error
+      // The stream may have named the join although its answer was lost.
+      if (connection.state === 'joined') return
+      const isPassing = error.details.method === undefined && PASSING.test(error.code)
+      connection.end(isPassing ? 'lost' : 'refused', joinError(error, name))
+    })
+    return connection
+  }
+
+  readonly connections: RoomCommands['connections'] = async (name, id): Promise<ConnectionsPage> => {
+    const { key, group } = await this.#locate(name, id)
+    const result = await this.#parts.ask(group, { kind: 'connections', key })
+    if ('code' in result) throw errorOf(result)
+    if (result.kind !== 'connections')
+      throw new HalleyError('TIMEOUT', 'the leader gave the answer to another question')
+    const connections = result.connections.map(
+      ({ id, gateway, user, address, info, joinedAt, presence }) => ({
+        id,
+        gateway,
+        joinedAt,
+        ...(user !== undefined && { user }),
+        ...(address !== undefined && { address }),
+        ...(info && { info: readValue(info, ROOM_LIMITS.presenceBytes) }),
+        ...(presence && { presence: readValue(presence, ROOM_LIMITS.presenceBytes) })
+      })
+    )
+    return { count: result.size, connections }
+  }
+
+  /** `node.room`. */
+  readonly room = <T>(name: string, id: string, options: NodeRoomOptions<T> = {}): RoomHandle<T> =>
+    roomOf({ ...this.#parts, join: this.join }, name, id, options)
+
+  async #join(
+    connection: Connection,
+    name: string,
+    id: string,
+    options: JoinOptions,
+    send: () => Promise<CallResult>
+  ): Promise<void> {
+    const source = sourceOf(options.address)
+    this.#admit(connection, options.isVisitor ? source : undefined)
+    const { key, group: index } = await this.#locate(name, id)
+    const group = this.#groups.get(index) ?? {
+      subscription: new Subscription(this.#parts, index),
+      joinsInFlight: 0,
+      waiting: new Map()
+    }
+    this.#groups.set(index, group)
+    if (group.joinsInFlight < JOINS_IN_FLIGHT) group.joinsInFlight++
+    else
+      await new Promise<void>(
+        (resolve) => group.waiting.get(source)?.push(resolve) ?? group.waiting.set(source, [resolve])
+      )
+    try {
+      if (connection.state !== 'joining') return connection.end('left')
+      connection.key = key
+      group.subscription.add(connection)
+      const { value } = await send()
+      if (value === false)
+        throw new HalleyError('BUSY', 'the earlier connection of this client is yet to leave')
+      connection.hasGrace = value === true
+      connection.admittedAt = this.#parts.steady()
+    } finally {
+      passTurn(group)
+    }
+  }
+
+  /** @throws HalleyError BUSY */
+  #admit(connection: Connection, visitor: Source | undefined): void {
+    const refuse = (message: string, allowed: number): never => {
+      this.#parts.count('roomJoinsRefused')
+      throw new HalleyError('BUSY', message, { allowed, retryAfterMs: 1_000 })
+    }
+    if (this.size >= CONNECTIONS)
+      refuse(`this node has ${CONNECTIONS} connections of rooms, and takes no more`, CONNECTIONS)
+    if (visitor !== undefined) {
+      const [now, count] = [this.#parts.steady(), this.#visitors.get(visitor) ?? 0]
+      const joins = this.#visitorJoins.get(visitor) ?? new TokenBucket(VISITORS.joins, now)
+      this.#visitorJoins.set(visitor, joins)
+      if (count >= VISITORS.connections)
+        refuse(
+          `this address has ${count} connections of rooms at this node, and gets no more`,
+          VISITORS.connections
+        )
+      if (!joins.take(now))
+        refuse('this address joins rooms too fast; try again in a moment', VISITORS.joins.gain)
+      this.#visitors.set(visitor, count + 1)
+    }
+    this.size++
+    connection.cleanups.push(() => {
+      this.size--
+      if (visitor === undefined) return
+      const left = (this.#visitors.get(visitor) ?? 1) - 1
+      if (left === 0) this.#visitors.delete(visitor)
+      else this.#visitors.set(visitor, left)
+    })
+  }
+
+  async #locate(name: string, id: string): Promise<{ readonly key: Key; readonly group: number }> {
+    const { groups } = this.#parts
+    const key = orderedKey(checked(() => instanceKey(name, id)))
+    if (!usable(name, await this.#catalog.find(name), this.#catalog.records).ordered) throw notARoom(name)
+    // The catalog may have come from this node's cache.
+    if (groups() === undefined) await this.#catalog.read()
+    return { key, group: groupOf(key, groups() ?? 1) }
+  }
+}
+
+function passTurn(group: Group): void {
+  const [source, queue] = group.waiting.entries().next().value ?? []
+  if (source === undefined || queue === undefined) return void group.joinsInFlight--
+  queue.shift()?.()
+  group.waiting.delete(source)
+  if (queue.length > 0) group.waiting.set(source, queue)
+}
+
+function joinError(error: HalleyError, name: string): RoomError {
+  if (error.details.method === undefined) return error
+  const isUnknown = error.code === 'METHOD_UNKNOWN' && error.message.includes(JOIN_METHOD)
+  return isUnknown
+    ? notARoom(name)
+    : new HalleyError(error.code, error.message, { ...error.details, method: 'onJoin' })
+}
+
+function notARoom(name: string): HalleyError {
+  return new HalleyError(
+    'NOT_A_ROOM',
+    `the class ${name} does not extend Room, so its instances cannot be joined`
+  )
+}

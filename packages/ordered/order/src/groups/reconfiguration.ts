@@ -1,0 +1,350 @@
+// Changes the members of a Raft group, for one term of its leader. The assignment says who they should be: N nodes of the preference
+// list of the group's name (assignment.ts). The log says who they are. A node goes through these stages ("joined" means that it has created
+// its local state for the group):
+//
+//   wanted ──invite──► joined ──snapshot, log──► caught up ──joint consensus──► voter ──no longer wanted──► removed ──► dismissed
+//
+// A voter that falls silent keeps its place for a while, because a restart is cheaper than a copy. A node that does not answer is passed
+// over until it does. Once the members are right, the first of them gets the leadership.
+//
+// No voluntary step lowers the number of failures that the group survives: a node that leaves keeps its vote until it is replaced.
+import { type Millis, type NodeId, REQUEST_TIMEOUT_MS } from '@halley/model'
+import type { GroupMessageBody, MemberState } from '../group-messages.ts'
+import type { OrderCounts, OrderOptions } from '../options.ts'
+import { hasFullDisk, type Leader } from '../raft/leader.ts'
+import { allVoters, failuresSurvived, isMajority, isVoter, type MemberId, nodeOf } from '../raft/members.ts'
+import { type Assignment, mayHaveOutsider, type Topology } from './assignment.ts'
+
+/** What the node knows about the others. */
+export interface Placement extends Topology {
+  readonly versions: {
+    /** The highest protocol level that all members read (packages/dht/membership/src/peers/versions.ts). */
+    readByAll(): number
+    reads(node: NodeId, form: number): boolean
+  }
+  /** Whether the node has left the ring or is leaving it, or is a visitor of the overlay. */
+  hasLeft(node: NodeId): boolean
+  /** Whether the node is likely to stay. */
+  hasProved(node: NodeId): boolean
+  /** The same for nodes that fail together. Absent: each node has a machine to itself. */
+  machineOf?(node: NodeId): string
+  /** Whether most nodes have other settings than this one, so that its N is not the cluster's. */
+  isMisfit(): boolean
+}
+
+export interface ReconfigurationInit {
+  readonly group: number
+  readonly epoch: number
+  readonly member: MemberId
+  readonly leader: Leader
+  readonly placement: Placement
+  readonly assignment: Assignment
+  readonly options: OrderOptions
+  readonly counts: OrderCounts
+  readonly now: () => Millis
+  /** Whether requests of workflows are in flight, which another leader would repeat, or whose streams it would break off. */
+  readonly hasRequests: () => boolean
+  readonly send: (to: NodeId, message: GroupMessageBody) => void
+}
+
+/** A node that is wanted, and is not a voter yet. */
+interface Newcomer {
+  readonly invitedAt: Millis
+  nextInvitationAt: Millis
+  member?: MemberId | undefined
+}
+
+/** A newcomer that has not answered within this time is passed over. */
+const INVITATION_MS = 1_000
+const LONGEST_INVITATION_MS = 10_000
+
+/** The leadership moves only after the group has been stable for this long. Otherwise unsteady links would keep it moving. */
+const STABLE_MS = 3_000
+
+/** The first heartbeat of a term has the lists renewed, and the next two compare them. */
+const FRESH_BEATS = 3
+
+export class Reconfiguration {
+  readonly #init: ReconfigurationInit
+  readonly #newcomers = new Map<NodeId, Newcomer>()
+  /** A late `dismiss` must not hit a member that has become a voter again, so this leader takes none of these back. */
+  readonly #dismissed = new Set<MemberId>()
+  #list: readonly NodeId[] | undefined
+  #isLookingUp = false
+  /** The group's part of the last assignment that this leader has trusted. */
+  #assigned: readonly NodeId[] | undefined
+  #beats = 0
+  /** The commit index at the last heartbeat, and at the one before. A member that has the log up to the latter is current. */
+  #commits: [number, number]
+  #calmSince: Millis
+  #isRetiring = false
+  #isContent = false
+
+  constructor(init: ReconfigurationInit) {
+    this.#init = init
+    this.#commits = [init.leader.commit, init.leader.commit]
+    this.#calmSince = init.now()
+    this.#lookUp()
+  }
+
+  /** Whether the last review has left nothing to do. */
+  get mayQuiesce(): boolean {
+    return this.#isContent
+  }
+
+  beat(): void {
+    this.#commits = [this.#init.leader.commit, this.#commits[0]]
+    this.#beats++
+    this.#lookUp()
+    this.#review()
+  }
+
+  /** Something has happened in the group. A change that is in progress does not wait for the next heartbeat. */
+  poke(): void {
+    const { members, followers } = this.#init.leader
+    if (members.isForming || followers.size >= members.voters.length) this.#review()
+  }
+
+  stateOf(member: MemberId): MemberState {
+    const follower = this.#init.leader.followers.get(member)
+    if (follower === undefined) return member === this.#init.member ? 'current' : 'lost'
+    if (follower.isLost) return 'lost'
+    if (this.#silence(member) > this.#init.options.electionMs) return 'silent'
+    return follower.match >= Math.max(1, this.#commits[1]) ? 'current' : 'behind'
+  }
+
+  isMember(node: NodeId): boolean {
+    return [...this.#init.leader.followers.keys()].some((member) => nodeOf(member) === node)
+  }
+
+  joined(member: MemberId): void {
+    const { leader } = this.#init
+    const newcomer = this.#newcomers.get(nodeOf(member))
+    if (this.#dismissed.has(member) || leader.followers.get(member)?.isLost) return this.#dismiss(member)
+    // If the node has another member by now, it reports the first one as vacant, and is invited again.
+    if (newcomer === undefined || newcomer.member !== undefined) return
+    newcomer.member = member
+    leader.add(member)
+  }
+
+  vacant(member: MemberId): void {
+    const follower = this.#init.leader.followers.get(member)
+    if (follower !== undefined) follower.isLost = true
+  }
+
+  /** A member hears from no leader. */
+  stray(member: MemberId): void {
+    const { leader, member: own } = this.#init
+    const isInvited = this.#newcomers.has(nodeOf(member)) && !this.#dismissed.has(member)
+    if (leader.isSettled && member !== own && !leader.followers.has(member) && !isInvited)
+      this.#dismiss(member)
+  }
+
+  /** This member's state is damaged. It leaves the group, and is invited again as a newcomer. Returns false if it is the only one. */
+  retire(): boolean {
+    if (this.#others.length === 0) return false
+    if (!this.#isRetiring) this.#init.counts.add('seatsLost')
+    this.#isRetiring = true
+    return true
+  }
+
+  /** Whether the other voters lack a majority without this follower, before or after the leader's removal. */
+  needsToRetire(follower: MemberId): boolean {
+    const { members } = this.#init.leader
+    const helps = (member: MemberId): boolean => member !== follower && this.stateOf(member) === 'current'
+    const isSpared = isMajority(members, helps) && isMajority({ voters: this.#others }, helps)
+    return isVoter(members, follower) && !isSpared
+  }
+
+  get #others(): MemberId[] {
+    const { leader, member: own } = this.#init
+    return leader.members.voters.filter((member) => member !== own && this.stateOf(member) !== 'lost')
+  }
+
+  #lookUp(): void {
+    this.#init.assignment.renew()
+    if (this.#isLookingUp) return
+    this.#isLookingUp = true
+    this.#init.placement.list(this.#init.group, (list) => {
+      this.#isLookingUp = false
+      this.#list = list
+    })
+  }
+
+  #review(): void {
+    const { leader, counts, now, placement, assignment, group } = this.#init
+    this.#isContent = false
+    if (this.#list === undefined || !leader.isSettled || leader.isHandingOver) return
+    // Another leader has to decide on the members.
+    if (placement.isMisfit() && !this.#isRetiring) return this.#transferLeadership()
+    const { voters, isForming } = leader.members
+    if (isForming || this.#trustsAssignment) this.#assigned = assignment.of(group)
+    if (isForming && this.#assigned === undefined) return
+    const wanted = this.#isRetiring ? this.#others : this.#wanted(this.#ranked(this.#list))
+    this.#dismissUnneeded()
+    const isReady = (member: MemberId | undefined): member is MemberId =>
+      member !== undefined && (voters.includes(member) || this.stateOf(member) === 'current')
+    const isRight = wanted.length === voters.length && voters.every((member) => wanted.includes(member))
+    if (isRight && isForming) this.#finishForming()
+    else if (isRight) return this.#spread(wanted[0] as MemberId)
+    else if (wanted.every(isReady) && isMajority({ voters: wanted }, (member) => this.#answers(member))) {
+      counts.add('memberChanges')
+      leader.reconfigure(wanted)
+    }
+    // The others have no majority without this member, and it cannot give a newcomer an intact snapshot. Another leader can.
+    else if (this.#isRetiring) this.#transferLeadership()
+    this.#calmSince = now()
+    leader.unquiesce()
+  }
+
+  /** A node that has just become a leader may have old lists in its cache. It would undo what the last leader has done. */
+  get #trustsAssignment(): boolean {
+    return this.#beats >= FRESH_BEATS && this.#init.assignment.isSteady
+  }
+
+  /**
+   * The list with the assigned nodes first. Until those are known, the voters keep their places. Nor does a voter make way for a node that
+   * has yet to prove itself: two such nodes that go would take the group's majority along.
+   */
+  #ranked(list: readonly NodeId[]): NodeId[] {
+    const { leader, placement, options } = this.#init
+    const voters = leader.members.voters.map(nodeOf)
+    const isWelcome = (node: NodeId): boolean =>
+      leader.members.isForming === true || voters.includes(node) || placement.hasProved(node)
+    const assigned = this.#assigned ?? voters
+    const first = assigned.every(isWelcome) ? assigned : [...assigned.filter(isWelcome), ...voters]
+    const outsider = mayHaveOutsider(options.quorum.n) && first.find((node) => !list.includes(node))
+    const listed = first.filter((node) => node === outsider || list.includes(node))
+    const welcome = [...new Set([...listed, ...list.filter(isWelcome)])]
+    return [...new Set([...this.#onSeveralMachines(welcome), ...welcome, ...list])]
+  }
+
+  /** The first nodes of each machine, as many as the group could lose at once. */
+  #onSeveralMachines(nodes: readonly NodeId[]): NodeId[] {
+    const { placement, options } = this.#init
+    const most = Math.max(1, failuresSurvived(options.quorum.n))
+    const machines = Map.groupBy(nodes, (node) => placement.machineOf?.(node) ?? node)
+    const first = new Set(machines.values().flatMap((some) => some.slice(0, most)))
+    return nodes.filter((node) => first.has(node))
+  }
+
+  /** The members that should vote, in the order of the list. Undefined stands for a node that was invited a moment ago. */
+  #wanted(list: readonly NodeId[]): (MemberId | undefined)[] {
+    const { leader, placement, options } = this.#init
+    const { n } = options.quorum
+    const intact = leader.members.voters.filter((member) => this.stateOf(member) !== 'lost')
+    const voters = intact.filter((member) => !placement.hasLeft(nodeOf(member)))
+    const expected = voters.filter((member) => !this.#answers(member) && this.#isExpectedBack(member))
+    const wanted: (MemberId | undefined)[] = []
+    const invited = new Set<NodeId>()
+    for (const node of list) {
+      if (wanted.length + expected.length >= n) break
+      const voter = voters.find((member) => nodeOf(member) === node)
+      if (voter === undefined && !placement.hasLeft(node)) {
+        invited.add(node)
+        wanted.push(...this.#invite(node))
+      } else if (voter !== undefined && this.#answers(voter)) wanted.push(voter)
+    }
+    for (const node of this.#newcomers.keys()) if (!invited.has(node)) this.#newcomers.delete(node)
+    // A voter is not removed merely because nobody can replace it.
+    const rest = voters.filter((member) => !wanted.includes(member) && !expected.includes(member))
+    rest.sort((a, b) => this.#silence(a) - this.#silence(b))
+    const staying = [...wanted, ...expected, ...rest].slice(0, n)
+    const leaving = intact.filter((member) => !voters.includes(member))
+    const isSuccessorMissing = [...invited].some(
+      (node) => !staying.some((member) => member && nodeOf(member) === node)
+    )
+    // If the ring has no successor at all, the group shrinks as far as that is harmless. A removed node that is down is of no use then.
+    const size = isSuccessorMissing ? intact.length : 2 * failuresSurvived(intact.length) + 1
+    const needed = leaving
+      .filter((member) => this.#answers(member) || (isSuccessorMissing && this.#isExpectedBack(member)))
+      .sort((a, b) => Number(this.#answers(b)) - Number(this.#answers(a)))
+    return [...staying, ...needed.slice(0, Math.max(0, Math.min(n, size) - staying.length))]
+  }
+
+  #isExpectedBack(member: MemberId): boolean {
+    const { placement, replaceAfterMs, ringReplaceAfterMs } = this.#init.options
+    return this.#silence(member) < (placement === 'ring' ? ringReplaceAfterMs : replaceAfterMs)
+  }
+
+  /** The newcomer's member, `undefined` while it is awaited, or nothing if the node is passed over. */
+  #invite(node: NodeId): (MemberId | undefined)[] {
+    const { leader, now, send } = this.#init
+    const newcomer = this.#newcomers.get(node) ?? { invitedAt: now(), nextInvitationAt: 0 }
+    this.#newcomers.set(node, newcomer)
+    const { member, invitedAt } = newcomer
+    if (member !== undefined && this.stateOf(member) !== 'lost')
+      return this.stateOf(member) === 'current' || (this.#answers(member) && !this.#isFull(member))
+        ? [member]
+        : []
+    newcomer.member = undefined
+    if (now() >= newcomer.nextInvitationAt) {
+      newcomer.nextInvitationAt =
+        now() + Math.min(LONGEST_INVITATION_MS, Math.max(100, (now() - invitedAt) / 2))
+      send(node, { type: 'invite', term: leader.term })
+    }
+    return now() - invitedAt < INVITATION_MS ? [undefined] : []
+  }
+
+  /** Dismisses the members that neither vote nor are about to. */
+  #dismissUnneeded(): void {
+    const { members, followers } = this.#init.leader
+    const voters = allVoters(members)
+    for (const member of followers.keys()) {
+      if (voters.includes(member) || this.#newcomers.get(nodeOf(member))?.member === member) continue
+      followers.delete(member)
+      this.#dismiss(member)
+    }
+  }
+
+  #dismiss(member: MemberId): void {
+    const { leader, send } = this.#init
+    if (this.#dismissed.size >= DISMISSED_MEMBERS && !this.#dismissed.has(member)) return
+    this.#dismissed.add(member)
+    send(nodeOf(member), { type: 'dismiss', member, term: leader.term })
+  }
+
+  /**
+   * The creator does not serve by itself, because it would acknowledge writes with a single copy. After a recovery, an operator has said
+   * so.
+   */
+  #finishForming(): void {
+    const { leader, options, epoch } = this.#init
+    const { voters } = leader.members
+    if (voters.length >= Math.min(2, options.quorum.n) || epoch > 0) leader.append([], { voters })
+  }
+
+  #transferLeadership(): void {
+    const successor = this.#others.find((member) => this.stateOf(member) === 'current')
+    if (successor !== undefined) this.#init.leader.handOver(successor)
+  }
+
+  #spread(first: MemberId): void {
+    const { leader, member: own, now } = this.#init
+    if (!this.#trustsAssignment) return
+    const isMoved = first !== own && this.stateOf(first) === 'current' && !this.#isFull(first)
+    this.#isContent = !isMoved && this.#newcomers.size === 0
+    const waitMs = isMoved && this.#init.hasRequests() ? REQUEST_TIMEOUT_MS : STABLE_MS
+    if (isMoved && now() - this.#calmSince < waitMs) return
+    this.#calmSince = now()
+    if (isMoved) leader.handOver(first)
+  }
+
+  #isFull(member: MemberId): boolean {
+    const follower = this.#init.leader.followers.get(member)
+    return follower !== undefined && hasFullDisk(follower)
+  }
+
+  #answers(member: MemberId): boolean {
+    const state = this.stateOf(member)
+    return state === 'current' || state === 'behind'
+  }
+
+  #silence(member: MemberId): Millis {
+    const { leader, now } = this.#init
+    return now() - (leader.followers.get(member)?.heardAt ?? now())
+  }
+}
+
+/** Far more than one term sees, unless a hostile node invents members. */
+const DISMISSED_MEMBERS = 10_000

@@ -1,0 +1,70 @@
+// The ordered keys that clients of this node watch. For each, a long poll waits at the group's leader and returns when the object changes.
+// That is only a hint: the watchers then read the object as any client does (packages/dht/request-path/src/watchers.ts).
+import type { Key, VersionVector } from '@halley/model'
+import type { Query, ResultOf } from '../questions.ts'
+import type { Outcome } from './router.ts'
+
+export interface WatchesInit {
+  /** Returns a function that cancels the query. */
+  readonly ask: (key: Key, query: Query, done: (outcome: Outcome) => void) => () => void
+  /** The actor of all versions, once that is known. */
+  readonly actor: () => string | undefined
+  readonly onChange: (key: Key) => void
+}
+
+/** What a watcher has seen of an object. */
+interface SeenRevision {
+  readonly context: VersionVector
+  readonly versions?: number
+}
+
+interface WatchedKey {
+  /** `unreachable`: the last poll failed. Reading the object then tells the watchers why. */
+  known: ResultOf<'watch'> | 'unreachable' | undefined
+  cancel: () => void
+}
+
+export class Watches {
+  readonly #init: WatchesInit
+  readonly #keys = new Map<Key, WatchedKey>()
+
+  constructor(init: WatchesInit) {
+    this.#init = init
+  }
+
+  follow(key: Key): void {
+    const watched = { known: undefined, cancel: () => {} }
+    this.#keys.set(key, watched)
+    this.#poll(key, watched)
+  }
+
+  unfollow(key: Key): void {
+    this.#keys.get(key)?.cancel()
+    this.#keys.delete(key)
+  }
+
+  /** Whether the leader has something that the watcher has not seen. */
+  changeSince(key: Key, { context, versions }: SeenRevision): 'none' | 'settled' {
+    const known = this.#keys.get(key)?.known
+    if (known === undefined || known === 'unreachable') return known === undefined ? 'none' : 'settled'
+    const isLater = known.revision > (context[this.#init.actor() ?? ''] ?? 0)
+    return isLater && (known.exists || versions !== 0) ? 'settled' : 'none'
+  }
+
+  knownOf(key: Key): SeenRevision {
+    const [known, actor] = [this.#keys.get(key)?.known, this.#init.actor()]
+    if (typeof known !== 'object' || actor === undefined) return { context: {} }
+    return { context: { [actor]: known.revision }, versions: Number(known.exists) }
+  }
+
+  #poll(key: Key, watched: WatchedKey): void {
+    const { known } = watched
+    // No object has revision 1, so the first poll returns at once.
+    const revision = typeof known !== 'object' ? 1 : known.exists ? known.revision : 0
+    watched.cancel = this.#init.ask(key, { kind: 'watch', key, revision }, (outcome) => {
+      watched.known = 'exists' in outcome ? outcome : 'unreachable'
+      this.#poll(key, watched)
+      this.#init.onChange(key)
+    })
+  }
+}

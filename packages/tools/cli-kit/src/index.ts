@@ -1,0 +1,100 @@
+// @halley/cli-kit: what commands are made of. It reads arguments, settings and files, asks a node's gateway, and prints to the terminal.
+export { CliError } from './errors.ts'
+export {
+  type ApiRequest,
+  ask,
+  conditionQuery,
+  download,
+  isMisaddressed,
+  isTimeout,
+  matchQuery,
+  objectPath,
+  payloadQuery,
+  type Reply,
+  type Target
+} from './gateway/ask.ts'
+export {
+  checkComplete,
+  classPath,
+  indexNames,
+  isFromMethod,
+  latestVersion,
+  methodArguments,
+  methodRows,
+  nameOfFile,
+  reportMissing,
+  showClass,
+  showIndexes,
+  showKind,
+  showLogged,
+  showVersion,
+  showWarnings,
+  warnOfStall,
+  withStall
+} from './gateway/classes.ts'
+export { failoverOf, firstNode, oneNode } from './gateway/failover.ts'
+export { askObject, askUntilAnswered, keyPages } from './gateway/objects.ts'
+export { checkOwner, mayChange, OWNER_FILE, withOwnerKey } from './gateway/owner.ts'
+export { isTransient, Retries, resumable } from './gateway/retries.ts'
+export {
+  checkContext,
+  classArgument,
+  collectValues,
+  durationArgument,
+  type HostPort,
+  hostPortArgument,
+  integerArgument,
+  jsonArgument,
+  keyArgument,
+  keysArgument,
+  type OptionValue,
+  originsArgument,
+  pinArgument,
+  proxiesArgument,
+  type QuorumArguments,
+  quorumFault,
+  refuseFileAsKey,
+  tokenArgument
+} from './input/arguments.ts'
+export { readCode, readSecret, readText } from './input/files.ts'
+export { asTyped, millisArgument, readFlags, readLimits, withFlags, withQuorum } from './input/flags.ts'
+export { isNotText, linesOf, textOf } from './input/lines.ts'
+export {
+  DEFAULT_NODE,
+  example,
+  integerOption,
+  type NodeOptions,
+  type Nodes,
+  nodesOf,
+  type ObjectOptions,
+  refuseFlags,
+  withJson,
+  withNode,
+  withNodes,
+  withOrdered,
+  withSignIn,
+  withUser
+} from './input/options.ts'
+export { bytesOf, inputName, isStandardOutput, isStream, resolveLinks, unwritable } from './input/streams.ts'
+export { exactJson, typedValue } from './input/typed-value.ts'
+export { readWebhooks, webhooksOption } from './input/webhooks.ts'
+export { explain } from './output/explain.ts'
+export {
+  aligned,
+  columns,
+  grouped,
+  nearestLimit,
+  plural,
+  printable,
+  printableLine,
+  quoted,
+  shortId,
+  showUsage,
+  versionRow,
+  wrapped
+} from './output/print.ts'
+export { outputDrained, processTerminal, type Terminal } from './output/terminal.ts'
+export { parseSettings } from './settings/parse.ts'
+export { nodeSettingsOption, settingsSchema, withSettings } from './settings/settings.ts'
+export { clientVariableWarnings, ENVIRONMENT, variableFault, variableWarnings } from './settings/variables.ts'
+export { type StopRequest, stopRequest } from './stop-request.ts'

@@ -1,0 +1,118 @@
+// node bundle.js FOLDER [SOURCES]: bundles the program into a few files in FOLDER (cached-bundle.js says why), and what nodes serve to
+// browsers: the client for web pages, and the console.
+//
+// Some modules read files beside their own source. In the bundle they find them below SOURCES, which is this checkout by default.
+//
+// This is plain JavaScript, because npm also runs it on older versions of Node (build.js).
+import { readFile, rm, writeFile } from 'node:fs/promises'
+import { join, relative, sep } from 'node:path'
+import process from 'node:process'
+import { fileURLToPath, pathToFileURL } from 'node:url'
+import { build } from 'esbuild'
+import { buildConsole } from '../../console/bin/build.js'
+
+const CHECKOUT = fileURLToPath(new URL('../../../..', import.meta.url))
+const [folder = '', sources = CHECKOUT] = process.argv.slice(2)
+
+/** Modules that are not imported, but found by a URL. In the bundle they are beside the program, and have other names. */
+const BESIDE = {
+  "new URL('./worker.ts', import.meta.url)": "new URL('./worker.mjs', import.meta.url)",
+  "new URL('./thread.ts', import.meta.url)": "new URL('./thread.mjs', import.meta.url)",
+  "new URL('./process.ts', import.meta.url)": "new URL('./process.mjs', import.meta.url)",
+  "new URL('../../../client/src/index.ts', import.meta.url)": "new URL('./client.js', import.meta.url)",
+  "new URL('../../../../tools/console/dist/', import.meta.url)": "new URL('./console/', import.meta.url)"
+}
+
+const METERED = join(CHECKOUT, 'sandbox/src/wasm/metered.ts')
+
+/** What the program has in place of that file. The binary is beside it (`saveInterpreter`). */
+const READS_METERED = `import { readFile } from 'node:fs/promises'
+export async function loadMetered() {
+  return { module: new WebAssembly.Module(await readFile(new URL('./interpreter.wasm', import.meta.url))) }
+}`
+
+await build({
+  entryPoints: {
+    main: join(CHECKOUT, 'packages/tools/cli/src/main.ts'),
+    lab: join(CHECKOUT, 'packages/measuring/lab/src/library.ts'),
+    process: join(CHECKOUT, 'packages/measuring/lab/src/local/process.ts'),
+    thread: join(CHECKOUT, 'packages/measuring/lab/src/results/thread.ts'),
+    worker: join(CHECKOUT, 'sandbox/src/pool/worker.ts')
+  },
+  outdir: folder,
+  outExtension: { '.js': '.mjs' },
+  bundle: true,
+  splitting: true,
+  platform: 'node',
+  format: 'esm',
+  target: 'node22.18',
+  // The applications import the package by its name, whose files in `dist` are written after the bundle.
+  alias: {
+    'halley-dht': join(CHECKOUT, 'packages/interfaces/library/src/index.ts'),
+    'halley-dht/object': join(CHECKOUT, 'packages/dht/aso/src/index.ts')
+  },
+  // These load a native library or a program from their own packages.
+  external: ['esbuild', 'lmdb', 'udx-native'],
+  minifyWhitespace: true,
+  // With the text of the sources, the maps would be three times as large.
+  sourcemap: 'linked',
+  sourcesContent: false,
+  legalComments: 'none',
+  logLevel: 'error',
+  // CommonJS packages call `require` for the modules of Node.
+  banner: {
+    js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);"
+  },
+  plugins: [
+    { name: 'source-urls', setup: (bundler) => bundler.onLoad({ filter: /\.[mc]?[jt]s$/ }, withSourceUrl) }
+  ]
+})
+
+await build({
+  entryPoints: { client: join(CHECKOUT, 'packages/interfaces/client/src/index.ts') },
+  outdir: folder,
+  bundle: true,
+  platform: 'browser',
+  format: 'esm',
+  target: 'es2022',
+  minify: true,
+  // Node prints the whole line in which an uncaught error was thrown.
+  lineLimit: 160,
+  logLevel: 'error'
+})
+
+await buildConsole(join(folder, 'console'))
+await saveInterpreter()
+
+/** Adds the metering to the interpreter now, so that a node serves calls sooner after its start. */
+async function saveInterpreter() {
+  // An older Node cannot import TypeScript.
+  const outfile = join(folder, 'rewriter.mjs')
+  const engine = import.meta.resolve('quickjs-emscripten')
+  await build({
+    entryPoints: [METERED],
+    outfile,
+    bundle: true,
+    platform: 'node',
+    format: 'esm',
+    alias: { 'quickjs-emscripten': engine },
+    external: [engine],
+    logLevel: 'error'
+  })
+  const { loadMetered } = await import(pathToFileURL(outfile).href)
+  await writeFile(join(folder, 'interpreter.wasm'), (await loadMetered()).binary)
+  await rm(outfile)
+}
+
+/** Replaces `import.meta.url` in a module by the URL of its source. @param {{ path: string }} module */
+async function withSourceUrl({ path }) {
+  if (path === METERED) return { contents: READS_METERED, loader: 'js' }
+  const text = await readFile(path, 'utf8')
+  if (!text.includes('import.meta.url')) return undefined
+  const source = relative(folder, join(sources, relative(CHECKOUT, path)))
+  const url = `new URL(${JSON.stringify(source.split(sep).join('/'))}, import.meta.url).href`
+  const contents = text.replace(/new URL\('[^']*', import\.meta\.url\)|import\.meta\.url/g, (found) => {
+    return BESIDE[found] ?? found.replace('import.meta.url', url)
+  })
+  return { contents, loader: path.endsWith('ts') ? 'ts' : 'js' }
+}

@@ -1,0 +1,104 @@
+// halley call CLASS ID METHOD [ARGUMENT…]: calls a method on one instance of a deployed class, or watches the method's result as the
+// instance changes. With --each, it makes a call for each record of a file (../load).
+
+import type { Terminal } from '@halley/cli-kit'
+import {
+  askUntilAnswered,
+  classArgument,
+  classPath,
+  example,
+  isStream,
+  keyArgument,
+  methodArguments,
+  type NodeOptions,
+  printable,
+  refuseFlags,
+  withNode,
+  withSignIn
+} from '@halley/cli-kit'
+import { toJson } from '@halley/model'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { fieldOf } from '../load/calls.ts'
+import { COLUMN_TYPES, type ColumnTypes } from '../load/csv.ts'
+import { type LoadOptions, load } from '../load/load.ts'
+import { watch } from './watch.ts'
+
+interface CallCommand extends NodeOptions, Partial<Omit<LoadOptions, keyof NodeOptions>> {
+  readonly watch?: boolean
+}
+
+export function addCall(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('call')
+    .description(
+      'Call a method of an instance of a class, and print its result. The exit code is 3 if the class refuses: the method throws, is unknown, or has other parameters.'
+    )
+    .argument('<class>', 'name of the class', classArgument)
+    .argument('<id>', 'name of the instance', keyArgument)
+    .argument('<method>', 'name of a public method')
+    .argument('[arguments...]', `each JSON, or else text; '"12"' is the text 12`)
+    .option('--watch', 'print the result, and each later one, until interrupted; the method may only read')
+    .addOption(
+      new Option(
+        '--each <file>',
+        'load in bulk: call the method for each record of a CSV, JSON or JSON Lines file. {name} in the id, or as an argument, is that field; without arguments, the method gets the record (default: none)'
+      ).conflicts('watch')
+    )
+    .option(
+      '--types <columns>',
+      `with --each: the types of CSV columns, as in price=number,sold=boolean; a type is one of ${COLUMN_TYPES.join(', ')} (default: text)`,
+      typesArgument
+    )
+    .option(
+      '--progress <file>',
+      'with --each: where to note the calls that have been made, so that none is made twice (default: beside the file)'
+    )
+    .option(
+      '--repeat-unknown',
+      'with --each: repeat the calls of which an earlier load could not tell whether they ran'
+    )
+    .action(async (name: string, id: string, method: string, typed: string[], options: CallCommand) => {
+      if (method === '') command.error("error: argument 'method' is empty")
+      const { each } = options
+      if (each !== undefined) {
+        if (options.progress === undefined && (await isStream(each)))
+          command.error('error: a load from a pipe needs --progress, so that it can be continued')
+        const constants = methodArguments(
+          command,
+          typed.map((text) => (fieldOf(text) ? '' : text))
+        )
+        const args = typed.map((text, at) => {
+          const field = fieldOf(text)
+          return field === undefined ? { value: constants[at] ?? null } : { field }
+        })
+        return load({ name, id, method, args }, { ...options, each }, terminal)
+      }
+      refuseFlags(command, ['types', 'progress', 'repeatUnknown'], 'needs --each')
+      const path = classPath(name, id, method)
+      const args = toJson(methodArguments(command, typed))
+      if (options.watch) {
+        const query = `args=${encodeURIComponent(JSON.stringify(args))}`
+        return watch(`${path}?${query}`, options, terminal)
+      }
+      const { body } = await askUntilAnswered(options, { method: 'POST', path, body: args })
+      terminal.out(options.json ? JSON.stringify(body) : printable(JSON.stringify(body.value, null, 2)))
+    })
+  example(
+    withNode(withSignIn(command)),
+    'halley call seats concert-7 book 12 --user ann',
+    'halley call seats concert-7 free --watch',
+    "halley call products '{sku}' create --each products.csv --types price=number"
+  )
+}
+
+function typesArgument(text: string, before: ColumnTypes = new Map()): ColumnTypes {
+  const types = new Map(before)
+  for (const part of text.split(',')) {
+    const [, column, typed] = /^\s*(.+?)\s*=\s*(\S+)\s*$/.exec(part) ?? []
+    const type = COLUMN_TYPES.find((one) => one === typed?.toLowerCase())
+    if (column === undefined || type === undefined)
+      throw new InvalidArgumentError(`Write COLUMN=TYPE, with one of the types ${COLUMN_TYPES.join(', ')}.`)
+    types.set(column, type)
+  }
+  return types
+}

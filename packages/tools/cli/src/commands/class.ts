@@ -1,0 +1,317 @@
+// halley class …: lists deployed classes and their instances, shows the progress of a rollout, pauses it or rolls it back, and
+// removes a class.
+//
+// A rollout moves instances to a new version of their class. An instance upgrades when it is next called, or when the background job that
+// visits all instances (the sweep) reaches it.
+import { setTimeout } from 'node:timers/promises'
+import {
+  ask,
+  CliError,
+  checkOwner,
+  classArgument,
+  classPath,
+  columns,
+  example,
+  grouped,
+  indexNames,
+  integerOption,
+  latestVersion,
+  type NodeOptions,
+  outputDrained,
+  plural,
+  printableLine,
+  Retries,
+  reportMissing,
+  showClass,
+  showIndexes,
+  showKind,
+  showVersion,
+  showWarnings,
+  type Target,
+  type Terminal,
+  warnOfStall,
+  withNode,
+  withOwnerKey,
+  withStall
+} from '@halley/cli-kit'
+import { confirm, honoursPauses, type SaveOptions, saveFirst, withSaveOptions } from '@halley/exports'
+import type { IndexStatus } from '@halley/model'
+import type { Command } from 'commander'
+import type { ClassStatus, ClassView, InstancesPage } from 'halley'
+import { countRuns } from '../runs/requests.ts'
+import { showCounts } from '../runs/show.ts'
+
+/** How often --wait asks whether the sweep has finished, in milliseconds. */
+const POLL_MS = 500
+
+/** A node counts instances by reading all of them, and is silent meanwhile. */
+const COUNTING_MS = 600_000
+
+export function addClass(program: Command, terminal: Terminal): void {
+  const parent = program
+    .command('class')
+    .description('Manage classes: their versions, rollouts and instances. "halley deploy FILE" deploys one.')
+  for (const add of [addList, addStatus, addInstances, addPause, addResume, addRollback, addRemove])
+    withNode(add(parent, terminal))
+  example(parent, 'halley class list', 'halley class status seats')
+}
+
+function addList(parent: Command, terminal: Terminal): Command {
+  const command = parent
+    .command('list')
+    .description('List the classes of the cluster.')
+    .action(async (options: NodeOptions) => {
+      const classes = await listClasses(new Retries(options, terminal))
+      if (options.json) return terminal.out(JSON.stringify({ classes }))
+      if (classes.length === 0) return terminal.out('there are no classes; "halley deploy FILE" deploys one')
+      const rows = classes.map((view) => [view.name, showKind(view), view.state, showVersion(view)])
+      terminal.out(columns([['class', 'kind', 'state', 'version'], ...rows]))
+      for (const view of classes) warnOfStall(terminal, view)
+    })
+  return example(command, 'halley class list')
+}
+
+function addStatus(parent: Command, terminal: Terminal): Command {
+  const command = parent
+    .command('status')
+    .description(
+      'Count the instances of a class by version, name those whose upgrade or timers fail, and show the progress of its migrations and indexes. The exit code is 1 if an upgrade failed, or if nodes did not answer. On an open network, the answer may be marked as partial instead.'
+    )
+    .argument('<class>', 'name of the class', classArgument)
+    .option(
+      '--wait',
+      'first wait until the idle instances have been upgraded, their migrations have ended, and the indexes are built; the exit code is 1 if a migration fails'
+    )
+    .action(async (name: string, options: NodeOptions & { wait?: boolean }) => {
+      const status = await (options.wait ? finalStatusOf(options, name, terminal) : statusOf(options, name))
+      terminal.out(options.json ? JSON.stringify(status) : showStatus(status))
+      for (const { runs } of status.isWorkflow && !options.json ? await countRuns(options, name) : [])
+        terminal.out(`\n${showCounts(runs)}. "halley run list ${name}" lists them.`)
+      if (!options.json) warnOfStall(terminal, status)
+      const { failures, outdated } = status
+      if (failures.length > 0) {
+        const message = `${plural(outdated, 'instance keeps', 'instances keep')} an earlier version; deploy a correction, or roll back`
+        throw new CliError('UPGRADE_FAILED', message, { outdated })
+      }
+      if (options.wait && status.migrating !== undefined) {
+        const message = `a migration fails in ${plural(status.migrating.failing, 'instance')}; deploy a correction`
+        throw new CliError('UPGRADE_FAILED', message, { outdated })
+      }
+      reportMissing(terminal, [status])
+    })
+  return example(
+    command,
+    'halley class status seats',
+    'halley deploy seats.ts && halley class status seats --wait'
+  )
+}
+
+function addInstances(parent: Command, terminal: Terminal): Command {
+  const command = parent
+    .command('instances')
+    .description(
+      'List the instances of a class in the whole cluster, with their versions. With --json, each is a line of JSON.'
+    )
+    .argument('<class>', 'name of the class', classArgument)
+    .option('--outdated', 'only those that do not have the version that they should have')
+    .action(async (name: string, options: NodeOptions & { outdated?: boolean }) => {
+      const retries = new Retries(options, terminal)
+      const query = new URLSearchParams(options.outdated ? { outdated: 'true' } : {})
+      const gaps: Omit<InstancesPage, 'instances'>[] = []
+      for (;;) {
+        const path = `${classPath(name, 'instances')}?${query}`
+        const { body } = await retries.ask({ method: 'GET', path, silenceMs: COUNTING_MS })
+        const { instances, ...page } = body as unknown as InstancesPage
+        gaps.push(page)
+        for (const one of instances)
+          terminal.out(
+            options.json ? JSON.stringify(one) : `${printableLine(one.id)}\tversion ${one.version}`
+          )
+        if (page.next === undefined || !(await outputDrained())) return reportMissing(terminal, gaps)
+        query.set('next', page.next)
+      }
+    })
+  return example(command, 'halley class instances seats', 'halley class instances seats --outdated --json')
+}
+
+function addPause(parent: Command, terminal: Terminal): Command {
+  const command = parent
+    .command('pause')
+    .description(
+      'Stop a rollout where it is. Instances that have the new version keep it, and no other gets it.'
+    )
+    .argument('<class>', 'name of the class', classArgument)
+    .action(async (name: string, options: NodeOptions) => {
+      const retries = new Retries(options, terminal)
+      const { body } = await retries.ask({ method: 'POST', path: classPath(name, 'pause') })
+      const view = body as unknown as ClassView
+      terminal.out(
+        options.json
+          ? JSON.stringify(view)
+          : `no further instance of ${name} gets version ${latestVersion(view)}. "halley class resume ${name}" continues, and "halley undo" or "halley class rollback ${name}" takes it back`
+      )
+      if (!(await honoursPauses(retries)))
+        terminal.err('note: some nodes run 0.3.0, and those continue the rollout; roll it back to stop them')
+    })
+  return example(withOwnerKey(command), 'halley class pause seats')
+}
+
+function addResume(parent: Command, terminal: Terminal): Command {
+  const command = parent
+    .command('resume')
+    .description('Continue a rollout that was paused.')
+    .argument('<class>', 'name of the class', classArgument)
+    .action(async (name: string, options: NodeOptions) => {
+      const path = classPath(name, 'resume')
+      const { body } = await new Retries(options, terminal).ask({ method: 'POST', path })
+      const view = await withStall(options, body as unknown as ClassView)
+      if (options.json) return terminal.out(JSON.stringify(view))
+      terminal.out(`the rollout of ${name} continues\n${showClass(view)}`)
+      warnOfStall(terminal, view)
+    })
+  return example(withOwnerKey(command), 'halley class resume seats')
+}
+
+function addRollback(parent: Command, terminal: Terminal): Command {
+  const command = parent
+    .command('rollback')
+    .description('Deploy earlier code again, as a new version for all instances. They keep their state.')
+    .argument('<class>', 'name of the class', classArgument)
+    .addOption(
+      integerOption(
+        '--to <version>',
+        'version whose code is deployed',
+        [1, 1e9],
+        'the one before the rollout'
+      )
+    )
+    .action(async (name: string, options: NodeOptions & { to?: number }) => {
+      const path = classPath(name, 'rollback')
+      // This is not retried, because a second rollback would go back further.
+      const { body } = await ask(options, { method: 'POST', path, body: { version: options.to } })
+      const view = body as unknown as ClassView
+      if (options.json) return terminal.out(JSON.stringify(await withStall(options, view)))
+      const hash = view.versions.at(-1)?.hash
+      const first = view.versions.find((one) => one.hash === hash)?.version
+      terminal.out(`${name} runs the code of version ${options.to ?? first} again\n${showClass(view)}`)
+      for (const line of showWarnings(view.warnings)) terminal.err(line)
+      warnOfStall(terminal, await withStall(options, view))
+    })
+  return example(withOwnerKey(command), 'halley class rollback seats', 'halley class rollback seats --to 3')
+}
+
+function addRemove(parent: Command, terminal: Terminal): Command {
+  const command = parent
+    .command('remove')
+    .description(
+      'Delete a class with all its instances and their state. They are saved first, for halley undo.'
+    )
+    .argument('<class>', 'name of the class', classArgument)
+    .option('--dry-run', 'change nothing, and show what would be deleted')
+    .option('--yes', 'do not ask for confirmation')
+    .action(async (name: string, options: SaveOptions & { dryRun?: boolean; yes?: boolean }) => {
+      const { json, dryRun } = options
+      const status = await statusOf(options, name)
+      await checkOwner(options, `the class ${name}`, status.owner)
+      const { instances, silent } = status
+      const summary = (changed: boolean) => JSON.stringify({ name, instances, silent, changed })
+      if (!json) terminal.out(showRemoval(status))
+      if (dryRun) return json ? terminal.out(summary(false)) : undefined
+      await confirm(command, options, terminal)
+      if (status.state !== 'removing') await saveFirst('removal', { classes: [status] }, options, terminal)
+      await ask(options, { method: 'DELETE', path: classPath(name) })
+      terminal.out(json ? summary(true) : `${name} takes no more calls; its instances are being deleted`)
+    })
+  return example(
+    withOwnerKey(withSaveOptions(command)),
+    'halley class remove seats --dry-run',
+    'halley class remove seats'
+  )
+}
+
+async function listClasses(retries: Retries): Promise<ClassView[]> {
+  return (await retries.ask({ method: 'GET', path: '/v1/classes' })).body.classes as ClassView[]
+}
+
+/** The status once there is nothing left to wait for. A migration that fails waits for a deploy. */
+async function finalStatusOf(options: NodeOptions, name: string, terminal: Terminal): Promise<ClassStatus> {
+  const retries = new Retries(options, terminal)
+  const isStuck = ({ migrating }: ClassView) => migrating && migrating.failing === migrating.instances
+  for (let said = ''; ; await setTimeout(POLL_MS)) {
+    let view = (await listClasses(retries)).find((one) => one.name === name)
+    if (view === undefined) return statusOf(options, name)
+    if (isStuck(view) || (view.state !== 'upgrading' && !(await isBuilding(retries, view)))) {
+      // The sweep of a node of 0.3.0 does not wait for migrations, so only the status can tell.
+      const status = await statusOf(options, name)
+      if (status.migrating === undefined ? !isStuck(view) : isStuck(status)) return status
+      view = status
+    }
+    const news = JSON.stringify([view.stalled, view.migrating])
+    if (news !== said) warnOfStall(terminal, view)
+    said = news
+  }
+}
+
+async function isBuilding(retries: Retries, view: ClassView): Promise<boolean> {
+  if (view.state === 'removing' || indexNames(view) === undefined) return false
+  const { body } = await retries.ask({ method: 'GET', path: `/v1/indexes/${view.name}` })
+  return (body.indexes as IndexStatus[]).some(({ state }) => state === 'building')
+}
+
+async function statusOf(target: Target, name: string): Promise<ClassStatus> {
+  const { body } = await ask(target, { method: 'GET', path: classPath(name), silenceMs: COUNTING_MS })
+  return body as unknown as ClassStatus
+}
+
+function showStatus(status: ClassStatus): string {
+  const { name, instances, outdated, state, versions, failures, migrating } = status
+  const noun = status.isWorkflow ? 'run' : 'instance'
+  const progress = {
+    current: outdated === 0 ? '' : `, ${grouped(outdated)} outdated`,
+    upgrading: status.isWorkflow ? '' : `, ${grouped(outdated)} yet to upgrade`,
+    removing: ', being removed'
+  }[state]
+  const rows = versions.map(({ version, instances, deployedAt, hash }) => [
+    `${version}${version === latestVersion(status) ? ' (latest)' : ''}`,
+    grouped(instances),
+    new Date(deployedAt).toISOString(),
+    hash.slice(0, 12)
+  ])
+  const failed = failures.map(({ id, code, message }) => [id, `${message} (${code})`].map(printableLine))
+  return [
+    `${name} has ${status.isPartial ? 'at least ' : ''}${plural(instances, noun)}${progress}${migrating ? `, ${grouped(migrating.instances)} migrating` : ''}`,
+    showClass(status),
+    '',
+    columns([['version', `${noun}s`, 'deployed', 'code'], ...rows]),
+    ...(failed.length === 0 ? [] : ['', 'These failed to upgrade, and keep working:', columns(failed)]),
+    ...(failed.length > 0 && failed.length < outdated
+      ? [`"halley class instances ${name} --outdated" lists all.`]
+      : []),
+    ...(status.indexes?.length ? ['', ...showIndexes(status.indexes)] : []),
+    ...showMigrations(status),
+    ...showFailingTimers(status)
+  ].join('\n')
+}
+
+function showMigrations({ migrations = [] }: ClassStatus): string[] {
+  const rows = migrations.map(({ id, name, after }) => [id, name, after].map(printableLine))
+  return rows.length === 0 ? [] : ['', columns([['instance', 'migration', 'has reached the row'], ...rows])]
+}
+
+/** Nodes of earlier versions do not report them. */
+function showFailingTimers({ name, ordered, timersFailing, failingTimers = [] }: ClassStatus): string[] {
+  if (failingTimers.length === 0) return []
+  const rows = failingTimers.map(({ id, name, failures, due }) =>
+    [id, name, grouped(failures), new Date(due).toISOString()].map(printableLine)
+  )
+  return [
+    '',
+    `${plural(timersFailing, 'timer fails', 'timers fail')}. "halley logs ${name}/ID${ordered ? ' --ordered' : ''}" says why, and a deploy retries at once.`,
+    columns([['instance', 'timer', 'failures', 'next attempt'], ...rows])
+  ]
+}
+
+function showRemoval({ name, instances, versions, silent, isWorkflow }: ClassStatus): string {
+  const count = `${silent.length === 0 ? '' : 'at least '}${plural(instances, isWorkflow ? 'run' : 'instance')}`
+  return `This deletes the ${isWorkflow ? 'workflow' : 'class'} ${name}: ${plural(versions.length, 'version')} of its code, and ${count} with all state and timers.`
+}

@@ -1,0 +1,139 @@
+// halley cluster init HOST…: writes the files with which a guarded cluster starts. ../cluster/files.ts has their contents.
+import { randomBytes } from 'node:crypto'
+import { join } from 'node:path'
+import type { Terminal } from '@halley/cli-kit'
+import {
+  collectValues,
+  columns,
+  example,
+  integerOption,
+  nameOfFile,
+  plural,
+  quoted,
+  readText,
+  settingsSchema,
+  withFlags
+} from '@halley/cli-kit'
+import { wallMs } from '@halley/clock'
+import { NODE_OPTIONS } from '@halley/model'
+import { codeFilesOf, settingsOf } from '@halley/project'
+import { Command } from 'commander'
+import { clusterFiles, hostArgument, LOOPBACK, PORTS } from '../cluster/files.ts'
+import { writeFolder } from '../cluster/write.ts'
+import { addClusterAdd } from './cluster-add.ts'
+import { withPageFlags, withStartFlags } from './start.ts'
+
+interface InitCommand {
+  readonly out: string
+  readonly port?: number
+  readonly peerPort?: number
+  readonly pagePort?: number
+  readonly tls: boolean
+  readonly allowOrigin?: readonly string[]
+  readonly jwtKeys?: string
+  readonly jwtIssuer?: string
+  readonly jwtAudience?: readonly string[]
+  readonly placement: string
+}
+
+export function addCluster(program: Command, terminal: Terminal): void {
+  const parent = program.command('cluster').description('Set up a cluster, and add nodes to it.')
+  const command = parent
+    .command('init')
+    .description(
+      'Write the files of a guarded cluster: for each node a folder with its settings, the secret, tokens and a certificate, and the settings of your commands.'
+    )
+    .argument(
+      '[hosts...]',
+      'name or IP address of the machine of each node (default: three nodes on this machine)',
+      hostsArgument
+    )
+    .option('--out <folder>', 'new folder for the files', 'cluster')
+    .addOption(
+      integerOption(
+        '--port <port>',
+        'HTTP port of a node; further nodes of one machine take the next ones',
+        PORTS,
+        7070
+      )
+    )
+    .addOption(
+      integerOption(
+        '--peer-port <port>',
+        'the same for the port at which nodes reach each other',
+        PORTS,
+        4001
+      )
+    )
+    .addOption(
+      integerOption('--page-port <port>', 'the same for the page, if the project has one', PORTS, 7080)
+    )
+    .option('--no-tls', 'serve HTTP on loopback, for a proxy that has TLS')
+    .action((hosts: readonly string[], options: InitCommand) => {
+      const provider = [options.jwtKeys, options.jwtIssuer, options.jwtAudience]
+      if (provider.some(Boolean) && !provider.every(Boolean))
+        command.error('error: an identity provider needs all of --jwt-keys, --jwt-issuer and --jwt-audience')
+      return init(hosts.length === 0 ? [LOOPBACK, LOOPBACK, LOOPBACK] : hosts, options, terminal)
+    })
+  withFlags(withPageFlags(command), { placement: NODE_OPTIONS.placement })
+  const examples = [
+    'halley cluster init',
+    'halley cluster init a.example.org b.example.org c.example.org --allow-origin https://app.example'
+  ]
+  example(command, ...examples)
+  addClusterAdd(parent, terminal)
+  example(parent, ...examples, 'halley cluster add d.example.org')
+}
+
+function hostsArgument(text: string, before: readonly string[] = []): string[] {
+  return [...before, ...collectValues(text, undefined).map(hostArgument)]
+}
+
+async function init(hosts: readonly string[], options: InitCommand, terminal: Terminal): Promise<void> {
+  const { out, port = 7070, peerPort = 4001, tls, jwtKeys } = options
+  const classes = (await codeFilesOf({ folder: '.', files: [] })).flatMap((file) => nameOfFile(file) ?? [])
+  const pagePort = (await settingsOf('.')).page === undefined ? undefined : (options.pagePort ?? 7080)
+  const hasKeysFile = jwtKeys !== undefined && !/^\w+:\/\//.test(jwtKeys)
+  const settings = {
+    placement: options.placement,
+    ...(!tls && { 'http-proxy': [LOOPBACK] }),
+    'jwt-keys': hasKeysFile ? 'jwks.json' : jwtKeys,
+    'jwt-issuer': options.jwtIssuer,
+    'jwt-audience': options.jwtAudience
+  }
+  const name = `halley-${randomBytes(4).toString('hex')}`
+  const schema = settingsSchema(withStartFlags(new Command()))
+  const files = await clusterFiles({
+    name,
+    hosts,
+    port,
+    peerPort,
+    pagePort,
+    origins: options.allowOrigin ?? [],
+    tls,
+    classes,
+    settings,
+    schema,
+    now: wallMs()
+  })
+  const folders = hosts.map((_, at) => `node-${at + 1}`)
+  if (hasKeysFile) for (const folder of folders) files.set(`${folder}/jwks.json`, await readText(jwtKeys))
+  await writeFolder(out, files)
+
+  const path = (...parts: string[]): string => quoted(join(out, ...parts))
+  const starts = hosts.map((host, at) => [
+    `  on ${host}`,
+    `npx halley start --config ${path(folders[at] as string, 'node.json')}`
+  ])
+  const page =
+    classes.length === 0 ? 'once you name its classes in the files "tokens"' : `for ${classes.join(', ')}`
+  terminal.out(
+    [
+      `wrote the files of ${plural(hosts.length, 'node')} to ${out}. They hold secrets, so keep them private.`,
+      "Copy each node's folder to its machine, start the nodes in any order, and deploy:",
+      columns([...starts, ['  here', `npx halley deploy --config ${path('client.json')}`]]),
+      `${path('halley.json')} has the addresses and the token of your page, ${page}.`,
+      ...(pagePort === undefined ? [] : [`Each node serves the page, the first one on port ${pagePort}.`])
+    ].join('\n')
+  )
+}

@@ -1,0 +1,29 @@
+// halley compact: makes a running node release the disk space of deleted objects.
+
+import type { Terminal } from '@halley/cli-kit'
+import { ask, example, firstNode, grouped, type NodeOptions, withNode } from '@halley/cli-kit'
+import type { Command } from 'commander'
+import type { Compacted } from 'halley'
+
+/** A node copies its whole database, and answers when that is done. */
+const TIMEOUT_MS = 24 * 3_600_000
+
+export function addCompact(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('compact')
+    .description('Release the disk space of deleted objects, while the node keeps serving.')
+    .action(async ({ json, ...target }: NodeOptions) => {
+      const apiRequest = { method: 'POST', path: '/v1/compact', extraMs: TIMEOUT_MS } as const
+      const { body } = await ask(firstNode(target), apiRequest)
+      terminal.out(json ? JSON.stringify(body) : show(body as unknown as Compacted))
+    })
+  example(withNode(command), 'halley compact --node http://127.0.0.1:7070')
+}
+
+function show({ databaseBytes, freedBytes }: Compacted): string {
+  return `${megabytes(freedBytes)} MB were given back; the database takes ${megabytes(databaseBytes)} MB`
+}
+
+function megabytes(bytes: number): string {
+  return grouped(Math.round(bytes / 1e6))
+}

@@ -1,0 +1,69 @@
+// halley delete KEY: deletes an object, unless its onDelete handler refuses.
+
+import type { Terminal } from '@halley/cli-kit'
+import {
+  aligned,
+  askObject,
+  checkContext,
+  example,
+  jsonArgument,
+  keyArgument,
+  matchQuery,
+  type ObjectOptions,
+  type OptionValue,
+  payloadQuery,
+  showUsage,
+  tokenArgument,
+  versionRow,
+  withNode,
+  withOrdered,
+  withSignIn
+} from '@halley/cli-kit'
+import type { Usage } from '@halley/model'
+import type { Command } from 'commander'
+
+interface DeleteCommand extends ObjectOptions {
+  readonly payload?: OptionValue
+  readonly context?: string
+  readonly ifMatch?: string
+}
+
+export function addDelete(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('delete')
+    .description('Delete an object, unless its onDelete refuses.')
+    .argument('<key>', 'name of the object', keyArgument)
+    .option('--payload <json>', 'argument for onDelete, which reads it as caller.payload', jsonArgument)
+    .option('--context <token>', 'context of a get: delete only the versions that it answered', tokenArgument)
+    .option('--if-match <token>', 'delete only if the object is unchanged since this context', tokenArgument)
+    .action(async (key: string, options: DeleteCommand) => {
+      const { json, payload, context: seen, ifMatch } = options
+      checkContext(command, key, seen)
+      checkContext(command, key, ifMatch, '--if-match')
+      const query = [
+        ...(payload === undefined ? [] : [payloadQuery(payload.value)]),
+        ...(ifMatch === undefined ? [] : [matchQuery(ifMatch)])
+      ]
+      const { body, context } = await askObject(options, key, {
+        method: 'DELETE',
+        path: query.length === 0 ? '' : `?${query.join('&')}`,
+        ...(seen === undefined ? {} : { context: seen })
+      })
+      if (json) {
+        terminal.out(JSON.stringify({ ...body, context }))
+        return
+      }
+      const rows = [
+        versionRow(body.revision, body.versions as string[]),
+        ['context', context],
+        ['used', showUsage(body.usage as Usage)],
+        ['coordinated by', String(body.coordinator)]
+      ] as const
+      terminal.out(`deleted ${key}\n${aligned(rows)}`)
+    })
+  example(
+    withNode(withSignIn(withOrdered(command))),
+    'halley delete greeting',
+    `halley delete safe --payload '"sesame"'`
+  )
+}

@@ -1,0 +1,100 @@
+// halley demo: starts a network on this machine, runs some objects in it, kills a node, and shows that they are still there. The network
+// then stays up for the user to try. The steps are in ../demo/story.ts.
+
+import type { Terminal } from '@halley/cli-kit'
+import { example, integerOption, type StopRequest, stopRequest, withFlags, withJson } from '@halley/cli-kit'
+import { NODE_OPTIONS } from '@halley/model'
+import type { Command } from 'commander'
+import type { Child } from '../demo/child.ts'
+import { type Cluster, startCluster } from '../demo/cluster.ts'
+import { type Narrator, narratorFor } from '../demo/narrator.ts'
+import { request } from '../demo/requests.ts'
+import { tellStory } from '../demo/story.ts'
+
+interface DemoCommand {
+  readonly nodes: number
+  readonly placement: 'xor' | 'ring'
+  readonly once?: boolean
+  readonly json?: boolean
+}
+
+export function addDemo(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('demo')
+    .description('Start a local network, and show how objects run in it and survive the loss of a node.')
+    .addOption(integerOption('--nodes <count>', 'number of nodes', [4, 20]).default(5))
+    .option('--once', 'stop the network after the demonstration')
+    .action((options: DemoCommand) => demo(options, terminal))
+  withFlags(command, { placement: NODE_OPTIONS.placement })
+  example(withJson(command), 'halley demo', 'halley demo --once')
+}
+
+async function demo(
+  { nodes, placement, once = false, json = false }: DemoCommand,
+  terminal: Terminal
+): Promise<void> {
+  const narrator = narratorFor(terminal, json)
+  const stop = stopRequest()
+  let cluster: Cluster | undefined
+  try {
+    narrator.chapter(`Start ${nodes} nodes on loopback, each in its own process`)
+    cluster = await startCluster(nodes, placement, (child) => introduce(child, narrator))
+    await Promise.race([show(cluster, once, narrator, stop), stop.requested])
+  } finally {
+    await cluster?.stop()
+    stop.dispose()
+  }
+  narrator.event('stopped', {})
+  narrator.chapter('All nodes are stopped, and their folder is removed.')
+}
+
+async function show(
+  { children }: Cluster,
+  once: boolean,
+  narrator: Narrator,
+  stop: StopRequest
+): Promise<void> {
+  const rest = await tellStory(children, narrator)
+  if (once) return
+  invite(await withGreeting(rest), narrator)
+  const gone = ({ name }: Child) => {
+    if (stop.isRequested) return
+    narrator.event('gone', { node: name })
+    narrator.say(`${name} has ended; use the other nodes.`)
+  }
+  for (const child of rest) void child.gone.then(() => gone(child))
+  await stop.requested
+}
+
+function introduce({ name, id, http, pid }: Child, narrator: Narrator): void {
+  narrator.event('started', { node: name, id, http, pid })
+  narrator.rows([[name, http, `process ${pid}`, id]])
+}
+
+/** Lists a node with a copy of the greeting first, so that the console it links to shows the object. */
+async function withGreeting(nodes: readonly Child[]): Promise<readonly Child[]> {
+  for (const node of nodes) {
+    const body = await request(node, { method: 'GET', path: '/v1/keys?prefix=greeting' })
+    if ((body.keys as unknown[]).length > 0) return [node, ...nodes.filter((other) => other !== node)]
+  }
+  return nodes
+}
+
+function invite(nodes: readonly Child[], narrator: Narrator): void {
+  const [one, other] = nodes
+  if (one === undefined || other === undefined) return
+  const page = `${one.http}/console`
+  narrator.event('ready', { console: page, nodes: nodes.map(({ name, http }) => ({ node: name, http })) })
+  narrator.chapter(`Look at it in a browser: ${page}`)
+  narrator.say('The network stays up until you press Ctrl-C. Or try in another terminal:')
+  for (const line of [
+    `npx halley get greeting --node ${one.http}`,
+    `npx halley inspect greeting --node ${other.http}`,
+    `npx halley put note --value '{"text": "mine"}' --node ${one.http}`,
+    `npx halley get note --node ${other.http}`,
+    `npx halley put tickets --ordered --value null --node ${one.http}`,
+    `npx halley status --node ${one.http}`
+  ]) {
+    narrator.say(line)
+  }
+}

@@ -1,0 +1,325 @@
+// halley deploy: deploys the classes and workflows of a project (../project), or those in the named files. halley deploy KEY FILE: gives a
+// single object new code. Both keep the state.
+import { existsSync, statSync } from 'node:fs'
+import { extname } from 'node:path'
+import type { Terminal } from '@halley/cli-kit'
+import {
+  askObject,
+  CliError,
+  checkOwner,
+  classArgument,
+  example,
+  integerOption,
+  keyArgument,
+  latestVersion,
+  mayChange,
+  type ObjectOptions,
+  pinArgument,
+  plural,
+  printable,
+  printableLine,
+  quoted,
+  readCode,
+  refuseFileAsKey,
+  refuseFlags,
+  showClass,
+  showWarnings,
+  warnOfStall,
+  withNode,
+  withOrdered,
+  withOwnerKey,
+  withStall
+} from '@halley/cli-kit'
+import { type SaveOptions, trySave, undoably, withSaveOptions } from '@halley/exports'
+import { classNameOf, trimPasted } from '@halley/model'
+import {
+  addRelease,
+  apply,
+  buildPage,
+  check,
+  codeFilesOf,
+  compileAll,
+  currentOf,
+  type Deployed,
+  dryRun,
+  leftOutOf,
+  messagesIn,
+  ownerOf,
+  plan,
+  releasesAt,
+  remoteClasses,
+  SAMPLE,
+  settingsOf,
+  showPage,
+  showWarning,
+  upload
+} from '@halley/project'
+import type { Command } from 'commander'
+import type { ClassView } from 'halley'
+import { showWritten } from './put.ts'
+
+interface DeployCommand extends ObjectOptions, SaveOptions {
+  readonly dryRun?: boolean
+  readonly signature?: string
+  readonly pin?: string
+  readonly update?: boolean
+  readonly name?: string
+  readonly percent?: number
+  readonly sample?: number
+}
+
+const SCRIPT = /\.[cm]?[jt]s$/i
+
+export function addDeploy(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('deploy')
+    .usage('[options] [key] [file] [more...]')
+    .description(
+      'Deploy the classes, workflows and page of the project in this folder that have changed, or the classes in the named files. If one is faulty, none is deployed. With a key, give that single object new code, or create it. The state is kept.'
+    )
+    // Commander fills arguments from the left, so a lone file arrives as the key.
+    .argument('[key]', 'name of a single object, or folder of a project; left out for a class', keyArgument)
+    .argument(
+      '[file]',
+      'JavaScript or TypeScript module whose default export is the class, the workflow or the object'
+    )
+    .argument('[more...]', 'modules of further classes and workflows')
+    .option(
+      '--name <name>',
+      'name of the class (default: that of the file, without its extension)',
+      classArgument
+    )
+    .addOption(
+      integerOption('--percent <share>', 'share of the instances that get this version', [1, 100], 100)
+    )
+    .option(
+      '--dry-run',
+      'change nothing, and show what the upgrade would do to the instances, or the state that a single object would have'
+    )
+    .addOption(
+      integerOption(
+        '--sample <count>',
+        'with --dry-run: the most instances to try of each class',
+        [1, 1e9],
+        SAMPLE
+      )
+    )
+    .option('--pin <hash>', 'with a key: deploy only over this code, as inspect shows it', pinArgument)
+    .option('--update', 'with a key: deploy only over an existing object')
+    .option(
+      '--signature <text>',
+      'with a key: signature of the code by an operator, as sign prints it',
+      trimPasted
+    )
+    .action(async (first = '.', file: string | undefined, more: string[], options: DeployCommand) => {
+      if (file === undefined && statSync(first, { throwIfNoEntry: false })?.isDirectory())
+        return deployProject(command, first, options, terminal)
+      if (file === undefined) return deployFiles(command, [first], options, terminal)
+      if (more.length > 0) return deployFiles(command, [first, file, ...more], options, terminal)
+      const code = await readCode(file)
+      if (SCRIPT.test(first) && first !== file && classNameOf(code) !== undefined)
+        return deployFiles(command, [first, file], options, terminal)
+      refuseFileAsKey(command, first, file)
+      refuseFlags(command, ['name', 'percent', 'sample'], 'is for a class: leave out the key')
+      return deployObject(first, file, code, options, terminal)
+    })
+  withNode(withOwnerKey(withSaveOptions(withOrdered(command)), () => command.args[0]))
+  example(
+    command,
+    'halley deploy',
+    'halley deploy --dry-run',
+    'halley deploy seats.ts',
+    'halley deploy seats.ts wallet.ts',
+    'halley deploy seats.ts --percent 10',
+    'halley deploy tally tally.aso.ts --dry-run',
+    'halley deploy tally tally.aso.ts'
+  )
+}
+
+/** Deploys the classes, the workflows and the page of the project in a folder. */
+async function deployProject(
+  command: Command,
+  folder: string,
+  options: DeployCommand,
+  terminal: Terminal
+): Promise<void> {
+  refuseFlags(command, ['name'], 'is for one file, not for a project')
+  refuseObjectFlags(command)
+  const files = await codeFilesOf({ folder, files: [] })
+  for (const { file, why } of await leftOutOf(folder, files))
+    note(`${file} looks like a class or a workflow, and is left out: ${why}`, options, terminal)
+  if (files.length === 0 && (await settingsOf(folder)).page === undefined)
+    command.error(
+      `error: no file in ${folder === '.' ? 'this folder' : folder} has "export default class" or "export default async function"; name the files, or list them in package.json as {"halley": {"deploy": ["src/server"]}}. A page needs {"halley": {"page": "dist"}}`
+    )
+  const classes = remoteClasses(options)
+  const plans = await plan(await compileAll(files), classes, options.percent)
+  notePauses(plans, options, terminal)
+  const releases = await releasesAt(options)
+  // A page may need the new methods, so it waits until all instances have them.
+  const isWhole = (options.percent ?? 100) === 100
+  if (!isWhole && !options.json && (await settingsOf(folder)).page !== undefined)
+    terminal.err('note: the page stays as it is until a deploy without --percent')
+  const page = isWhole ? await buildPage(folder) : undefined
+  if (page !== undefined && releases === undefined)
+    throw new CliError(
+      'CLASSES_ABSENT',
+      'the node runs a version that serves no pages, so nothing was deployed; update it'
+    )
+  for (const warning of page?.notes ?? []) note(warning, options, terminal)
+  if (page !== undefined) await checkOwner(options, "the network's page", ownerOf(releases))
+  const isNewPage = page !== undefined && page.hash !== currentOf(releases)?.page?.hash
+  if (options.dryRun) {
+    if (page !== undefined && !options.json)
+      terminal.out(
+        isNewPage
+          ? `the page would be replaced: ${plural(page.files.length, 'file')}`
+          : 'the page has not changed'
+      )
+    await trySave(plans, options, terminal)
+    return dryRun(
+      plans,
+      classes,
+      { ...options, page: page && (isNewPage ? 'replaced' : 'unchanged') },
+      terminal
+    )
+  }
+  if (page !== undefined) await upload(options, page, terminal)
+  // Nothing calls a new class yet, while the new version of another one may need it at once.
+  const ordered = plans.toSorted((a, b) => Number(b.change === 'new') - Number(a.change === 'new'))
+  const changed = ordered.filter(({ change }) => change !== 'unchanged')
+  const deployed = await undoably(changed, options, terminal, () => apply(changed, classes, options.percent))
+  const release =
+    releases && isWhole && (await mayChange(options, ownerOf(releases)))
+      ? await addRelease(
+          options,
+          plans.map(({ name }) => name),
+          page
+        )
+      : undefined
+  const unchanged = plans.filter(({ change }) => change === 'unchanged').map(({ name }) => name)
+  if (options.json) {
+    const views = await Promise.all(deployed.map(({ view }) => withStall(options, view)))
+    return terminal.out(JSON.stringify({ deployed: views, unchanged, release }))
+  }
+  await report(deployed, options, terminal)
+  if (isNewPage && release?.page) terminal.out(`the nodes serve the new page: ${showPage(release.page)}`)
+  else if (page !== undefined) unchanged.push('the page')
+  if (unchanged.length > 0)
+    terminal.out(
+      `${deployed.length > 0 || isNewPage ? 'unchanged' : 'nothing has changed'}: ${unchanged.join(', ')}`
+    )
+}
+
+async function deployFiles(
+  command: Command,
+  files: readonly string[],
+  options: DeployCommand,
+  terminal: Terminal
+): Promise<void> {
+  if (files.length > 1) refuseFlags(command, ['name'], 'is for one class, and there are several files')
+  const [first = ''] = files
+  if (command.args.length === 1 && extname(first) === '' && !existsSync(first))
+    command.error("error: missing required argument 'file'")
+  const compiled = await compileAll(files, options.name).catch((error: unknown) => {
+    if (error instanceof CliError && error.code === 'FILE_INVALID' && error.details.isMisnamed)
+      command.error(`error: ${error.message}`)
+    throw error
+  })
+  refuseObjectFlags(command)
+  const classes = remoteClasses(options)
+  if (options.dryRun) {
+    const plans = await plan(compiled, classes, options.percent)
+    notePauses(plans, options, terminal)
+    await trySave(plans, options, terminal)
+    return dryRun(plans, classes, options, terminal)
+  }
+  // The node checks a class before it deploys it, which is enough for a single one.
+  if (compiled.length > 1) await plan(compiled, classes, options.percent)
+  const deployed = await undoably(compiled, options, terminal, () =>
+    apply(compiled, classes, options.percent)
+  )
+  // Otherwise `halley rollback` would also take back the deploy before this one.
+  const releases = await releasesAt(options)
+  if (releases?.length && (await mayChange(options, ownerOf(releases)))) await addRelease(options, [])
+  await report(deployed, options, terminal)
+  notePauses(deployed, options, terminal)
+}
+
+function note(warning: string, { json }: DeployCommand, terminal: Terminal): void {
+  terminal.err(json ? JSON.stringify({ warning }) : printableLine(`note: ${warning}`))
+}
+
+/** @param all the classes as the deploy leaves them */
+function notePauses(
+  all: readonly { readonly view?: ClassView }[],
+  options: DeployCommand,
+  terminal: Terminal
+): void {
+  for (const { view } of all) {
+    if (!view?.isPaused) continue
+    const warning = `version ${latestVersion(view)} of ${view.name} stays paused, and no further instance gets it; "halley class resume ${view.name}" continues its rollout`
+    note(warning, options, terminal)
+  }
+}
+
+function refuseObjectFlags(command: Command): void {
+  refuseFlags(command, ['ordered'], 'is for a single object; a class says "static ordered = true"')
+  refuseFlags(command, ['pin', 'update', 'signature'], 'is for a single object, not for a class')
+  if (!command.opts().dryRun) refuseFlags(command, ['sample'], 'needs --dry-run')
+}
+
+async function report(
+  deployed: readonly Deployed[],
+  options: DeployCommand,
+  terminal: Terminal
+): Promise<void> {
+  const { percent = 100, json } = options
+  for (const { file, name, view } of json ? [] : deployed) {
+    terminal.out(`the ${view.isWorkflow ? 'workflow' : 'class'} ${name} runs ${file}\n${showClass(view)}`)
+    for (const line of showWarnings(view.warnings)) terminal.err(line)
+    if (view.percent > percent)
+      terminal.err(
+        `note: the share is ${view.percent} %, because a first version goes to all instances, and a share never shrinks`
+      )
+    if (view.isWorkflow && view.versions.length > 1) terminal.out('Runs that have begun keep their code.')
+    else if (view.state === 'upgrading')
+      terminal.out(`"halley class status ${name}" follows the upgrade of its instances.`)
+  }
+  for (const view of await Promise.all(deployed.map(({ view }) => withStall(options, view))))
+    if (json) terminal.out(JSON.stringify(view))
+    else warnOfStall(terminal, view)
+}
+
+async function deployObject(
+  key: string,
+  file: string,
+  code: string,
+  options: DeployCommand,
+  terminal: Terminal
+): Promise<void> {
+  const { dryRun: isDryRun = false, signature, pin, update } = options
+  if (!options.json && classNameOf(code) !== undefined)
+    terminal.err(`note: this makes a single object. To deploy the class: halley deploy ${quoted(file)}`)
+  const warnings = await check(code)
+  if (!options.json) for (const line of showWarnings(messagesIn(code))) terminal.err(line)
+  if (!options.json) for (const warning of warnings) terminal.err(`note: ${showWarning(file, warning)}`)
+  const reply = await askObject(options, key, {
+    method: 'POST',
+    path: `/code${isDryRun ? '?dryRun=true' : ''}`,
+    body: { code, signature },
+    ...(pin === undefined ? {} : { pin }),
+    ...(update === undefined ? {} : { update })
+  })
+  const { body, context } = reply
+  if (options.json)
+    terminal.out(JSON.stringify({ ...body, context, ...(warnings.length === 0 ? {} : { warnings }) }))
+  else if (isDryRun) terminal.out(`${printable(JSON.stringify(body.value, null, 2))}\n${UNCHANGED}`)
+  else {
+    const isNew = (body.versions as string[]).length > 0
+    const title = isNew ? `${key} runs ${file}` : `${key} runs this code already; nothing was changed`
+    terminal.out(showWritten(key, reply, { title, file }))
+  }
+}
+
+const UNCHANGED = '  This would be the state. Nothing was changed.'

@@ -1,0 +1,268 @@
+// halley dev: the development server for an application, which consists of classes and a web page (packages/tools/project/src/dev/serve.ts).
+//
+// halley dev FILE, for a single object: runs it in a simulated network, gives it the new code each time the file is saved, and offers a
+// prompt to use it. Answers go to the standard output, and everything else to standard error. So scripts can use the prompt, too.
+
+import { existsSync, statSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
+import { clearLine, createInterface, cursorTo, type Interface } from 'node:readline'
+import { Readable } from 'node:stream'
+import type { Terminal } from '@halley/cli-kit'
+import {
+  CliError,
+  example,
+  explain,
+  integerOption,
+  isNotText,
+  linesOf,
+  plural,
+  readFlags,
+  readLimits,
+  readText,
+  refuseFlags,
+  stopRequest,
+  webhooksOption,
+  withFlags,
+  withOrdered,
+  withUser
+} from '@halley/cli-kit'
+import { LIMIT_OPTIONS } from '@halley/model'
+import type { AppOptions } from '@halley/project'
+import {
+  check,
+  codeFilesOf,
+  isDeployable,
+  loadDevServer,
+  loadSession,
+  type Project,
+  savedCode,
+  settingsOf,
+  showWarning
+} from '@halley/project'
+import { type Command, Option } from 'commander'
+import { originFault, SIGN_IN_OPTIONS, withPageFlags } from './start.ts'
+
+/** The step in which virtual time advances, in milliseconds. */
+const TICK_MS = 100
+
+const EXIT = /^\s*\.?(?:exit|quit|bye)\b/i
+
+interface DevCommand extends Omit<AppOptions, 'limits' | 'provider'> {
+  readonly signed?: boolean
+  readonly ordered?: boolean
+  readonly lifeline?: boolean
+}
+
+export function addDev(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('dev')
+    .description(
+      'Serve an application on this machine: its classes in a local network of three nodes, and its page. A single object runs in a simulated network, with a prompt. Each save takes effect at once, and keeps the state.'
+    )
+    .argument(
+      '[file]',
+      'folder of an application, whose classes and workflows are deployed; or the module of a class, a workflow or a single object (default: this folder)'
+    )
+    .argument('[more...]', 'modules of further classes and workflows')
+    .addOption(
+      integerOption(
+        '--port <port>',
+        'port of the page; 0 takes a free one',
+        [0, 65_535],
+        '7080, if it is free'
+      )
+    )
+    .addOption(
+      integerOption('--node-port <port>', 'HTTP port of the first node', [0, 65_535], '7070, if it is free')
+    )
+    .option('--data <folder>', 'folder that keeps the state of an application between runs (default: none)')
+    .addOption(webhooksOption())
+    .option('--json', 'for an application: print each event as a line of JSON')
+    .addOption(new Option('--lifeline', 'stop when standard input ends').hideHelp())
+    .option('--signed', 'let the object address other keys, as if an operator had signed its code')
+    .action(async (file = '.', more: string[], options: DevCommand) => {
+      const project = await projectOf(command, file, more)
+      if (project !== undefined) {
+        refuseFlags(command, ['signed', 'ordered'], 'is for a single object, not for classes')
+        if (originFault(options) !== undefined)
+          command.error("error: with --allow-origin '*', every web page could use the nodes; name the origin")
+        if (Object.keys(readFlags(SIGN_IN_OPTIONS, options)).length > 0)
+          refuseFlags(command, ['user'], 'needs the built-in identity provider, which --jwt-keys replaces')
+        return serve(project, options, terminal)
+      }
+      refuseFlags(
+        command,
+        ['port', 'nodePort', 'data', 'webhooks', 'json', 'allowOrigin', ...Object.keys(SIGN_IN_OPTIONS)],
+        `is for an application, and ${file} exports no class`
+      )
+      return develop(file, options, terminal)
+    })
+  example(
+    withFlags(withOrdered(withUser(withPageFlags(command)), 'run it as an ordered object'), LIMIT_OPTIONS),
+    'halley dev',
+    'halley dev src/seats.ts src/chat.ts --user ann',
+    'halley dev --allow-origin http://localhost:5173',
+    'halley dev counter.aso.ts',
+    "echo 'get' | halley dev counter.aso.ts"
+  )
+}
+
+/** Undefined for the file of a single object. */
+async function projectOf(
+  command: Command,
+  first: string,
+  more: readonly string[]
+): Promise<Project | undefined> {
+  if (existsSync(first) && statSync(first).isDirectory()) {
+    if (more.length > 0) command.error('error: name either a folder or the files of classes')
+    const project = { folder: first, files: [] }
+    const hasPage = (await settingsOf(first)).page !== undefined || hasIndex(first)
+    if (hasPage || (await codeFilesOf(project)).length > 0) return project
+    command.error(
+      `error: no file in ${first === '.' ? 'this folder' : first} has "export default class" or "export default async function"; name the files, or create an application with "halley init"`
+    )
+  }
+  const files = [first, ...more]
+  const texts = await Promise.all(files.map((file) => readText(file)))
+  if (more.length === 0 && !texts.every(isDeployable)) return undefined
+  const hasPage = ['index.html', 'public'].some((name) => existsSync(join(dirname(first), name)))
+  return { folder: hasPage ? dirname(first) : '.', files }
+}
+
+function hasIndex(folder: string): boolean {
+  return ['index.html', 'public/index.html'].some((name) => existsSync(join(folder, name)))
+}
+
+async function serve(project: Project, options: DevCommand, terminal: Terminal): Promise<void> {
+  const stop = stopRequest(options.lifeline ? process.stdin : undefined)
+  try {
+    const { serveApp } = await loadDevServer()
+    const provider = readFlags(SIGN_IN_OPTIONS, options)
+    await serveApp(project, { ...options, limits: readLimits(options), provider }, stop.requested, terminal)
+  } finally {
+    stop.dispose()
+  }
+}
+
+async function develop(file: string, options: DevCommand, terminal: Terminal): Promise<void> {
+  const end = new AbortController()
+  const versions = savedCode(file, end.signal)
+  const first = await versions.next()
+  const { Session, COMMAND_NAMES } = await loadSession()
+  const prompt = new Prompt(terminal, COMMAND_NAMES)
+  const notify = (text: string): void => prompt.notify(text)
+  const key = basename(file).replace(/(?:\.aso)?\.\w+$/, '') || 'object'
+  const session = new Session({
+    file,
+    key,
+    signed: options.signed === true,
+    ordered: options.ordered === true,
+    limits: readLimits(options),
+    actAs: options.user === undefined ? undefined : { user: options.user, claims: options.claims },
+    notify
+  })
+  const take = async (version: string | CliError): Promise<void> => {
+    try {
+      if (version instanceof CliError) throw version
+      await session.save(version)
+      for (const warning of await check(version)) notify(`note: ${showWarning(file, warning)}`)
+    } catch (error) {
+      notify(explain(error, false))
+      if (session.hasCode) notify('the code before it runs on')
+    }
+  }
+  const follow = async (): Promise<void> => {
+    for await (const version of versions) await take(version)
+  }
+
+  if (first.value !== undefined) await take(first.value)
+  notify(
+    `${file} runs in five simulated nodes. Type get, put VALUE, advance 1h, or help; save the file to change it.`
+  )
+  const following = follow()
+  const ticking = setInterval(() => void session.pass(TICK_MS), TICK_MS)
+  try {
+    const asked = { prompt: () => session.prompt, type: (line: string) => session.type(line) }
+    await Promise.race([prompt.read(asked), following])
+  } finally {
+    clearInterval(ticking)
+    end.abort()
+    await following
+    await session.close()
+  }
+}
+
+interface Typed {
+  /** The prompt for the next line. */
+  prompt(): string
+  /** Executes a line, and returns what to print. */
+  type(line: string): Promise<string>
+}
+
+/** Reads commands. Output that arrives in the meantime appears above the line being typed. */
+class Prompt {
+  readonly #terminal: Terminal
+  readonly #words: readonly string[]
+  /** Whether the session is interactive. Otherwise a script sends the lines. */
+  readonly #isInteractive: boolean
+  /** Set while the user is typing a line. */
+  #typing: Interface | undefined
+
+  constructor(terminal: Terminal, words: readonly string[]) {
+    this.#terminal = terminal
+    this.#words = words
+    this.#isInteractive = terminal.input === process.stdin && process.stdin.isTTY && process.stdout.isTTY
+  }
+
+  notify(text: string): void {
+    if (this.#typing !== undefined) {
+      cursorTo(process.stdout, 0)
+      clearLine(process.stdout, 1)
+    }
+    this.#terminal.err(text)
+    this.#typing?.prompt(true)
+  }
+
+  /** Resolves at the end of the input, at `exit` and at Ctrl-C. @throws CliError COMMANDS_FAILED if commands of a script failed */
+  async read(typed: Typed): Promise<void> {
+    const input = this.#terminal.input ?? Readable.from([])
+    if (!this.#isInteractive) return this.#execute(scriptLines(input), typed)
+    const completer = (line: string) => [this.#words.filter((word) => word.startsWith(line)), line]
+    const lines = createInterface({ input, output: process.stdout, completer })
+    const interrupted = new Promise<void>((resolve) => lines.once('SIGINT', resolve))
+    await Promise.race([this.#execute(lines, typed, lines), interrupted]).finally(() => lines.close())
+  }
+
+  async #execute(lines: AsyncIterable<string>, { prompt, type }: Typed, editor?: Interface): Promise<void> {
+    let failed = 0
+    const next = (): void => {
+      this.#typing = editor
+      editor?.setPrompt(prompt())
+      editor?.prompt()
+    }
+    next()
+    for await (const line of lines) {
+      this.#typing = undefined
+      if (EXIT.test(line)) break
+      try {
+        const answer = await type(line)
+        if (answer !== '') this.#terminal.out(answer)
+      } catch (error) {
+        failed++
+        this.#terminal.err(explain(error, false))
+      }
+      next()
+    }
+    this.#typing = undefined
+    if (failed > 0 && !this.#isInteractive)
+      throw new CliError('COMMANDS_FAILED', `${plural(failed, 'command')} failed`, { failed })
+  }
+}
+
+async function* scriptLines(input: Readable): AsyncGenerator<string> {
+  try {
+    yield* linesOf(input.map((part) => Buffer.from(part)))
+  } catch (error) {
+    throw isNotText(error) ? new CliError('FILE_INVALID', 'the input is not UTF-8', { file: '-' }) : error
+  }
+}

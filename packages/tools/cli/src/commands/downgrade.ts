@@ -1,0 +1,93 @@
+// halley downgrade FOLDER: prepares the data folder of a stopped node for an earlier version.
+
+import type { Terminal } from '@halley/cli-kit'
+import { CliError, example, grouped, plural, printableLine } from '@halley/cli-kit'
+import type { Command } from 'commander'
+import type { Oversized } from 'halley'
+import { hasDatabase } from './backup.ts'
+
+export function addDowngrade(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('downgrade')
+    .description('Prepare the data folder of a stopped node for an earlier version.')
+    .argument('<folder>', 'data folder that no node uses')
+    .option(
+      '--force',
+      'continue although runs of workflows or classes may fail on 0.3.0, or versions before it would remove large objects'
+    )
+    .action(async (folder: string, { force }: { force?: boolean }) => {
+      if (!hasDatabase(folder))
+        throw new CliError('FILE_UNREADABLE', `there is no database in ${folder}`, { file: folder })
+      // Loaded only here, because other commands need no database.
+      const { downgradeFolder, findNewerRuns, findOversized, findNewerClasses } = await import('halley')
+      const runs = await findNewerRuns(folder)
+      const classes = await findNewerClasses(folder)
+      const newer = [
+        ...listed('These runs have begun under rules that 0.3.0 lacks:', runs),
+        ...listed(
+          'These classes use what 0.3.0 lacks:',
+          classes.map(({ name, features }) => `${name}: ${features.join(', ')}`)
+        )
+      ]
+      if (newer.length > 0) terminal.err(newer.join('\n'))
+      if (classes.length > 0 && !force) {
+        const message =
+          'these classes would fail or break their rules on version 0.3.0, so nothing was changed; start the node and deploy them without what is listed, or add --force'
+        throw new CliError('DOWNGRADE_UNSAFE', message, { keys: classes.map(({ name }) => name) })
+      }
+      if (runs.length > 0 && !force) {
+        const message = `version 0.3.0 may replay ${plural(runs.length, 'run')} differently, so nothing was changed; start the node and finish or cancel what is listed, or add --force`
+        throw new CliError('DOWNGRADE_UNSAFE', message, { keys: runs })
+      }
+      const oversized = await findOversized(folder)
+      const losses = await lossesBefore030(folder, oversized)
+      if (losses.length > 0) terminal.err(['Do not go back further than 0.3.0.', ...losses].join('\n'))
+      const keys = oversized.objects
+      if (keys.length > 0 && !force) {
+        const message = `versions before 0.3.0 would remove ${plural(keys.length, 'object')} from ${folder}, so nothing was changed; to go back to 0.3.0, which keeps them, add --force`
+        throw new CliError('DOWNGRADE_UNSAFE', message, { keys })
+      }
+      const copies = await downgradeFolder(folder)
+      terminal.out(`version 0.3.0 can open ${folder}; copies that were rewritten: ${grouped(copies)}`)
+    })
+  example(command, 'halley downgrade data')
+}
+
+/** What versions before 0.3.0 would lose or could not serve, as lines of text. They can open the folder, too. */
+async function lossesBefore030(folder: string, oversized: Oversized): Promise<string[]> {
+  const { findRooms, findValueTypes, surveyCopies } = await import('halley')
+  const { objects, values, classes = [], workflows = [], newerGlobals = [] } = oversized
+  const lines = [
+    ...listed(
+      'Versions without --max-code remove these objects, whose code is over 64 KiB or whose state is over 100 KiB:',
+      objects
+    ),
+    ...listed('Version 0.1.0 removes these values, which are over 100 KiB:', values),
+    ...listed(
+      'Earlier versions lack Intl, locales, crypto.subtle and onRequest, so this code fails there or gives other results:',
+      newerGlobals
+    ),
+    ...listed('Earlier versions cannot run these classes, whose code is over 1 MiB:', classes),
+    ...listed('Earlier versions cannot run these workflows:', workflows),
+    ...listed(
+      'Earlier versions cannot read these objects, which have a Date, a Map or a Set:',
+      await findValueTypes(folder)
+    ),
+    ...listed('Earlier versions cannot run the rooms of these classes:', await findRooms(folder))
+  ]
+  for await (const { isRaised, hasManyGroups } of surveyCopies([folder])) {
+    if (hasManyGroups)
+      lines.push(
+        'The cluster has more than 64 groups, and earlier versions would serve none of its ordered objects.'
+      )
+    if (isRaised)
+      lines.push(
+        'An import has raised the revisions of ordered objects, and earlier versions would hand out lower ones.'
+      )
+  }
+  return lines
+}
+
+function listed(heading: string, names: readonly string[]): string[] {
+  return names.length === 0 ? [] : [heading, ...names.map((name) => `  ${printableLine(name)}`)]
+}

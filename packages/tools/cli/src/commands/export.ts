@@ -1,0 +1,81 @@
+// halley export FILE: writes all objects of the network to a file, one per line. The folder ../exports has the format, and the code that
+// fetches the objects.
+
+import type { Terminal } from '@halley/cli-kit'
+import {
+  CliError,
+  example,
+  isStandardOutput,
+  isStream,
+  type ObjectOptions,
+  plural,
+  Retries,
+  resumable,
+  unwritable,
+  withNode,
+  withOrdered
+} from '@halley/cli-kit'
+import {
+  type Checkpoint,
+  Collector,
+  type ExportTotals,
+  type Output,
+  openOutput,
+  resumeOutput
+} from '@halley/exports'
+import type { Command } from 'commander'
+
+interface ExportCommand extends ObjectOptions {
+  readonly resume?: boolean
+}
+
+export function addExport(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('export')
+    .description('Write all objects of the network as JSON Lines. One node is asked, and asks the others.')
+    .argument('[file]', 'file to write; default: the standard output')
+    .option('--resume', 'continue an export to this file that failed or was interrupted')
+    .action(async (file = '-', options: ExportCommand) => {
+      if (options.resume && (await isStream(file))) command.error('error: --resume needs a regular file')
+      const { doubts, aside, ...found } = await exportTo(file, options, terminal)
+      if (!isStandardOutput(file))
+        terminal.out(
+          options.json
+            ? JSON.stringify(found)
+            : `exported ${plural(found.objects, 'object')} to ${aside ?? file}`
+        )
+      if (doubts.length > 0) {
+        const kept = aside === undefined ? '' : `; ${file} is unchanged, and this export is in ${aside}`
+        const message = `objects may be missing: ${doubts.join('; ')}${kept}`
+        throw new CliError('EXPORT_INCOMPLETE', message, { ...found, file: aside ?? file })
+      }
+      if (found.silent.length > 0 && !options.json)
+        terminal.err(
+          `halley: no answer from ${found.silent.join(', ')}; objects with a lower W of their own may be missing`
+        )
+    })
+  withOrdered(command, 'only ordered objects (default: both kinds)').option(
+    '--no-ordered',
+    'only always-writable objects'
+  )
+  example(withNode(command), 'halley export monday.jsonl', 'halley export | gzip > monday.jsonl.gz')
+}
+
+async function exportTo(
+  file: string,
+  options: ExportCommand,
+  terminal: Terminal
+): Promise<ExportTotals & { readonly doubts: readonly string[]; readonly aside: string | undefined }> {
+  const collector = new Collector(new Retries(options, terminal), options.ordered)
+  let output: Output | undefined
+  try {
+    const resumed = options.resume ? await resumeOutput(file, (object) => collector.note(object)) : undefined
+    output = resumed?.output ?? (await openOutput(file, terminal))
+    const found = await collector.collect(output, resumed?.checkpoint as Checkpoint | undefined)
+    return { ...found, aside: await output.finish(found.doubts.length === 0) }
+  } catch (error) {
+    const canResume = await output?.abandon()
+    if (error instanceof Error && 'syscall' in error) throw unwritable(file, error)
+    throw canResume ? resumable(error, 'to continue, add --resume') : error
+  }
+}

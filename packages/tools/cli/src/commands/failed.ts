@@ -1,0 +1,121 @@
+// halley failed …: lists, resends and discards the messages and webhooks that have failed for good.
+
+import type { Terminal } from '@halley/cli-kit'
+import {
+  ask,
+  columns,
+  example,
+  keyArgument,
+  type NodeOptions,
+  plural,
+  printableLine,
+  type Target,
+  withNode
+} from '@halley/cli-kit'
+import type { Command } from 'commander'
+import type { FailedPage, FailedSend, Resent } from 'halley'
+
+interface FailedCommand extends NodeOptions {
+  readonly id?: string
+  readonly to?: string
+  readonly all?: boolean
+  readonly force?: boolean
+  readonly newId?: boolean
+}
+
+const PATH = '/v1/sends/failed'
+
+export function addFailed(program: Command, terminal: Terminal): void {
+  const parent = program
+    .command('failed')
+    .description('List, resend or discard the webhooks and messages that have failed for good.')
+  for (const add of [addList, addResend, addDiscard]) withNode(add(parent, terminal))
+  example(parent, 'halley failed list', 'halley failed resend --to payments')
+}
+
+function withFilter(command: Command): Command {
+  return command
+    .argument('[key]', 'only those of this sender; CLASS/ID for an instance', keyArgument)
+    .option('--to <name>', 'only those to this destination or receiver')
+    .option('--id <id>', 'only this one')
+}
+
+function addList(parent: Command, terminal: Terminal): Command {
+  const command = withFilter(parent.command('list'))
+    .description('List the sends that have failed in the last seven days. With --id, show what was sent.')
+    .action(async (key: string | undefined, { id, to, json, ...target }: FailedCommand) => {
+      const sends: FailedSend[] = []
+      let next: string | undefined
+      do {
+        const given = Object.entries({ key, id, to, next }).filter(([, value]) => value !== undefined)
+        const path = `${PATH}?${new URLSearchParams(given as [string, string][])}`
+        const page = (await ask(target, { method: 'GET', path })).body as unknown as FailedPage
+        sends.push(...page.sends)
+        next = page.next
+      } while (next !== undefined)
+      sends.sort((a, b) => a.failedAt - b.failedAt)
+      terminal.out(json ? JSON.stringify({ sends }) : show(sends))
+    })
+  return example(command, 'halley failed list --to payments', 'halley failed list order/7')
+}
+
+function show(sends: readonly FailedSend[]): string {
+  if (sends.length === 0) return 'no failed sends are kept'
+  const rows = sends.map(({ failedAt, id, from, kind, method, to, isAnswered, error }) => {
+    const what = `${isAnswered ? 'onAnswer of the ' : ''}${kind} ${method} to ${to}`
+    return [new Date(failedAt).toISOString(), id, from, what, `${error.code}: ${error.message}`].map(
+      printableLine
+    )
+  })
+  const contents = sends.flatMap(({ args, options }) =>
+    options === undefined ? [] : printableLine(JSON.stringify({ args, options }))
+  )
+  return [columns([['failed', 'id', 'sender', 'send', 'error'], ...rows]), ...contents].join('\n')
+}
+
+function addResend(parent: Command, terminal: Terminal): Command {
+  const command = withFilter(parent.command('resend'))
+    .description('Send failed webhooks again, and run an onAnswer again that has failed.')
+    .option('--all', 'all of them')
+    .option('--force', 'also messages, whose senders may have made up for the failure')
+    .option(
+      '--new-id',
+      'give webhooks a new Idempotency-Key, if the destination repeats its error for the old one'
+    )
+    .action(
+      async (key: string | undefined, { id, to, all, force, newId, json, ...target }: FailedCommand) => {
+        const body = await change(command, target, { key, id, to, all }, { force, newId })
+        const { resent, needForce, skipped } = body as unknown as Resent
+        const parts = [
+          `resent ${plural(resent, 'send')}`,
+          needForce > 0 && `${plural(needForce, 'message needs', 'messages need')} --force`,
+          skipped > 0 && `skipped ${plural(skipped, 'send')} whose failure still waits for onAnswer`
+        ]
+        terminal.out(json ? JSON.stringify(body) : parts.filter(Boolean).join('; '))
+      }
+    )
+  return example(command, 'halley failed resend --to payments', 'halley failed resend account/ann --force')
+}
+
+function addDiscard(parent: Command, terminal: Terminal): Command {
+  const command = withFilter(parent.command('discard'))
+    .description('Remove failed sends, so that they can no longer be resent.')
+    .option('--all', 'all of them')
+    .action(async (key: string | undefined, { id, to, all, json, ...target }: FailedCommand) => {
+      const body = await change(command, target, { key, id, to, all })
+      terminal.out(json ? JSON.stringify(body) : `discarded ${plural(Number(body.discarded), 'send')}`)
+    })
+  return example(command, 'halley failed discard order/7')
+}
+
+async function change(
+  command: Command,
+  target: Target,
+  filter: object,
+  more = {}
+): Promise<Record<string, unknown>> {
+  if (Object.values(filter).every((part) => part === undefined))
+    command.error('error: name a key, or give --to, --id or --all')
+  const path = `${PATH}/${command.name()}`
+  return (await ask(target, { method: 'POST', path, body: { ...filter, ...more } })).body
+}

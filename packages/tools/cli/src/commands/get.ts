@@ -1,0 +1,129 @@
+// halley get KEY: prints an object's answer. If concurrent writes have left several versions (siblings), it prints all of them.
+
+import type { Terminal } from '@halley/cli-kit'
+import {
+  aligned,
+  askObject,
+  columns,
+  durationArgument,
+  example,
+  jsonArgument,
+  keyArgument,
+  type ObjectOptions,
+  type OptionValue,
+  payloadQuery,
+  pinArgument,
+  printable,
+  quoted,
+  type Reply,
+  showUsage,
+  versionRow,
+  withNode,
+  withOrdered,
+  withSignIn
+} from '@halley/cli-kit'
+import { parseDuration, type Usage } from '@halley/model'
+import type { Command } from 'commander'
+
+interface GetCommand extends ObjectOptions {
+  readonly payload?: OptionValue
+  readonly wait?: string
+  readonly pin?: string
+  readonly ownCopy?: boolean
+}
+
+const OWN_COPY = 'the node’s own copy, which may be stale'
+
+export function addGet(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('get')
+    .description('Get an object: the result of its onGet, or its state if it has none.')
+    .argument('<key>', 'name of the object', keyArgument)
+    .option('--payload <json>', 'argument for onGet, which reads it as caller.payload', jsonArgument)
+    .option(
+      '--wait <duration>',
+      'how long to wait if the object replies later, such as 60s; at most 10m',
+      durationArgument
+    )
+    .option('--pin <hash>', 'get only an object with this code hash, as inspect shows it', pinArgument)
+    .option('--own-copy', 'read only the copy of the node that is asked: needs no quorum, and may be stale')
+    .action(async (key: string, options: GetCommand) => {
+      const { wait, pin } = options
+      const reply = await askObject(options, key, {
+        method: 'GET',
+        path: getQuery(options),
+        ...(wait === undefined ? {} : { extraMs: parseDuration(wait) }),
+        ...(pin === undefined ? {} : { pin })
+      })
+      if (options.json) terminal.out(JSON.stringify({ ...reply.body, context: reply.context }))
+      else if ('siblings' in reply.body)
+        terminal.out(
+          showSiblings(
+            reply,
+            options.ownCopy ? [`From ${OWN_COPY}.`] : await mergeAdvice(options, key, reply.context)
+          )
+        )
+      else terminal.out(showOne(reply))
+    })
+  example(
+    withNode(withSignIn(withOrdered(command))),
+    'halley get greeting',
+    `halley get tracker --payload '{"port": 6881}'`,
+    'halley get topic --wait 60s'
+  )
+}
+
+function getQuery({ payload, wait, ownCopy }: GetCommand): string {
+  const query = [
+    ...(payload === undefined ? [] : [payloadQuery(payload.value)]),
+    ...(wait === undefined ? [] : [`wait=${wait}`]),
+    ...(ownCopy ? ['ownCopy=true'] : [])
+  ]
+  return query.length === 0 ? '' : `?${query.join('&')}`
+}
+
+function showOne({ body, context }: Reply): string {
+  return [
+    printable(JSON.stringify(body.value, null, 2)),
+    aligned([
+      versionRow(body.revision, [body.version]),
+      ['context', context],
+      ['used', showUsage(body.usage as Usage)],
+      ['answered by', `${body.coordinator}${body.mayBeStale ? `, from ${OWN_COPY}` : ''}`]
+    ])
+  ].join('\n')
+}
+
+function showSiblings({ body }: Reply, advice: readonly string[]): string {
+  const siblings = body.siblings as { value: unknown; version: string }[]
+  return [
+    `${siblings.length} concurrent versions, each put without knowledge of the others:`,
+    columns(siblings.map(({ value, version }) => [version, printable(JSON.stringify(value))])),
+    ...advice
+  ].join('\n')
+}
+
+/** Advice on how to merge siblings. Putting a value over them would remove their code, if they have any. */
+async function mergeAdvice(options: ObjectOptions, key: string, context = ''): Promise<string[]> {
+  const { body } = await askObject(options, key, { method: 'GET', path: '/inspect' })
+  const versions = (body.versions as { kind: string; codeHash?: string }[]).filter(
+    ({ kind }) => kind === 'value'
+  )
+  const active = versions.filter(({ codeHash }) => codeHash !== undefined)
+  if (active.length === 0)
+    return [
+      'Combine them into one value, and put it with this context:',
+      `  halley put ${quoted(key)} --value … --context ${context}`
+    ]
+  if (active.length === versions.length)
+    return [
+      'They have code. With an onMerge in it, this makes one version of them:',
+      `  halley deploy ${quoted(key)} FILE`,
+      'Or combine their states yourself, and put the code with the result:',
+      `  halley put ${quoted(key)} --code FILE --value … --context ${context}`
+    ]
+  return [
+    'An object with code has a value beside it. This gives VALUE to its onUpdate, and removes the value beside it:',
+    `  halley set ${quoted(key)} VALUE`
+  ]
+}

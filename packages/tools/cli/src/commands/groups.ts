@@ -1,0 +1,67 @@
+// halley groups: shows the Raft groups that hold the ordered (linearizable) objects, with their leaders and members.
+
+import type { Terminal } from '@halley/cli-kit'
+import {
+  ask,
+  columns,
+  example,
+  grouped,
+  type NodeOptions,
+  printableLine,
+  shortId,
+  withNode
+} from '@halley/cli-kit'
+import type { Command } from 'commander'
+import type { GroupMember, GroupView } from 'halley'
+
+const STATES: Readonly<Record<GroupView['state'], string>> = {
+  serving: 'serving',
+  forming: 'forming',
+  electing: 'electing',
+  lost: 'no majority'
+}
+
+export function addGroups(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('groups')
+    .description('Show the groups that hold ordered objects, with their leaders and members.')
+    .action(async ({ json, ...target }: NodeOptions) => {
+      const { body } = await ask(target, { method: 'GET', path: '/v1/groups' })
+      terminal.out(json ? JSON.stringify(body) : show(body.groups as GroupView[]))
+    })
+  example(withNode(command), 'halley groups')
+}
+
+function show(groups: readonly GroupView[]): string {
+  if (groups.length === 0)
+    return 'there are no groups yet; the first request for an ordered object creates them'
+  const waiting = showWaiting(groups)
+  const table = columns([
+    ['group', 'state', 'revision', 'leader', 'members'],
+    ...groups.map(({ group, state, revision, leader, members, outgoing }) => [
+      String(group),
+      STATES[state],
+      grouped(revision),
+      leader === undefined ? 'none' : shortId(leader),
+      `${showMembers(members)}${outgoing === undefined ? '' : `; changing from ${showMembers(outgoing)}`}`
+    ])
+  ])
+  return waiting === undefined ? table : `${table}\n${waiting}`
+}
+
+/** Undefined if no message or webhook waits. */
+function showWaiting(groups: readonly GroupView[]): string | undefined {
+  const backlogs = groups.flatMap(({ outbox }) => outbox ?? []).sort((a, b) => b.oldestMs - a.oldestMs)
+  const [first] = backlogs
+  if (first === undefined) return undefined
+  const sends = backlogs.reduce((sum, backlog) => sum + backlog.sends, 0)
+  const age = `${grouped(Math.round(first.oldestMs / 1_000))} s`
+  return `messages and webhooks that wait: ${grouped(sends)}; the oldest is from ${printableLine(first.oldest)}, ${age} ago`
+}
+
+export function showMembers(members: readonly GroupMember[]): string {
+  const shown = members.map(({ node, state }) =>
+    state === 'current' ? shortId(node) : `${shortId(node)} (${state})`
+  )
+  return shown.join(', ') || 'unknown'
+}

@@ -1,0 +1,56 @@
+// halley health: reports whether objects are under-replicated, and whether it is safe to stop one more node.
+
+import type { Terminal } from '@halley/cli-kit'
+import { aligned, ask, CliError, example, type NodeOptions, type Target, withNode } from '@halley/cli-kit'
+import { FORMS } from '@halley/model'
+import type { Command } from 'commander'
+import type { HealthView, ProgramsView } from 'halley'
+
+interface HealthOptions extends NodeOptions {
+  readonly beforeStop?: boolean
+}
+
+export function addHealth(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('health')
+    .description('Say whether objects lack copies, and whether another node may be stopped.')
+    .option('--before-stop', 'fail unless another node may be stopped now')
+    .action(async ({ json, beforeStop, ...target }: HealthOptions) => {
+      const { body } = await ask(target, { method: 'GET', path: '/v1/health' })
+      const answer = body as unknown as HealthView
+      const reasons = [...answer.beforeStop, ...(answer.groups === undefined ? await blindness(target) : [])]
+      const health = { ...answer, beforeStop: reasons }
+      if (beforeStop && reasons.length > 0)
+        throw new CliError('STOP_UNSAFE', `stop no other node now: ${reasons.join('; ')}`, { reasons })
+      terminal.out(json ? JSON.stringify(health) : show(health))
+    })
+  example(withNode(command), 'halley health', 'until halley health --before-stop; do sleep 5; done')
+}
+
+/** A node below protocol level 14 knows no ordered objects, and would approve a stop that costs the groups of newer nodes their majority. */
+async function blindness(target: Target): Promise<string[]> {
+  const { body } = await ask(target, { method: 'GET', path: '/v1/status' })
+  const { forms = 0, others = [] } = (body.programs ?? {}) as Partial<ProgramsView>
+  const isBlind = forms < FORMS.ordered && others.some((other) => (other.forms ?? 0) >= FORMS.ordered)
+  return isBlind
+    ? [
+        'this node runs a version without ordered objects, and cannot see their groups: ask a node that runs the newer version'
+      ]
+    : []
+}
+
+function show({ summary, beforeStop, warnings }: HealthView): string {
+  const reasons = beforeStop.filter((reason) => reason !== summary)
+  // A reason may repeat a warning, with its cause added.
+  const others = [
+    ...reasons,
+    ...warnings.filter((warning) => !beforeStop.some((reason) => reason.startsWith(warning)))
+  ]
+  return [
+    summary,
+    aligned([
+      ['next stop', beforeStop.length === 0 ? 'another node may be stopped now' : 'stop no other node now'],
+      ...others.map((text, at) => [at === 0 ? 'warnings' : '', text] as const)
+    ])
+  ].join('\n')
+}

@@ -1,0 +1,69 @@
+// halley import FILE [KEYS]: restores all objects of an export, or those with the given keys. A regular file is checked first, so that nothing
+// is written if it has an error. A pipe is imported as it arrives, and an error ends the import there.
+
+import type { Terminal } from '@halley/cli-kit'
+import { example, isStream, keysArgument, printable, Retries } from '@halley/cli-kit'
+import {
+  Contents,
+  checkImport,
+  deployedClasses,
+  isReserved,
+  type Line,
+  markedKeyOf,
+  prepareInstances,
+  readExport,
+  type Save,
+  type SaveOptions,
+  type Selection,
+  type StoreOptions,
+  saveFirst,
+  storeObjects,
+  upgradingAgain,
+  withSaveOptions,
+  withStoreOptions
+} from '@halley/exports'
+import type { Command } from 'commander'
+
+export function addImport(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('import')
+    .description('Restore all or some objects of an export, replacing existing ones.')
+    .argument('<file>', 'file that halley export has written; - is the standard input')
+    .argument('[keys...]', 'only these objects', keysArgument)
+    .action(async (file: string, keys: readonly string[] = [], options: StoreOptions & SaveOptions) => {
+      const selection = { keys, ordered: options.ordered }
+      const read = (part: Selection = selection) => readExport(file, part, () => {})
+      const contents = (await isStream(file)) ? undefined : await Contents.of(read())
+      const warn = (text: string) => terminal.err(printable(`halley: ${text}`))
+      const retries = new Retries(options, terminal)
+      if (contents) await checkImport(read(), contents, retries, options)
+      const readAll = keys.length > 0 ? () => read({ keys: [] }) : undefined
+      const addClasses = contents && (await prepareInstances(read(), contents, readAll, retries))
+      if (contents?.hashes.size && !options.json)
+        for (const { name } of await upgradingAgain(contents, await deployedClasses(retries), retries))
+          warn(
+            `the present onUpgrade of ${name} runs on the imported instances; "halley restore" brings back their code, too`
+          )
+      // A resumed import has its save already, and --if-absent replaces nothing.
+      const isSaved = options.after === undefined && !options.ifAbsent
+      const scope = { classes: [], keys: contents?.keys ?? ('unknown' as const) }
+      const save = isSaved ? await saveFirst('import', scope, options, terminal) : undefined
+      await addClasses?.()
+      const lines = readExport(file, selection, warn)
+      await storeObjects(save && !contents ? noting(lines, save) : lines, { ...options, keys }, terminal)
+    })
+  example(
+    withSaveOptions(withStoreOptions(command)),
+    'halley import monday.jsonl',
+    'halley import monday.jsonl greeting colour --if-absent',
+    'gunzip < monday.jsonl.gz | halley import -'
+  )
+}
+
+/** The keys of a pipe are known only as they arrive. */
+async function* noting(lines: AsyncIterable<Line>, save: Save): AsyncGenerator<Line> {
+  for await (const line of lines) {
+    if ('object' in line && !isReserved(markedKeyOf(line.object))) save.noteKeys([markedKeyOf(line.object)])
+    yield line
+  }
+}

@@ -1,0 +1,49 @@
+// The part of `halley inspect` that shows who has joined an instance.
+
+import { ask, CliError, columns, grouped, printableLine, shortId, type Target } from '@halley/cli-kit'
+import { isClassName } from '@halley/model'
+import type { ConnectionsPage } from 'halley'
+
+/** The key is not that of a room, the node has no rooms, or the token or an open network lets it inspect but not see users. */
+const NOT_SHOWN =
+  /^(CLASS_UNKNOWN|NOT_A_ROOM|ROOMS_UNSUPPORTED|ROUTE_UNKNOWN|RIGHT_MISSING|ADMIN_ONLY|NOT_A_HOME|KEY_INVALID)$/
+
+/** A value is cut off after this many characters. `--json` has all of it. */
+const VALUE_CHARACTERS = 60
+
+/** Undefined if there are none to show. @throws CliError as `ask` */
+export async function connectionsOf(target: Target, key: string): Promise<ConnectionsPage | undefined> {
+  const [, name = '', id = ''] = /^([^/]+)\/(.+)$/s.exec(key) ?? []
+  if (!isClassName(name)) return undefined
+  try {
+    const { body } = await ask(target, { method: 'GET', path: `/v1/rooms/${name}/${encodeURIComponent(id)}` })
+    return body.count === 0 ? undefined : (body as unknown as ConnectionsPage)
+  } catch (error) {
+    if (error instanceof CliError && NOT_SHOWN.test(error.code)) return undefined
+    throw error
+  }
+}
+
+export function showConnections({ count, connections }: ConnectionsPage): string[] {
+  const more = count > connections.length ? `, of which these are the first ${connections.length}` : ''
+  const rows = connections.map(({ id, user, address, gateway, joinedAt, info, presence }) =>
+    [
+      id,
+      user ?? '-',
+      address ?? '-',
+      shortId(gateway),
+      new Date(joinedAt).toISOString(),
+      brief(info),
+      brief(presence)
+    ].map((cell) => printableLine(cell))
+  )
+  return [
+    `connections: ${grouped(count)}${more}`,
+    columns([['id', 'user', 'address', 'gateway', 'joined', 'info', 'presence'], ...rows])
+  ]
+}
+
+function brief(value: unknown): string {
+  const characters = [...(JSON.stringify(value) ?? '-')]
+  return characters.slice(0, VALUE_CHARACTERS).join('') + (characters.length > VALUE_CHARACTERS ? '…' : '')
+}

@@ -1,0 +1,192 @@
+// halley inspect KEY: shows the versions of an object and the nodes that hold them, but never its state or its code.
+
+import type { Terminal } from '@halley/cli-kit'
+import {
+  aligned,
+  askObject,
+  columns,
+  example,
+  grouped,
+  keyArgument,
+  nearestLimit,
+  type ObjectOptions,
+  plural,
+  printableLine,
+  quoted,
+  withNode,
+  withOrdered
+} from '@halley/cli-kit'
+import {
+  type BudgetUsage,
+  hasRunHandlers,
+  OBJECT_ROWS_BYTES,
+  type OutboxSummary,
+  type Quorum,
+  type SendSummary,
+  type Timer,
+  type VersionSummary
+} from '@halley/model'
+import type { Command } from 'commander'
+import type { ConnectionsPage } from 'halley'
+import { connectionsOf, showConnections } from './inspect-connections.ts'
+
+/** The gateway's answer. */
+export interface Inspected {
+  readonly versions: readonly (Omit<VersionSummary, 'dot'> & { readonly version: string })[]
+  readonly replicas: readonly {
+    readonly node: string
+    readonly role: 'home' | 'fallback' | 'leased'
+    readonly versions?: readonly string[]
+  }[]
+  readonly quorum: Quorum
+  readonly spent: BudgetUsage
+  readonly outbox?: OutboxSummary
+  /** Added by the command, if clients have joined the instance. */
+  readonly room?: ConnectionsPage
+  /** Only for an ordered object. */
+  readonly revision?: number
+  readonly coordinator: string
+  /** `valueBytes` is absent at nodes of earlier versions. */
+  readonly limits: { readonly stateBytes: number; readonly valueBytes?: number; readonly siblings: number }
+}
+
+export function addInspect(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('inspect')
+    .description('Show the versions of an object, its code hash, its size, and the nodes that hold it.')
+    .argument('<key>', 'name of the object', keyArgument)
+    .action(async (key: string, options: ObjectOptions) => {
+      const { body, context } = await askObject(options, key, { method: 'GET', path: '/inspect' })
+      const room = options.ordered ? await connectionsOf(options, key) : undefined
+      const all = { ...body, context, ...(room && { room }) }
+      terminal.out(options.json ? JSON.stringify(all) : show(key, all as unknown as Inspected))
+    })
+  example(withNode(withOrdered(command)), 'halley inspect greeting')
+}
+
+function sizeLimit(
+  codeHash: string | undefined,
+  { stateBytes, valueBytes = stateBytes }: Inspected['limits']
+): number {
+  return codeHash === undefined ? valueBytes : stateBytes
+}
+
+function show(
+  key: string,
+  { versions, replicas, quorum, spent, coordinator, limits, revision, outbox, room }: Inspected
+): string {
+  const isRun = hasRunHandlers(versions[0]?.handlers)
+  const blocks = versions.map(
+    ({ version, kind, codeHash, owner, handlers, stateBytes, rows, timers = [], writtenAt, expiresAt }) =>
+      aligned([
+        ['version', `${version}${kind === 'tombstone' ? ' (deleted)' : ''}`],
+        ['code', codeHash === undefined ? undefined : `sha256 ${codeHash}`],
+        ['handlers', handlers.length === 0 || isRun ? undefined : handlers.join(', ')],
+        ['state', `${grouped(stateBytes)} of ${grouped(sizeLimit(codeHash, limits))} bytes`],
+        [
+          'rows',
+          rows && `${grouped(rows.count)}, with ${grouped(rows.bytes)} of ${grouped(OBJECT_ROWS_BYTES)} bytes`
+        ],
+        ...timers.map((timer) => ['timer', showTimer(timer)] as const),
+        ['written', new Date(writtenAt).toISOString()],
+        ['put through', owner],
+        ['expires', expiresAt === undefined ? undefined : new Date(expiresAt).toISOString()]
+      ])
+  )
+  return [
+    revision !== undefined
+      ? `${key}: ordered, revision ${revision}`
+      : `${key}: ${versions.length} of at most ${limits.siblings} concurrent versions, N=${quorum.n} R=${quorum.r} W=${quorum.w}`,
+    ...(isRun ? [showRun(key)] : []),
+    blocks.join('\n\n'),
+    ...(outbox === undefined ? [] : showOutbox(outbox)),
+    ...(room === undefined ? [] : showConnections(room)),
+    revision === undefined ? 'replicas' : 'members of its group',
+    columns(replicas.map((replica) => [replica.node, replica.role, showVersions(replica)])),
+    aligned([
+      ['answered by', coordinator],
+      ['used there', showBudget(spent.cpuMicros, 'µs of CPU')],
+      ['and sent', showBudget(spent.bytes, 'bytes')],
+      ['its owner used', showBudget(spent.ownerCpuMicros, 'µs of CPU')],
+      ['and sent', showBudget(spent.ownerBytes, 'bytes')],
+      ['calls left', showCalls(spent)],
+      ['storage', showStorage(spent.storage)],
+      ['nearest limit', nearestLimit(sharesOf({ versions, spent, limits }))]
+    ])
+  ].join('\n')
+}
+
+function showRun(key: string): string {
+  const at = key.indexOf('/')
+  return `It is a run of a workflow, and its rows are its journal. "halley run show ${key.slice(0, at)} ${quoted(key.slice(at + 1))}" shows its steps.`
+}
+
+function sharesOf({ versions, spent, limits }: Pick<Inspected, 'versions' | 'spent' | 'limits'>) {
+  const budget = (limit: string, { spent: used, allowed }: BudgetUsage['bytes']) => ({ limit, used, allowed })
+  const { operations, storage } = spent
+  return [
+    ...versions.map(({ stateBytes, codeHash }) => ({
+      limit: 'state',
+      used: stateBytes,
+      allowed: sizeLimit(codeHash, limits)
+    })),
+    { limit: 'rows', used: versions[0]?.rows?.bytes ?? 0, allowed: OBJECT_ROWS_BYTES },
+    // A single version does not count towards that limit.
+    {
+      limit: 'concurrent versions',
+      used: versions.length > 1 ? versions.length : 0,
+      allowed: limits.siblings
+    },
+    budget('CPU', spent.cpuMicros),
+    budget('bytes sent', spent.bytes),
+    budget('CPU of its owner', spent.ownerCpuMicros),
+    budget('bytes sent by its owner', spent.ownerBytes),
+    { limit: 'calls', used: operations.allowed - operations.left, allowed: operations.allowed },
+    { limit: 'storage of its owner', used: storage.ownerBytes, allowed: storage.allowed }
+  ].filter(({ allowed }) => allowed > 0)
+}
+
+function showVersions({ role, versions }: Inspected['replicas'][number]): string {
+  if (versions === undefined) return role === 'leased' ? 'not asked' : 'no answer'
+  return versions.length === 0 ? 'holds nothing' : versions.join(', ')
+}
+
+function showBudget({ spent, allowed, penalty, waitMs }: BudgetUsage['bytes'], unit: string): string {
+  const less =
+    penalty === 1 ? '' : ` (reduced to ${penalty === 2 ? 'a half' : `1/${penalty}`}, because it was exceeded)`
+  const wait = waitMs === 0 ? '' : `; refused for another ${Math.ceil(waitMs / 1_000)} s`
+  return `${grouped(spent)} of ${grouped(allowed)} ${unit} in the last minute${less}${wait}`
+}
+
+function showCalls({ operations, ownerOperations }: BudgetUsage): string {
+  return `${grouped(operations.left)} of ${grouped(operations.allowed)}, of its owner ${grouped(ownerOperations.left)} of ${grouped(ownerOperations.allowed)}`
+}
+
+function showStorage({ objectBytes, ownerBytes, allowed }: BudgetUsage['storage']): string {
+  return `${grouped(objectBytes)} bytes; all objects of its owner there ${grouped(ownerBytes)} of ${grouped(allowed)}`
+}
+
+function showOutbox({ size, waiting, failed }: OutboxSummary): string[] {
+  const more = size > waiting.length ? `, of which these are the first ${waiting.length}` : ''
+  return [
+    `outbox: ${grouped(size)} waiting${more}`,
+    aligned([
+      ...waiting.map((send) => ['waits', showSend(send)] as const),
+      ...failed.map((send) => ['failed', showSend(send)] as const)
+    ])
+  ]
+}
+
+function showSend({ id, kind, to, method, sentAt, attempts, isAnswered, error }: SendSummary): string {
+  const what = `${isAnswered ? 'onAnswer of the ' : ''}${kind} ${method} to ${to}`
+  const why = error === undefined ? '' : `; attempt ${grouped(attempts)}: ${error.code}: ${error.message}`
+  return printableLine(`${what}, ${id}, sent ${new Date(sentAt).toISOString()}${why}`)
+}
+
+function showTimer({ name, due, every, on, failures }: Timer): string {
+  const next = every === undefined ? 'once' : `every ${grouped(every)} ms`
+  const where = on === 'primary' ? '' : ', separately at each replica'
+  const failed =
+    failures === undefined ? '' : `; has failed ${plural(failures, 'time')}, "halley logs" says why`
+  return `${name}: ${new Date(due).toISOString()}, ${next}${where}${failed}`
+}

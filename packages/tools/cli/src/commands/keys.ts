@@ -1,0 +1,105 @@
+// halley keys [PREFIX]: lists the objects that a node has copies of.
+
+import {
+  example,
+  grouped,
+  keyArgument,
+  keyPages,
+  type ObjectOptions,
+  oneNode,
+  outputDrained,
+  plural,
+  printableLine,
+  quoted,
+  Retries,
+  resumable,
+  type Terminal,
+  withNode,
+  withOrdered
+} from '@halley/cli-kit'
+import type { Command } from 'commander'
+import type { KeysPage, ListedKey } from 'halley'
+
+interface KeysCommand extends ObjectOptions {
+  readonly after?: string
+  readonly all?: boolean
+}
+
+/** Keys that are listed without --all. */
+const DEFAULT_COUNT = 100
+
+export function addKeys(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('keys')
+    .description('List the objects that a node has copies of. Other nodes may have more.')
+    .argument('[prefix]', 'list only keys that begin with this text')
+    .option('--after <key>', 'list only keys after this one, in byte order', keyArgument)
+    .option('--all', `list all keys, not only the first ${DEFAULT_COUNT}`)
+    .action(
+      async (
+        prefix = '',
+        { after = '', all = false, json = false, ordered = false, ...target }: KeysCommand
+      ): Promise<void> => {
+        const unread: string[] = []
+        let [listed, isComplete] = [0, true]
+        const options = { ...target, json }
+        // Each node has copies of other objects, whereas all list the same ordered ones.
+        const retries = new Retries(ordered ? options : await oneNode(options, terminal), terminal)
+        for await (const page of withResumeHint(
+          keyPages(retries, prefix, after, all ? undefined : DEFAULT_COUNT, ordered)
+        )) {
+          if (listed === 0 && page.keys.length > 0 && !json) terminal.out(row('bytes', 'code', 'key'))
+          for (const key of page.keys) terminal.out(json ? JSON.stringify(key) : show(key))
+          if (!(await outputDrained())) return
+          listed += page.keys.length
+          unread.push(...page.unread)
+          isComplete = page.next === undefined
+        }
+        if (!json) terminal.out(summary(listed, isComplete, prefix, ordered))
+        if (unread.length > 0)
+          terminal.err(
+            `halley: not listed, because ${ordered ? 'they' : 'their copies at this node'} are damaged: ${unread.map(printableLine).join(', ')}`
+          )
+      }
+    )
+  example(
+    withNode(withOrdered(command, 'list the ordered objects of the whole cluster instead')),
+    'halley keys',
+    'halley keys photos/ --all'
+  )
+}
+
+/** Adds to an error where the listing can be resumed. */
+async function* withResumeHint(pages: AsyncIterable<KeysPage>): AsyncGenerator<KeysPage> {
+  let after: string | undefined
+  try {
+    for await (const page of pages) {
+      yield page
+      after = page.next
+    }
+  } catch (error) {
+    throw after === undefined ? error : resumable(error, `to resume, add --after ${quoted(after)}`, { after })
+  }
+}
+
+function show({ key, stateBytes, codeHash = '' }: ListedKey): string {
+  return row(grouped(stateBytes), codeHash.slice(0, HASH_DIGITS), printableLine(key))
+}
+
+const HASH_DIGITS = 8
+
+/** The key is last, because it may be long, and have characters of any width. */
+function row(bytes: string, code: string, key: string): string {
+  return `  ${bytes.padStart('102,400'.length)}  ${code.padEnd(HASH_DIGITS)}  ${key}`
+}
+
+function summary(listed: number, isComplete: boolean, prefix: string, isOrdered: boolean): string {
+  const which = prefix === '' ? '' : ` whose keys begin with ${JSON.stringify(prefix)}`
+  if (isOrdered)
+    return isComplete
+      ? `the cluster has ${plural(listed, 'ordered object')}${which}`
+      : `the cluster has more ordered objects${which}: --all lists them`
+  if (listed === 0) return `this node has no copies of objects${which}`
+  if (isComplete) return `this node has copies of ${plural(listed, 'object')}${which}`
+  return `this node has copies of more objects${which}: --all lists them`
+}

@@ -1,0 +1,289 @@
+// halley lab watch: measures churn in a running Halley network. It puts an object that probes nearby nodes and records how long they stay
+// online (examples/lifetimes), and collects its observations. These online periods (sessions) are written as a churn trace that experiments
+// can replay.
+import { writeFile } from 'node:fs/promises'
+import { fileURLToPath } from 'node:url'
+import type { Terminal } from '@halley/cli-kit'
+import {
+  CliError,
+  columns,
+  durationArgument,
+  example,
+  isStandardOutput,
+  keyArgument,
+  type NodeOptions,
+  objectPath,
+  plural,
+  printableLine,
+  quoted,
+  Retries,
+  readText,
+  unwritable,
+  withNode
+} from '@halley/cli-kit'
+import { parseDuration, REPLICAS, showDuration, type Timer } from '@halley/model'
+import type { Command } from 'commander'
+
+interface WatchCommand extends NodeOptions {
+  readonly every: string
+  readonly out?: string
+}
+
+const MONITOR = fileURLToPath(new URL('../../../../../examples/lifetimes/lifetimes.aso.js', import.meta.url))
+/** The object collects its replicas' observations after this many probes. */
+const PROBES_PER_COLLECTION = 6
+/** A gap of more intervals than this means that a probe has missed the node. Timers may be late by half an interval. */
+const SLACK = 1.5
+
+/** The start and end of an unbroken period in which a node was seen, in milliseconds since 1970. */
+type Period = readonly [first: number, last: number]
+
+/** An object that watches, and the intervals with which it was made. */
+interface Watcher {
+  readonly key: string
+  readonly everyMs: number
+  readonly collectMs: number
+}
+
+/** What one object has collected, by node. */
+interface Observations extends Pick<Watcher, 'everyMs'> {
+  readonly periods: Readonly<Record<string, readonly Period[]>>
+  /** Those of the nodes that a lookup of the object's key finds. Default: all. */
+  readonly inSight?: ((nodes: readonly string[]) => readonly string[]) | undefined
+}
+
+export interface Session {
+  readonly node: string
+  /** Milliseconds since the first probe. */
+  readonly from: number
+  readonly to: number
+  /** The node had not left when the observation ended, or when nearer nodes hid it. `to` is when it was last seen. */
+  readonly isUp: boolean
+}
+
+export function addLabWatch(lab: Command, terminal: Terminal): void {
+  const command = lab
+    .command('watch')
+    .description(
+      'Let objects in a running Halley network record how long its nodes stay. The same command collects what they saw.'
+    )
+    .argument('<keys...>', 'names of the objects. Each sees up to 20 nodes around its key')
+    .option(
+      '--every <duration>',
+      'how often new objects record their neighbours',
+      durationArgument,
+      '600000ms'
+    )
+    .option('--out <file>', 'write the sessions there, as churn.trace of an experiment reads them')
+    .action(async (typed: string[], options: WatchCommand) => {
+      const keys = [...new Set(typed.map((key) => keyArgument(key)))]
+      const everyMs = parseDuration(options.every)
+      const wanted = { everyMs, collectMs: PROBES_PER_COLLECTION * everyMs }
+      const found: (Watcher & Observations)[] = []
+      const made: Watcher[] = []
+      const retries = new Retries(options, terminal)
+      for (const key of keys) {
+        const periods = await periodsAt(retries, key)
+        if (periods !== undefined)
+          found.push({
+            ...(await watcherAt(retries, key)),
+            periods,
+            inSight: await sightOf(retries, key, periods)
+          })
+        else {
+          await put(retries, key, wanted)
+          made.push({ key, ...wanted })
+        }
+      }
+      if (command.getOptionValueSource('every') !== 'default')
+        for (const one of found.filter((one) => one.everyMs !== everyMs))
+          terminal.err(`--every applies only to new objects: ${intervalsOf(one)}`)
+      const objects = [...found.map(({ periods: _, inSight: __, ...watcher }) => watcher), ...made]
+      const sessions = sessionsOf(found)
+      const trace = traceOf(sessions, found)
+      if (options.out !== undefined && isStandardOutput(options.out)) return terminal.out(trace)
+      if (options.out !== undefined && sessions.length > 0) await save(options.out, trace)
+      terminal.out(
+        options.json
+          ? JSON.stringify({ made: made.length, objects, sessions })
+          : show(sessions, found, made, options.out)
+      )
+    })
+  example(
+    withNode(command),
+    'halley lab watch north south',
+    'halley lab watch north south --out sessions.txt'
+  )
+}
+
+/** What the object at the key has collected. Undefined if there is none. @throws CliError OBJECT_FOREIGN */
+async function periodsAt(
+  retries: Retries,
+  key: string
+): Promise<Record<string, readonly Period[]> | undefined> {
+  const reply = await retries
+    .askAtMostOnce({ method: 'GET', path: objectPath(key) })
+    .catch(ignoringCode('NOT_FOUND'))
+  if (reply === undefined) return undefined
+  const { value } = reply.body
+  if (isCollected(value)) return value
+  throw foreign(key)
+}
+
+/** The object's timers tell its intervals, whichever command or release made it. @throws CliError OBJECT_FOREIGN */
+async function watcherAt(retries: Retries, key: string): Promise<Watcher> {
+  const { body } = await retries.ask({ method: 'GET', path: objectPath(key, '/inspect') })
+  const timers = (body.versions as { timers?: Timer[] }[]).flatMap(({ timers = [] }) => timers)
+  const [everyMs, collectMs] = ['look', 'collect'].map(
+    (name) => timers.find((one) => one.name === name)?.every
+  )
+  if (everyMs === undefined || collectMs === undefined) throw foreign(key)
+  return { key, everyMs, collectMs }
+}
+
+/** In a large overlay, a node that joins near the key hides the farthest one. */
+async function sightOf(retries: Retries, key: string, periods: object): Promise<Observations['inSight']> {
+  if (Object.keys(periods).length <= REPLICAS) return undefined
+  const { body } = await retries.ask({ method: 'GET', path: '/v1/status' })
+  if (body.placement !== 'xor') return undefined
+  const { nearest } = await import('@halley/network')
+  return (nodes) => nearest(nodes, key, REPLICAS)
+}
+
+function foreign(key: string): CliError {
+  return new CliError('OBJECT_FOREIGN', `${key} is another object, which does not record lifetimes`, { key })
+}
+
+function isCollected(value: unknown): value is Record<string, readonly Period[]> {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return false
+  return Object.values(value).every(
+    (periods) =>
+      Array.isArray(periods) && periods.every((one) => Array.isArray(one) && one.every(Number.isFinite))
+  )
+}
+
+async function put(retries: Retries, key: string, value: Omit<Watcher, 'key'>): Promise<void> {
+  const body = { code: await readText(MONITOR), value }
+  // The object may already exist, if a response was lost.
+  await retries
+    .ask({ method: 'PUT', path: objectPath(key, '?ifNoneMatch=*'), body })
+    .catch(ignoringCode('PRECONDITION_FAILED'))
+}
+
+/** Turns an error with this code into `undefined`. */
+function ignoringCode(code: string): (error: unknown) => undefined {
+  return (error) => {
+    if (!(error instanceof CliError && error.code === code)) throw error
+    return undefined
+  }
+}
+
+/** Merges the observations of several objects. A node counts as online until the first probe that missed it. */
+export function sessionsOf(seen: readonly Observations[]): Session[] {
+  const all = seen.flatMap(({ periods, everyMs, inSight = (nodes) => nodes }) => {
+    const latest = Math.max(...Object.values(periods).flat(2))
+    const entries = Object.entries(periods)
+    const hasLeft = (node: string, last: number): boolean => {
+      const missedBy = last + SLACK * everyMs
+      const others = entries.filter(([, its]) => its.some(([from, to]) => from <= missedBy && to > last))
+      return latest > missedBy && inSight([node, ...others.map(([other]) => other)]).includes(node)
+    }
+    return entries.flatMap(([node, ofNode]) =>
+      ofNode.map(([first, last]) => ({ node, first, last, everyMs, isUp: !hasLeft(node, last) }))
+    )
+  })
+  all.sort((a, b) => a.first - b.first)
+  const began = all[0]?.first ?? 0
+  return [...Map.groupBy(all, ({ node }) => node).values()]
+    .flatMap((periods) => {
+      const joined: typeof periods = []
+      for (const period of periods) {
+        const before = joined.at(-1)
+        // An object that has not seen the node leave says nothing about the time after its last collection.
+        if (before === undefined || (!before.isUp && period.first > before.last + SLACK * before.everyMs))
+          joined.push(period)
+        else if (period.last > before.last || (period.last === before.last && period.isUp))
+          Object.assign(before, period, { first: before.first })
+      }
+      return joined
+    })
+    .map(({ node, first, last, everyMs, isUp }) => ({
+      node,
+      from: first - began,
+      to: last + (isUp ? 0 : everyMs) - began,
+      isUp
+    }))
+    .sort((a, b) => a.from - b.from || (a.node < b.node ? -1 : 1))
+}
+
+/**
+ * The median length by Kaplan and Meier's estimator, in which a session that has not ended counts only as lasting at least that long.
+ * Undefined if too few have ended.
+ */
+export function medianOf(sessions: readonly Session[]): number | undefined {
+  const byLength = sessions
+    .map(({ from, to, isUp }) => ({ length: to - from, isUp }))
+    .sort((a, b) => a.length - b.length || Number(a.isUp) - Number(b.isUp))
+  let surviving = 1
+  for (const [at, { length, isUp }] of byLength.entries()) {
+    if (!isUp) surviving *= 1 - 1 / (byLength.length - at)
+    // The product is rounded, and may miss an exact half.
+    if (surviving <= 0.5 + 1e-9) return length
+  }
+  return undefined
+}
+
+function intervalsOf({ key, everyMs, collectMs }: Watcher): string {
+  return `${quoted(key)} looks around every ${showDuration(everyMs)}, and collects every ${showDuration(collectMs)}`
+}
+
+function traceOf(sessions: readonly Session[], watchers: readonly Watcher[]): string {
+  return [
+    '# node, and the seconds at which it came and left (Infinity: it was still up)',
+    ...sessions.map(
+      ({ node, from, to, isUp }) => `${node}\t${from / 1_000}\t${isUp ? Infinity : to / 1_000}`
+    ),
+    ...watchers.map((one) => `# ${printableLine(intervalsOf(one))}`)
+  ].join('\n')
+}
+
+async function save(file: string, trace: string): Promise<void> {
+  await writeFile(file, `${trace}\n`).catch((error) => Promise.reject(unwritable(file, error)))
+}
+
+function show(
+  sessions: readonly Session[],
+  found: readonly Watcher[],
+  made: readonly Watcher[],
+  out: string | undefined
+): string {
+  const [first] = made
+  const objects = [
+    ...(first === undefined
+      ? []
+      : [
+          `${plural(made.length, 'object')} put. They look around every ${showDuration(first.everyMs)}, and collect every ${showDuration(first.collectMs)}:`,
+          `  halley lab watch ${[...found, ...made].map(({ key }) => quoted(key)).join(' ')}`
+        ]),
+    ...found.map((one) => `${intervalsOf(one)}.`)
+  ]
+  if (sessions.length === 0)
+    return [...objects, ...(found.length > 0 ? ['Nothing is collected yet.'] : [])].join('\n')
+  const up = sessions.filter(({ isUp }) => isUp).length
+  const median = medianOf(sessions)
+  const longest = Math.max(...sessions.map(({ from, to }) => to - from))
+  const rows = [
+    ['nodes', String(new Set(sessions.map(({ node }) => node)).size)],
+    ['sessions', `${sessions.length}: ${sessions.length - up} ended, ${up} still up`],
+    ['watched for', showDuration(Math.max(...sessions.map(({ to }) => to)))],
+    [
+      'median session',
+      median === undefined ? `more than ${showDuration(longest)}: too few have ended` : showDuration(median)
+    ]
+  ]
+  return [
+    ...objects,
+    columns(rows),
+    ...(out === undefined ? [] : ['', `Written to ${out}: an experiment reads it as churn.trace`])
+  ].join('\n')
+}

@@ -1,0 +1,390 @@
+// halley lab: runs experiments with distributed hash tables, and works with their results. The lab is loaded only here.
+import { stat } from 'node:fs/promises'
+import { basename, extname, join } from 'node:path'
+import type { Terminal } from '@halley/cli-kit'
+import {
+  CliError,
+  columns,
+  example,
+  integerArgument,
+  integerOption,
+  isStream,
+  plural,
+  printableLine,
+  readText,
+  stopRequest,
+  withJson
+} from '@halley/cli-kit'
+import type * as Lab from '@halley/lab'
+import { type Command, CommanderError, Option } from 'commander'
+import { addLabInit } from './init.ts'
+import { addCrawl } from './lab-crawl.ts'
+import { addLabWatch } from './lab-watch.ts'
+
+interface JsonOption {
+  readonly json?: boolean
+}
+
+interface RunCommand extends JsonOption {
+  readonly on: 'sim' | 'local'
+  readonly out?: string
+  readonly replace?: boolean
+  readonly threads?: number
+}
+
+export function addLab(program: Command, terminal: Terminal): void {
+  const lab = program
+    .command('lab')
+    .description('Measure distributed hash tables: experiments with tables and plots for papers.')
+  addLabInit(lab, terminal)
+  addRun(lab, terminal)
+  addList(lab, terminal)
+  addCompare(lab, terminal)
+  addWhy(lab, terminal)
+  addCrawl(lab, terminal)
+  addLabWatch(lab, terminal)
+}
+
+function addRun(lab: Command, terminal: Terminal): void {
+  const command = lab
+    .command('run')
+    .description('Run an experiment, and write a folder of results. After Ctrl-C, the same command resumes.')
+    .argument('[experiment]', 'YAML file, or the name of a bundled experiment')
+    .addOption(
+      new Option(
+        '--on <place>',
+        'sim: in virtual time; local: with up to 100 real nodes in processes on this machine, in real time'
+      )
+        .choices(['sim', 'local'])
+        .default('sim')
+    )
+    .option(
+      '--out <folder>',
+      'folder for the results (default: the name of the experiment, and -results or -local-results)'
+    )
+    .option('--replace', 'replace the results in that folder, and measure again')
+    .addOption(
+      integerOption('--threads <count>', 'simulated runs at the same time', [1, 256], 'the number of cores')
+    )
+    .action(async (typed: string | undefined, options: RunCommand) => {
+      if (typed === undefined)
+        return command.error(
+          "error: name an experiment: your own file, or one of those that 'halley lab list' shows, such as 'halley lab run rfm19.1'"
+        )
+      await runLab(command, typed, options, terminal)
+    })
+  example(withJson(command), 'halley lab run experiment.yaml', 'halley lab run experiment.yaml --out first')
+}
+
+function addList(lab: Command, terminal: Terminal): void {
+  const command = lab
+    .command('list')
+    .description(
+      'List the bundled experiments and which published results they meet, or print one as a template for your own.'
+    )
+    .argument('[name]', 'the experiment whose file is printed')
+    .action(async (name: string | undefined, { json }: JsonOption) => {
+      const all = await (await import('@halley/lab')).listExperiments()
+      if (name !== undefined) {
+        const found = all.find((one) => one.name === name)
+        if (found === undefined)
+          return command.error(
+            `error: there is no experiment ${name}; there are ${all.map((one) => one.name).join(', ')}`
+          )
+        terminal.out((await readText(found.file)).trimEnd())
+      } else if (json === true)
+        terminal.out(
+          JSON.stringify(
+            all.map(({ name, seconds, experiment: { title, source }, published }) => ({
+              name,
+              title,
+              source,
+              seconds,
+              published
+            }))
+          )
+        )
+      else terminal.out(all.map(showListed).join('\n'))
+    })
+  example(withJson(command), 'halley lab list', 'halley lab list rfm19.1 > experiment.yaml')
+}
+
+function showListed({ name, seconds, experiment: { title, source }, published }: Lab.Listed): string {
+  const missed = published.filter((one) => one.missed !== undefined)
+  const met = `${published.length - missed.length} of ${plural(published.length, 'published result')} met`
+  return [
+    `${name}: ${title}`,
+    `  ${source ?? 'not published'}; takes ${about(seconds)}`,
+    ...(published.length > 0 ? [`  ${met}`] : []),
+    ...missed.map(({ metric, expected, missed: why }) => `  NOT MET: ${metric} ${expected}. ${why}`)
+  ].join('\n')
+}
+
+function addCompare(lab: Command, terminal: Terminal): void {
+  const command = lab
+    .command('compare')
+    .description(
+      'Compare two folders of results: runs with the same seed, and which differences are more than chance.'
+    )
+    .argument('<before>', 'folder of results')
+    .argument('<after>', 'folder of results')
+    .action(async (before: string, after: string, { json }: JsonOption) => {
+      const lab = await import('@halley/lab')
+      const comparison = await lab.compareFolders(before, after)
+      terminal.out(json === true ? JSON.stringify(comparison) : showComparison(lab, comparison))
+    })
+  example(withJson(command), 'halley lab compare first second')
+}
+
+function addWhy(lab: Command, terminal: Terminal): void {
+  const command = lab
+    .command('why')
+    .description('Repeat a simulated lookup, and explain what it did and what it should have found.')
+    .argument('<folder>', 'folder of results')
+    .argument(
+      '[number]',
+      'the line of the lookup in lookups.jsonl (default: the first one that failed)',
+      (text) => integerArgument(text, 1, 1e12)
+    )
+    .action(async (folder: string, number: number | undefined, { json }: JsonOption) => {
+      const lab = await import('@halley/lab')
+      // Ctrl-C simply ends the process, since this command writes nothing.
+      const story = await lab
+        .traceOf(folder, number, (share) => terminal.status?.(bar(share)))
+        .finally(() => terminal.status?.(''))
+      if (story === undefined)
+        terminal.out(json === true ? 'null' : 'No lookup failed. Name one by its line in lookups.jsonl.')
+      else terminal.out(json === true ? JSON.stringify(story) : lab.explainLookup(story))
+    })
+  example(withJson(command), 'halley lab why results', 'halley lab why results 12')
+}
+
+async function runLab(
+  command: Command,
+  typed: string,
+  { on, out, replace = false, threads, json = false }: RunCommand,
+  terminal: Terminal
+): Promise<void> {
+  const lab = await import('@halley/lab')
+  const file = await findFile(command, lab, typed)
+  const text = await readText(file).catch((error: Error) => command.error(`error: ${error.message}`))
+  const experiment = parse(lab, text, file, on, terminal)
+  const folder =
+    out ??
+    `${file === '-' ? 'stdin' : basename(file, extname(file))}${on === 'local' ? '-local' : ''}-results`
+  const show = ({ share, finished, runs, secondsLeft }: Lab.Progress) => {
+    const left = secondsLeft === undefined ? '' : `, ${about(secondsLeft)} left`
+    terminal.status?.(`${bar(share)}  ${finished} of ${plural(runs, 'run')}${left}`)
+  }
+  const study = await interruptible((signal) =>
+    lab.runExperiment(experiment, { folder, on, replace, threads, text, signal, progress: show })
+  ).finally(() => terminal.status?.(''))
+  const verdicts = lab.verdictsOf(study)
+  terminal.out(json ? showJson(lab, study, folder, verdicts) : showStudy(lab, study, folder, verdicts))
+  // An undecided expectation fails the command only if its mean is out of bounds.
+  const misses = verdicts.filter(
+    ({ found, expectation: { low, high } }) => found === undefined || found.mean < low || found.mean > high
+  )
+  const undecided = misses.filter(({ outcome }) => outcome === 'undecided').length
+  const how = undecided === 0 ? 'missed' : `missed on average (${undecided} undecided)`
+  const missed = misses.length
+  const known = misses.every(({ expectation }) => expectation.missed !== undefined)
+    ? ', as the file says'
+    : ''
+  if (missed > 0)
+    throw new lab.LabError(
+      'EXPECTATION_MISSED',
+      `${missed} of ${plural(verdicts.length, 'expectation')} ${how}${known}; see ${join(folder, 'report.html')}`,
+      { missed, folder }
+    )
+}
+
+/** The path of a file, or else of the bundled experiment with this name. */
+async function findFile(command: Command, lab: typeof Lab, typed: string): Promise<string> {
+  if (
+    await stat(typed).then(
+      (found) => found.isFile(),
+      () => false
+    )
+  )
+    return typed
+  if (await isStream(typed)) return typed
+  const all = await lab.listExperiments()
+  const found = all.find(({ name }) => name === typed.toLowerCase())
+  if (found !== undefined) return found.file
+  return command.error(
+    `error: there is no file ${typed}, and no experiment of this name; there are ${all.map(({ name }) => name).join(', ')}`
+  )
+}
+
+/** An invalid file is a usage error. Each of its problems is printed on its own line. */
+function parse(
+  lab: typeof Lab,
+  text: string,
+  file: string,
+  on: RunCommand['on'],
+  terminal: Terminal
+): Lab.Experiment {
+  try {
+    return lab.readExperiment(text, file, lab.metricFault, on)
+  } catch (error) {
+    if (!(error instanceof lab.ExperimentError)) throw error
+    for (const line of error.message.split('\n')) terminal.err(printableLine(`halley: ${line}`))
+    throw new CommanderError(2, 'halley.experiment', error.message)
+  }
+}
+
+async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const stop = stopRequest()
+  const controller = new AbortController()
+  void stop.requested.then(() =>
+    controller.abort(
+      new CliError('INTERRUPTED', 'stopped; finished runs are kept, and the same command resumes from there')
+    )
+  )
+  try {
+    return await work(controller.signal)
+  } finally {
+    stop.dispose()
+  }
+}
+
+const BAR = 30
+
+function bar(share: number): string {
+  const full = Math.round(share * BAR)
+  return `${'█'.repeat(full)}${'░'.repeat(BAR - full)} ${Math.floor(share * 100)} %`
+}
+
+/** `about 40 s`, `about 12 min` */
+function about(seconds: number): string {
+  if (seconds < 90) return `about ${Math.max(1, Math.round(seconds))} s`
+  if (seconds < 5_400) return `about ${Math.round(seconds / 60)} min`
+  return `about ${(seconds / 3_600).toFixed(1)} h`
+}
+
+function showStudy(
+  lab: typeof Lab,
+  study: Lab.Study,
+  folder: string,
+  verdicts: readonly Lab.Verdict[]
+): string {
+  const { experiment, variants } = study
+  const metrics = lab.columnsOf(study)
+  const cell = (metric: string, found: Lab.Estimate | undefined) =>
+    found === undefined ? '–' : lab.shown(metric, found.mean, found.within)
+  // With many variants, each gets a row. With few, each gets a column.
+  const rows = metrics.map((metric) => [
+    metric,
+    ...variants.map((variant) => cell(metric, lab.estimateOf(variant, metric)))
+  ])
+  const names = variants.length === 1 ? [] : [['', ...variants.map(({ name }) => name)]]
+  const table = [...names, ...rows]
+  const expected = verdicts.map((verdict) => {
+    const { expectation, variant, found, outcome } = verdict
+    const { metric, text, isPublished } = expectation
+    const advice = lab.seedsAdvice(verdict)
+    return [
+      outcome === 'missed' ? 'MISSED' : outcome,
+      variants.length === 1 ? metric : `${metric} of ${variant}`,
+      cell(metric, found),
+      `${isPublished ? 'published' : 'expected'}: ${text}${advice && `; ${advice}`}`
+    ]
+  })
+  const known = verdicts.flatMap(({ expectation: { metric, missed }, outcome }) =>
+    missed === undefined
+      ? []
+      : `  ${outcome === 'met' ? 'Met, but marked as missed' : 'A known miss'}: ${metric}. ${missed}`
+  )
+  const warnings = lab.warningsOf(study).map(({ text }) => `  ${text}`)
+  return [
+    experiment.title,
+    columns(variants.length > MAX_COLUMNS ? transposed(table) : table),
+    ...(expected.length > 0 ? ['', 'Expectations', columns(expected), ...new Set(known)] : []),
+    ...(warnings.length > 0 ? ['', 'Warnings', ...warnings] : []),
+    '',
+    `Open ${join(folder, 'report.html')}`
+  ].join('\n')
+}
+
+const MAX_COLUMNS = 4
+
+function transposed(rows: readonly (readonly string[])[]): string[][] {
+  return (rows[0] ?? []).map((_, column) => rows.map((row) => row[column] ?? ''))
+}
+
+function showJson(
+  lab: typeof Lab,
+  study: Lab.Study,
+  folder: string,
+  verdicts: readonly Lab.Verdict[]
+): string {
+  return JSON.stringify({
+    folder,
+    on: study.on,
+    warnings: lab.warningsOf(study),
+    variants: study.variants.map(({ name, settings, results }) => ({
+      name,
+      settings,
+      runs: results.map(({ seed, metrics }) => ({ seed, metrics }))
+    })),
+    expectations: verdicts.map(
+      ({
+        expectation: { metric, text, isPublished, missed },
+        variant,
+        found,
+        outcome,
+        isMet,
+        seedsNeeded
+      }) => ({
+        metric,
+        variant,
+        expected: text,
+        found,
+        interval: found?.within === undefined ? undefined : lab.intervalOf(metric, found),
+        outcome,
+        isMet,
+        seedsNeeded,
+        isPublished,
+        missed
+      })
+    )
+  })
+}
+
+function showComparison(lab: typeof Lab, comparison: Lab.Comparison): string {
+  const { variants, unpaired } = comparison
+  if (comparison.isSame) return 'All results are the same, to the last byte.'
+  const tables = variants.map(({ name, seeds, metrics, changed }) => {
+    const rows = metrics.map(({ metric, before, after, difference, isBeyondChance }) => {
+      const isSame = difference.mean === 0 && (difference.within ?? 0) === 0
+      const verdict = isSame ? 'the same' : isBeyondChance ? 'more than chance' : ''
+      return [
+        metric,
+        lab.shown(metric, before.mean),
+        lab.shown(metric, after.mean),
+        lab.shownDifference(metric, difference),
+        verdict
+      ]
+    })
+    const title = `${name}, ${plural(seeds, 'seed')} in both`
+    const settings = changed.map(({ setting, before = '–', after = '–' }) =>
+      printableLine(`  ${setting}: ${before} → ${after}`)
+    )
+    return [
+      title,
+      columns([['', 'before', 'after', 'difference', ''], ...rows]),
+      ...(settings.length > 0
+        ? ['Settings that differ (times in milliseconds, shares from 0 to 1)', ...settings]
+        : [])
+    ].join('\n')
+  })
+  const isAlone = variants.some(({ seeds }) => seeds < 2)
+  return [
+    ...tables,
+    isAlone
+      ? 'One seed does not say whether a difference is chance: run both with several seeds.'
+      : 'Differences are of runs with the same seed, with 95 % confidence intervals. "More than chance": at 5 % for all of them together.',
+    ...(unpaired.length > 0 ? [`Only in one of the folders: ${unpaired.join(', ')}.`] : [])
+  ].join('\n\n')
+}

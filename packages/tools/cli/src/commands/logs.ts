@@ -1,0 +1,225 @@
+// halley logs CLASS: prints what the instances of a class logged at all nodes. halley logs KEY: the same for an object, at the given nodes.
+// With --follow, both continue with what is logged from then on.
+import { setTimeout } from 'node:timers/promises'
+import {
+  type ApiRequest,
+  ask,
+  CliError,
+  classPath,
+  example,
+  explain,
+  failoverOf,
+  keyArgument,
+  nodesOf,
+  objectPath,
+  outputDrained,
+  printableLine,
+  showLogged,
+  type Target,
+  type Terminal,
+  withNodes,
+  withOrdered
+} from '@halley/cli-kit'
+import { isClassName } from '@halley/model'
+import type { Command } from 'commander'
+import type { ClassLogs, LogLine } from 'halley'
+
+interface LogsCommand {
+  readonly node: readonly string[]
+  readonly token?: string
+  readonly ordered?: boolean
+  readonly follow?: boolean
+  readonly json?: boolean
+}
+
+/** How often --follow asks the nodes for new lines, in milliseconds. */
+const POLL_MS = 500
+/** How long one of several nodes may hold up the lines of the others. */
+const SILENCE_MS = 5_000
+
+export function addLogs(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('logs')
+    .description(
+      'Show what the instances of a class logged at all nodes, and why they failed. For a single object, each node has only the lines of the handlers that it ran.'
+    )
+    .argument('<key>', 'name of a class, CLASS/ID for one instance, or the name of an object', keyArgument)
+    .option('--follow', 'keep printing new lines until interrupted')
+    .action((key: string, options: LogsCommand) => showLogs(key, options, terminal))
+  withNodes(withOrdered(command))
+  example(
+    command,
+    'halley logs seats --follow',
+    'halley logs seats/concert-7',
+    'halley logs greeting --node http://127.0.0.1:7070 --node http://127.0.0.1:7071'
+  )
+}
+
+async function showLogs(key: string, options: LogsCommand, terminal: Terminal): Promise<void> {
+  const { node, ordered, follow = false, json = false, ...token } = options
+  const targets = nodesOf(node).map((url) => ({ node: url, ...token }))
+  const warn = (warning: string) =>
+    terminal.err(json ? JSON.stringify({ warning }) : `halley: ${printableLine(warning)}`)
+  // This is how the log of an instance is read from nodes that are too old to tell each other.
+  const isAskedSingly = ordered && targets.length > 1
+  const anyNode = { ...(targets[0] as Target), failover: failoverOf(node) }
+  const ofClass = new ClassLog(isAskedSingly ? undefined : anyNode, key, warn)
+  const request = {
+    path: objectPath(key, '/logs', ordered),
+    ...(targets.length > 1 && { silenceMs: SILENCE_MS })
+  }
+  const ofObject = targets.map((target) => new NodeLog(target, request))
+  const print = (lines: readonly (readonly NodeLine[])[]): number => {
+    for (const line of inOrderOfTime(lines)) {
+      const source =
+        ofClass.isWhole && line.id !== undefined
+          ? printableLine(line.id)
+          : targets.length > 1
+            ? line.node.slice(-8)
+            : undefined
+      terminal.out(json ? JSON.stringify(line) : showLogged(line, source))
+    }
+    return lines.flat().length
+  }
+  const kept = await ofClass.read()
+  // An object may have the name of a class. An instance has its lines among those of its class.
+  const others = () => (ofClass.isFound && !ofClass.isWhole ? [] : ofObject)
+  const onFailure = (error: CliError) => terminal.err(explain(error, json))
+  const failures: CliError[] = []
+  const first = await Promise.all(others().map((log) => log.readIfUp((error) => failures.push(error))))
+  if (!ofClass.isFound && failures.length === targets.length) throw failures[0]
+  failures.forEach(onFailure)
+  if (print([kept, ...first]) === 0 && !json)
+    terminal.out(`nothing was logged for ${key}${ofClass.isFound ? '' : ' here'}${follow ? ' so far' : ''}`)
+  while (follow && (await outputDrained())) {
+    await setTimeout(POLL_MS)
+    const lines = await ofClass.read().catch((error: unknown) => {
+      // The log of the object reports a node that is down.
+      if (!(error instanceof CliError)) throw error
+      if (others().length === 0) ofClass.failed(error, onFailure)
+      return []
+    })
+    print([lines, ...(await Promise.all(others().map((log) => log.readIfUp(onFailure))))])
+  }
+}
+
+interface NodeLine extends LogLine {
+  readonly node: string
+  /** Of the instance. */
+  readonly id?: string
+}
+
+/** Answers that mean that the key names no class, as far as this node or this token can tell. */
+const NO_CLASS = new Set(['CLASS_UNKNOWN', 'CLASSES_ABSENT', 'RIGHT_MISSING', 'KEY_INVALID'])
+
+/** Pages of one read. A class may log faster than its lines are read. */
+const PAGES = 100
+
+/** The log of a class or an instance at all nodes, if the key names one. Each read returns the lines since the one before. */
+class ClassLog {
+  /** Whether the key names the class, and not one instance. */
+  readonly isWhole: boolean
+  isFound = false
+  readonly #target: Target | undefined
+  readonly #name: string
+  readonly #query = new URLSearchParams()
+  readonly #warn: (text: string) => void
+  /** What was said last about missing lines. */
+  #said = ''
+
+  constructor(target: Target | undefined, key: string, warn: (text: string) => void) {
+    const [name = '', ...id] = key.split('/')
+    this.isWhole = id.length === 0
+    this.#target = target
+    this.#name = name
+    this.#warn = warn
+    if (!this.isWhole) this.#query.set('id', id.join('/'))
+  }
+
+  /** @throws CliError if no node answers */
+  async read(): Promise<NodeLine[]> {
+    const lines: NodeLine[] = []
+    if (!isClassName(this.#name) || this.#target === undefined) return lines
+    const before = this.#query.get('next')
+    try {
+      for (let page = 0; page < PAGES; page++) {
+        // Any node can continue for another.
+        const path = `${classPath(this.#name, 'logs')}?${this.#query}`
+        const { body } = await ask(this.#target, { method: 'GET', path, isOneOfMany: true })
+        const { lines: more, next, hasMore, lost, silent } = body as unknown as ClassLogs
+        this.isFound = true
+        this.#query.set('next', next)
+        lines.push(...more)
+        if (lost && before !== null) this.#warn('some lines were dropped here, because they came too fast')
+        const missing = silent.map((node) => node.slice(-8)).join(', ')
+        this.#say(
+          missing &&
+            `the lines of these nodes are missing, because they are down, too old, or refuse without --allow-export: ${missing}`
+        )
+        if (!hasMore) break
+      }
+    } catch (error) {
+      if (!(error instanceof CliError) || !(NO_CLASS.has(error.code) || lines.length > 0)) throw error
+      if (error.code === 'RIGHT_MISSING' && this.isWhole)
+        this.#say(`if ${this.#name} is a class, its logs need the right operate`)
+    }
+    return lines
+  }
+
+  /** Reports a failure once. */
+  failed(error: CliError, report: (error: CliError) => void): void {
+    if (this.#said !== error.code) report(error)
+    this.#said = error.code
+  }
+
+  #say(text: string): void {
+    if (text !== '' && text !== this.#said) this.#warn(text)
+    this.#said = text
+  }
+}
+
+/** The log of an object at one node. Each read returns the lines since the one before. */
+class NodeLog {
+  readonly #target: Target
+  readonly #request: Omit<ApiRequest, 'method'>
+  #after = 0
+  #isDown = false
+
+  constructor(target: Target, request: Omit<ApiRequest, 'method'>) {
+    this.#target = target
+    this.#request = request
+  }
+
+  /** @throws CliError */
+  async #read(): Promise<NodeLine[]> {
+    const { body } = await ask(this.#target, {
+      ...this.#request,
+      method: 'GET',
+      path: `${this.#request.path}?after=${this.#after}`
+    })
+    const lines = (body.lines as LogLine[]).map((line) => ({ ...line, node: String(body.node) }))
+    this.#after = lines.at(-1)?.seq ?? this.#after
+    return lines
+  }
+
+  /**
+   * Returns no lines if the node does not answer, since it may be back later. `onFailure` is called once for each such
+   * failure.
+   */
+  async readIfUp(onFailure: (error: CliError) => void): Promise<NodeLine[]> {
+    try {
+      const lines = await this.#read()
+      this.#isDown = false
+      return lines
+    } catch (error) {
+      if (!(error instanceof CliError)) throw error
+      if (!this.#isDown) onFailure(error)
+      this.#isDown = true
+      return []
+    }
+  }
+}
+
+function inOrderOfTime(lines: readonly (readonly NodeLine[])[]): NodeLine[] {
+  return lines.flat().sort((a, b) => a.at - b.at || a.seq - b.seq)
+}

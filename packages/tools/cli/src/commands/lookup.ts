@@ -1,0 +1,34 @@
+// halley lookup KEY: lists the nodes that are responsible for a key, whether or not there is an object.
+
+import type { Terminal } from '@halley/cli-kit'
+import {
+  ask,
+  columns,
+  example,
+  keyArgument,
+  type ObjectOptions,
+  withNode,
+  withOrdered
+} from '@halley/cli-kit'
+import type { Command } from 'commander'
+
+export function addLookup(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('lookup')
+    .description('List the nodes responsible for a key, nearest first.')
+    .argument('<key>', 'name of an object, which need not exist', keyArgument)
+    .action(async (key: string, { json, ordered, ...target }: ObjectOptions) => {
+      const { body } = await ask(target, {
+        method: 'GET',
+        path: `/v1/lookup/${encodeURIComponent(key)}${ordered ? '?ordered=true' : ''}`
+      })
+      const nodes = body.nodes as string[]
+      terminal.out(json ? JSON.stringify(body) : columns(nodes.map((id, at) => [String(at + 1), id])))
+    })
+  example(
+    withNode(
+      withOrdered(command, 'list the members of the key’s group of ordered objects, its leader first')
+    ),
+    'halley lookup greeting'
+  )
+}

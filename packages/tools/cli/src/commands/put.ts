@@ -1,0 +1,168 @@
+// halley put KEY: stores a value, the code of an object, or both. A put supersedes only the versions that its context names; `halley set`
+// needs no context.
+
+import type { Terminal } from '@halley/cli-kit'
+import {
+  aligned,
+  askObject,
+  checkContext,
+  conditionQuery,
+  durationArgument,
+  example,
+  jsonArgument,
+  keyArgument,
+  type ObjectOptions,
+  type OptionValue,
+  pinArgument,
+  printableLine,
+  type QuorumArguments,
+  quoted,
+  type Reply,
+  readCode,
+  readText,
+  refuseFileAsKey,
+  showUsage,
+  tokenArgument,
+  versionRow,
+  withNode,
+  withOrdered,
+  withQuorum,
+  withSignIn
+} from '@halley/cli-kit'
+import { parseJson, toJson, trimPasted, type Usage } from '@halley/model'
+import type { Command } from 'commander'
+import { Option } from 'commander'
+
+interface PutCommand extends ObjectOptions, QuorumArguments {
+  readonly code?: string
+  readonly value?: OptionValue
+  readonly valueFile?: string
+  readonly context?: string
+  readonly ttl?: string
+  readonly pin?: string
+  readonly update?: boolean
+  readonly ifAbsent?: boolean
+  readonly ifMatch?: string
+  readonly signature?: string
+}
+
+export function addPut(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('put')
+    .description('Store a value, or an object with code, whose handlers run at the nodes that store it.')
+    .argument('<key>', 'name of the object', keyArgument)
+    .option('--code <file>', 'JavaScript or TypeScript module whose default export is the object')
+    .addOption(
+      new Option('--value <json>', 'the value; with --code, properties of the object’s state').argParser(
+        jsonArgument
+      )
+    )
+    .addOption(new Option('--value-file <file>', 'the same, from a JSON file').conflicts('value'))
+    .option(
+      '--context <token>',
+      'context of an earlier get or put: this put supersedes the versions in it',
+      tokenArgument
+    )
+    .option('--ttl <duration>', 'lifetime, such as 90s, 15m, 8h, 30d', durationArgument)
+    .option('--pin <hash>', 'put only over an object with this code hash, as inspect shows it', pinArgument)
+    .option('--update', 'put only over an existing object')
+    .option(
+      '--if-absent',
+      'put only if there is no object; without --ordered, two such puts can both succeed while nodes fail'
+    )
+    .addOption(
+      new Option('--if-match <token>', 'put only if the object is unchanged since this context')
+        .argParser(tokenArgument)
+        .conflicts('ifAbsent')
+    )
+    .option('--signature <text>', 'signature of the code by an operator, as sign prints it', trimPasted)
+    .action(async (key: string, options: PutCommand) => {
+      if (options.code === undefined && options.value === undefined && options.valueFile === undefined) {
+        command.error('error: nothing to put: give --code FILE, --value JSON or --value-file FILE')
+      }
+      const { context, pin, update, ifMatch } = options
+      for (const file of [options.code, options.valueFile]) refuseFileAsKey(command, key, file)
+      checkContext(command, key, context)
+      checkContext(command, key, ifMatch, '--if-match')
+      const [condition] = conditionQuery(options)
+      const body = await bodyOf(options)
+      const reply = await askObject(options, key, {
+        method: 'PUT',
+        path: condition === undefined ? '' : `?${condition}`,
+        body,
+        ...(context === undefined ? {} : { context }),
+        ...(pin === undefined ? {} : { pin }),
+        ...(update === undefined ? {} : { update })
+      })
+      terminal.out(
+        options.json
+          ? JSON.stringify({ ...reply.body, context: reply.context })
+          : showWritten(key, reply, { file: options.code })
+      )
+    })
+  withNode(withSignIn(withOrdered(withQuorum(command))))
+  example(
+    command,
+    'halley put greeting --code examples/greeting/greeting.aso.js',
+    `halley put config --value '{"colour": "blue"}' --ttl 8h`,
+    `halley put cart --value '{"add": "tea"}' --update`,
+    `halley put lock --value '"mine"' --if-absent --ttl 60s --ordered`,
+    `halley put note --value '"a string needs both kinds of quotes"'`
+  )
+}
+
+async function bodyOf({ code, signature, value, valueFile, n, r, w, ttl }: PutCommand): Promise<object> {
+  const given = valueFile === undefined ? value?.value : parseJson(await readText(valueFile), valueFile)
+  return {
+    ...(code === undefined ? {} : { code: await readCode(code) }),
+    ...(given === undefined ? {} : { value: toJson(given) }),
+    signature,
+    n,
+    r,
+    w,
+    ttl
+  }
+}
+
+/** @param file the code that was sent */
+export function showWritten(
+  key: string,
+  { body, context }: Reply,
+  { title, file }: { readonly title?: string | undefined; readonly file?: string | undefined } = {}
+): string {
+  const versions = body.versions as string[]
+  const usual = versions.length === 0 ? `${key} is unchanged, because its onUpdate kept it` : `stored ${key}`
+  return [
+    title ?? usual,
+    aligned([
+      ['answer', 'value' in body ? printableLine(JSON.stringify(body.value)) : undefined],
+      versionRow(body.revision, versions),
+      ['code', typeof body.code === 'string' ? `sha256 ${body.code}` : undefined],
+      ['context', context],
+      ['signature', typeof body.signed === 'boolean' ? (body.signed ? SIGNED : UNSIGNED) : undefined],
+      ['used', showUsage(body.usage as Usage)],
+      ['coordinated by', String(body.coordinator)]
+    ]),
+    ...noticesOf(key, body, file)
+  ].join('\n')
+}
+
+/** Notices about results that the user may not expect, each with a safe command to run next. */
+function noticesOf(
+  key: string,
+  { codeKept, concurrent, revision }: Reply['body'],
+  file: string | undefined
+): string[] {
+  const deploy = `  halley deploy ${quoted(key)} ${quoted(file ?? 'FILE')}${revision === undefined ? '' : ' --ordered'}`
+  if (codeKept)
+    return ['The object has kept its former code. This replaces the code, and keeps the state:', deploy]
+  if (!Array.isArray(concurrent)) return []
+  const there = `There are ${concurrent.length} concurrent versions, each put without knowledge of the others.`
+  return file === undefined
+    ? [`${there} This replaces them by one value:`, `  halley set ${quoted(key)} VALUE`]
+    : [`${there} This shows them, and how to make one of them:`, `  halley get ${quoted(key)}`]
+}
+
+const SIGNED = 'valid: the object may address other keys'
+const UNSIGNED =
+  'not accepted: the node does not know the operator, or the key is revoked, so the object may not address other keys'

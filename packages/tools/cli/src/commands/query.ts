@@ -1,0 +1,215 @@
+// halley query CLASS FUNCTION [ARGUMENT…]: calls or watches a query function of a class, as its pages do.
+//
+// halley index CLASS [INDEX [VALUE…]]: for operators. It lists the indexes of a class, or reads one without running any code.
+
+import {
+  classArgument,
+  columns,
+  example,
+  integerOption,
+  methodArguments,
+  type NodeOptions,
+  outputDrained,
+  plural,
+  printable,
+  printableLine,
+  Retries,
+  showIndexes,
+  type Terminal,
+  typedValue,
+  withNode,
+  withSignIn
+} from '@halley/cli-kit'
+import {
+  fromJson,
+  type IndexDefinition,
+  type IndexPage,
+  type IndexStatus,
+  ModelError,
+  toJson,
+  type Value
+} from '@halley/model'
+import type { Command } from 'commander'
+import type { ClassView } from 'halley'
+import { watch } from './watch.ts'
+
+export function addQuery(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('query')
+    .description(
+      'Call a query function of a class, and print its result. The exit code is 3 if the class refuses: the function throws, is unknown, or has other parameters.'
+    )
+    .argument('<class>', 'name of the class', classArgument)
+    .argument('<function>', 'name of a query function')
+    .argument('[arguments...]', `each JSON, or else text; '"12"' is the text 12`)
+    .option('--watch', 'print the result, and each later one, until interrupted')
+    .action(
+      async (name: string, called: string, typed: string[], options: NodeOptions & { watch?: boolean }) => {
+        if (called === '') command.error("error: argument 'function' is empty")
+        const path = `/v1/queries/${name}/${encodeURIComponent(called)}`
+        const args = toJson(methodArguments(command, typed))
+        if (options.watch) {
+          const query = new URLSearchParams({ args: JSON.stringify(args) })
+          return watch(`${path}?${query}`, options, terminal)
+        }
+        const { body } = await new Retries(options, terminal).ask({ method: 'POST', path, body: args })
+        terminal.out(options.json ? JSON.stringify(body) : printable(JSON.stringify(body.value, null, 2)))
+      }
+    )
+  example(
+    withNode(withSignIn(command)),
+    'halley query lot endingSoon --watch',
+    'halley query lot myBids --user ann'
+  )
+}
+
+const BOUNDS = {
+  gt: 'is greater than this',
+  gte: 'is at least this',
+  lt: 'is less than this',
+  lte: 'is at most this',
+  prefix: 'begins with this text'
+} as const
+
+interface IndexCommand extends NodeOptions, Partial<Record<keyof typeof BOUNDS, string>> {
+  readonly filter?: string
+  readonly reverse?: boolean
+  readonly limit?: number
+  readonly after?: string
+  readonly all?: boolean
+  readonly count?: boolean
+}
+
+export function addIndex(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('index')
+    .description(
+      'List the entries of an index, without running code of the class. With --json, each is a line of JSON. Without an index, show all indexes of the class and the progress of their builds.'
+    )
+    .argument('<class>', 'name of the class', classArgument)
+    .argument('[index]', 'name of the index')
+    .argument(
+      '[values...]',
+      `values of the first fields of its key, or lists such as '{"in":[1,2]}'; a date is ISO text`
+    )
+  for (const [name, does] of Object.entries(BOUNDS))
+    command.option(`--${name} <value>`, `only entries whose next field ${does}`)
+  command
+    .option('--filter <json>', `only entries that meet these conditions, such as '{"price":{"lt":20}}'`)
+    .option('--reverse', 'from the highest key to the lowest')
+    .addOption(integerOption('--limit <entries>', 'entries of a page', [1, 1_000], '100'))
+    .option('--after <cursor>', 'continue after the page that printed this cursor')
+    .option('--all', 'all entries, not only the first page')
+    .option('--count', 'only count the entries')
+    .action(async (name: string, index: string | undefined, values: string[], options: IndexCommand) => {
+      const retries = new Retries(options, terminal)
+      const get = async (path: string) => (await retries.ask({ method: 'GET', path })).body
+      if (!index) {
+        const body = await get(`/v1/indexes/${name}`)
+        const lines = showIndexes(body.indexes as IndexStatus[])
+        return terminal.out(
+          options.json ? JSON.stringify(body) : lines.join('\n') || `${name} has no indexes`
+        )
+      }
+      const view = ((await get('/v1/classes')).classes as ClassView[]).find((one) => one.name === name)
+      const definition = view?.versions.findLast(({ indexes = {} }) => Object.hasOwn(indexes, index))
+        ?.indexes?.[index]
+      // The node explains an unknown class or index.
+      const where = definition === undefined ? {} : whereOf(command, definition, values, options)
+      const query = new URLSearchParams({ where: JSON.stringify(toJson(where)) })
+      if (options.filter !== undefined)
+        query.set('filter', JSON.stringify(toJson(parsedValue(command, '--filter', options.filter))))
+      const path = `/v1/indexes/${name}/${encodeURIComponent(index)}`
+      const note = ({ unindexed }: Pick<IndexPage, 'unindexed'>): void => {
+        if (unindexed)
+          terminal.err(
+            `note: the index cannot hold ${plural(unindexed, 'instance')}; "halley index ${name}" says why`
+          )
+      }
+      if (options.count) {
+        const body = await get(`${path}/count?${query}`)
+        terminal.out(options.json ? JSON.stringify(body) : String(body.count))
+        return note(body)
+      }
+      query.set('limit', String(options.limit ?? (options.all ? 1_000 : 100)))
+      query.set('reverse', String(options.reverse === true))
+      let { after } = options
+      do {
+        if (after !== undefined) query.set('after', after)
+        const page = (await get(`${path}?${query}`)) as unknown as IndexPage
+        if (page.items.length > 0 || !page.isPartial) printPage(terminal, page, options.json === true)
+        after = page.next
+        if (after !== undefined && options.all) continue
+        const why = page.isPartial
+          ? 'the filter has scanned as many entries as one page may'
+          : 'there are more'
+        if (after !== undefined) terminal.err(`${why}; add --all, or --after ${after}`)
+        note(page)
+      } while (after !== undefined && options.all && (await outputDrained()))
+    })
+  example(
+    withNode(command),
+    'halley index lot',
+    'halley index lot ending --lt 2026-02-01 --limit 20',
+    'halley index lot bids ann --count',
+    `halley index lot ending --filter '{"price":{"lt":20}}'`
+  )
+}
+
+function whereOf(
+  command: Command,
+  { key, types = {} }: IndexDefinition,
+  values: readonly string[],
+  options: IndexCommand
+): Value {
+  const bounds = Object.keys(BOUNDS).flatMap((name) => {
+    const text = options[name as keyof typeof BOUNDS]
+    return text === undefined ? [] : [[name, text] as const]
+  })
+  if (values.length + Math.sign(bounds.length) > key.length)
+    command.error(printableLine(`error: the key has only ${plural(key.length, 'field')}: ${key.join(', ')}`))
+  const read = (field: string, text: string): Value => {
+    // A field that is declared as text takes 12 as text.
+    if (text === '' || (types[field] === 'string' && !/^(?:"|null$|\{\s*"in"\s*:)/.test(text))) return text
+    if (types[field] === 'bigint' && /^-?\d+$/.test(text)) return BigInt(text)
+    return parsedValue(command, field, text)
+  }
+  const where = Object.fromEntries(
+    key.slice(0, values.length).map((field, at) => [field, read(field, values[at] as string)])
+  )
+  const next = key[values.length] as string
+  if (bounds.length > 0)
+    where[next] = Object.fromEntries(
+      bounds.map(([name, text]) => [name, name === 'prefix' ? text : read(next, text)])
+    )
+  return where
+}
+
+function parsedValue(command: Command, name: string, text: string): Value {
+  try {
+    return typedValue(text) ?? null
+  } catch (error) {
+    if (!(error instanceof ModelError)) throw error
+    return command.error(printableLine(`error: the value of ${name}: ${error.message}`))
+  }
+}
+
+function printPage(terminal: Terminal, { items }: IndexPage, isJson: boolean): void {
+  if (isJson) {
+    for (const item of items) terminal.out(JSON.stringify(item))
+    return
+  }
+  const names = [...new Set(items.flatMap(({ fields }) => Object.keys(fields)))]
+  const rows = items.map(({ id, fields }) => [id, ...names.map((name) => cellOf(fields[name]))])
+  terminal.out(
+    items.length === 0
+      ? 'no entries'
+      : columns([['id', ...names], ...rows].map((row) => row.map(printableLine)))
+  )
+}
+
+/** A date is shown as the command takes it. */
+function cellOf(json: Value | undefined): string {
+  const value = json === undefined ? undefined : fromJson(json)
+  return value instanceof Date ? value.toISOString() : (JSON.stringify(json) ?? '')
+}

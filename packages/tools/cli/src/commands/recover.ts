@@ -1,0 +1,102 @@
+// halley recover: disaster recovery for ordered objects. It revives their Raft groups after a majority of the members is permanently lost,
+// or creates the groups if no node may do so automatically. It can lose acknowledged writes, so it first prints what it would do.
+
+import type { Terminal } from '@halley/cli-kit'
+import {
+  ask,
+  CliError,
+  columns,
+  example,
+  grouped,
+  type NodeOptions,
+  oneNode,
+  plural,
+  shortId,
+  type Target,
+  withNode
+} from '@halley/cli-kit'
+import type { Command } from 'commander'
+import type { Recovery } from 'halley'
+import { showMembers } from './groups.ts'
+
+interface RecoverCommand extends NodeOptions {
+  readonly dryRun?: boolean
+  readonly yes?: boolean
+}
+
+export function addRecover(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('recover')
+    .description(
+      'Make ordered objects available again after most members of a group are gone for good. This may lose writes.'
+    )
+    .option('--dry-run', 'change nothing, and show what would be done')
+    .option('--yes', 'do not ask for confirmation')
+    .action(async (options: RecoverCommand) => {
+      // The node that has shown the plan has to carry it out.
+      const { json, dryRun, yes, ...target } = await oneNode(options, terminal)
+      const plan = await recover(target, true)
+      const isNeeded = plan.founded || plan.groups.length > 0
+      if (!json) terminal.out(isNeeded ? showPlan(plan) : NOT_NEEDED)
+      if (dryRun || !isNeeded)
+        return json ? terminal.out(JSON.stringify({ ...plan, changed: false })) : undefined
+      if (!yes) {
+        if (terminal.confirm === undefined || json)
+          command.error('error: nothing was changed; add --yes to proceed')
+        if (!(await terminal.confirm?.('Continue?'))) throw new CliError('INTERRUPTED', 'nothing was changed')
+        // The user may have taken a while, and has agreed only to the losses that were shown.
+        if (lossesOf(await recover(target, true)) !== lossesOf(plan))
+          throw new CliError(
+            'INTERRUPTED',
+            'the groups have changed meanwhile, so nothing was done; run the command again'
+          )
+      }
+      const done = await recover(target, false)
+      const changed = done.founded || done.groups.length > 0
+      terminal.out(json ? JSON.stringify({ ...done, changed }) : showDone(done))
+    })
+  example(withNode(command), 'halley recover --dry-run', 'halley recover')
+}
+
+const NOT_NEEDED = 'all groups have a majority; there is nothing to recover'
+
+async function recover(target: Target, dryRun: boolean): Promise<Recovery> {
+  return (await ask(target, { method: 'POST', path: '/v1/recover', body: { dryRun } }))
+    .body as unknown as Recovery
+}
+
+function lossesOf({ founded, groups }: Recovery): string {
+  return JSON.stringify([founded, groups.map(({ group, revision }) => [group, revision])])
+}
+
+function showPlan({ founded, groups }: Recovery): string {
+  if (founded)
+    return [
+      'No node that answers knows of any groups for ordered objects, so this node would create them, empty.',
+      'If nodes that are down or cut off have ordered objects, bring those nodes back instead: two sets of groups are never merged.'
+    ].join('\n')
+  const empty = groups.filter(({ survivor }) => survivor === undefined).length
+  return [
+    `${plural(groups.length, 'group has', 'groups have')} no majority:`,
+    columns([
+      ['group', 'would continue', 'members'],
+      ...groups.map(({ group, survivor, revision, members }) => [
+        String(group),
+        survivor === undefined ? 'empty' : `from revision ${grouped(revision)} at ${shortId(survivor)}`,
+        showMembers(members)
+      ])
+    ]),
+    'Acknowledged writes that only the missing members had would be lost.',
+    ...(empty === 0
+      ? []
+      : [`${plural(empty, 'group has', 'groups have')} no survivor, and would lose all objects.`]),
+    'If the missing nodes are only down or cut off, bring them back instead. After a recovery they must stay off: together they could serve the old state.'
+  ].join('\n')
+}
+
+function showDone({ founded, groups }: Recovery): string {
+  if (founded) return 'created the groups; ordered objects are available'
+  return groups.length === 0
+    ? NOT_NEEDED
+    : `recovered ${plural(groups.length, 'group')}; all groups have a leader`
+}

@@ -1,0 +1,66 @@
+// halley repair KEY: reads all replicas of the key (its homes), and sends each the versions that it lacks.
+// halley repair --all: makes a node run anti-entropy now, comparing all its copies with those of the other replicas.
+import { setTimeout } from 'node:timers/promises'
+import type { Terminal } from '@halley/cli-kit'
+import {
+  ask,
+  example,
+  keyArgument,
+  type NodeOptions,
+  oneNode,
+  plural,
+  type Target,
+  withNode
+} from '@halley/cli-kit'
+import type { Command } from 'commander'
+import type { HealthView } from 'halley'
+
+interface RepairCommand extends NodeOptions {
+  readonly all?: boolean
+  readonly wait?: boolean
+}
+
+/** The interval at which progress is polled. */
+const POLL_MS = 2_000
+
+export function addRepair(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('repair')
+    .description('Repair the copies of an object now, or of all objects that a node holds.')
+    .argument('[key]', 'name of the object', keyArgument)
+    .option('--all', 'compare all copies at the node with those of the other homes')
+    .option('--wait', 'with --all: show the progress, and end when no object in the network lacks a copy')
+    .action(async (key: string | undefined, options: RepairCommand) => {
+      const { json, all, wait } = options
+      if ((key === undefined) === (all !== true)) command.error('error: give either a key or --all')
+      if (wait && !all) command.error('error: --wait is for --all')
+      const body = key === undefined ? { all: true } : { key }
+      const target = all ? await oneNode(options, terminal) : options
+      const reply = await ask(target, { method: 'POST', path: '/v1/repair', body })
+      if (json) terminal.out(JSON.stringify(reply.body))
+      else terminal.out(key === undefined ? describeAll(reply.body) : describeKey(key, reply.body))
+      if (wait) await untilRepaired(options, json === true, terminal)
+    })
+  example(withNode(command), 'halley repair greeting', 'halley repair --all --wait')
+}
+
+async function untilRepaired(target: Target, json: boolean, terminal: Terminal): Promise<void> {
+  for (let lastLine = ''; ; await setTimeout(POLL_MS)) {
+    const { body } = await ask(target, { method: 'GET', path: '/v1/health' })
+    const { copies, summary } = body as unknown as HealthView
+    const line = json ? JSON.stringify(copies) : summary
+    if (line !== lastLine) terminal.out(line)
+    lastLine = line
+    if (copies.unknown === 0 && copies.short.length === 0) return
+  }
+}
+
+function describeAll({ exchanges }: Readonly<Record<string, unknown>>): string {
+  return `${plural(Number(exchanges), 'exchange is', 'exchanges are')} due now; halley status shows the progress`
+}
+
+function describeKey(key: string, { homes, repaired, failed }: Readonly<Record<string, unknown>>): string {
+  const failures = Number(failed) > 0 ? `; ${String(failed)} did not answer, or did not store the copy` : ''
+  const lacked = Number(repaired) === 0 ? 'none lacked anything' : `${String(repaired)} lacked something`
+  return `${key}: of ${String(homes)} homes ${lacked}${failures}`
+}

@@ -1,0 +1,194 @@
+// halley restore FOLDER [KEYS]: restores the objects of a backup, or those with the given keys, to a running network. To restore a whole
+// node, start it on its copy instead.
+import { statSync } from 'node:fs'
+import { readdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Terminal } from '@halley/cli-kit'
+import {
+  CliError,
+  classArgument,
+  collectValues,
+  example,
+  keysArgument,
+  Retries,
+  refuseFlags
+} from '@halley/cli-kit'
+import {
+  type BringBackOptions,
+  bringBack,
+  bringBackCode,
+  Contents,
+  checkImport,
+  deployedClasses,
+  type Line,
+  prepareInstances,
+  readExport,
+  renumbered,
+  type Selection,
+  type StoreOptions,
+  saveFirst,
+  showCode,
+  storeObjects,
+  targetsOf,
+  upgradingAgain,
+  withQuestion,
+  withSaveOptions,
+  withStoreOptions
+} from '@halley/exports'
+import type { Command } from 'commander'
+import { hasDatabase, isUnfinished, markerOf, readCut, readNeeded, TOO_FEW } from './backup.ts'
+
+interface RestoreCommand extends StoreOptions, BringBackOptions {
+  readonly class?: readonly string[]
+  readonly keepCode?: boolean
+}
+
+export function addRestore(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('restore')
+    .description(
+      'Restore all or some objects of a backup, replacing existing ones. A class that has got an onUpgrade since gets its earlier code back.'
+    )
+    .argument(
+      '<folder>',
+      'folder that halley backup has written, a data folder that no node uses, or the file of a scheduled backup or an export'
+    )
+    .argument('[keys...]', 'only these objects', keysArgument)
+    .option(
+      '--class <name>',
+      'only this class, with its code, and delete its newer instances; repeatable',
+      (text, before?: string[]) => [...(before ?? []), ...collectValues(text, undefined).map(classArgument)]
+    )
+    .option(
+      '--keep-code',
+      'keep the present code of classes, whose onUpgrade then runs on the restored instances'
+    )
+    .action(async (backup: string, keys: readonly string[] = [], options: RestoreCommand) => {
+      const lines = await readerOf(backup, { keys, ordered: options.ordered })
+      if (options.class === undefined) {
+        refuseFlags(command, ['dryRun', 'all', 'force'], 'needs --class')
+        const readAll = keys.length > 0 ? await readerOf(backup, { keys: [] }) : undefined
+        return restore(command, lines, readAll, { ...options, keys }, terminal)
+      }
+      if (keys.length > 0) command.error('error: name either keys or --class')
+      refuseFlags(command, ['keepCode', 'ifAbsent', 'after', 'ordered'], 'cannot be used with --class')
+      const wanted = {
+        action: 'restore',
+        title: `This restores from ${backup}`,
+        lines,
+        classes: options.class
+      } as const
+      await bringBack(command, wanted, options, terminal)
+    })
+  withSaveOptions(withQuestion(withStoreOptions(command), 'with --class: '))
+  example(
+    command,
+    'halley restore monday',
+    'halley restore monday --class wallet',
+    'halley restore monday greeting colour'
+  )
+}
+
+async function restore(
+  command: Command,
+  lines: () => AsyncIterable<Line>,
+  readAll: (() => AsyncIterable<Line>) | undefined,
+  options: RestoreCommand & Selection,
+  terminal: Terminal
+): Promise<void> {
+  const retries = new Retries(options, terminal)
+  const contents = await Contents.of(untilDamage(lines()))
+  const classes = async () => (contents.hashes.size === 0 ? [] : deployedClasses(retries))
+  const changed = options.keepCode ? [] : await upgradingAgain(contents, await classes(), retries)
+  const earlier = changed.flatMap(({ name }) => contents.classNamed(name) ?? [])
+  if (earlier.length < changed.length || (changed.length > 0 && options.ifAbsent)) {
+    const names = changed.map(({ name }) => name).join()
+    command.error(
+      `error: nothing was changed, because the present onUpgrade of ${names} would run on the restored instances. Restore the whole class with --class ${names}, or roll it back first, or accept that with --keep-code`
+    )
+  }
+  for (const { hash } of earlier.flatMap(targetsOf)) await contents.source(hash)
+  await checkImport(untilDamage(lines()), contents, retries, options)
+  const readIntact = readAll && (() => untilDamage(readAll()))
+  const addClasses = await prepareInstances(untilDamage(lines()), contents, readIntact, retries)
+  // A resumed restore has its save already, and --if-absent replaces nothing.
+  if (options.after === undefined && !options.ifAbsent)
+    await saveFirst('restore', { classes: [], code: changed, keys: contents.keys }, options, terminal)
+  await addClasses()
+  await bringBackCode(earlier, contents, options, retries)
+  for (const [at, view] of options.json ? [] : earlier.entries())
+    terminal.out(`${view.name} has got an onUpgrade since, so ${showCode(view, changed[at])}`)
+  await storeObjects(renumbered(lines(), await classes()), options, terminal)
+}
+
+/** Damaged objects are reported after all others. The pass that stores the objects does that. */
+async function* untilDamage(lines: AsyncIterable<Line>): AsyncGenerator<Line> {
+  try {
+    yield* lines
+  } catch (error) {
+    if ((error as CliError).code !== 'CORRUPT_VALUE') throw error
+  }
+}
+
+/** Returns a function that reads the backup from its start. */
+async function readerOf(backup: string, selection: Selection): Promise<() => AsyncIterable<Line>> {
+  if (statSync(backup, { throwIfNoEntry: false })?.isFile())
+    return () => readExport(backup, selection, () => {})
+  const [folders, cut, needed] = [await copiesIn(backup), await readCut(backup), await readNeeded(backup)]
+  return () => readObjects(folders, cut, needed, selection)
+}
+
+/** The data folders in a backup. */
+async function copiesIn(folder: string): Promise<readonly string[]> {
+  if (hasDatabase(folder)) return [folder]
+  const names = await readdir(folder).catch((error: Error) => {
+    throw new CliError('FILE_UNREADABLE', `cannot read ${folder}: ${error.message}`, { file: folder }, error)
+  })
+  const paths = names.map((name) => join(folder, name))
+  const broken = paths.find(isUnfinished)
+  if (broken !== undefined) {
+    const message = `the backup was interrupted in ${broken}; finish it with halley backup --resume, or remove that folder`
+    throw new CliError('FILE_INVALID', message, { file: broken })
+  }
+  const marker = markerOf(folder)
+  if (paths.includes(marker)) {
+    const message = `the backup lacks nodes, so it may lack objects; finish it with halley backup --resume, or remove ${marker} to restore what is there`
+    throw new CliError('FILE_INVALID', message, { file: marker })
+  }
+  const copies = paths.filter(hasDatabase)
+  if (copies.length > 0) return copies
+  const latest = paths
+    .filter((path) => path.endsWith('.jsonl'))
+    .sort()
+    .at(-1)
+  const advice = latest === undefined ? '' : `; name one of its files, such as ${latest}`
+  throw new CliError('FILE_UNREADABLE', `there is no backup in ${folder}${advice}`, { file: folder })
+}
+
+async function* readObjects(
+  folders: readonly string[],
+  cut: string | undefined,
+  needed: number,
+  { keys, ordered }: Selection
+): AsyncGenerator<Line> {
+  // Loaded only here, because other commands need no database.
+  const { exportLine, readCopies, readSends, surveyCopies } = await import('halley')
+  const missing = new Set(keys)
+  async function* selected() {
+    for await (const object of readCopies(folders, keys, cut)) if (!ordered || object.ordered) yield object
+  }
+  if (keys.length > 0) for await (const { key } of selected()) missing.delete(key)
+  const [absent] = missing
+  if (absent !== undefined)
+    throw new CliError('KEY_ABSENT', `the backup has no object ${absent}`, { key: absent })
+  if (folders.length < needed && keys.length === 0 && !ordered) yield { flaw: TOO_FEW }
+  for await (const { flaws, ...source } of surveyCopies(folders, cut)) {
+    yield { source }
+    if (keys.length === 0) yield* flaws.map((flaw) => ({ flaw }))
+  }
+  for await (const object of selected()) yield { key: object.key, object: exportLine(object) }
+  for await (const { sends = [], flaw } of readSends(folders, cut)) {
+    for (const send of sends) if (keys.length === 0 || keys.includes(send.from)) yield { send }
+    if (flaw !== undefined && keys.length === 0) yield { flaw }
+  }
+}

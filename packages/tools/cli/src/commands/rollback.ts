@@ -1,0 +1,68 @@
+// halley rollback: returns to the previous release of the application, with its classes, workflows and page (docs/build/pages.md).
+
+import type { Terminal } from '@halley/cli-kit'
+import {
+  ask,
+  CliError,
+  columns,
+  example,
+  latestVersion,
+  type NodeOptions,
+  showWarnings,
+  withNode,
+  withOwnerKey
+} from '@halley/cli-kit'
+import { currentOf, RELEASES_PATH, releasesAt, showPage } from '@halley/project'
+import type { Command } from 'commander'
+import type { ClassView, Release } from 'halley'
+
+export function addRollback(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('rollback')
+    .description(
+      'Take back the last deploy of the project: its classes and workflows get their earlier code, and the earlier page is served. The state stays as it is.'
+    )
+    .option('--list', 'show the last ten releases')
+    .action(async (options: NodeOptions & { readonly list?: boolean }) => {
+      const releases = await releasesAt(options)
+      if (releases === undefined)
+        throw new CliError(
+          'CLASSES_ABSENT',
+          'the node runs a version without releases; use "halley class rollback"'
+        )
+      if (options.list) return terminal.out(options.json ? JSON.stringify({ releases }) : show(releases))
+      const { body } = await ask(options, { method: 'POST', path: `${RELEASES_PATH}/rollback` })
+      if (options.json) return terminal.out(JSON.stringify(body))
+      const { release, classes } = body as { release: Release; classes: ClassView[] }
+      terminal.out(`release ${release.number} of ${new Date(release.at).toISOString()} is current again`)
+      for (const view of classes) {
+        terminal.out(`  ${view.name} has its earlier code, as version ${latestVersion(view)}`)
+        for (const line of showWarnings(view.warnings)) terminal.err(line)
+      }
+      if (release.page?.hash !== currentOf(releases)?.page?.hash)
+        terminal.out(
+          release.page ? `  the earlier page is served: ${showPage(release.page)}` : '  it has no page'
+        )
+    })
+  example(withNode(withOwnerKey(command)), 'halley rollback', 'halley rollback --list')
+}
+
+function show(releases: readonly Release[]): string {
+  if (releases.length === 0) return 'there are no releases; "halley deploy" in a project makes one'
+  const rows = releases.map((release, at) => {
+    const { number, classes, page, isRolledBack } = release
+    const before = currentOf(releases.slice(0, at))
+    const changed = classes.filter(
+      (one) => !before?.classes.some(({ name, hash }) => name === one.name && hash === one.hash)
+    )
+    return [
+      String(number),
+      new Date(release.at).toISOString(),
+      [...changed.map(({ name }) => name), ...(page?.hash === before?.page?.hash ? [] : ['the page'])].join(
+        ', '
+      ),
+      isRolledBack ? 'rolled back' : release === currentOf(releases) ? 'current' : ''
+    ]
+  })
+  return columns([['release', 'made', 'changed', ''], ...rows])
+}

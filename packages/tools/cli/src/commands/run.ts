@@ -1,0 +1,370 @@
+// halley run …: starts, follows, signals, cancels and resumes the runs of workflows, lists them, shows one as a timeline, and replays one on
+// this machine (docs/build/runs.md).
+import { endingError, RUN_STATES } from '@halley/aso/run'
+import {
+  ask,
+  askUntilAnswered,
+  CliError,
+  classArgument,
+  columns,
+  DEFAULT_NODE,
+  example,
+  failoverOf,
+  grouped,
+  integerOption,
+  keyArgument,
+  methodArguments,
+  type NodeOptions,
+  type Nodes,
+  nodesOf,
+  outputDrained,
+  printable,
+  printableLine,
+  quoted,
+  Retries,
+  type Terminal,
+  withNode,
+  withNodes,
+  withSignIn
+} from '@halley/cli-kit'
+import { wallMs } from '@halley/clock'
+import { toJson } from '@halley/model'
+import { type Command, Option } from 'commander'
+import type { ListedRun, RunState, RunStatus, RunsPage } from 'halley'
+import { countRuns, readJournal, runPath } from '../runs/requests.ts'
+import {
+  type ShownTimeline,
+  showCounts,
+  showError,
+  showRuns,
+  showStatus,
+  showTimeline
+} from '../runs/show.ts'
+import { changesAt } from './watch.ts'
+
+export function addRun(program: Command, terminal: Terminal): void {
+  const parent = program
+    .command('run')
+    .description('Start, follow and manage the runs of workflows. "halley deploy FILE" deploys a workflow.')
+  for (const add of [
+    addStart,
+    addFollow,
+    addSignal,
+    addCancel,
+    addResume,
+    addList,
+    addShow,
+    addJournal,
+    addReplay
+  ])
+    add(parent, terminal)
+  example(
+    parent,
+    'halley run start fulfil order-7 --follow',
+    'halley run list fulfil --state failed',
+    'halley run show fulfil order-7'
+  )
+}
+
+function runCommand(parent: Command, name: string, description: string): Command {
+  return parent
+    .command(name)
+    .description(description)
+    .argument('<workflow>', 'name of the workflow', classArgument)
+    .argument('<id>', 'name of the run', keyArgument)
+}
+
+const JSON_OR_TEXT = `JSON, or else text; '"12"' is the text 12`
+
+function addStart(parent: Command, terminal: Terminal): void {
+  const command = runCommand(parent, 'start', 'Start a run, unless this id has one already.')
+    .argument('[arguments...]', `each ${JSON_OR_TEXT}`)
+    .option('--follow', 'then follow the run, and print its result')
+    .action(
+      async (name: string, id: string, typed: string[], options: NodeOptions & { follow?: boolean }) => {
+        const args = toJson(methodArguments(command, typed))
+        const { body } = await askUntilAnswered(options, {
+          method: 'POST',
+          path: runPath(name, id),
+          body: args
+        })
+        const text = printableLine(
+          `${name}/${id} ${body.isNew ? 'has started' : 'had started before, and keeps its arguments'}`
+        )
+        if (!options.follow) return terminal.out(options.json ? JSON.stringify(body) : text)
+        if (!options.json) terminal.err(text)
+        await follow(name, id, options, terminal)
+      }
+    )
+  example(withNode(withSignIn(command)), `halley run start fulfil order-7 '{"tea": 2}' --follow`)
+}
+
+function addFollow(parent: Command, terminal: Terminal): void {
+  const command = runCommand(
+    parent,
+    'follow',
+    'Print the progress of a run until it ends, and then its result. Progress goes to standard error. The exit code is 3 if the run fails or is cancelled.'
+  ).action((name: string, id: string, options: FollowOptions) => follow(name, id, options, terminal))
+  example(withNodes(withSignIn(command), DEFAULT_NODE), 'halley run follow fulfil order-7')
+}
+
+type FollowOptions = Omit<NodeOptions, 'node'> & { readonly node: Nodes }
+
+async function follow(name: string, id: string, options: FollowOptions, terminal: Terminal): Promise<void> {
+  const node = nodesOf(options.node)
+  let shown: string | undefined
+  for await (const { value, error } of changesAt(
+    runPath(name, id, 'watch'),
+    { ...options, node },
+    terminal
+  )) {
+    // The nodes wait a moment for a run that a method is just starting.
+    if (error?.code === 'RUN_UNKNOWN')
+      await ask(
+        { failover: failoverOf(node), ...options, node: node[0] as string },
+        { method: 'GET', path: `${runPath(name, id)}?wait=1s` }
+      )
+    if (error !== undefined && 'method' in error && error.code !== 'RUN_UNKNOWN')
+      throw new CliError(error.code, error.message, { method: 'status' })
+    const status = value as RunStatus | undefined
+    const text = status === undefined ? printableLine(`no answer: ${error?.message}`) : showStatus(status)
+    if (options.json && status !== undefined) terminal.out(JSON.stringify(status))
+    if (!options.json && text !== shown) terminal.err(`${new Date(wallMs()).toISOString()} ${text}`)
+    shown = text
+    if (status?.endedAt === undefined) continue
+    throwIfFailed(status)
+    return options.json ? undefined : terminal.out(printable(JSON.stringify(status.result ?? null, null, 2)))
+  }
+}
+
+/** The error is the workflow's own, like that of a method. */
+function throwIfFailed({ error, cleanupError }: RunStatus): void {
+  if (error === undefined) return
+  const { code, message, ...place } = endingError(error, cleanupError)
+  throw new CliError(code, message, { ...place, method: 'result' })
+}
+
+function addSignal(parent: Command, terminal: Terminal): void {
+  const command = runCommand(
+    parent,
+    'signal',
+    'Give a value to the comet.receive of a run. It waits there until it is received.'
+  )
+    .argument('<signal>', 'name of the signal', keyArgument)
+    .argument('[value]', `${JSON_OR_TEXT} (default: null)`)
+    .action(async (name: string, id: string, signal: string, typed = 'null', options: NodeOptions) => {
+      const body = toJson(methodArguments(command, [typed])[0] ?? null)
+      await askUntilAnswered(options, { method: 'POST', path: runPath(name, id, 'signals', signal), body })
+      terminal.out(options.json ? '{}' : printableLine(`${name}/${id} has the signal ${signal}`))
+    })
+  example(withNode(withSignIn(command)), 'halley run signal fulfil order-7 rating 5')
+}
+
+function addCancel(parent: Command, terminal: Terminal): void {
+  const command = runCommand(
+    parent,
+    'cancel',
+    'Cancel a run: its current await throws, and its finally blocks run. A second cancel ends it once they have had ten seconds. Nothing that it has done is undone.'
+  )
+    .option('--reason <text>', 'text for the message of the run’s error (default: none)')
+    .option('--force', 'end the run at once, without its finally blocks')
+    .action(async (name: string, id: string, options: NodeOptions & { reason?: string; force?: boolean }) => {
+      const body = { reason: options.reason, force: options.force }
+      await askUntilAnswered(options, { method: 'POST', path: runPath(name, id, 'cancel'), body })
+      terminal.out(options.json ? '{}' : printableLine(`${name}/${id} is cancelled`))
+    })
+  example(withNode(withSignIn(command)), "halley run cancel fulfil order-7 --reason 'a duplicate'")
+}
+
+function addResume(parent: Command, terminal: Terminal): void {
+  const command = parent
+    .command('resume')
+    .description(
+      'Continue failed runs with the latest code of their workflow. A run stays as it is if that code does not repeat its steps. The exit code is 3 if a run does not continue.'
+    )
+    .argument('<workflow>', 'name of the workflow', classArgument)
+    .argument('[id]', 'name of the run', keyArgument)
+    .option('--all', 'all failed runs of the workflow')
+    .option('--retry', 'first perform the step again on whose outcome the run has failed, such as a request')
+    .action(
+      async (
+        name: string,
+        id: string | undefined,
+        options: NodeOptions & { all?: boolean; retry?: boolean }
+      ) => {
+        if ((id === undefined) === !options.all) command.error('error: name either a run or --all')
+        const resume = async (one: string): Promise<void> => {
+          const { body } = await askUntilAnswered(options, {
+            method: 'POST',
+            path: runPath(name, one, 'resume'),
+            body: { retry: options.retry }
+          })
+          const status = body as unknown as RunStatus
+          throwIfFailed(status)
+          const text = `${printableLine(`${name}/${one}`)} has version ${status.version}, and is ${showStatus(status)}`
+          terminal.out(options.json ? JSON.stringify({ id: one, ...status }) : text)
+        }
+        if (id !== undefined) return resume(id)
+        let [tried, failed] = [0, 0]
+        for await (const runs of pagesOf(name, 'failed', Infinity, options, terminal))
+          for (const run of runs) {
+            tried++
+            await resume(run.id).catch((error: unknown) => {
+              if (!(error instanceof CliError) || error.details.method === undefined) throw error
+              const { code, message, details } = error
+              failed++
+              terminal.err(
+                options.json
+                  ? JSON.stringify({ id: run.id, error: { code, message } })
+                  : `${printableLine(`${name}/${run.id}`)}: ${showError({ ...details, code, message })}`
+              )
+            })
+          }
+        if (tried === 0 && !options.json) terminal.out(`no run of ${name} has failed`)
+        if (failed > 0)
+          throw new CliError(
+            'COMMANDS_FAILED',
+            `${grouped(failed)} of ${grouped(tried)} runs did not continue`,
+            { failed, method: 'resume' }
+          )
+      }
+    )
+  example(withNode(command), 'halley run resume fulfil order-7', 'halley run resume fulfil --all')
+}
+
+const LISTED = 20
+
+function addList(parent: Command, terminal: Terminal): void {
+  const command = parent
+    .command('list')
+    .description(
+      'List the latest runs of a workflow, or count the runs of all workflows. With --json, each is a line of JSON.'
+    )
+    .argument('[workflow]', 'name of the workflow', classArgument)
+    .addOption(new Option('--state <state>', 'only the runs in this state').choices(RUN_STATES))
+    .addOption(integerOption('--limit <count>', 'the most runs to list', [1, 1e9], LISTED))
+    .action(async (name: string | undefined, options: NodeOptions & { state?: RunState; limit?: number }) => {
+      const { state, limit = LISTED, json } = options
+      if (name === undefined && (state ?? options.limit) !== undefined)
+        command.error("error: missing required argument 'workflow'")
+      if (name === undefined) return listWorkflows(options, terminal)
+      const counts = json ? undefined : (await countRuns(options, name))[0]?.runs
+      if (counts !== undefined) terminal.out(`${name}: ${showCounts(counts)}`)
+      for await (const runs of state === undefined
+        ? [await latestOf(name, limit, options, terminal)]
+        : pagesOf(name, state, limit, options, terminal)) {
+        if (runs.length > 0)
+          terminal.out(json ? runs.map((run) => JSON.stringify(run)).join('\n') : showRuns(runs))
+        if (!(await outputDrained())) return
+      }
+    })
+  example(withNode(command), 'halley run list', 'halley run list fulfil --state failed --limit 100')
+}
+
+async function listWorkflows(options: NodeOptions, terminal: Terminal): Promise<void> {
+  const workflows = await countRuns(options)
+  const rows = workflows.map(({ name, runs }) => [name, ...RUN_STATES.map((state) => grouped(runs[state]))])
+  if (options.json) for (const one of workflows) terminal.out(JSON.stringify(one))
+  else if (rows.length === 0) terminal.out('there are no workflows; "halley deploy FILE" deploys one')
+  else terminal.out(columns([['workflow', ...RUN_STATES], ...rows]))
+}
+
+/** The index sorts by state first, so the latest runs of all states come from one query for each. */
+async function latestOf(
+  name: string,
+  limit: number,
+  options: NodeOptions,
+  terminal: Terminal
+): Promise<RunsPage['runs']> {
+  // A run whose state changes meanwhile may be found twice.
+  const byId = new Map<string, ListedRun>()
+  for (const state of RUN_STATES)
+    for await (const runs of pagesOf(name, state, limit, options, terminal))
+      for (const run of runs) byId.set(run.id, run)
+  return [...byId.values()].sort((a, b) => b.startedAt - a.startedAt).slice(0, limit)
+}
+
+async function* pagesOf(
+  name: string,
+  state: RunState,
+  limit: number,
+  options: NodeOptions,
+  terminal: Terminal
+): AsyncGenerator<RunsPage['runs']> {
+  const retries = new Retries(options, terminal)
+  const query = new URLSearchParams({ state })
+  for (let left = limit; left > 0; ) {
+    query.set('limit', `${Math.min(left, 1_000)}`)
+    const { runs, next } = (await retries.ask({ method: 'GET', path: `${runPath(name)}?${query}` }))
+      .body as unknown as RunsPage
+    yield runs
+    if (next === undefined) return
+    left -= runs.length
+    query.set('next', next)
+  }
+}
+
+const SHOWN = 200
+
+function addShow(parent: Command, terminal: Terminal): void {
+  const command = runCommand(parent, 'show', 'Show a run as a timeline of its steps and signals.')
+    .addOption(
+      integerOption(
+        '--last <count>',
+        'the most lines to show, besides the start and the pending steps',
+        [1, 100_000],
+        SHOWN
+      )
+    )
+    .action(async (name: string, id: string, options: NodeOptions & { last?: number }) => {
+      const path = `${runPath(name, id, 'timeline')}?limit=${options.last ?? SHOWN}`
+      const { body } = await ask(options, { method: 'GET', path })
+      if (options.json) return terminal.out(JSON.stringify(body))
+      const timeline = body as unknown as ShownTimeline
+      terminal.out(showTimeline(`${name}/${id}`, timeline))
+      const run = printableLine(`${name} ${quoted(id)}`)
+      if (timeline.status.state === 'failed')
+        terminal.out(
+          `"halley run replay ${run}" tries a fix here. After its deploy, "halley run resume ${run}" continues the run.`
+        )
+    })
+  example(withNode(command), 'halley run show fulfil order-7')
+}
+
+function addJournal(parent: Command, terminal: Terminal): void {
+  const command = runCommand(
+    parent,
+    'journal',
+    'Print the status and the whole journal of a run as JSON, for "halley run replay --journal".'
+  ).action(async (name: string, id: string, options: NodeOptions) =>
+    terminal.out(JSON.stringify(toJson((await readJournal(options, name, id)) as never)))
+  )
+  example(withNode(command), 'halley run journal fulfil order-7 > order-7.json')
+}
+
+function addReplay(parent: Command, terminal: Terminal): void {
+  const command = runCommand(
+    parent,
+    'replay',
+    'Run the code on this machine against the journal of a run, and print what it logs. Nothing is sent or stored. The exit code is 3 if the code differs from the journal, or throws.'
+  )
+    .argument('[file]', 'module of the workflow (default: the one with its name in this project)')
+    .option('--journal <file>', 'what "halley run journal" has printed (default: the node is asked)')
+    .action(
+      async (
+        name: string,
+        id: string,
+        file: string | undefined,
+        options: NodeOptions & { journal?: string }
+      ) => {
+        // The sandbox is loaded only here, so that the other commands start faster.
+        const { replay } = await import('../runs/replay.ts')
+        await replay(name, id, file, options, terminal)
+      }
+    )
+  example(
+    withNode(command),
+    'halley run replay fulfil order-7',
+    'halley run replay fulfil order-7 fixed.ts --journal order-7.json'
+  )
+}

@@ -1,0 +1,103 @@
+// halley serve NAME: runs one of the applications in `examples` on a node that has all options of `halley start`.
+import { lookup } from 'node:dns/promises'
+import { parseArgs } from 'node:util'
+import type { Terminal } from '@halley/cli-kit'
+import { CliError, columns, example, type HostPort, hostPortArgument } from '@halley/cli-kit'
+import { Argument, type Command } from 'commander'
+import { type StartCommand, start, tlsOf, withStartFlags } from './start.ts'
+
+interface ServeCommand extends StartCommand {
+  readonly address: HostPort
+  readonly users?: string
+}
+
+const NAMES = ['archive', 'topics', 'telephone', 'web-cache', 'rendezvous']
+
+export function addServe(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('serve')
+    .description(
+      'Start a node with an application. It takes all options of halley start, and those that "halley serve NAME --help" lists.'
+    )
+    .addArgument(
+      new Argument(
+        '<name>',
+        'archive (restic), topics (ntfy), telephone (SIP), web-cache or rendezvous'
+      ).choices(NAMES)
+    )
+    .allowUnknownOption()
+    .allowExcessArguments()
+  for (const option of withStartFlags(command).options) option.hideHelp(option.long !== '--json')
+  command
+    .requiredOption(
+      '--address <host:port>',
+      'where the application serves its clients; without --listen, other nodes reach this one at that host',
+      hostPortArgument
+    )
+    .option(
+      '--users <file>',
+      'who may use it: lines such as "write ann:PASSWORD" and "read *" (default: none, and everybody may)'
+    )
+    .action((name: string, options: ServeCommand) => serve(command, name, options, terminal))
+  // The help is printed before the action, and an application is loaded only when it is named.
+  let own = ''
+  command.addHelpText('after', () => own)
+  program.hook('preSubcommand', async ({ args }, chosen) => {
+    const name = chosen === command ? args.find((word) => NAMES.includes(word)) : undefined
+    if (name === undefined) return
+    const { helpOf, loadApplication } = await import('@halley/servers')
+    const application = await loadApplication(name)
+    command.options.find(({ long }) => long === '--users')?.hideHelp(application.lacks === 'users')
+    const rows = helpOf(application)
+    own =
+      rows.length === 0 ? `\n${name} has no options of its own.` : `\nOptions of ${name}:\n${columns(rows)}`
+  })
+  example(
+    command,
+    'halley serve archive --address 127.0.0.1:8000 --n 1 --append-only',
+    'halley serve topics --address 10.0.0.1:443 --users users --secret-file secret --tls-cert cert.pem --tls-key key.pem',
+    'halley serve web-cache --address 10.0.0.1:80 --site www.example.org=http://10.0.0.9:8080'
+  )
+}
+
+async function serve(
+  command: Command,
+  name: string,
+  options: ServeCommand,
+  terminal: Terminal
+): Promise<void> {
+  const { helpOf, listen, loadApplication } = await import('@halley/servers')
+  const application = await loadApplication(name)
+  const { address, users } = options
+  const tls = tlsOf(options)
+  if (application.lacks === 'users' && users !== undefined) command.error(`error: ${name} has no users`)
+  let given: ReturnType<typeof parseArgs>['values']
+  try {
+    given = parseArgs({ args: command.args.slice(1), options: application.options ?? {} }).values
+  } catch (error) {
+    const typed = helpOf(application).map(([option]) => option)
+    const own = typed.length === 0 ? '' : `, and ${typed.join(', ')}`
+    return command.error(
+      `error: ${(error as Error).message.split('. ')[0]}; ${name} takes the options of halley start${own}`
+    )
+  }
+  const failed = (error: Error): never => {
+    throw new CliError('APPLICATION_FAILED', `${name} cannot start: ${error.message}`, {}, error)
+  }
+  const { address: host, family } = await lookup(address.host).catch(failed)
+  await start(command, options, terminal, {
+    name,
+    listen: [`/ip${family}/${host}/tcp/0`],
+    tuning: application.tuning,
+    begin: (node, warn) =>
+      listen(application, node, {
+        host,
+        port: address.port,
+        given,
+        proxies: options.httpProxy,
+        users,
+        tls,
+        warn
+      }).catch(failed)
+  })
+}

@@ -1,0 +1,78 @@
+// halley keygen FILE: generates a signing key.
+// halley sign FILE: signs the code of an object as an operator, so that the object may address other keys. With --text it signs a text
+// instead, which an object can check with comet.verify.
+import { writeFile } from 'node:fs/promises'
+import type { Terminal } from '@halley/cli-kit'
+import {
+  example,
+  isStandardOutput,
+  isStream,
+  readCode,
+  readText,
+  unwritable,
+  withJson
+} from '@halley/cli-kit'
+import type { Command } from 'commander'
+
+interface SignCommand {
+  readonly key: string
+  readonly text?: string
+  readonly json?: boolean
+}
+
+export function addKeygen(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('keygen')
+    .description(
+      'Make a key for signing code or texts, or for owning classes, and print the public key, which nodes and objects need to check signatures.'
+    )
+    .argument('<file>', 'new file for the private key; an existing file is not overwritten')
+    .action(async (file: string, { json }: { json?: boolean }) => {
+      const { createOperatorKey } = await import('halley')
+      const { privateKey, publicKey } = createOperatorKey()
+      const shown = json ? JSON.stringify({ file, publicKey }) : publicKey
+      if (isStandardOutput(file)) {
+        terminal.out(privateKey.trimEnd())
+        return terminal.err(shown)
+      }
+      await writeNew(file, privateKey)
+      terminal.out(shown)
+    })
+  example(
+    withJson(command),
+    'halley keygen operator.pem',
+    'halley keygen owner.pem',
+    'halley start --operator-key $(halley keygen operator.pem)'
+  )
+}
+
+export function addSign(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('sign')
+    .description(
+      'Sign the code of an object, so that nodes that know the operator let it address other keys. Or sign a text for an object.'
+    )
+    .argument('[file]', 'JavaScript or TypeScript module whose default export is the object')
+    .option('--text <text>', 'sign this text instead of a file; an object checks it with comet.verify')
+    .requiredOption('--key <file>', 'file with the private key, as keygen made it')
+    .action(async (file: string | undefined, { key, text, json }: SignCommand) => {
+      const { signCode, signText } = await import('halley')
+      if ((file === undefined) === (text === undefined))
+        command.error('error: give either a file with code or --text')
+      const privateKey = await readText(key)
+      const signature =
+        text === undefined ? signCode(await readCode(file as string), privateKey) : signText(text, privateKey)
+      terminal.out(json ? JSON.stringify({ file, signature }) : signature)
+    })
+  example(
+    withJson(command),
+    'halley sign index.aso.js --key operator.pem',
+    `halley sign --text '["news",1,"hello"]' --key maker.pem`,
+    'halley put index --code index.aso.js --signature $(halley sign index.aso.js --key operator.pem)'
+  )
+}
+
+async function writeNew(file: string, text: string): Promise<void> {
+  const flag = (await isStream(file)) ? 'a' : 'wx'
+  await writeFile(file, text, { mode: 0o600, flag }).catch((error) => Promise.reject(unwritable(file, error)))
+}

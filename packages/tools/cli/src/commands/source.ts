@@ -1,0 +1,46 @@
+// halley source KEY: prints the code of an object, if the object allows it.
+
+import type { Terminal } from '@halley/cli-kit'
+import {
+  askObject,
+  example,
+  keyArgument,
+  type ObjectOptions,
+  printable,
+  withNode,
+  withOrdered
+} from '@halley/cli-kit'
+import type { Command } from 'commander'
+
+interface Source {
+  readonly version: string
+  readonly hash: string
+  readonly source: string
+}
+
+export function addSource(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('source')
+    .description("Print the code of an object whose state has source: 'public'.")
+    .argument('<key>', 'name of the object', keyArgument)
+    .action(async (key: string, options: ObjectOptions) => {
+      const { body } = await askObject(options, key, { method: 'GET', path: '/source' })
+      terminal.out(options.json ? JSON.stringify(body) : show(body.sources as Source[]))
+    })
+  example(
+    withNode(withOrdered(command)),
+    'halley source greeting',
+    'halley source greeting > greeting.aso.js'
+  )
+}
+
+/** With one version, prints only its code, so that it can be saved to a file. With several, prints each under its name. */
+function show(sources: readonly Source[]): string {
+  const [one] = sources
+  if (one !== undefined && sources.length === 1) return printable(one.source.trimEnd())
+  return sources
+    .map(
+      ({ version, hash, source }) => `// version ${version}, sha256 ${hash}\n${printable(source.trimEnd())}`
+    )
+    .join('\n')
+}

@@ -1,0 +1,364 @@
+// halley start: runs a node in the foreground. This module defines and checks its flags; node/process.ts runs it.
+import { join } from 'node:path'
+import type { Terminal } from '@halley/cli-kit'
+import {
+  asTyped,
+  collectValues,
+  example,
+  type HostPort,
+  hostPortArgument,
+  millisArgument,
+  nodeSettingsOption,
+  originsArgument,
+  proxiesArgument,
+  type QuorumArguments,
+  quorumFault,
+  readFlags,
+  readLimits,
+  readSecret,
+  readWebhooks,
+  stopRequest,
+  variableFault,
+  variableWarnings,
+  webhooksOption,
+  withFlags,
+  withJson,
+  withSettings
+} from '@halley/cli-kit'
+import { wallMs } from '@halley/clock'
+import {
+  HTTP_OPTIONS,
+  LIMIT_OPTIONS,
+  NODE_OPTIONS,
+  parseDuration,
+  TUNING_OPTIONS,
+  trimPasted
+} from '@halley/model'
+import { type Command, Option } from 'commander'
+import type { CreateNodeOptions } from 'halley'
+import {
+  type BittorrentArguments,
+  bittorrentFault,
+  bittorrentOptions,
+  withBittorrent
+} from '../node/bittorrent.ts'
+import { LOG_FORMATS, type LogFormat } from '../node/log-line.ts'
+import type { HostedApplication } from '../node/process.ts'
+
+/** The flags of the process and of its HTTP interface. The node's own flags come from the option tables (../flags.ts). */
+export interface StartCommand extends QuorumArguments, BittorrentArguments {
+  readonly data: string
+  readonly http: HostPort
+  readonly httpHost?: string[]
+  readonly httpAdmin?: HostPort
+  readonly httpPage?: HostPort
+  readonly pageOptions?: string
+  readonly httpProxy?: string[]
+  readonly allowOrigin?: string[]
+  readonly tokens?: string
+  readonly tlsCert?: string
+  readonly tlsKey?: string
+  readonly secretFile?: string[]
+  readonly secretOptional?: boolean
+  readonly webhooks?: string
+  readonly log?: LogFormat
+  readonly drain?: number
+  readonly backupEvery?: number
+  readonly backupFolder?: string
+  readonly backupKeep?: Keep
+  readonly config?: string
+  readonly json?: boolean
+  readonly lifeline?: boolean
+}
+
+interface Keep {
+  readonly ms: number
+  /** The number of minutes if it was written like `3m`, which may have been meant as months. */
+  readonly bareMinutes: number | undefined
+}
+
+const HTTP: HostPort = { host: '127.0.0.1', port: 7070 }
+
+export function addStart(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('start')
+    .description('Start a node with its HTTP interface; Ctrl-C stops it.')
+    .action((options: StartCommand) => start(command, options, terminal))
+  withStartFlags(command)
+  example(
+    command,
+    'halley start',
+    'halley start --config cluster/node-1/node.json',
+    'halley start --data /tmp/second --http 127.0.0.1:0 --bootstrap /ip4/127.0.0.1/tcp/4001/p2p/12D3Koo…',
+    'halley start --listen /ip4/0.0.0.0/tcp/4001 --announce /dns4/node7.example.org/tcp/4001',
+    'halley start --listen /ip4/127.0.0.1/tcp/4002/ws --announce /dns4/node7.example.org/tcp/443/wss',
+    'halley start --http 0.0.0.0:7070 --tokens tokens --secret-file secret --tls-cert cert.pem --tls-key key.pem',
+    'halley start --bittorrent 0.0.0.0:6881 --tracker 0.0.0.0:6969',
+    'halley start --placement ring --zone rack-7 --weight 2 --bootstrap /ip4/10.0.0.1/tcp/4001/p2p/12D3Koo…'
+  )
+}
+
+export function withStartFlags(command: Command): Command {
+  command
+    .option('--data <folder>', 'folder for the identity and the objects of the node', './halley-data')
+    .addOption(
+      new Option(
+        '--secret-file <file>',
+        'file with the secret of the cluster; other nodes have to know it; repeatable, to replace a secret (default: none)'
+      )
+        .argParser(listed)
+        .env('HALLEY_SECRET_FILE')
+    )
+  withFlags(command, NODE_OPTIONS)
+    .addOption(webhooksOption())
+    .addOption(
+      new Option('--http <host:port>', 'address of the HTTP interface; port 0 takes a free one')
+        .argParser(hostPortArgument)
+        .default(HTTP, '127.0.0.1:7070')
+        .env('HALLEY_HTTP')
+    )
+    .option(
+      '--http-host <name>',
+      'host name that HTTP clients may use for this node, besides its addresses and localhost; repeatable (default: none)',
+      collectValues
+    )
+    .addOption(
+      new Option(
+        '--tokens <file>',
+        'file of the tokens that HTTP clients need: each line has a right (monitor, read, write, operate, or for web pages owned or call:CLASS) and a token (default: none, and clients need no token)'
+      ).env('HALLEY_TOKENS')
+    )
+    .option(
+      '--tls-cert <file>',
+      'certificate in PEM, with which the node serves HTTPS (default: none, and it serves HTTP)'
+    )
+    .option('--tls-key <file>', 'private key of the certificate, in PEM (default: the file of --tls-cert)')
+    .option(
+      '--http-admin <host:port>',
+      'separate address for operators; --http then serves only objects and the health of the node (default: none)',
+      hostPortArgument
+    )
+    .option(
+      '--http-page <host:port>',
+      'separate address that serves the page of the application, with the certificate of --http (default: none)',
+      hostPortArgument
+    )
+    .option(
+      '--page-options <file>',
+      'with --http-page: JSON with the "nodes" and the "token" for the page, which gets it as /halley.json (default: none)'
+    )
+    .option(
+      '--http-proxy <address>',
+      'proxy in front of the HTTP interface or the application of halley serve, or a range such as 10.0.0.0/8, whose X-Forwarded-For is trusted; repeatable (default: none)',
+      proxiesArgument
+    )
+    .addOption(originOption(', or * for all if there are --tokens'))
+    .addOption(
+      new Option(
+        '--log <form>',
+        'format of the log on standard error, one line for each event (default: text, or json with --json)'
+      ).choices(LOG_FORMATS)
+    )
+    .option(
+      '--drain <duration>',
+      'when asked to stop, keep serving this long while /readyz fails, so that load balancers stop sending requests (0s to 3650d; default: 10s if /readyz was asked in the last minute, otherwise 0s)',
+      (text) => (/^\s*0+\s*[a-z]*\s*$/i.test(text) ? 0 : millisArgument(text))
+    )
+    .option(
+      '--backup-every <duration>',
+      'export the whole cluster to a file at this interval (1s to 3650d; default: never, or 1d with one of the next two)',
+      (text) => Math.max(1_000, millisArgument(text))
+    )
+    .option(
+      '--backup-folder <folder>',
+      'folder for these files, best on another disk (default: backups in the data folder)'
+    )
+    .option(
+      '--backup-keep <duration>',
+      'age at which they are deleted, at least the interval; they thin out before that (1s to 3650d; default: 30d)',
+      keepArgument
+    )
+    .addOption(new Option('--lifeline', 'stop when standard input ends').hideHelp())
+  withJson(withBittorrent(withFlags(command, { ...HTTP_OPTIONS, ...TUNING_OPTIONS, ...LIMIT_OPTIONS })))
+  return withSettings(command, nodeSettingsOption())
+}
+
+const { jwtKeys, jwtIssuer, jwtAudience } = NODE_OPTIONS
+export const SIGN_IN_OPTIONS = { jwtKeys, jwtIssuer, jwtAudience }
+
+/** Adds the node's flags that concern a web page: its origin, and the identity provider of its users. */
+export function withPageFlags(command: Command): Command {
+  return withFlags(command.addOption(originOption()), SIGN_IN_OPTIONS)
+}
+
+function originOption(note = ''): Option {
+  return new Option(
+    '--allow-origin <origin>',
+    `web pages that may send requests, such as https://app.example${note}; repeatable (default: none)`
+  ).argParser(originsArgument)
+}
+
+function secretFault({ secretOptional, secretFile }: StartCommand): string | undefined {
+  return secretOptional && secretFile === undefined
+    ? "option '--secret-optional' needs --secret-file"
+    : undefined
+}
+
+/** @param application runs beside the node's HTTP interface, and has defaults for the node */
+export async function start(
+  command: Command,
+  options: StartCommand,
+  terminal: Terminal,
+  application?: HostedApplication & {
+    readonly listen: string[]
+    readonly tuning: CreateNodeOptions['tuning']
+  }
+): Promise<void> {
+  const fault =
+    quorumFault(options) ??
+    bittorrentFault(options) ??
+    tlsFault(options) ??
+    pageFault(options) ??
+    originFault(options) ??
+    secretFault(options) ??
+    keepFault(options) ??
+    swallowedFault(command) ??
+    configFault(options) ??
+    variableFault(command, process.env)
+  if (fault !== undefined) command.error(`error: ${fault}`)
+  const { data, http, secretFile, json = false } = options
+  // This comes first, so that a Ctrl-C during the start stops the node as soon as it has started.
+  const stop = stopRequest(options.lifeline ? process.stdin : undefined)
+  try {
+    // The code of the network is loaded only here, so that the other commands start faster.
+    const { runNode } = await import('../node/process.ts')
+    const chosen = {
+      data,
+      mdns: false,
+      ...definedOnly({ application, listen: application?.listen }),
+      ...readFlags(NODE_OPTIONS, options),
+      ...(await readWebhooks(options.webhooks)),
+      limits: readLimits(options),
+      tuning: { ...application?.tuning, ...readFlags(TUNING_OPTIONS, options) },
+      gateway: { ...http, ...gatewayOptions(options) },
+      warnings: [...keepWarnings(options), ...variableWarnings(command, process.env)],
+      json,
+      logForm: options.log ?? (json ? 'json' : 'text')
+    }
+    const bittorrent = await bittorrentOptions(options)
+    const secrets = secretFile && (await Promise.all(secretFile.map(readSecret)))
+    await runNode(
+      {
+        ...chosen,
+        ...definedOnly({ secrets, bittorrent, backups: backupsOf(options), drainMs: options.drain })
+      },
+      stop,
+      terminal
+    )
+  } finally {
+    stop.dispose()
+  }
+}
+
+const BACKUP_EVERY_MS = parseDuration('1d')
+
+function backupsOf({ data, backupEvery, backupFolder, backupKeep }: StartCommand) {
+  if ((backupEvery ?? backupFolder ?? backupKeep) === undefined) return undefined
+  const everyMs = backupEvery ?? BACKUP_EVERY_MS
+  const keepMs = backupKeep?.ms ?? parseDuration('30d')
+  return {
+    folder: backupFolder ?? join(data, 'backups'),
+    everyMs,
+    keepMs,
+    // A schedule that has run with these minutes before has left nothing older.
+    ...(backupKeep?.bareMinutes !== undefined && { sparedBefore: wallMs() - keepMs - 2 * everyMs })
+  }
+}
+
+function keepArgument(text: string): Keep {
+  const ms = millisArgument(text)
+  return { ms, bareMinutes: /^[\d.,]+\s*m$/.test(trimPasted(text)) ? ms / 60_000 : undefined }
+}
+
+function keepFault({ backupEvery = BACKUP_EVERY_MS, backupKeep }: StartCommand): string | undefined {
+  if (backupKeep === undefined || backupKeep.ms >= backupEvery) return undefined
+  const { ms, bareMinutes } = backupKeep
+  const advice = bareMinutes === undefined ? '' : `; ${monthsAdvice(bareMinutes)}`
+  return `--backup-keep ${asTyped(ms)} is shorter than the interval of ${asTyped(backupEvery)} (--backup-every), so each backup would delete all earlier ones${advice}`
+}
+
+function keepWarnings({ backupKeep }: StartCommand): string[] {
+  const minutes = backupKeep?.bareMinutes
+  if (minutes === undefined) return []
+  return [
+    `--backup-keep ${minutes}m: ${monthsAdvice(minutes)}. Backups that were too old at the start stay, unless you write ${minutes}min`
+  ]
+}
+
+function monthsAdvice(count: number): string {
+  return `m means minutes, and months are written in days, such as ${Math.min(3_650, Math.ceil(30 * count))}d`
+}
+
+/** In `--zone $ZONE --tokens=FILE`, a variable that is not set makes the second flag the value of the first. */
+function swallowedFault(command: Command): string | undefined {
+  for (const flag of command.options) {
+    const values: unknown[] = [command.getOptionValue(flag.attributeName())].flat()
+    const names = values.map((value) => String(value).replace(/=.*/s, ''))
+    const swallowed = command.options.find(({ long = '' }) => names.includes(long))
+    if (swallowed !== undefined) return `${flag.long} has no value, and would take ${swallowed.long} as one`
+  }
+  return undefined
+}
+
+function configFault({ config, secretFile, tokens }: StartCommand): string | undefined {
+  return config === '' && (secretFile ?? tokens) === undefined
+    ? '--config or HALLEY_CONFIG is empty, so the node would start without the secret and the tokens of a settings file; name the file, or leave it out'
+    : undefined
+}
+
+function tlsFault({ tlsCert, tlsKey }: StartCommand): string | undefined {
+  return tlsKey !== undefined && tlsCert === undefined ? '--tls-key needs --tls-cert' : undefined
+}
+
+function pageFault({ httpPage, pageOptions }: StartCommand): string | undefined {
+  return pageOptions !== undefined && httpPage === undefined ? '--page-options needs --http-page' : undefined
+}
+
+export function originFault({
+  allowOrigin = [],
+  tokens
+}: Pick<StartCommand, 'allowOrigin' | 'tokens'>): string | undefined {
+  return allowOrigin.includes('*') && tokens === undefined
+    ? "--allow-origin '*' needs --tokens, or every web page could use the node"
+    : undefined
+}
+
+export function tlsOf({ tlsCert: cert, tlsKey: key = cert }: StartCommand) {
+  return cert === undefined || key === undefined ? undefined : { cert, key }
+}
+
+function gatewayOptions(options: StartCommand) {
+  return definedOnly({
+    names: options.httpHost,
+    admin: options.httpAdmin,
+    page: options.httpPage,
+    pageOptions: options.pageOptions,
+    proxies: options.httpProxy,
+    ...readFlags(HTTP_OPTIONS, options),
+    origins: options.allowOrigin,
+    tokens: options.tokens,
+    tls: tlsOf(options)
+  })
+}
+
+/** The options without those that are undefined. */
+function definedOnly<T extends object>(options: T): { [K in keyof T]?: Exclude<T[K], undefined> } {
+  return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)) as {
+    [K in keyof T]?: Exclude<T[K], undefined>
+  }
+}
+
+/** The values of a repeatable option, each as it is. */
+function listed(value: string, before: readonly string[] = []): string[] {
+  return [...before, value]
+}

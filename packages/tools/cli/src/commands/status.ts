@@ -1,0 +1,243 @@
+// halley status: shows the state of a node, and its counters that are not 0. Counters that indicate problems come first.
+
+import type { Terminal } from '@halley/cli-kit'
+import {
+  aligned,
+  ask,
+  example,
+  grouped,
+  type NodeOptions,
+  oneNode,
+  plural,
+  withNode,
+  wrapped
+} from '@halley/cli-kit'
+import { showDuration } from '@halley/model'
+import type { Command } from 'commander'
+import { type BudgetsView, type Status as NodeStatus, type ProgramsView, TROUBLE } from 'halley'
+
+const ROLES = {
+  visitor: 'visitor: stores nothing',
+  probation: 'on probation: stores nothing yet',
+  leaving: 'leaving: hands over what it holds'
+}
+
+interface Status {
+  readonly id: string
+  readonly addresses: readonly string[]
+  readonly placement: string
+  /** Absent if the node is a home. */
+  readonly role?: keyof typeof ROLES
+  /** Absent if the node runs the first release. */
+  readonly cluster?: Cluster
+  /** Absent if the node runs an earlier version. */
+  readonly reach?: Reach
+  readonly quorum: { readonly n: number; readonly r: number; readonly w: number }
+  /** The versions of Halley that the nodes run. Absent if the node runs the first release. */
+  readonly programs?: ProgramsView
+  readonly peers: number
+  readonly coordinates?: {
+    readonly vector: readonly number[]
+    readonly height: number
+    readonly error: number
+  }
+  /** Absent if the node runs an earlier version. */
+  readonly warnings?: readonly string[]
+  readonly records: number
+  readonly groups?: NodeStatus['groups']
+  readonly outbox?: NodeStatus['outbox']
+  readonly uptimeMs: number
+  readonly load: Readonly<Record<string, number>>
+  readonly budgets: BudgetsView
+  readonly counters: Readonly<Record<string, number>>
+  /** Absent if the node runs an earlier version. */
+  readonly http?: { readonly allowed: number; readonly refused: number; readonly open: boolean }
+}
+
+type Cluster = NonNullable<NodeStatus['cluster']>
+type Reach = NonNullable<NodeStatus['reach']>
+
+export function addStatus(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('status')
+    .description('Show the state of a node: addresses, peers, records, load and counters.')
+    .action(async (options: NodeOptions) => {
+      const { json, ...target } = await oneNode(options, terminal)
+      const { body } = await ask(target, { method: 'GET', path: '/v1/status' })
+      terminal.out(json ? JSON.stringify(body) : show(target.node, body as unknown as Status))
+    })
+  example(withNode(command), 'halley status --node http://127.0.0.1:7070')
+}
+
+function show(
+  url: string,
+  {
+    id,
+    addresses,
+    placement,
+    role,
+    cluster,
+    reach,
+    quorum,
+    programs,
+    peers,
+    coordinates,
+    warnings = [],
+    records,
+    groups,
+    outbox,
+    uptimeMs,
+    load,
+    budgets,
+    counters,
+    http
+  }: Status
+): string {
+  return aligned([
+    ['node', id],
+    ['HTTP', url],
+    ['', http?.open ? NO_TOKENS_WARNING : undefined],
+    ['', http && http.refused > 0 ? refusedClients(http) : undefined],
+    ...addresses.map((address, at) => [at === 0 ? 'listens on' : '', address] as const),
+    ...(reach === undefined || role !== undefined ? [] : showReach(reach, addresses)),
+    ...warnings.map((warning, at) => [at === 0 ? 'warnings' : '', warning] as const),
+    ['up for', showDuration(uptimeMs)],
+    ...(programs === undefined ? [] : showPrograms(programs)),
+    ...(cluster === undefined ? [] : showCluster(cluster)),
+    ['placement', `${placement}, N=${quorum.n} R=${quorum.r} W=${quorum.w} for objects without their own`],
+    ...(role === undefined ? [] : [['role', ROLES[role]] as const]),
+    ['peers', `${peers} connected`],
+    ['coordinates', showCoordinates(coordinates)],
+    ['records', `${grouped(records)}${groups === undefined ? '' : ' of always-writable objects'}`],
+    ...(groups === undefined ? [] : list('groups', 'not surveyed yet', groups.states)),
+    ['outboxes', showOutbox(outbox)],
+    [
+      'handlers',
+      `used ${percent((counters.shareMicros ?? 0) / 1_000 / Math.max(1, uptimeMs))} of a core since the start`
+    ],
+    ...showBudgets(budgets),
+    ...list('in flight', 'nothing', load),
+    ...list('trouble', 'none', counters, (name) => TROUBLE.has(name)),
+    ...list('counted', 'nothing yet', counters, (name) => !TROUBLE.has(name)),
+    ['', `since the start; ${url}/metrics explains each name`]
+  ])
+}
+
+/** The warning about a gateway without tokens that other machines reach. */
+export const NO_TOKENS_WARNING = 'everybody who reaches this address may use it: start the node with --tokens'
+
+function refusedClients({
+  refused,
+  allowed
+}: {
+  readonly refused: number
+  readonly allowed: number
+}): string {
+  return `refused ${plural(refused, 'client')}, because ${grouped(allowed)} were connected (--http-connections)`
+}
+
+/**
+ * Shows which versions of Halley the nodes run. Protocol levels (`forms`) are compared too, because an unreleased build may support more
+ * than the release with the same version.
+ */
+function showPrograms({ version, forms, others }: ProgramsView): (readonly [string, string])[] {
+  if (others.every((other) => other.version === version && other.forms === forms))
+    return [['version', version]]
+  const programOf = (of: ProgramsView['others'][number]): string =>
+    of.version === undefined ? 'unknown, because never connected' : `${of.version} (forms ${of.forms})`
+  return [
+    ['version', `${version} (forms ${forms}); not all nodes run the same:`],
+    ...others.map((other) => ['', `${grouped(other.nodes)} × ${programOf(other)}`] as const)
+  ]
+}
+
+function showCluster({
+  id,
+  name,
+  secret,
+  withoutSecret = 0,
+  misfit
+}: Cluster): (readonly [string, string])[] {
+  const called = name ?? 'without a name'
+  const secrecy =
+    secret === undefined
+      ? 'without a secret'
+      : `secret ${secret}${withoutSecret === 0 ? '' : `, not known to ${plural(withoutSecret, 'connected node')}`}`
+  return [
+    ['cluster', `${called}, id ${id ?? 'not known yet'}, ${secrecy}`],
+    ...(misfit === undefined ? [] : [['', `this node leaves all requests to others: ${misfit}`] as const])
+  ]
+}
+
+/** Whether others can dial the node, and what its operator can do about it. */
+function showReach(
+  { reachable, at, relays, relaying, upnp }: Reach,
+  addresses: readonly string[]
+): (readonly [string, string | undefined])[] {
+  const port = /\/tcp\/(\d+)/.exec(addresses.find((address) => !address.includes('/p2p-circuit')) ?? '')?.[1]
+  const advice = `To be dialled directly, forward TCP port ${port ?? 'of --listen'} of the router or firewall to this machine${upnp === undefined ? ', or start the node with --upnp' : ''}`
+  const through =
+    relays.length > 0 ? `through ${plural(relays.length, 'relay')}` : 'by nobody, because no relay was found'
+  const answer = {
+    yes: `yes, others can dial this node${at === undefined ? '' : ` at ${at}`}`,
+    no: `only ${through}. ${advice}`,
+    unknown: 'not known yet: no other node could say'
+  }[reachable]
+  const { clients, relayed, relayedBytes, refused } = relaying
+  const work = `${plural(relayed, 'connection')} for ${plural(clients, 'node')}, ${grouped(relayedBytes)} bytes since the start`
+  return [
+    ['reachable', answer],
+    ['', upnp && `UPnP: ${upnp}`],
+    ...(clients + relayedBytes + refused === 0
+      ? []
+      : [['relays', `${work}, ${grouped(refused)} refused`] as const])
+  ]
+}
+
+function showBudgets(budgets: Status['budgets']): (readonly [string, string])[] {
+  const { objectsOverBudget, ownersOverBudget, shareUsed, storedBytes, storageUsed, ownersFull } = budgets
+  return [
+    ['budgets', `${percent(shareUsed)} of the CPU share for handlers is used up at present`],
+    ['', `over budget: ${plural(objectsOverBudget, 'object')}, ${plural(ownersOverBudget, 'owner')}`],
+    ['', `${grouped(storedBytes)} bytes are stored, ${percent(storageUsed)} of the allowed storage`],
+    ['', `without storage left: ${plural(ownersFull, 'owner')}`]
+  ]
+}
+
+function showOutbox(outbox: Status['outbox']): string | undefined {
+  const { sends = 0, oldestMs = 0, failed = {} } = outbox ?? {}
+  const kept = Object.values<number>(failed).reduce((sum, count) => sum + count, 0)
+  const parts = [
+    sends > 0 &&
+      `${plural(sends, 'send waits', 'sends wait')} in the groups that this node leads, the oldest for ${showDuration(oldestMs)}`,
+    kept > 0 && `${plural(kept, 'send has', 'sends have')} failed, see "halley failed list"`
+  ]
+  return parts.filter(Boolean).join('; ') || undefined
+}
+
+function percent(share: number): string {
+  return `${(100 * share).toFixed(1)} %`
+}
+
+function showCoordinates(coordinates: Status['coordinates']): string {
+  if (coordinates === undefined) return 'unknown, because no round trip was measured yet'
+  const { vector, height, error } = coordinates
+  const position = vector.map((axis) => axis.toFixed(1)).join(', ')
+  return `${position}, height ${height.toFixed(1)} ms, usual error ${Math.round(100 * error)} %`
+}
+
+/** Rows with the counters that are not 0, or a row with `none`. */
+function list(
+  label: string,
+  none: string,
+  counts: Readonly<Record<string, number>>,
+  of: (name: string) => boolean = () => true
+): (readonly [string, string])[] {
+  const shown = Object.entries(counts)
+    .filter(([name, count]) => count > 0 && of(name))
+    .map(([name, count]) => `${name} ${grouped(count)}`)
+  const lines = shown.length === 0 ? [none] : wrapped(shown, LINE_CHARACTERS)
+  return lines.map((line, at) => [at === 0 ? label : '', line])
+}
+
+const LINE_CHARACTERS = 100

@@ -1,0 +1,380 @@
+// halley tracker …: shows the swarms of the network's BitTorrent trackers, and changes their settings, lists of torrents and keys.
+import type { FeedPage, HashList, KeyView, Overview, Settings } from '@halley/bittorrent'
+import {
+  type ApiRequest,
+  aligned,
+  ask,
+  bytesOf,
+  CliError,
+  columns,
+  durationArgument,
+  example,
+  grouped,
+  inputName,
+  integerOption,
+  linesOf,
+  type NodeOptions,
+  oneNode,
+  outputDrained,
+  plural,
+  printableLine,
+  type Target,
+  type Terminal,
+  withNode
+} from '@halley/cli-kit'
+import { ModelError, showDuration, trimPasted } from '@halley/model'
+import { Argument, type Command, InvalidArgumentError } from 'commander'
+
+/** A node is silent while it stores a list, which takes seconds for a million info-hashes, and longer on a slow network. */
+const STORING_MS = 600_000
+/** The longest page that a node gives. */
+const PAGE = 10_000
+
+export function addTracker(program: Command, terminal: Terminal): void {
+  const parent = program
+    .command('tracker')
+    .description('Manage the BitTorrent trackers of the whole network, through a node that has --tracker.')
+  const addAllow = () =>
+    addChange(
+      parent,
+      terminal,
+      'allow',
+      'Add torrents to the allow list, which counts with "set --allowed-only on".'
+    )
+  const addDeny = () =>
+    addChange(parent, terminal, 'deny', 'Take torrents down: end their swarms, and refuse them from now on.')
+  // Each node runs a tracker of its own, or none.
+  for (const add of [
+    addStatus,
+    addSwarms,
+    addSet,
+    addAllow,
+    addDeny,
+    addList,
+    addAddKey,
+    addRevokeKey,
+    addKeys,
+    addFeed
+  ])
+    withNode(add(parent, terminal)).hook('preAction', async (command) => {
+      const { node } = await oneNode(command.opts<NodeOptions>(), terminal)
+      command.setOptionValue('node', node).setOptionValue('failover', undefined)
+    })
+  example(parent, 'halley tracker status', 'halley tracker deny --file blacklist.txt')
+}
+
+function addStatus(parent: Command, terminal: Terminal): Command {
+  const command = parent
+    .command('status')
+    .description('Show how many swarms, seeds and leechers the network has, and its policy.')
+    .action(async (options: NodeOptions) => {
+      const overview = await overviewOf(options)
+      if (options.json) return terminal.out(JSON.stringify(overview))
+      const { swarms, seeds, leechers, settings, allowed, denied, keys } = overview
+      const lists = [
+        ['allow list', plural(allowed, 'torrent')],
+        ['deny list', plural(denied, 'torrent')],
+        ['valid keys', grouped(keys)]
+      ] as const
+      terminal.out(
+        `${plural(swarms, 'swarm')} with ${plural(seeds, 'seed')} and ${plural(leechers, 'leecher')}`
+      )
+      terminal.out(aligned([...settingRows(settings), ...lists]))
+    })
+  return example(command, 'halley tracker status')
+}
+
+function addSwarms(parent: Command, terminal: Terminal): Command {
+  const command = parent
+    .command('swarms')
+    .description('List the swarms with the most peers.')
+    .addOption(integerOption('--limit <number>', 'how many', [1, 10_000], '20'))
+    .action(async (options: NodeOptions & { limit?: number }) => {
+      const body = await request(options, { method: 'GET', path: `/swarms?limit=${options.limit ?? 20}` })
+      if (options.json) return terminal.out(JSON.stringify(body))
+      const swarms = body.swarms as { infoHash: string; seeds: number; leechers: number; completed: number }[]
+      const rows = swarms.map((one) => [
+        one.infoHash,
+        ...[one.seeds, one.leechers, one.completed].map(grouped)
+      ])
+      terminal.out(
+        rows.length === 0
+          ? 'there are no swarms'
+          : columns([['info-hash', 'seeds', 'leechers', 'completed'], ...rows])
+      )
+    })
+  return example(command, 'halley tracker swarms --limit 5')
+}
+
+function addSet(parent: Command, terminal: Terminal): Command {
+  const command: Command = parent
+    .command('set')
+    .description('Change settings of all trackers. Those that are not named stay as they are.')
+    .option(
+      '--interval <duration>',
+      'time between the announcements of a client; at first 30m',
+      durationArgument
+    )
+    .option('--private <on|off>', 'clients need a key', switchArgument)
+    .option('--allowed-only <on|off>', 'serve only the torrents of the allow list', switchArgument)
+    .option('--join-dht <on|off>', 'the DHT and the trackers serve the same swarms', switchArgument)
+    .option('--full-scrape <on|off>', 'a scrape without an info-hash lists all swarms', switchArgument)
+    .action(async (options: NodeOptions & Partial<Record<keyof Settings, unknown>>) => {
+      const { interval, private: isPrivate, allowedOnly, joinDht, fullScrape } = options
+      const body = { interval, private: isPrivate, allowedOnly, joinDht, fullScrape }
+      if (Object.values(body).every((value) => value === undefined))
+        command.error('name a setting, such as --interval 15m')
+      const settings = await request(options, { method: 'POST', path: '/settings', body })
+      terminal.out(
+        options.json ? JSON.stringify(settings) : aligned(settingRows(settings as unknown as Settings))
+      )
+    })
+  return example(
+    command,
+    'halley tracker set --interval 15m',
+    'halley tracker set --private on --allowed-only on'
+  )
+}
+
+interface ChangeOptions extends NodeOptions {
+  readonly file?: string
+  readonly replace?: boolean
+  readonly remove?: boolean
+  readonly skipInvalid?: boolean
+  readonly allowEmpty?: boolean
+}
+
+function addChange(
+  parent: Command,
+  terminal: Terminal,
+  list: 'allow' | 'deny',
+  description: string
+): Command {
+  const command: Command = parent
+    .command(list)
+    .description(description)
+    .argument('[torrents...]', 'info-hashes in hex, or magnet links')
+    .option(
+      '--file <file>',
+      'list with an info-hash at the start of each line, as opentracker reads it; - for standard input'
+    )
+    .option('--replace', 'the list has only these torrents afterwards')
+    .option('--allow-empty', 'with --replace: accept a file without any info-hash')
+    .option('--remove', 'remove these torrents from the list')
+    .option('--skip-invalid', 'skip other lines of the file, as opentracker does, instead of refusing it')
+    .action(async (torrents: string[], options: ChangeOptions) => {
+      const { file, replace, remove, skipInvalid = false } = options
+      if (replace && remove) command.error('--replace and --remove exclude each other')
+      if (torrents.length === 0 && file === undefined) command.error('name torrents, or a --file')
+      const { HashList } = await import('@halley/bittorrent')
+      const [typed, read] = [new HashList(), new HashList({ skipsInvalid: skipInvalid })]
+      for (const torrent of torrents)
+        if (!addWord(typed, trimPasted(torrent)))
+          command.error(
+            `"${printableLine(torrent.slice(0, 70))}" is neither an info-hash of 40 hex digits nor a magnet link; a list needs --file`
+          )
+      if (file !== undefined) await readList(file, read)
+      if (read.skipped > 0) terminal.err(`halley: skipped ${plural(read.skipped, 'invalid line')}`)
+      const text = Buffer.concat([typed.bytes, read.bytes]).toString('hex').replace(/.{40}/g, '$&\n')
+      // A failed download or export must not lift every takedown, or end every swarm.
+      if (replace && text === '' && !options.allowEmpty) {
+        const message = `${inputName(file as string)} has no info-hash, so nothing was changed; --allow-empty empties the list`
+        throw new CliError('FILE_INVALID', message, { file })
+      }
+      const body = { [replace ? 'hashes' : remove ? 'remove' : 'add']: text }
+      const answer = await request(options, {
+        method: replace ? 'PUT' : 'POST',
+        path: `/lists/${list}`,
+        body,
+        silenceMs: STORING_MS
+      })
+      if (options.json) return terminal.out(JSON.stringify(answer))
+      terminal.out(`the ${list} list has ${plural(answer.count as number, 'torrent')}`)
+      if (list === 'allow' && !(await overviewOf(options)).settings.allowedOnly)
+        terminal.out('other torrents are still served; "halley tracker set --allowed-only on" ends that')
+    })
+  return example(
+    command,
+    `halley tracker ${list} 08ada5a7a6183aae1e09d831df6748d566095a10`,
+    `halley tracker ${list} --file list.txt --replace`
+  )
+}
+
+function addList(parent: Command, terminal: Terminal): Command {
+  const command = parent
+    .command('list')
+    .description('Print the info-hashes of a list, one in each line.')
+    .addArgument(new Argument('<list>', 'which one').choices(['allow', 'deny']))
+    .action(async (list: string, options: NodeOptions) => {
+      for await (const hashes of pagesOf<string>(options, `/lists/${list}`, 'hashes'))
+        terminal.out(hashes.map((hash) => (options.json ? `"${hash}"` : hash)).join('\n'))
+    })
+  return example(command, 'halley tracker list deny > blacklist.txt')
+}
+
+function addAddKey(parent: Command, terminal: Terminal): Command {
+  const command = parent
+    .command('add-key')
+    .description('Make a key for a user, and print it. The user announces to /KEY/announce.')
+    .argument('[key]', 'a key to import or renew, in place of a random one', trimPasted)
+    .option('--ttl <duration>', 'when it expires (default: never)', durationArgument)
+    .action(async (key: string | undefined, options: NodeOptions & { ttl?: string }) => {
+      const view = await request(options, { method: 'POST', path: '/keys', body: { key, ttl: options.ttl } })
+      terminal.out(options.json ? JSON.stringify(view) : String(view.key))
+    })
+  return example(command, 'halley tracker add-key --ttl 30d')
+}
+
+function addRevokeKey(parent: Command, terminal: Terminal): Command {
+  const command = parent
+    .command('revoke-key')
+    .description('Revoke a key. Its bytes are kept.')
+    .argument('<key>', 'the key', trimPasted)
+    .action(async (key: string, options: NodeOptions) => {
+      const view = await request(options, { method: 'DELETE', path: `/keys/${encodeURIComponent(key)}` })
+      terminal.out(options.json ? JSON.stringify(view) : showKeys([view as unknown as KeyView]))
+    })
+  return example(command, 'halley tracker revoke-key 5f1c0e7a9b3d48c2a6e4d0b8f7391c55')
+}
+
+function addKeys(parent: Command, terminal: Terminal): Command {
+  const command = parent
+    .command('keys')
+    .description(
+      'List the keys, with the bytes that each has uploaded and downloaded. With --json, each is a line of JSON.'
+    )
+    .argument('[key]', 'only this one', trimPasted)
+    .action(async (key: string | undefined, options: NodeOptions) => {
+      const keys: KeyView[] = []
+      if (key === undefined)
+        for await (const page of pagesOf<KeyView>(options, '/keys', 'keys')) keys.push(...page)
+      else
+        keys.push(
+          (await request(options, {
+            method: 'GET',
+            path: `/keys/${encodeURIComponent(key)}`
+          })) as unknown as KeyView
+        )
+      if (options.json) for (const view of keys) terminal.out(JSON.stringify(view))
+      else
+        terminal.out(
+          keys.length === 0 ? 'there are no keys; "halley tracker add-key" makes one' : showKeys(keys)
+        )
+    })
+  return example(command, 'halley tracker keys', 'halley tracker keys --json')
+}
+
+function addFeed(parent: Command, terminal: Terminal): Command {
+  const command = parent
+    .command('feed')
+    .description(
+      'Print the bytes, seeding time and completed downloads of each key and torrent, in order, as lines of JSON.'
+    )
+    .addOption(
+      integerOption(
+        '--after <position>',
+        'begin after this entry',
+        [0, 999_999_999_999_999],
+        'the oldest that is kept'
+      )
+    )
+    .action(async (options: NodeOptions & { after?: number }) => {
+      for (let { after } = options; ; ) {
+        const path = `/feed?limit=${PAGE}${after === undefined ? '' : `&after=${after}`}`
+        const page = await request(options, { method: 'GET', path, isOneOfMany: true })
+        const { entries, next } = page as unknown as FeedPage
+        if (entries.length > 0) terminal.out(entries.map((entry) => JSON.stringify(entry)).join('\n'))
+        if (entries.length < PAGE || !(await outputDrained())) return
+        after = next
+      }
+    })
+  return example(command, 'halley tracker feed --after 1200')
+}
+
+function switchArgument(text: string): boolean {
+  const word = trimPasted(text).toLowerCase()
+  if (['on', 'true', 'yes'].includes(word)) return true
+  if (['off', 'false', 'no'].includes(word)) return false
+  throw new InvalidArgumentError('It has to be on or off.')
+}
+
+/** @returns whether the word names a torrent, and nothing else: in a file, a second hash would pass for a comment */
+function addWord(list: HashList, word: string): boolean {
+  const before = list.bytes.length
+  try {
+    if (/^(?:[\da-f]+|magnet:.*)$/i.test(word)) list.add(word)
+  } catch (error) {
+    if (!(error instanceof ModelError)) throw error
+  }
+  return list.bytes.length > before
+}
+
+/** @throws CliError FILE_UNREADABLE, FILE_INVALID */
+async function readList(file: string, list: HashList): Promise<void> {
+  try {
+    // Only the start of a line counts, so a comment may be in any encoding.
+    for await (const line of linesOf(bytesOf(file), { isLenient: true }))
+      for (const part of line.split('\r')) list.add(part)
+  } catch (error) {
+    if (!(error instanceof ModelError)) throw error
+    const message = `${inputName(file)}: ${printableLine(error.message)}; nothing was changed`
+    throw new CliError('FILE_INVALID', message, { file, ...error.details })
+  }
+}
+
+async function request(
+  target: Target,
+  { path, ...rest }: ApiRequest
+): Promise<Readonly<Record<string, unknown>>> {
+  try {
+    return (await ask(target, { ...rest, path: `/v1/tracker${path}` })).body
+  } catch (error) {
+    if (!(error instanceof CliError && error.code === 'ROUTE_UNKNOWN')) throw error
+    throw new CliError(
+      'TRACKER_ABSENT',
+      `the node at ${target.node} runs a version without these commands; update it`
+    )
+  }
+}
+
+async function overviewOf(target: Target): Promise<Overview> {
+  const { running, ...overview } = await request(target, { method: 'GET', path: '' })
+  if (running) return overview as unknown as Overview
+  throw new CliError('TRACKER_ABSENT', 'this node is not a tracker; ask one that was started with --tracker')
+}
+
+async function* pagesOf<T>(target: Target, path: string, name: string): AsyncGenerator<T[]> {
+  for (let after = ''; ; ) {
+    const page = await request(target, {
+      method: 'GET',
+      path: `${path}?limit=${PAGE}${after}`,
+      isOneOfMany: true
+    })
+    const items = page[name] as T[]
+    if (items.length > 0) yield items
+    if (page.next === undefined || !(await outputDrained())) return
+    after = `&after=${page.next}`
+  }
+}
+
+function settingRows(settings: Settings): [string, string][] {
+  const show = (isOn: boolean) => (isOn ? 'on' : 'off')
+  return [
+    ['interval', showDuration(1_000 * settings.interval)],
+    ['private', show(settings.private)],
+    ['allowed-only', show(settings.allowedOnly)],
+    ['join-dht', show(settings.joinDht)],
+    ['full-scrape', show(settings.fullScrape)]
+  ]
+}
+
+function showKeys(keys: readonly KeyView[]): string {
+  const rows = keys.map(({ key, state, expiresAt, uploaded, downloaded }) => [
+    key,
+    state,
+    expiresAt === undefined ? '-' : new Date(expiresAt).toISOString().replace('.000', ''),
+    grouped(uploaded),
+    grouped(downloaded)
+  ])
+  return columns([['key', 'state', 'expires', 'uploaded', 'downloaded'], ...rows])
+}

@@ -1,0 +1,224 @@
+// halley try FILE: runs a method of a class or a handler of an object in this process, without a network. With --watch it runs again each
+// time the file is saved.
+import { basename } from 'node:path'
+import type { Terminal } from '@halley/cli-kit'
+import {
+  aligned,
+  CliError,
+  example,
+  explain,
+  jsonArgument,
+  keyArgument,
+  methodArguments,
+  methodRows,
+  type OptionValue,
+  printableLine,
+  readCode,
+  readLimits,
+  refuseFlags,
+  showKind,
+  withFlags,
+  withJson,
+  withOrdered,
+  withUser
+} from '@halley/cli-kit'
+import { classNameOf, isPlainObject, LIMIT_OPTIONS, limitsByAuthor, toJson, type Value } from '@halley/model'
+import { failure, methodFailure, newInstance, savedCode, show } from '@halley/project'
+import type { Limits, PlainObject, Sandbox } from '@halley/sandbox'
+import {
+  EVENTS,
+  runEvent,
+  sharesOf,
+  TRIAL_SANDBOX,
+  type Trial,
+  trialJson,
+  trialLimits,
+  warningsAbout
+} from '@halley/testing/trial'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+
+interface TryCommand extends Omit<Trial, 'payload' | 'incoming' | 'previous'> {
+  readonly payload?: OptionValue
+  readonly incoming?: OptionValue
+  readonly previous?: OptionValue
+  readonly from?: string
+  readonly watch?: boolean
+  readonly json?: boolean
+  /** The method and its arguments. */
+  readonly call?: readonly [string, ...Value[]]
+  /** Whether no method, event or payload was named. */
+  readonly isBare: boolean
+}
+
+export function addTry(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('try')
+    .description('Run a method of a class or a handler of an object without a network, and show its result.')
+    .argument('<file>', 'JavaScript or TypeScript module whose default export is the class or the object')
+    .argument(
+      '[method]',
+      'for a class: the method to call on a new instance; without one, the methods are listed'
+    )
+    .argument('[arguments...]', 'of the method: each JSON, or else text')
+    .addOption(new Option('--event <name>', 'event whose handler is run').choices(EVENTS).default('get'))
+    .option('--state <json>', 'properties that replace those of the module’s state', objectArgument)
+    .option(
+      '--local <json>',
+      'state of the replica, which handlers read as `local` (default: {})',
+      objectArgument
+    )
+    .option(
+      '--rows <json>',
+      'rows of an ordered object, such as {"card/1": "buy milk"} (default: none)',
+      objectArgument
+    )
+    .option(
+      '--payload <json>',
+      'argument for the handler: caller.payload, or the timer, message or answer',
+      jsonArgument
+    )
+    .option('--incoming <json>', 'for update: the state that was put (default: the payload)', jsonArgument)
+    .option(
+      '--previous <json>',
+      'for upgrade: the state that the object had with its former code (default: {})',
+      jsonArgument
+    )
+    .option(
+      '--siblings <json>',
+      'for merge: JSON array with the state of each version, the latest last; each replaces properties as --state does',
+      siblingsArgument
+    )
+    .option(
+      '--from <key>',
+      'with a method: run it as a message from this instance, such as account/ann',
+      keyArgument
+    )
+    .option('--signed', 'let the object address other keys, as if an operator had signed its code')
+    .option('--deployed', 'give a single object the limits of deployed code, which a class always has')
+    .option('--watch', 'run the handler again each time the file is saved, until interrupted')
+    .action(async (file: string, method: string | undefined, typed: string[], options: TryCommand) => {
+      if (options.event === 'merge' && options.siblings === undefined)
+        command.error('error: nothing to merge: give --siblings, such as \'[{"n": 1}, {"n": 2}]\'')
+      if (method !== undefined) refuseFlags(command, ['event', 'payload'], 'cannot be used with a method')
+      else refuseFlags(command, ['from'], 'needs a method')
+      const isBare =
+        (method ?? options.payload) === undefined && command.getOptionValueSource('event') === 'default'
+      const call = method === undefined ? {} : { call: [method, ...methodArguments(command, typed)] as const }
+      await tryFile(file, { ...options, ...call, isBare }, terminal)
+    })
+  withJson(
+    withFlags(
+      withOrdered(withUser(command), 'run it as an ordered object, and show what such an object cannot do'),
+      LIMIT_OPTIONS
+    )
+  )
+  example(
+    command,
+    'halley try seats.ts book 12 --user ann',
+    `halley try seats.ts free --state '{"taken": {"12": "ann"}}'`,
+    'halley try examples/greeting/greeting.aso.js',
+    `halley try counter.aso.ts --event merge --siblings '[{"n": 1}, {"n": 2}]'`,
+    'halley try counter.aso.ts --watch'
+  )
+}
+
+function objectArgument(text: string): Value {
+  const { value } = jsonArgument(text)
+  if (isState(value)) return value
+  throw new InvalidArgumentError('It has to be a JSON object, such as {"value": 1}.')
+}
+
+function siblingsArgument(text: string): readonly PlainObject[] {
+  const { value } = jsonArgument(text)
+  if (Array.isArray(value) && value.every(isState)) return value
+  throw new InvalidArgumentError('Siblings are a JSON array of states, such as [{"n": 1}, {"n": 2}].')
+}
+
+function isState(value: Value): value is PlainObject {
+  return isPlainObject(value)
+}
+
+async function tryFile(file: string, options: TryCommand, terminal: Terminal): Promise<void> {
+  const versions = options.watch === true ? savedCode(file) : [await readCode(file)]
+  // The sandbox is loaded only here, so that the other commands start faster.
+  const { createSandbox, DEFAULT_LIMITS } = await import('@halley/sandbox')
+  const sandbox = await createSandbox(TRIAL_SANDBOX)
+  try {
+    for await (const version of versions) {
+      try {
+        if (version instanceof CliError) throw version
+        terminal.out(await report(sandbox, version, file, options, DEFAULT_LIMITS))
+      } catch (error) {
+        if (error instanceof CliError && options.json !== true)
+          for (const line of (error.details.logs ?? []) as string[])
+            terminal.err(`log ${printableLine(line)}`)
+        // With --watch, the user can correct the file and save it again.
+        if (options.watch !== true) throw error
+        terminal.err(explain(error, options.json === true))
+      }
+    }
+  } finally {
+    await sandbox.close()
+  }
+}
+
+/** That of a call, or the argument of onMessage. */
+function payloadOf([method, ...args]: readonly [string, ...Value[]], from: string | undefined): Value {
+  return from === undefined ? [method, ...args] : { from, class: from.replace(/\/.*/su, ''), method, args }
+}
+
+/** @throws CliError with the sandbox's code, for an event that failed */
+async function report(
+  sandbox: Sandbox,
+  code: string,
+  file: string,
+  options: TryCommand,
+  defaults: Limits
+): Promise<string> {
+  const {
+    call,
+    from,
+    isBare,
+    payload = call && { value: payloadOf(call, from) },
+    incoming,
+    previous,
+    ...rest
+  } = options
+  const deployed = options.deployed === true || classNameOf(code) !== undefined
+  let trial: Trial = {
+    ...rest,
+    deployed,
+    ...(from === undefined ? {} : { event: 'message' }),
+    ...(payload === undefined ? {} : { payload: payload.value }),
+    ...(incoming === undefined ? {} : { incoming: incoming.value }),
+    ...(previous === undefined ? {} : { previous: previous.value })
+  }
+  const limits = limitsByAuthor(readLimits(options))[deployed ? 'deployedLimits' : 'limits']
+  if (classNameOf(code) !== undefined) {
+    const { state, rows, ordered, methods } = await newInstance(sandbox, code, file, trial, limits)
+    if (isBare && options.json) return JSON.stringify({ ordered, methods, state: toJson(state) })
+    const shownState = printableLine(JSON.stringify(toJson(state)))
+    if (isBare)
+      return `a new instance of ${file}\n${aligned([['kind', showKind({ ordered })], ['state', shownState], ...methodRows(methods)])}`
+    trial = { ...trial, state, rows, ordered }
+  } else if (call !== undefined) {
+    throw new CliError(
+      'METHOD_UNKNOWN',
+      `${file} exports no class, so it has no methods; --event names a handler`,
+      { file }
+    )
+  }
+  const { outcome, calls, rows } = await runEvent(sandbox, code, basename(file), trial, limits)
+  if (!outcome.ok) throw call === undefined ? failure(file, outcome) : methodFailure(file, outcome, call[0])
+  const warnings = await warningsAbout(code, outcome)
+  const shares = sharesOf(outcome, code, limits, deployed)
+  const all = { ...defaults, ...trialLimits(code, limits, deployed) }
+  return options.json === true
+    ? JSON.stringify({ ...trialJson(outcome, calls, all), rows: rows && toJson(rows), shares, warnings })
+    : show(
+        file,
+        trial.event,
+        { outcome, calls, rows, shares, warnings, wallClockMs: all.wallClockMs },
+        call?.[0]
+      )
+}

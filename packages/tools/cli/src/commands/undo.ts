@@ -1,0 +1,63 @@
+// halley undo [SAVE]: takes back a deploy, a removal, an import or a restore, from what that command has saved first (../undo).
+
+import type { Terminal } from '@halley/cli-kit'
+import { CliError, columns, example, grouped, Retries, withNode, withOwnerKey } from '@halley/cli-kit'
+import {
+  type BringBackOptions,
+  bringBack,
+  readExport,
+  type Save,
+  savesOf,
+  withQuestion,
+  withSaveOptions
+} from '@halley/exports'
+import type { Command } from 'commander'
+
+export function addUndo(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('undo')
+    .description(
+      'Take back the last deploy with an onUpgrade, removal of a class, import or restore: code and objects become what they were just before it.'
+    )
+    .argument('[save]', 'name of a save, as --list shows it (default: the latest that is not undone)')
+    .option('--list', 'show the saves of this cluster')
+    .action(async (id: string | undefined, options: BringBackOptions & { readonly list?: boolean }) => {
+      const saves = await savesOf(options, new Retries(options, terminal))
+      if (options.list)
+        return terminal.out(options.json ? JSON.stringify({ saves }) : show(saves, options.saves))
+      // Repeating the command goes back further, instead of undoing the undo.
+      const save = saves.find(({ id: name, about }) =>
+        id === undefined ? about.action !== 'undo' && !about.isUndone : name === id
+      )
+      if (save === undefined) {
+        const message = `${options.saves} has no save ${id ?? 'to undo'} for this cluster. Saves are at the machine of the command that made them, and --saves names their folder; "halley class rollback" takes back only code, and "halley restore --class" reads a backup`
+        throw new CliError('SAVE_ABSENT', message)
+      }
+      const { action, at, classes } = save.about
+      const wanted = {
+        ...{ classes, save, later: saves.slice(0, saves.indexOf(save)) },
+        title: `This takes back the ${action} of ${new Date(at).toISOString()}`,
+        lines: () => readExport(save.file, { keys: [] }, () => {})
+      }
+      if (!(await bringBack(command, { action: 'undo', ...wanted }, options, terminal))) return
+      await save.describe({ ...save.about, isUndone: true })
+    })
+  withNode(withOwnerKey(withSaveOptions(withQuestion(command))))
+  example(
+    command,
+    'halley undo',
+    'halley undo --list',
+    'halley undo 2026-05-01T03-00-00-000Z-deploy --dry-run'
+  )
+}
+
+function show(saves: readonly Save[], folder: string): string {
+  if (saves.length === 0) return `${folder} has no saves of this cluster`
+  const rows = saves.map(({ id, about }) => [
+    id,
+    grouped(about.objects),
+    [...about.classes, ...about.code].join(', '),
+    about.isUndone ? 'undone' : ''
+  ])
+  return columns([['save', 'objects', 'classes', ''], ...rows])
+}

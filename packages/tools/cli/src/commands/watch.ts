@@ -1,0 +1,162 @@
+// halley watch KEY: prints the state of an object, and each later one. If its node restarts or hangs, the command connects again, to the
+// next node if several are named.
+import { setTimeout } from 'node:timers/promises'
+import {
+  CliError,
+  DEFAULT_NODE,
+  download,
+  example,
+  explain,
+  isMisaddressed,
+  isNotText,
+  isTimeout,
+  isTransient,
+  jsonArgument,
+  keyArgument,
+  linesOf,
+  type Nodes,
+  nodesOf,
+  type OptionValue,
+  objectPath,
+  outputDrained,
+  payloadQuery,
+  pinArgument,
+  printableLine,
+  type Target,
+  type Terminal,
+  withNodes,
+  withOrdered,
+  withSignIn
+} from '@halley/cli-kit'
+import { wallMs } from '@halley/clock'
+import type { Command } from 'commander'
+
+interface WatchCommand extends Omit<Target, 'node'> {
+  readonly node: Nodes
+  readonly json?: boolean
+  readonly payload?: OptionValue
+  readonly pin?: string
+  readonly ordered?: boolean
+}
+
+/** The pause before all nodes are asked again. */
+const RETRY_MS = 1_000
+const HEARTBEAT_MS = 1_000
+/** The timeout for the first state. It doubles after each expiry, because all nodes may be slow. */
+const FIRST_STATE_MS = 3_000
+const LONGEST_FIRST_STATE_MS = 30_000
+
+export function addWatch(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('watch')
+    .description('Watch an object: print its state, and each later one, until interrupted.')
+    .argument('<key>', 'name of the object', keyArgument)
+    .option('--payload <json>', 'argument for onGet, which reads it as caller.payload', jsonArgument)
+    .option('--pin <hash>', 'watch only an object with this code hash, as inspect shows it', pinArgument)
+    .action((key: string, options: WatchCommand) => {
+      const query = options.payload === undefined ? '' : `?${payloadQuery(options.payload.value)}`
+      return watch(objectPath(key, `/watch${query}`, options.ordered), options, terminal)
+    })
+  example(
+    withNodes(withSignIn(withOrdered(command)), DEFAULT_NODE),
+    'halley watch greeting',
+    `halley watch room --payload '{"name": "Ann"}'`
+  )
+}
+
+/** Prints the events of a stream: the states of an object, or the results of a method. */
+export async function watch(path: string, options: WatchCommand, terminal: Terminal): Promise<void> {
+  for await (const change of changesAt(path, options, terminal)) {
+    terminal.out(show(change, options.json ?? false))
+    if (!(await outputDrained())) return
+  }
+}
+
+/** The events of a stream, which continues at the next node if one is lost. */
+export async function* changesAt(
+  path: string,
+  { node: named, failover, pin, json = false, ...credentials }: WatchCommand,
+  terminal: Terminal
+): AsyncGenerator<Change, never, void> {
+  const nodes = failover?.nodes ?? nodesOf(named)
+  let lastEvent: string | undefined
+  let hasAnswered = false
+  let hasWarned = false
+  let silenceMs = FIRST_STATE_MS
+  for (let turn = 0; ; turn++) {
+    const node = nodes[turn % nodes.length] as string
+    const isLastNode = (turn + 1) % nodes.length === 0
+    const apiRequest = { path, lastEvent, silenceMs, heartbeatMs: HEARTBEAT_MS, ...(pin && { pin }) }
+    try {
+      for await (const { id, data } of events(
+        download({ node, ...credentials }, 'text/event-stream', apiRequest)
+      )) {
+        hasAnswered = true
+        hasWarned = false
+        silenceMs = FIRST_STATE_MS
+        if (data === undefined) continue
+        lastEvent = id ?? lastEvent
+        const change: Change = JSON.parse(data)
+        yield change
+        if (change.error?.code !== 'NO_MAJORITY' || nodes.length === 1) continue
+        // Another node may be on the majority side of a partition. It has to send the state even if that is unchanged, to clear the error.
+        lastEvent = undefined
+        break
+      }
+    } catch (error) {
+      hasAnswered ||= !isMisaddressed(error)
+      if (!isTransient(error) || (!hasAnswered && isLastNode)) throw error
+      const why = lastEvent === undefined ? error.message : `the connection to ${node} is lost`
+      if (!hasWarned)
+        terminal.err(explain(new CliError('NODE_UNREACHABLE', `${why}; trying again`, { node }), json))
+      if (isTimeout(error) && hasWarned) silenceMs = Math.min(2 * silenceMs, LONGEST_FIRST_STATE_MS)
+      hasWarned = true
+      if (isTimeout(error)) continue
+    }
+    if (isLastNode) await setTimeout(RETRY_MS)
+  }
+}
+
+interface ServerEvent {
+  readonly id?: string
+  readonly data?: string
+}
+
+/** Server-sent events, as the gateway writes them: each field in one line. A heartbeat is an event without fields. */
+async function* events(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<ServerEvent> {
+  let event: Record<string, string> = {}
+  try {
+    for await (const line of linesOf(bytes)) {
+      const [, name, value] = /^(id|data): (.*)$/s.exec(line) ?? []
+      if (name !== undefined) event[name] = value as string
+      if (line !== '') continue
+      yield event
+      event = {}
+    }
+  } catch (error) {
+    // A proxy that loses its node may end the stream in the middle of a character.
+    if (!isNotText(error)) throw error
+  }
+}
+
+interface Change {
+  readonly found?: boolean
+  readonly revision?: number
+  readonly value?: unknown
+  readonly siblings?: readonly { readonly value: unknown }[]
+  readonly error?: { readonly code: string; readonly message: string }
+}
+
+function show(change: Change, json: boolean): string {
+  const at = wallMs()
+  if (json) return JSON.stringify({ at, ...change })
+  const revision = change.revision === undefined ? '' : `revision ${change.revision}: `
+  return `${new Date(at).toISOString()} ${revision}${printableLine(textOf(change))}`
+}
+
+function textOf({ found, value, siblings, error }: Change): string {
+  if (error !== undefined) return `failed: ${error.message} (${error.code})`
+  if (found === false) return 'there is no object'
+  if (siblings === undefined) return JSON.stringify(value)
+  return `${siblings.length} concurrent versions: ${siblings.map(({ value }) => JSON.stringify(value)).join(', ')}`
+}

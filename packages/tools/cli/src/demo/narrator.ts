@@ -1,0 +1,37 @@
+// Prints the output of the demo: text for people, or with --json one JSON object per line for programs.
+
+import type { Terminal } from '@halley/cli-kit'
+import { columns } from '@halley/cli-kit'
+
+export interface Narrator {
+  /** Prints a heading, for people. */
+  chapter(title: string): void
+  /** Prints an explanation, for people. */
+  say(text: string): void
+  /** Prints the source of an object, for people. */
+  code(source: string): void
+  /** Prints a table, for people. */
+  rows(rows: readonly (readonly string[])[]): void
+  /** Prints an event, for programs. */
+  event(event: string, details: object): void
+}
+
+export function narratorFor(terminal: Terminal, json: boolean): Narrator {
+  const nothing = () => {}
+  if (json) {
+    const event = (name: string, details: object) => terminal.out(JSON.stringify({ event: name, ...details }))
+    return { chapter: nothing, say: nothing, code: nothing, rows: nothing, event }
+  }
+  const bold = (text: string) => (terminal.colour ? `\u001b[1m${text}\u001b[0m` : text)
+  let first = true
+  return {
+    chapter: (title) => {
+      terminal.out(`${first ? '' : '\n'}${bold(title)}`)
+      first = false
+    },
+    say: (text) => terminal.out(`  ${text}`),
+    code: (source) => terminal.out(source.trimEnd().replace(/^/gm, '    ')),
+    rows: (rows) => terminal.out(columns(rows.map((row) => ['', ...row]))),
+    event: nothing
+  }
+}

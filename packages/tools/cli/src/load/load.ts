@@ -1,0 +1,224 @@
+// `halley call --each FILE`: loads instances in bulk, by calling a method once for each record of a file. The class's own code runs, so its
+// checks and indexes apply.
+//
+// 1. A regular file is read once without calling anything, so that a mistake in it changes nothing.
+// 2. Many calls are in flight, but those of one instance follow each other in the order of the file.
+// 3. A call that the class refuses is reported, and the load continues. Any other failure ends it.
+// 4. The same command may be repeated at any time: it makes only the calls that have had no effect yet (progress.ts).
+
+import {
+  askUntilAnswered,
+  CliError,
+  classPath,
+  explain,
+  grouped,
+  inputName,
+  isFromMethod,
+  isStream,
+  type NodeOptions,
+  plural,
+  Retries,
+  resumable,
+  stopRequest,
+  type Terminal
+} from '@halley/cli-kit'
+import { wallMs } from '@halley/clock'
+import { causeOf, effectOf, isRemembered } from '@halley/model/retries'
+import { type CallPattern, type RecordCall, readCalls } from './calls.ts'
+import type { ColumnTypes } from './csv.ts'
+import { digestOf, Progress } from './progress.ts'
+import { atLine } from './record.ts'
+import { inFile } from './records.ts'
+
+export interface LoadOptions extends NodeOptions {
+  readonly each: string
+  readonly types?: ColumnTypes
+  readonly progress?: string
+  readonly repeatUnknown?: boolean
+}
+
+export interface LoadPlan extends CallPattern {
+  readonly name: string
+  readonly method: string
+}
+
+/** Calls in flight. They share the log entries and disk syncs of the nodes. */
+const CONCURRENCY = 64
+
+type Outcome = 'called' | 'skipped' | 'refused' | 'unknown'
+
+/** @throws CliError LOAD_INCOMPLETE, INTERRUPTED, FILE_INVALID, and those of the node */
+export async function load(plan: LoadPlan, options: LoadOptions, terminal: Terminal): Promise<void> {
+  const retries = new Retries(options, terminal)
+  // Another cluster, class or method has its own progress. The first part of an audience is the cluster's id.
+  const { audience } = (await retries.ask({ method: 'GET', path: '/v1/hello' })).body as {
+    audience?: string[]
+  }
+  const purpose = digestOf([audience?.[0]?.split('.')[0], plan.name, plan.method]).slice(0, 8)
+  const calls = () => readCalls(options.each, plan, options.types ?? new Map())
+  let total: number | undefined
+  if (!(await isStream(options.each))) {
+    total = 0
+    for await (const { number } of calls()) total = number
+  }
+  const progress = await Progress.open(options.progress ?? `${options.each}.${purpose}.progress`)
+  try {
+    await new Load({ plan, options, terminal, retries, progress, purpose, total }).run(calls)
+  } finally {
+    terminal.status?.('')
+    await progress.close()
+  }
+}
+
+interface LoadParts {
+  readonly plan: LoadPlan
+  readonly options: LoadOptions
+  readonly terminal: Terminal
+  readonly retries: Retries
+  readonly progress: Progress
+  readonly purpose: string
+  /** The number of records. Undefined for a pipe. */
+  readonly total: number | undefined
+}
+
+class Load {
+  readonly #parts: LoadParts
+  readonly #counts = { called: 0, skipped: 0, refused: 0, unknown: 0 }
+  /** The last unfinished call of each instance. */
+  readonly #lastCalls = new Map<string, Promise<void>>()
+  #unfinished = 0
+  #onRoom = (): void => {}
+  #failure: unknown
+
+  constructor(parts: LoadParts) {
+    this.#parts = parts
+  }
+
+  async run(calls: () => AsyncIterable<RecordCall>): Promise<void> {
+    const { total, progress } = this.#parts
+    if (total !== undefined && progress.hasBegun) for await (const call of calls()) this.#checkUnchanged(call)
+    const stop = stopRequest()
+    const interrupted = stop.requested.then(() => {
+      this.#failure ??= new CliError('INTERRUPTED', 'interrupted')
+    })
+    const started = this.#startAll(calls()).catch((error: unknown) => {
+      this.#failure ??= error
+    })
+    await Promise.race([started, interrupted])
+    await Promise.all(this.#lastCalls.values())
+    stop.dispose()
+    this.#report()
+  }
+
+  async #startAll(calls: AsyncIterable<RecordCall>): Promise<void> {
+    for await (const call of calls) {
+      if (this.#unfinished === CONCURRENCY) await new Promise<void>((resolve) => (this.#onRoom = resolve))
+      if (this.#failure !== undefined) return
+      this.#checkUnchanged(call)
+      this.#unfinished++
+      const finished = this.#makeAfter(this.#lastCalls.get(call.id), call).then(() => {
+        if (this.#lastCalls.get(call.id) === finished) this.#lastCalls.delete(call.id)
+        this.#unfinished--
+        this.#onRoom()
+      })
+      this.#lastCalls.set(call.id, finished)
+    }
+  }
+
+  #digestOf({ id, args }: RecordCall): string {
+    return digestOf([this.#parts.purpose, id, args])
+  }
+
+  /** Records are known by their position, so after an inserted one all later ones would be mistaken for others. */
+  #checkUnchanged(call: RecordCall): void {
+    const { progress, options } = this.#parts
+    const { state, digest } = progress.read(call.number)
+    if (state === 'new' || digest === this.#digestOf(call)) return
+    const why = `an earlier load has made another call for record ${call.number}. Correct refused records in place, and add new ones at the end; or remove ${progress.file} to make all calls again`
+    throw inFile(options.each, atLine(call.line, why))
+  }
+
+  async #makeAfter(previous: Promise<void> | undefined, call: RecordCall): Promise<void> {
+    const { terminal, total } = this.#parts
+    await previous
+    if (this.#failure !== undefined) return
+    try {
+      const outcome = await this.#make(call)
+      this.#counts[outcome]++
+    } catch (error) {
+      this.#failure ??= error instanceof CliError ? this.#located(error, call) : error
+    }
+    if (call.number % 100 === 0)
+      terminal.status?.(`record ${grouped(call.number)}${total === undefined ? '' : ` of ${grouped(total)}`}`)
+  }
+
+  async #make(call: RecordCall): Promise<Outcome> {
+    const { plan, options, progress, retries } = this.#parts
+    const earlier = progress.read(call.number)
+    if (earlier.state === 'done') return 'skipped'
+    const isRetry = earlier.state === 'sent'
+    const slot = isRetry ? earlier : await progress.begin(call.number, this.#digestOf(call))
+    const sentAgoMs = isRetry ? Math.abs(wallMs() - slot.sentAt) : undefined
+    const path = classPath(plan.name, call.id, plan.method)
+    try {
+      const request = { method: 'POST', path, body: call.args, isOneOfMany: true } as const
+      await askUntilAnswered(options, request, { id: slot.id, sentAgoMs, retries })
+    } catch (error) {
+      if (!(error instanceof CliError)) throw error
+      const isRepeated = isRetry && isRemembered(error) && options.repeatUnknown
+      // An error that is not about this call says nothing about an earlier attempt at it.
+      const isWithoutEffect = effectOf(error) === 'none' && !(isRetry && isOfAllRecords(error))
+      if (isRepeated || isWithoutEffect) progress.write(call.number, { ...slot, state: 'new' })
+      return isRepeated ? this.#make(call) : this.#outcomeOf(error, call)
+    }
+    progress.write(call.number, { ...slot, state: 'done' })
+    return 'called'
+  }
+
+  /** Reports the failure of one call. @throws CliError if it ends the load */
+  #outcomeOf(error: CliError, call: RecordCall): Outcome {
+    const { options, terminal } = this.#parts
+    const isRefusal = causeOf(error) === undefined
+    if (isOfAllRecords(error) || !(isRefusal || isRemembered(error))) throw error
+    // Arguments that do not fit from the start are a mistake in the command.
+    if (error.code === 'ARGUMENTS_INVALID' && call.number === 1)
+      throw resumable(error, 'the cells of a CSV file are text, unless --types names their column')
+    terminal.err(explain(this.#located(error, call), options.json === true))
+    return isRefusal ? 'refused' : 'unknown'
+  }
+
+  #located(error: CliError, { line, id }: RecordCall): CliError {
+    const { each } = this.#parts.options
+    const details = { ...error.details, record: { file: each, line, id } }
+    return new CliError(
+      error.code,
+      `${inputName(each)}, line ${line} (${id}): ${error.message}`,
+      details,
+      error
+    )
+  }
+
+  #report(): void {
+    const { options, terminal, progress } = this.#parts
+    const counts = this.#counts
+    const { called, skipped, refused, unknown } = counts
+    const made = `made ${plural(called, 'call')}`
+    if (this.#failure !== undefined)
+      throw resumable(this.#failure, `${made}; the same command continues`, counts)
+    const before = skipped === 0 ? '' : `; skipped ${grouped(skipped)} that ${progress.file} lists as made`
+    terminal.out(options.json ? JSON.stringify({ ...counts, progress: progress.file }) : made + before)
+    const left = [
+      refused > 0 &&
+        `${plural(refused, 'call was', 'calls were')} refused: correct them, and repeat the command`,
+      unknown > 0 &&
+        `${plural(unknown, 'call')} may or may not have run: look at those instances; --repeat-unknown calls them again`
+    ].filter(Boolean)
+    if (left.length > 0) throw new CliError('LOAD_INCOMPLETE', left.join('; '), counts)
+  }
+}
+
+/** Whether every other record would be refused too. */
+function isOfAllRecords(error: CliError): boolean {
+  if (error.code === 'METHOD_UNKNOWN') return true
+  return !isFromMethod(error) && /^(?:CLASS_UNKNOWN|NOT_A_NODE|REQUEST_INVALID|FILE_\w+)$/.test(error.code)
+}

@@ -1,0 +1,70 @@
+// Reads the records of a file for `halley call --each`: CSV, JSON Lines, or a JSON array. The file is streamed, so it may have any size.
+import { bytesOf, CliError, inputName, isNotText, isStream, linesOf, textOf } from '@halley/cli-kit'
+import { type ColumnTypes, csvRecords } from './csv.ts'
+import { jsonRecords } from './json.ts'
+import { atLine, type FileRecord } from './record.ts'
+
+/** The text that is read before the format is chosen. The header of a CSV file has to be in it. */
+const HEAD_CHARACTERS = 65_536
+
+/**
+ * @param fields those that every record has. They tell the header of a CSV file from a title
+ * @throws CliError FILE_UNREADABLE, FILE_INVALID
+ */
+export async function* readRecords(
+  file: string,
+  fields: readonly string[],
+  types: ColumnTypes
+): AsyncGenerator<FileRecord> {
+  const rest = withNewlines(textOf(bytesOf(file)))
+  try {
+    let head = ''
+    while (head.length < HEAD_CHARACTERS) {
+      const { done, value } = await rest.next()
+      if (done) break
+      head += value
+    }
+    if (head.trim() === '') throw atLine(1, 'the file is empty')
+    if (head.includes('\0')) throw atLine(1, `this is not text; ${SAVE}`)
+    const all = (async function* () {
+      yield head
+      yield* rest
+    })()
+    const isJson = /^\s*[[{]/.test(head) && !/\.[ct]sv$/i.test(file)
+    if (isJson && types.size > 0) throw atLine(1, 'this is JSON, and --types is for CSV')
+    yield* isJson ? jsonRecords(all) : csvRecords(all, head, fields, types)
+  } catch (error) {
+    throw inFile(file, isNotText(error) ? await notText(file) : error)
+  } finally {
+    await rest.return()
+  }
+}
+
+/** Adds the name of the file to an error from `atLine`. */
+export function inFile(file: string, error: unknown): unknown {
+  if (!(error instanceof CliError) || error.code !== 'FILE_INVALID' || 'file' in error.details) return error
+  return new CliError(error.code, `${inputName(file)}, ${error.message}`, { file, ...error.details })
+}
+
+const SAVE = 'save it as UTF-8, which spreadsheets call "CSV UTF-8"'
+
+async function notText(file: string): Promise<CliError> {
+  const why = `is neither UTF-8 nor UTF-16; ${SAVE}`
+  if (await isStream(file)) return new CliError('FILE_INVALID', `${inputName(file)} ${why}`, { file })
+  let line = 1
+  for await (const text of linesOf(bytesOf(file), { isLenient: true })) {
+    if (text.includes('\ufffd')) break
+    line++
+  }
+  return atLine(line, `the text ${why}`)
+}
+
+/** Turns every line end into \n, also inside the cells of a CSV file. */
+async function* withNewlines(chunks: AsyncIterable<string>): AsyncGenerator<string, void> {
+  let endedWithReturn = false
+  for await (const chunk of chunks) {
+    if (chunk === '') continue
+    yield (endedWithReturn ? chunk.replace(/^\n/, '') : chunk).replace(/\r\n?/g, '\n')
+    endedWithReturn = chunk.endsWith('\r')
+  }
+}

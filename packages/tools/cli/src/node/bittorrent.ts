@@ -1,0 +1,120 @@
+// The BitTorrent options of `halley start`, and the start of the BitTorrent gateway. The code of the gateway is loaded only if an option
+// asks for it.
+import type { Bittorrent, BittorrentOptions } from '@halley/bittorrent'
+import { collectValues, hostPortArgument, integerOption, proxiesArgument, readCode } from '@halley/cli-kit'
+import type { Command } from 'commander'
+import type { HalleyNode } from 'halley'
+
+export interface BittorrentArguments {
+  readonly bittorrent?: readonly string[]
+  readonly bittorrentBootstrap?: readonly string[]
+  readonly bittorrentProximity?: boolean
+  readonly tracker?: readonly string[]
+  readonly trackerProxy?: readonly string[]
+  readonly trackerObject?: string
+  readonly pkarr?: string
+  readonly announceRate?: number
+  readonly announceRateAll?: number
+}
+
+export function withBittorrent(command: Command): Command {
+  return command
+    .option(
+      '--bittorrent <host:port>',
+      'be a node of the Mainline DHT at this UDP address; may be given once for IPv4 and once for IPv6',
+      eachHostPort
+    )
+    .option(
+      '--bittorrent-bootstrap <host:port>',
+      'Mainline node to join; repeatable (default: none, and only the other gateways of the network are contacted)',
+      eachHostPort
+    )
+    .option(
+      '--bittorrent-proximity',
+      'offer DHT clients mostly near peers, and name only this network’s gateways to them; give it to all gateways'
+    )
+    .option(
+      '--tracker <host:port>',
+      'be a BitTorrent tracker at this address, by HTTP, UDP and WebSocket; repeatable; [::]:6969 serves IPv4 and IPv6',
+      eachHostPort
+    )
+    .option(
+      '--tracker-proxy <address>',
+      'proxy in front of the tracker or the pkarr relay, or a range such as 10.0.0.0/8, whose X-Forwarded-For is trusted; repeatable (default: none)',
+      proxiesArgument
+    )
+    .option(
+      '--tracker-object <file>',
+      'code of an object that keeps each swarm, in place of the built-in stores'
+    )
+    .option('--pkarr <host:port>', 'be a relay for pkarr clients at this HTTP address', hostPort)
+    .addOption(
+      integerOption(
+        '--announce-rate <number>',
+        'BitTorrent announcements per second from one address',
+        [1, 1_000_000],
+        '20 by the DHT, 50 to the trackers'
+      )
+    )
+    .addOption(
+      integerOption(
+        '--announce-rate-all <number>',
+        'BitTorrent announcements per second from all addresses together',
+        [1, 1_000_000],
+        '20000 by the DHT, 50000 to the trackers'
+      )
+    )
+}
+
+/** @returns why the options do not fit together, or undefined if they do */
+export function bittorrentFault(options: BittorrentArguments): string | undefined {
+  const { bittorrent, bittorrentBootstrap, tracker, trackerObject, announceRate, announceRateAll } = options
+  if (options.trackerProxy !== undefined && (tracker ?? options.pkarr) === undefined)
+    return '--tracker-proxy needs --tracker or --pkarr'
+  if (bittorrentBootstrap !== undefined && bittorrent === undefined)
+    return '--bittorrent-bootstrap needs --bittorrent'
+  if (options.bittorrentProximity && bittorrent === undefined)
+    return '--bittorrent-proximity needs --bittorrent'
+  if (options.bittorrentProximity && trackerObject !== undefined)
+    return '--bittorrent-proximity and --tracker-object both choose the peers that a client gets; use one of them'
+  if (trackerObject !== undefined && bittorrent === undefined && tracker === undefined)
+    return '--tracker-object needs --bittorrent or --tracker'
+  if ((announceRate ?? announceRateAll) !== undefined && bittorrent === undefined && tracker === undefined)
+    return '--announce-rate and --announce-rate-all need --bittorrent or --tracker'
+  return undefined
+}
+
+/** @returns undefined without --bittorrent, --tracker and --pkarr @throws CliError FILE_UNREADABLE, FILE_INVALID, CODE_INVALID */
+export async function bittorrentOptions(
+  options: BittorrentArguments
+): Promise<BittorrentOptions | undefined> {
+  const { bittorrent: mainline, bittorrentBootstrap: bootstrap, tracker, trackerObject, pkarr } = options
+  if ((mainline ?? tracker ?? pkarr) === undefined) return undefined
+  const { announceRate: address, announceRateAll: all, trackerProxy: trackerProxies } = options
+  const rates = { ...(address === undefined ? {} : { address }), ...(all === undefined ? {} : { all }) }
+  return {
+    rates,
+    ...(mainline === undefined ? {} : { mainline }),
+    ...(bootstrap === undefined ? {} : { bootstrap }),
+    ...(options.bittorrentProximity ? { proximity: true } : {}),
+    ...(tracker === undefined ? {} : { tracker }),
+    ...(pkarr === undefined ? {} : { pkarr }),
+    ...(trackerProxies === undefined ? {} : { trackerProxies }),
+    ...(trackerObject === undefined ? {} : { trackerObject: await readCode(trackerObject) })
+  }
+}
+
+/** @throws BittorrentError ADDRESS_INVALID, PORT_IN_USE, LISTEN_FAILED */
+export async function beginBittorrent(node: HalleyNode, options: BittorrentOptions): Promise<Bittorrent> {
+  const { startBittorrent } = await import('@halley/bittorrent')
+  return startBittorrent(node, options)
+}
+
+function hostPort(text: string): string {
+  const { host, port } = hostPortArgument(text)
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
+}
+
+function eachHostPort(text: string, before: readonly string[] | undefined): string[] {
+  return [...(before ?? []), ...collectValues(text, undefined).map(hostPort)]
+}

@@ -1,0 +1,228 @@
+// Runs a node with its gateway, from start to clean stop. `halley start` calls this after it has checked its arguments. It is a separate
+// module because it loads the networking code, which other commands do not need.
+
+import { setTimeout } from 'node:timers/promises'
+import type { Bittorrent, BittorrentOptions } from '@halley/bittorrent'
+import type { StopRequest, Terminal } from '@halley/cli-kit'
+import { aligned, CliError } from '@halley/cli-kit'
+import { wallMs } from '@halley/clock'
+import { type BackupOptions, ScheduledBackups } from '@halley/exports'
+import { type Gateway, type GatewayOptions, startGateway } from '@halley/gateway'
+import { HANDOVER_AT_MOST_MS, NODE_OPTIONS } from '@halley/model'
+import { type CreateNodeOptions, createNode, type HalleyNode, type LogEvent } from 'halley'
+import { NO_TOKENS_WARNING } from '../commands/status.ts'
+import { beginBittorrent } from './bittorrent.ts'
+import { tuneHeap } from './heap.ts'
+import { type LogFormat, logLine } from './log-line.ts'
+import { remoteFolder } from './remote-folder.ts'
+
+export interface NodeProcess extends CreateNodeOptions {
+  readonly data: string
+  readonly gateway: GatewayOptions
+  /** Mistakes in the flags and variables that do not keep the node from starting. */
+  readonly warnings?: readonly string[]
+  readonly json: boolean
+  /** The format of the log. */
+  readonly logForm: LogFormat
+  /** How long the node keeps serving after a stop request, in milliseconds. */
+  readonly drainMs?: number
+  readonly bittorrent?: BittorrentOptions
+  readonly backups?: BackupOptions
+  readonly application?: HostedApplication
+}
+
+/** What `halley serve` runs on the node. */
+export interface HostedApplication {
+  readonly name: string
+  begin(
+    node: HalleyNode,
+    warn: (text: string) => void
+  ): Promise<{ readonly url: string; stop(): Promise<void> }>
+}
+
+/** How long a node keeps answering after it has left the ring, in milliseconds, so that `halley leave` sees the result. */
+const LEFT_MS = 2_000
+const LEFT = 'this node has left the ring, and other nodes hold all its copies: stopping'
+
+/** Time for each part to stop, in milliseconds. The gateway alone gives open requests 10 s. */
+const STOP_MS = 20_000
+
+/** Runs until `stop` is requested. @throws HalleyError, GatewayError, CliError STOP_SLOW */
+export async function runNode(options: NodeProcess, stop: StopRequest, terminal: Terminal): Promise<void> {
+  const {
+    gateway: http,
+    json,
+    logForm,
+    drainMs,
+    bittorrent,
+    backups,
+    application,
+    warnings = [],
+    ...node
+  } = options
+  const log = (event: LogEvent): void => terminal.err(logLine(event, logForm))
+  const logNow = (entry: Omit<LogEvent, 'at'>): void => log({ at: wallMs(), ...entry })
+  const warn = (event: string, warning: string): void =>
+    logNow({ level: 'warn', event, message: warning, details: { warning } })
+  const onFault = (fault: unknown): void =>
+    logNow({ level: 'error', event: 'fault', message: faultText(fault), remedy: 'Please report it' })
+  const warning = remoteFolder(options.data)
+  if (warning !== undefined) warn('remote-folder', warning)
+  for (const mistake of warnings) warn('option-mistaken', mistake)
+  const running = await createNode({ ...node, log })
+  try {
+    const gateway = await startGateway(running, {
+      ...http,
+      onNotice: (line) => warn('http', line),
+      onFault
+    })
+    try {
+      if (gateway.openUrl !== undefined) warn('http-open', `${gateway.openUrl}: ${NO_TOKENS_WARNING}`)
+      const torrents =
+        bittorrent === undefined
+          ? undefined
+          : await beginBittorrent(running, {
+              ...bittorrent,
+              folder: options.data,
+              onFault,
+              onNotice: (line) => warn('tracker', line)
+            })
+      gateway.show(torrents?.metrics ?? [])
+      if (torrents !== undefined) gateway.serveTracker(torrents.admin)
+      const schedule = backups && new ScheduledBackups(backups, running, gateway, logNow)
+      if (schedule !== undefined) gateway.showBackups(() => schedule.state)
+      let served: Awaited<ReturnType<HostedApplication['begin']>> | undefined
+      try {
+        served = await application?.begin(running, (text) => warn('application', text))
+        announce(running, gateway, torrents, served?.url, options, terminal)
+        logNow(started(running, gateway, options))
+        void tuneHeap(torrents !== undefined)
+        const why = await Promise.race([stop.requested, running.departed.then(() => 'left' as const)])
+        if (why === 'left') await setTimeout(LEFT_MS)
+        if (!json) terminal.out(why === 'left' ? LEFT : 'stopping, after open requests have finished')
+        logNow({
+          level: 'info',
+          event: 'stopping',
+          message: why === 'left' ? LEFT : 'the node was asked to stop'
+        })
+        if (why !== 'left') await running.drain(drainMs)
+      } finally {
+        await Promise.all([inTime(served?.stop()), inTime(torrents?.stop()), inTime(schedule?.stop())])
+      }
+    } finally {
+      await inTime(gateway.stop())
+    }
+  } finally {
+    // A node that leaves for good takes as long as its data needs, and gives up by itself when nothing moves.
+    await (node.leaveOnStop ? running.stop() : inTime(running.stop(), STOP_MS + HANDOVER_AT_MOST_MS))
+  }
+  terminal.out(
+    json
+      ? JSON.stringify({ event: 'stopped', id: running.id })
+      : 'stopped; all acknowledged writes are on the disk'
+  )
+}
+
+function announce(
+  node: HalleyNode,
+  { url, adminUrl, pageUrl }: Gateway,
+  torrents: Bittorrent | undefined,
+  application: string | undefined,
+  options: NodeProcess,
+  terminal: Terminal
+): void {
+  const { data, json, bootstrap = [] } = options
+  const addresses = node.addresses()
+  if (json) {
+    const { mainline = [], trackers = [], pkarr } = torrents ?? {}
+    // One address is printed as a string, several as a list.
+    const tracker = trackers.length > 1 ? trackers : trackers[0]
+    const bittorrent = torrents === undefined ? {} : { bittorrent: { mainline, tracker, pkarr } }
+    terminal.out(
+      JSON.stringify({
+        event: 'started',
+        id: node.id,
+        addresses,
+        http: url,
+        httpAdmin: adminUrl,
+        httpPage: pageUrl,
+        application,
+        data,
+        ...bittorrent
+      })
+    )
+    return
+  }
+  const alone = !node.peers().some(({ connected }) => connected)
+  const { quorum, cluster } = node.status()
+  const { r, w } = quorum
+  const text = [
+    `node ${node.id} is up`,
+    aligned([
+      ...addresses.map((address, at) => [at === 0 ? 'listens on' : '', address] as const),
+      [options.application?.name ?? '', application],
+      ['HTTP', url],
+      ['operators', adminUrl],
+      ['page', pageUrl],
+      ['console', `${adminUrl ?? url}/console`],
+      ['Mainline', torrents?.mainline.join(', ') || undefined],
+      ['tracker', torrents?.trackers.map(trackerUrls).join(', ') || undefined],
+      ['pkarr', torrents?.pkarr && `http://${torrents.pkarr}`],
+      ['data', data],
+      [
+        'peers',
+        alone && bootstrap.length > 0
+          ? `no bootstrap node has ${cluster?.misfit === undefined ? 'answered' : 'admitted this one'} yet; this node keeps trying`
+          : undefined
+      ],
+      ['cluster', cluster?.misfit && `this node leaves all requests to others: ${cluster.misfit}`],
+      ['alone', alone && Math.max(r, w) > 1 ? aloneAdvice(r, w) : undefined]
+    ]),
+    'Other nodes join with --bootstrap and an address above; Ctrl-C stops this node.'
+  ]
+  terminal.out(text.join('\n'))
+}
+
+/** The `started` event, with its configuration. */
+function started(node: HalleyNode, { url }: Gateway, options: NodeProcess): Omit<LogEvent, 'at'> {
+  const { data, tuning } = options
+  const { placement, quorum, programs } = node.status()
+  const configuration = {
+    ...{ version: programs.version, data, http: url },
+    ...Object.fromEntries(Object.keys(NODE_OPTIONS).map((name) => [name, Reflect.get(options, name)])),
+    ...{ listen: node.addresses(), placement, ...quorum, ...tuning }
+  }
+  const shown = Object.entries(configuration).flatMap(([name, value]) =>
+    value === undefined ? [] : `${name}=${value}`
+  )
+  const message = `node ${node.id} has started: ${shown.join(' ')}`
+  return { level: 'info', event: 'started', message, details: { node: node.id, configuration } }
+}
+
+/** An internal error with its stack, on one line. */
+function faultText(fault: unknown): string {
+  const text = fault instanceof Error ? (fault.stack ?? fault.message) : String(fault)
+  return `a fault of the program: ${text.replace(/\s*\n\s*/g, ' ')}`
+}
+
+// Newcomers often start a single node and put something, which fails with the default quorum.
+function aloneAdvice(r: number, w: number): string {
+  return `a read needs ${r} nodes and a write ${w}: start more, or this one with --n 1 --r 1 --w 1`
+}
+
+function trackerUrls(at: string): string {
+  return `http://${at}/announce, udp://${at}, ws://${at}`
+}
+
+async function inTime(stopping: Promise<void> | undefined, limitMs = STOP_MS): Promise<void> {
+  const slow = Promise.withResolvers<never>()
+  const timer = globalThis.setTimeout(
+    () => slow.reject(new CliError('STOP_SLOW', `the node did not stop within ${limitMs / 1_000} s`)),
+    limitMs
+  )
+  try {
+    await Promise.race([stopping, slow.promise])
+  } finally {
+    clearTimeout(timer)
+  }
+}

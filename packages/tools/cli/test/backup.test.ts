@@ -1,0 +1,240 @@
+// Backups of running nodes: their copies work as data folders, and their objects come back to a network.
+import '../../../../test/support/warm-sandbox.ts'
+import assert from 'node:assert/strict'
+import { readdir, readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { startGateway } from '@halley/gateway'
+import { createNode } from 'halley'
+import { temporaryFolder } from '../../../../test/support/folder.ts'
+import { until } from '../../../../test/support/wait.ts'
+import { captured } from './captured.ts'
+import { startProxy } from './proxy.ts'
+
+async function startNode(t: TestContext, data: string, bootstrap: readonly string[] = [], n = 1) {
+  const node = await createNode({ data, bootstrap, n, r: 1, w: 1 })
+  t.after(() => node.stop())
+  const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
+  t.after(() => gateway.stop())
+  return {
+    node,
+    gateway,
+    url: gateway.url,
+    run: (...words: string[]) => captured(...words, '--node', gateway.url)
+  }
+}
+
+test('a backup brings back all objects or single ones, and a node starts on it', async (t) => {
+  const folder = temporaryFolder(t)
+  const [first, backup] = [await startNode(t, join(folder, 'first')), join(folder, 'monday')]
+  await first.node.put('colour', { value: 'blue' })
+  await first.node.put('counter', { code: 'export default { count: 5, onPut() { this.count = 0 } }' })
+  const { id } = first.node
+  const copy = join(backup, id)
+  assert.equal((await first.run('backup', backup)).out, `copied ${id} to ${copy}`)
+  assert.match((await first.run('backup', backup)).err, /exists already \(NAME_TAKEN\)/)
+
+  await first.node.put('colour', { value: 'red', ifMatch: '*' })
+  assert.match((await first.run('restore', backup, 'colour', 'color')).err, /no object color \(KEY_ABSENT\)/)
+  assert.equal((await first.node.get('colour')).value, 'red')
+  assert.equal((await first.run('restore', backup, 'colour')).out, 'imported 1 object')
+  assert.equal((await first.node.get('colour')).value, 'blue')
+
+  const second = await startNode(t, join(folder, 'second'))
+  assert.equal((await second.run('restore', backup)).out, 'imported 2 objects')
+  assert.deepEqual((await second.node.get('counter')).value, { count: 0 })
+
+  const third = await startNode(t, copy)
+  assert.notEqual(third.node.id, id, 'a backup has no identity')
+  assert.equal((await third.node.get('colour')).value, 'blue')
+  assert.match((await first.run('restore', backup)).err, /FOLDER_IN_USE/)
+})
+
+test('revisions stay above those of the source, also for a deleted key and a restored source', async (t) => {
+  const folder = temporaryFolder(t)
+  let source = await startNode(t, join(folder, 'first'))
+  for (const [save, load] of [
+    ['backup', 'restore'],
+    ['export', 'import']
+  ] as const) {
+    await source.node.ordered.set('kept', 1)
+    await source.node.ordered.set('lock', 'Ann')
+    await source.node.ordered.delete('lock')
+    assert.equal((await source.run(save, join(folder, save))).code, 0)
+    const { revision: last = Infinity } = await source.node.ordered.set('lock', 'Ben')
+    source = await startNode(t, join(folder, load))
+    assert.equal((await source.run(load, join(folder, save))).code, 0)
+    assert.ok(
+      ((await source.node.ordered.get('kept')).revision ?? 0) > last,
+      'an imported object is above, too'
+    )
+    const { revision = 0 } = await source.node.ordered.set('lock', 'Cat')
+    assert.ok(revision > last, `${revision} follows ${last}`)
+  }
+})
+
+test('an import through the library or HTTP raises the revisions, and a downgrade warns of that', async (t) => {
+  const folder = temporaryFolder(t)
+  let source = await startNode(t, join(folder, 'first'))
+  const imports = {
+    library: ({ node }: typeof source) => node.ordered.import('kept', [{ value: 1 }]),
+    http: ({ url }: typeof source) =>
+      fetch(`${url}/v1/import`, {
+        method: 'POST',
+        headers: { 'content-type': 'application/json' },
+        body: '{"objects":[{"key":"kept","ordered":true,"value":1}]}'
+      }).then((response) => response.text())
+  }
+  const downgrade = async (name: string) => {
+    await source.gateway.stop()
+    await source.node.stop()
+    return captured('downgrade', join(folder, name))
+  }
+  const { revision: kept = Infinity } = await source.node.ordered.import('kept', [{ value: 1 }], {
+    keepRevisions: true
+  })
+  assert.ok(kept < 1_000)
+  for (const [name, load] of Object.entries(imports)) {
+    for (let turn = 0; turn < 20; turn++) await source.node.ordered.set('lock', turn)
+    const { revision: last = Infinity } = await source.node.ordered.set('lock', 'Ann')
+    if (name === 'library') assert.equal((await downgrade('first')).code, 0)
+    source = await startNode(t, join(folder, name))
+    await load(source)
+    const { revision = 0 } = await source.node.ordered.set('lock', 'Ben')
+    assert.ok(revision > last, `${revision} follows ${last}`)
+  }
+  assert.match((await downgrade('http')).err, /would hand out lower ones/)
+  assert.equal((await captured('downgrade', join(folder, 'http'), '--force')).code, 0)
+})
+
+test('revisions are raised only if they have to be, and older nodes fail an import only if they stay lower', async (t) => {
+  const folder = temporaryFolder(t)
+  const [source, fresh] = [
+    await startNode(t, join(folder, 'source')),
+    await startNode(t, join(folder, 'fresh'))
+  ]
+  const [file, backup, byHand] = [join(folder, 'export'), join(folder, 'backup'), join(folder, 'by-hand')]
+  for (let turn = 0; turn < 20; turn++) await source.node.ordered.set('lock', turn)
+  await source.run('export', file)
+  await source.run('backup', backup)
+  await writeFile(byHand, '{"key":"lock","ordered":true,"value":1}\n')
+  /** Imports, and resolves to the outcome and to whether the revisions have jumped. */
+  const load = async ({ node, url }: typeof source, hasOlderPeer: boolean, ...args: string[]) => {
+    const proxy = await startProxy(t, url)
+    const status = JSON.stringify({
+      programs: { forms: 35, readByAll: 20, others: [{ forms: 20 }] }
+    })
+    proxy.handle = (path, response, pass) =>
+      hasOlderPeer && path === '/v1/status'
+        ? response.setHeader('content-type', 'application/json').end(status)
+        : pass()
+    const { revision: before = 0 } = await node.ordered.get('lock')
+    const { code, err } = await captured(...args, '--no-save', '--node', proxy.url)
+    const { revision: after = 0 } = await node.ordered.get('lock')
+    return [code, /revisions (are|may be) lower/.exec(err)?.[1], after - before > 1_000]
+  }
+  const untouched = [0, undefined, false]
+  for (const hasOlderPeer of [false, true]) {
+    assert.deepEqual(await load(source, hasOlderPeer, 'import', file), untouched)
+    assert.deepEqual(await load(source, hasOlderPeer, 'restore', backup), untouched)
+    assert.deepEqual(await load(fresh, hasOlderPeer, 'import', byHand), untouched)
+  }
+  assert.deepEqual(await load(fresh, true, 'restore', backup), [1, 'are', false])
+  // An export of an older version does not know its revisions.
+  const older = join(folder, 'older')
+  await writeFile(older, (await readFile(file, 'utf8')).replace(/,"(cluster|revision)":[^,}]*/g, ''))
+  assert.deepEqual(await load(fresh, true, 'import', older), [0, 'may be', false])
+  assert.deepEqual(await load(fresh, false, 'import', older), [0, undefined, true])
+  assert.deepEqual(await load(fresh, true, 'restore', backup), untouched)
+})
+
+test('after a restore, inspections, watchers, conditions, groups and a recovery go by the raised revisions', async (t) => {
+  const folder = temporaryFolder(t)
+  const source = await startNode(t, join(folder, 'source'))
+  await source.node.ordered.set('lock', 'Ann')
+  await source.run('backup', join(folder, 'monday'))
+  const first = await startNode(t, join(folder, 'first'), [], 2)
+  const second = await startNode(t, join(folder, 'second'), first.node.addresses(), 2)
+  const { ordered } = first.node
+  await until(() => first.node.peers().some(({ connected }) => connected))
+  await ordered.set('earlier', 1)
+  assert.equal((await first.run('restore', join(folder, 'monday'))).code, 0)
+
+  const watch = ordered.watch('lock')
+  t.after(() => watch.return())
+  const { value: seen } = await watch.next()
+  const ifMatch = seen?.context ?? assert.fail()
+  const { revision = 0 } = await ordered.set('lock', 'Ben', { ifMatch })
+  assert.ok(revision > 2 ** 40)
+  await assert.rejects(ordered.set('lock', 'Cat', { ifMatch }), { code: 'PRECONDITION_FAILED' })
+  const { value: changed } = await watch.next()
+  assert.deepEqual([changed?.value, changed?.revision], ['Ben', revision])
+  for (const key of ['earlier', 'lock'])
+    await until(async () => {
+      const { replicas } = await ordered.inspect(key)
+      return replicas.length === 2 && replicas.every(({ versions }) => versions?.length === 1)
+    })
+  await until(async () => (await ordered.groups()).some((group) => group.revision >= revision))
+
+  await second.gateway.stop()
+  await second.node.stop()
+  await until(async () => (await ordered.groups()).every(({ state }) => state === 'lost'))
+  await ordered.recover()
+  const { revision: recovered = 0 } = await ordered.set('lock', 'Dan')
+  assert.ok(recovered > revision, `${recovered} follows ${revision}`)
+})
+
+test('a backup of too few nodes says so, and its restore fails', async (t) => {
+  const folder = temporaryFolder(t)
+  const first = await startNode(t, join(folder, 'first'))
+  await first.node.ordered.set('lock', 'Ann')
+  const second = await startNode(t, join(folder, 'second'), first.node.addresses())
+  const isSeconds = ({ node }: { readonly node: string }) => node === second.node.id
+  await until(async () => {
+    const groups = await first.node.ordered.groups()
+    return groups.some(
+      ({ members, outgoing }) => !outgoing && members.length === 1 && members.every(isSeconds)
+    )
+  })
+  assert.match((await second.run('backup', join(folder, 'monday'))).err, /will not be whole/)
+  const { code, err } = await (await startNode(t, join(folder, 'fresh'))).run(
+    'restore',
+    join(folder, 'monday')
+  )
+  assert.equal(code, 1)
+  assert.match(err, /nodes are missing.*these groups are missing.*IMPORT_INCOMPLETE/)
+})
+
+test('a backup that fails leaves nothing behind', async (t) => {
+  const folder = temporaryFolder(t)
+  const { node, run } = await startNode(t, join(folder, 'data'))
+  node.copy = function* () {
+    yield Buffer.from('halley copy 1 ')
+  }
+  assert.match((await run('backup', join(folder, 'monday'))).err, /cut off \(DAMAGED\)/)
+  assert.deepEqual(await readdir(join(folder, 'monday')), [])
+  assert.match((await run('restore', join(folder, 'monday'))).err, /there is no backup in/)
+})
+
+test('a downgrade names what versions before 0.3.0 would remove, and needs --force to lose objects', async (t) => {
+  const data = join(temporaryFolder(t), 'data')
+  const first = await startNode(t, data)
+  await first.node.put('small', { code: 'export default {}' })
+  await first.node.put('long-code', { code: 'export default {} //'.padEnd(65_537, '.') })
+  await first.node.put('long-value', { value: 'x'.repeat(102_400) })
+  await first.node.stop()
+  const refused = await captured('downgrade', data)
+  assert.deepEqual([refused.code, refused.out], [1, ''])
+  assert.match(refused.err, /DOWNGRADE_UNSAFE/)
+  const { out, err: warning } = await captured('downgrade', data, '--force')
+  assert.match(out, /^version 0\.3\.0 can open .* rewritten: 1$/)
+  assert.match(warning, /--max-code .*\n {2}long-code\nVersion 0\.1\.0 .*\n {2}long-value$/)
+
+  const second = await startNode(t, data)
+  await second.node.delete('long-code')
+  await second.gateway.stop()
+  await second.node.stop()
+  const { code, err } = await captured('downgrade', data)
+  assert.equal(code, 0)
+  assert.match(err, /^Do not go back further .*\nVersion 0\.1\.0 .*\n {2}long-value$/)
+})

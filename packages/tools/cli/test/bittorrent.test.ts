@@ -1,0 +1,167 @@
+import assert from 'node:assert/strict'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import test from 'node:test'
+import { temporaryFolder } from '../../../../test/support/folder.ts'
+import { captured, running } from './captured.ts'
+
+test('start --bittorrent --tracker prints its addresses, serves clients, and stops cleanly', async (t) => {
+  const folder = temporaryFolder(t)
+  const object = join(folder, 'mine.aso.js')
+  await writeFile(
+    object,
+    `export default {
+      announced: 0,
+      onUpdate() { this.announced++ },
+      onGet: () => ({ seeds: new Uint8Array([192, 0, 2, 1, 26, 225]), leechers: new Uint8Array() })
+    }`
+  )
+  const quiet = ['--n', '1', '--r', '1', '--w', '1', '--workers', '1', '--json', '--http', '127.0.0.1:0']
+  const places = [
+    '--bittorrent',
+    '127.0.0.1:0',
+    '--tracker',
+    '127.0.0.1:0',
+    '--tracker-proxy',
+    '127.0.0.1',
+    '--tracker-object',
+    object,
+    '--announce-rate',
+    '7'
+  ]
+  const node = running(t, ['start', '--data', join(folder, 'data'), ...quiet, ...places])
+  const { bittorrent, http } = JSON.parse(await node.says('"started"'))
+  assert.match(bittorrent.mainline[0], /^127\.0\.0\.1:\d+$/)
+  const asked = `info_hash=${'a'.repeat(20)}&peer_id=${'b'.repeat(20)}&port=7001&left=1`
+  const headers = { 'x-forwarded-for': '192.0.2.7' }
+  const answer = await fetch(`http://${bittorrent.tracker}/announce?${asked}`, { headers })
+  const text = Buffer.from(await answer.arrayBuffer()).toString('latin1')
+  assert.ok(text.includes('5:peers6:\xc0\0\x02\x01\x1a\xe1'), 'what the given object says')
+  assert.ok(text.includes('external ip4:\xc0\0\x02\x07'), 'whom the proxy asks for')
+  const metrics = await (await fetch(`${http}/metrics`)).text()
+  assert.match(metrics, /^halley_bittorrent_tracker_announcements_total 1$/m)
+  assert.match(metrics, /^halley_bittorrent_swarms 1$/m)
+  node.child.kill('SIGTERM')
+  assert.deepEqual(await node.ended, { code: 0, signal: null })
+  assert.doesNotMatch(node.err, /"level":"(?:warn|error)"/)
+})
+
+const skip = process.platform === 'darwin' && 'this machine has only 127.0.0.1'
+test('start with two --tracker addresses serves one tracker at both', { skip }, async (t) => {
+  const folder = temporaryFolder(t)
+  const quiet = ['--n', '1', '--r', '1', '--w', '1', '--workers', '1', '--json', '--http', '127.0.0.1:0']
+  const trackers = ['--tracker', '127.0.0.1:0', '--tracker', '127.0.0.2:0']
+  const node = running(t, ['start', '--data', folder, ...quiet, ...trackers])
+  const { bittorrent } = JSON.parse(await node.says('"started"'))
+  assert.equal(bittorrent.tracker.length, 2)
+  for (const [at, tracker] of bittorrent.tracker.entries()) {
+    const asked = `info_hash=${'a'.repeat(20)}&peer_id=${'b'.repeat(20)}&port=${7001 + at}&left=0`
+    const text = await (await fetch(`http://${tracker}/announce?${asked}`)).text()
+    assert.match(text, at === 0 ? /5:peers0:/ : /5:peers6:/, 'the second one knows who came to the first')
+  }
+  node.child.kill('SIGTERM')
+  assert.deepEqual(await node.ended, { code: 0, signal: null })
+})
+
+test('BitTorrent options without --bittorrent or --tracker are wrong usage', async () => {
+  for (const wrong of [
+    ['--bittorrent-bootstrap', '127.0.0.1:6881'],
+    ['--tracker-object', 'mine.aso.js'],
+    ['--bittorrent-proximity'],
+    ['--bittorrent', '127.0.0.1:0', '--bittorrent-proximity', '--tracker-object', 'mine.aso.js'],
+    ['--announce-rate', '5'],
+    ['--announce-rate-all', '0', '--tracker', '127.0.0.1:0'],
+    ['--tracker', 'nowhere'],
+    ['--tracker-proxy', '10.0.0.1'],
+    ['--tracker', '127.0.0.1:0', '--tracker-proxy', 'proxy.example'],
+    ['--tracker', '127.0.0.1:0', '--tracker-proxy', '10.0.0.0/33'],
+    ['--bittorrent', '127.0.0.1']
+  ])
+    assert.equal((await captured('start', ...wrong)).code, 2, wrong.join(' '))
+})
+
+test('tracker: lists, settings and keys by command, which only an operator may change, and which survive a kill', async (t) => {
+  const folder = temporaryFolder(t)
+  const [tokens, list] = [join(folder, 'tokens'), join(folder, 'list.txt')]
+  await writeFile(tokens, 'operate operator\nwrite program\n')
+  const start = async () => {
+    const quiet = ['--n', '1', '--r', '1', '--w', '1', '--workers', '1', '--json', '--http', '127.0.0.1:0']
+    const node = running(t, [
+      'start',
+      '--data',
+      join(folder, 'data'),
+      ...quiet,
+      '--tokens',
+      tokens,
+      '--tracker',
+      '127.0.0.1:0'
+    ])
+    return { node, ...JSON.parse(await node.says('"started"')) }
+  }
+  let started = await start()
+  const halley = (...words: string[]) => captured(...words, '--node', started.http, '--token', 'operator')
+  const tracker = async (...words: string[]) => {
+    const { code, out, err } = await halley('tracker', ...words)
+    assert.equal(code, 0, err)
+    return out
+  }
+  const announce = async (path: string, character: string, uploaded = 1234) => {
+    const asked = `info_hash=${character.repeat(20)}&peer_id=${'p'.repeat(20)}&port=7001&left=0&uploaded=${uploaded}`
+    return (await fetch(`http://${started.bittorrent.tracker}${path}?${asked}`)).text()
+  }
+  const [a, b] = ['61'.repeat(20), '62'.repeat(20)]
+  const many = Array.from({ length: 12_000 }, (_, at) => at.toString(16).padStart(40, '0'))
+  await writeFile(list, `\ufeff# allowed\r\n${a} - Amélie\r\n${many.join('\r\n')}`, 'utf16le')
+  assert.match(await tracker('allow', '--file', list, '--replace'), /12,001 torrents\n.*--allowed-only on/)
+  await writeFile(list, `${b} Amélie\n${a.slice(1)}\n`, 'latin1')
+  const refused = await halley('tracker', 'allow', '--file', list, '--replace')
+  assert.match(`${refused.code} ${refused.err}`, /^1 .*list.txt: line 2 .*nothing was changed/)
+  await writeFile(join(folder, 'empty'), '')
+  assert.match(
+    (await halley('tracker', 'allow', '--file', join(folder, 'empty'), '--replace')).err,
+    /--allow-empty/
+  )
+  assert.deepEqual((await tracker('list', 'allow')).split('\n').sort(), [...many, a])
+  assert.equal(await tracker('deny', '--file', list, '--skip-invalid'), 'the deny list has 1 torrent')
+  for (const wrong of [['deny', `${a},${b}`], ['deny'], ['set'], ['set', '--private', 'maybe']])
+    assert.equal((await halley('tracker', ...wrong)).code, 2, `${wrong}`)
+  assert.match((await halley('tracker', 'set', '--interval', '2d')).err, /1 to 86400/)
+  assert.match((await halley('tracker', 'revoke-key', 'typo')).err, /no such key/)
+  await tracker('set', '--private', 'on', '--allowed-only', 'ON', '--interval', '15m')
+  const key = await tracker('add-key', '--ttl', '30d')
+  for (const uploaded of [0, 1234])
+    assert.match(await announce(`/${key}/announce.php`, 'a', uploaded), /8:intervali900e/)
+
+  for (const [method, path] of [
+    ['GET', 'tracker/keys'],
+    ['GET', 'tracker/feed'],
+    ['GET', 'ordered/halley:tracker%2Ffeed'],
+    ...['GET', 'DELETE'].map((one) => [one, 'objects/%68alley:tracker%2Fpolicy'])
+  ])
+    assert.equal(
+      (
+        await fetch(`${started.http}/v1/${path}`, {
+          method: method!,
+          headers: { authorization: 'Bearer program' }
+        })
+      ).status,
+      403
+    )
+
+  await started.node.stop('SIGKILL')
+  await started.node.ended
+  started = await start()
+  assert.match(await announce('/announce', 'a'), /passkey is missing/)
+  const entry = JSON.parse(await tracker('feed'))
+  assert.deepEqual([entry.position, entry.key, entry.infoHash, entry.uploaded], [1, key, a, 1234])
+  assert.equal(await tracker('feed', '--after', '1'), '')
+  assert.match(await announce(`/${key}/announce`, 'c'), /unregistered torrent/)
+  assert.match(
+    await tracker('status'),
+    /^1 swarm with 1 seed and 0 leechers\n.*interval +15 min\n.*private +on/
+  )
+  assert.match(await tracker('swarms'), new RegExp(`${a} +1 +0 +0`))
+  assert.match(await tracker('keys'), new RegExp(`${key} +valid +20\\S+ +1,234 +0`))
+  assert.match(await tracker('revoke-key', key), /revoked +- +1,234/)
+  assert.match(await announce(`/${key}/announce`, 'a'), /passkey is revoked/)
+})

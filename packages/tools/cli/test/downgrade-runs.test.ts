@@ -1,0 +1,48 @@
+// `halley downgrade` refuses while a run depends on rules that release 0.3.0 lacks.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { RULES, withRules } from '@halley/model'
+import { classCode } from '../../../../test/support/class-code.ts'
+import { Nodes } from '../../../interfaces/library/test/ordered-nodes.ts'
+import { captured } from './captured.ts'
+
+const workflow = (result: string) =>
+  classCode(
+    `export default async function flow(waits) { if (waits) await comet.receive('go'); return ${result} }`
+  )
+
+test('a downgrade names the unfinished runs that depend on the later rules, and needs --force', async () => {
+  await using nodes = new Nodes({ n: 1, r: 1, w: 1 })
+  await nodes.start('a')
+  await nodes.found(1)
+  const node = nodes.at('a')
+  const streaming = await workflow("new Response('a').text()")
+  const parent = await workflow("comet.workflow('plain', 'child').run(false)")
+  const branching = await workflow("comet.receive('a').then(String)")
+  const codes = {
+    branching,
+    parent,
+    streaming,
+    earlier: withRules(streaming, RULES.first),
+    plain: await workflow('1'),
+    declared: await classCode(
+      "export const rules = '0.5'; export default async function flow(waits) { await comet.receive('go') }"
+    )
+  }
+  for (const [name, code] of Object.entries(codes)) {
+    await node.classes.deploy(name, { code })
+    await node.workflow(name, 'waiting').start(true)
+  }
+  await node.workflow('streaming', 'completed').run(false)
+  await nodes.stop()
+
+  const refused = await captured('downgrade', nodes.folderOf('a'))
+  assert.match(refused.err, /DOWNGRADE_UNSAFE/)
+  assert.deepEqual(refused.err.match(/\w+\/(?:waiting|completed)/g)?.sort(), [
+    'branching/waiting',
+    'declared/waiting',
+    'parent/waiting',
+    'streaming/waiting'
+  ])
+  assert.equal((await captured('downgrade', nodes.folderOf('a'), '--force')).code, 0)
+})

@@ -1,0 +1,93 @@
+// Files as Windows, PowerShell and editors save them, through the commands that read them.
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { readFile, writeFile } from 'node:fs/promises'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { type TestContext, test } from 'node:test'
+import { temporaryFolder } from '../../../../test/support/folder.ts'
+import { captured, GREETING } from './captured.ts'
+
+const WAYS: Readonly<Record<string, (text: string) => Buffer>> = {
+  'with a byte-order mark': (text) => Buffer.from(`\ufeff${text}`),
+  'by PowerShell, in UTF-16': (text) => Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le'),
+  'in UTF-16, big end first': (text) => Buffer.from(`\ufeff${text}`, 'utf16le').swap16(),
+  'with line ends of Windows': (text) => Buffer.from(text.replaceAll('\n', '\r\n'))
+}
+
+/** What stands in for a node: keeps the bodies of puts. */
+async function listener(t: TestContext): Promise<{ url: string; put: unknown[] }> {
+  const put: unknown[] = []
+  const server = createServer(async (request, response) => {
+    const body = await text(request)
+    put.push(body === '' ? request.url : JSON.parse(body))
+    response.end('{"versions": [], "value": null, "usage": {"instructions": 0, "steps": 0, "memory": 0}}')
+  }).listen(0, '127.0.0.1')
+  t.after(() => server.close())
+  await once(server, 'listening')
+  return { url: `127.0.0.1:${(server.address() as AddressInfo).port}`, put }
+}
+
+test('files are read alike in every Unicode encoding and with any line ends', async (t) => {
+  const folder = temporaryFolder(t)
+  const { url, put } = await listener(t)
+  const key = join(folder, 'key.pem')
+  assert.equal((await captured('keygen', key)).code, 0)
+  const code = await readFile(GREETING, 'utf8')
+  const { out: signature } = await captured('sign', '--text', 'x', '--key', key)
+  for (const [way, save] of Object.entries(WAYS)) {
+    const file = join(folder, 'saved')
+    await writeFile(file, save('{"café": [1,\n2]}\n'))
+    assert.equal((await captured('put', 'a', '--value-file', file, '--node', url)).code, 0, way)
+    assert.deepEqual(put.pop(), { value: { café: [1, 2] } }, way)
+
+    await writeFile(file, save(code))
+    assert.equal((await captured('put', 'a', '--code', file, '--node', url)).code, 0, way)
+    assert.equal((put.pop() as { code: string }).code.replaceAll('\r\n', '\n'), code, way)
+
+    await writeFile(file, save(await readFile(key, 'utf8')))
+    assert.equal((await captured('sign', '--text', 'x', '--key', file)).out, signature, way)
+  }
+})
+
+test('a file in another encoding is refused with advice', async (t) => {
+  const file = join(temporaryFolder(t), 'latin1.json')
+  await writeFile(file, '{\n"café": 1}', 'latin1')
+  const { code, err } = await captured('put', 'a', '--value-file', file)
+  assert.equal(code, 1)
+  assert.match(
+    err,
+    /neither UTF-8 nor UTF-16 \(the first other byte is in line 2\); save it as UTF-8 \(FILE_INVALID\)/
+  )
+})
+
+test('the extension of a TypeScript file may be in capitals', async (t) => {
+  const file = join(temporaryFolder(t), 'HELLO.ASO.TS')
+  await writeFile(file, 'export default { n: 1 as number }')
+  assert.match((await captured('try', file)).out, /"n":1/)
+})
+
+test('null, false, 0 and empty values are put as they are', async (t) => {
+  const { url, put } = await listener(t)
+  for (const text of ['null', 'false', '0', '""', '[]', '{}']) {
+    assert.equal((await captured('put', 'a', '--value', text, '--node', url)).code, 0, text)
+    assert.deepEqual(put.pop(), { value: JSON.parse(text) })
+    for (const command of ['get', 'delete']) {
+      assert.equal((await captured(command, 'a', '--payload', text, '--node', url)).code, 0, text)
+      assert.equal(put.pop(), `/v1/objects/a?payload=${encodeURIComponent(text)}`)
+    }
+    const object = join(temporaryFolder(t), 'echo.aso.js')
+    await writeFile(
+      object,
+      'export default { onGet ({ payload }) { return { payload } }, onUpdate (incoming) { comet.log(JSON.stringify([incoming])) } }'
+    )
+    assert.match(
+      (await captured('try', object, '--payload', text)).out,
+      new RegExp(`{"payload":${RegExp.escape(text)}}`)
+    )
+    const update = await captured('try', object, '--event', 'update', '--incoming', text)
+    assert(update.out.includes(`[${text}]`), update.out + update.err)
+  }
+})

@@ -1,0 +1,52 @@
+// halley lab crawl, in networks of other programs on loopback.
+import assert from 'node:assert/strict'
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import test from 'node:test'
+import { temporaryFolder } from '../../../../test/support/folder.ts'
+import {
+  destroy,
+  type ForeignNode,
+  foreignNode
+} from '../../../applications/bittorrent/test/mainline/clients.ts'
+import { captured } from './captured.ts'
+
+const NODES = 12
+
+test('a Mainline network is crawled from one of its nodes', async (t) => {
+  const nodes: ForeignNode[] = []
+  t.after(() => Promise.all(nodes.map(destroy)))
+  const address = (at: number) => `127.0.0.1:${nodes[at]?.address().port}`
+  for (let at = 0; at < NODES; at++) nodes.push(await foreignNode(at === 0 ? [] : [address(at >> 1)]))
+  const out = join(temporaryFolder(t), 'crawl')
+  const crawled = await captured('lab', 'crawl', '--mainline', address(3), '--rate', '1000', '--out', out)
+  assert.equal(crawled.code, 0, crawled.err)
+  assert.match(crawled.out, new RegExp(`^${NODES} nodes found, ${NODES} of them answered\n`))
+  const lines = (await readFile(join(out, 'nodes.jsonl'), 'utf8')).trimEnd().split('\n')
+  const found = lines.map((line) => JSON.parse(line))
+  const ports = nodes.map((_, at) => address(at))
+  assert.deepEqual(found.flatMap(({ addresses }) => addresses).sort(), ports.sort())
+  assert.ok(found.every(({ entries }) => entries.length > 0))
+  assert.doesNotMatch(crawled.out, /Warnings/)
+  const limited = ['--rate', '1000', '--limit', '2', '--out', `${out}-part`, '--json']
+  const part = JSON.parse((await captured('lab', 'crawl', '--mainline', address(3), ...limited)).out)
+  assert.partialDeepStrictEqual(part.settings, { protocol: 'mainline', rate: 1_000, limit: 2 })
+  assert.match(part.warnings[0].text, /ended at its limit of 2 nodes/)
+  const manifest = JSON.parse(await readFile(join(part.folder, 'manifest.json'), 'utf8'))
+  assert.deepEqual(manifest.variants[0].settings, part.settings)
+  assert.match((await captured('lab', 'compare', out, part.folder)).out, /^ {2}limit: 100000 → 2$/m)
+})
+
+test('a crawl needs an address, and says if nobody is there', async (t) => {
+  const nowhere = await captured('lab', 'crawl')
+  assert.equal(nowhere.code, 2)
+  assert.match(nowhere.err, /name where to begin: either --bootstrap or --mainline/)
+  assert.match((await captured('lab', 'crawl', '--bootstrap', '127.0.0.1:4001')).err, /BAD_MULTIADDR/)
+  const gone = await foreignNode([])
+  const { port } = gone.address()
+  await destroy(gone)
+  const out = join(temporaryFolder(t), 'crawl')
+  const silent = await captured('lab', 'crawl', '--mainline', `127.0.0.1:${port}`, '--out', out)
+  assert.equal(silent.code, 1)
+  assert.match(silent.err, /nobody answers at 127\.0\.0\.1:\d+.*NETWORK_SILENT/)
+})

@@ -1,0 +1,110 @@
+// `halley call --each` against a real node. The method adds, so a call that ran twice would show in the sum.
+import '../../../../test/support/warm-sandbox.ts'
+import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { startGateway } from '@halley/gateway'
+import { createNode } from 'halley'
+import { temporaryFolder } from '../../../../test/support/folder.ts'
+import { until } from '../../../../test/support/wait.ts'
+import { Progress } from '../src/load/progress.ts'
+import { captured, running } from './captured.ts'
+import { startProxy } from './proxy.ts'
+
+const ACCOUNT = `import { Refusal } from 'halley-dht/object'
+export default class Account {
+  amounts: number[] = []
+  book({ amount }: { amount: number }) {
+    if (amount < 0) throw new Refusal('NEGATIVE', 'no debts')
+    this.amounts.push(amount)
+  }
+  add(amount: number, times: number) { this.amounts.push(amount * times) }
+  read() { return this.amounts }
+}`
+
+async function setUp(t: TestContext) {
+  const node = await createNode({ n: 1, r: 1, w: 1 })
+  const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
+  t.after(() => gateway.stop().then(() => node.stop()))
+  const folder = temporaryFolder(t)
+  const file = (name: string, text: string): string => {
+    writeFileSync(join(folder, name), text)
+    return join(folder, name)
+  }
+  const halley = (...args: string[]) => captured(...args, '--node', gateway.url)
+  assert.equal((await halley('deploy', file('account.ts', ACCOUNT), '--no-save')).code, 0)
+  const amountsOf = async (id: string) => (await node.classes.call('account', id, 'read', [])).value
+  return { url: gateway.url, file, halley, amountsOf }
+}
+
+test('a load reports refused records, and a second one makes only their calls', async (t) => {
+  const { file, halley, amountsOf } = await setUp(t)
+  const load = (text: string, types = ['--types', 'amount=number']) =>
+    halley('call', 'account', '{id}', 'book', '--each', file('a.csv', `id,amount\n${text}`), ...types)
+  assert.match((await load('a,1\nb,x')).err, /a\.csv, line 3: "x" in the column amount is no number/)
+  assert.match((await load('a,1', [])).err, /line 2 \(a\): .*--types/)
+  assert.deepEqual(await amountsOf('a'), [])
+
+  const refused = await load('a,1\nb,-2\na,3')
+  assert.deepEqual([refused.code, refused.out], [1, 'made 2 calls'])
+  assert.match(refused.err, /line 3 \(b\): no debts.*\n.*1 call was refused/)
+  assert.match((await load('c,9\na,1\nb,2\na,3')).err, /line 2: an earlier load has made another call/)
+  assert.match((await load('a,1\nb,2\na,3\nc,4')).out, /^made 2 calls; skipped 2 /)
+  assert.deepEqual(await Promise.all(['a', 'b', 'c'].map(amountsOf)), [[1, 3], [2], [4]])
+
+  const json = file('b.json', '[{"n": 7, "amount": 2}]')
+  assert.equal((await halley('call', 'account', 'no-{n}', 'add', '{amount}', '10', '--each', json)).code, 0)
+  assert.deepEqual(await amountsOf('no-7'), [20])
+  assert.match((await halley('call', 'account', 'n', 'book', '--each', json)).err, /write '\{n\}'/)
+  assert.match(
+    (await halley('call', 'account', '{n}', 'book', '--each', json, '--progress', json)).err,
+    /is not the progress of a load/
+  )
+})
+
+test('a load that is killed while answers are missing is continued, and no call runs twice', async (t) => {
+  const { url, file, halley, amountsOf } = await setUp(t)
+  const records = Array.from({ length: 200 }, (_, amount) => ({ id: `i${amount % 10}`, amount }))
+  const each = file('a.jsonl', records.map((record) => JSON.stringify(record)).join('\n'))
+  const args = ['call', 'account', '{id}', 'book', '--each', each]
+  const proxy = await startProxy(t, url)
+  let lost = 0
+  proxy.handle = (_, response, pass) => {
+    if (proxy.seen.length > 50) Object.assign(response, { write: () => true, end: () => lost++ })
+    pass()
+  }
+  const killed = running(t, [...args, '--node', proxy.url])
+  await until(() => lost > 0)
+  await killed.stop('SIGKILL')
+  assert.match((await halley(...args)).out, /^made \d+ calls; skipped \d+ /)
+  for (const [id, own = []] of Object.entries(Object.groupBy(records, ({ id }) => id)))
+    assert.deepEqual(
+      await amountsOf(id),
+      own.map(({ amount }) => amount)
+    )
+})
+
+test('a call whose receipt may have expired is repeated only on request', async (t) => {
+  const { file, halley, amountsOf } = await setUp(t)
+  const path = file('progress', '')
+  const args = [
+    'call',
+    'account',
+    '{id}',
+    'book',
+    '--each',
+    file('a.json', '{"id": "a", "amount": 1}'),
+    '--progress',
+    path
+  ]
+  await halley(...args)
+  const progress = await Progress.open(path)
+  const slot = progress.read(1)
+  progress.write(1, { ...slot, state: 'sent', id: 'ab'.repeat(16), sentAt: slot.sentAt - 3_600_000 })
+  await progress.close()
+  assert.match((await halley(...args)).err, /line 1 \(a\).*\n.*1 call may or may not have run/)
+  assert.deepEqual(await amountsOf('a'), [1])
+  assert.equal((await halley(...args, '--repeat-unknown')).code, 0)
+  assert.deepEqual(await amountsOf('a'), [1, 1])
+})

@@ -1,0 +1,52 @@
+// Flags and environment variables that would silently lower the safety of a node.
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { temporaryFolder } from '../../../../test/support/folder.ts'
+import { LAUNCHER, Program } from '../../../../test/support/program.ts'
+
+function halley(t: TestContext, args: readonly string[], env: NodeJS.ProcessEnv): Program {
+  const program = new Program(process.execPath, [LAUNCHER, ...args], { env: { ...process.env, ...env } })
+  t.after(() => program.stop('SIGKILL'))
+  return program
+}
+
+function start(t: TestContext, flags: readonly string[], env: NodeJS.ProcessEnv = {}): Program {
+  const data = join(temporaryFolder(t), 'data')
+  return halley(t, ['start', '--data', data, '--http', '127.0.0.1:0', '--n', '1', ...flags], env)
+}
+
+test('a node refuses to start open, or with a schedule that would delete all its backups', async (t) => {
+  for (const [flags, env, why] of [
+    [[], { HALLEY_SECRET: 'hidden' }, 'no variable HALLEY_SECRET, so'],
+    [[], { HALLEY_TOKENS_FILE: 'hidden' }, 'use HALLEY_TOKENS or --tokens'],
+    [[], { HALLEY_TLS_CERT: 'hidden' }, 'use --tls-cert'],
+    [['--config', ''], {}, 'HALLEY_CONFIG is empty'],
+    [['--cluster', '--secret-file=hidden'], {}, '--cluster has no value'],
+    [['--backup-every', '6h', '--backup-keep', '3m'], {}, 'm means minutes'],
+    [['--backup-keep', '12h'], {}, 'shorter than the interval of 1d']
+  ] as const) {
+    const node = start(t, flags, env)
+    await node.complains(why)
+    const { code, err } = await node.result()
+    assert.equal(code, 2)
+    assert.doesNotMatch(err, /hidden/)
+  }
+})
+
+test('a variable that resembles another flag is a warning, and one of a script is none', async (t) => {
+  const env = { HALLEY_BOOTSTRAP: 'x', HALLEY_TOKEN: 'x', HALLEY_DATA: 'x', HALLEY_STRIPE_SECRET: 'x' }
+  const node = start(t, [], env)
+  await node.says('is up')
+  assert.equal(await node.stop(), 0)
+  const { err } = await node.result()
+  assert.deepEqual(err.match(/no variable \w+/g), ['no variable HALLEY_BOOTSTRAP'])
+  assert.match(err, /requires no token without HALLEY_TOKENS/)
+})
+
+test('a command that asks a node warns of a misspelt variable', async (t) => {
+  const http = JSON.parse(await start(t, ['--json']).says('"started"')).http
+  const { code, err } = await halley(t, ['status', '--node', http], { HALLEY_NODES: http }).result()
+  assert.equal(code, 0)
+  assert.match(err, /no variable HALLEY_NODES.*use HALLEY_NODE /)
+})

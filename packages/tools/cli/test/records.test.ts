@@ -1,0 +1,93 @@
+// The files of `halley call --each`, as people and spreadsheets save them.
+import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { Readable } from 'node:stream'
+import { type TestContext, test } from 'node:test'
+import fc from 'fast-check'
+import { temporaryFolder } from '../../../../test/support/folder.ts'
+import type { ColumnTypes } from '../src/load/csv.ts'
+import { jsonRecords } from '../src/load/json.ts'
+import { readRecords } from '../src/load/records.ts'
+
+function readerFor(t: TestContext) {
+  const file = join(temporaryFolder(t), 'records')
+  return (content: string | Buffer, types: ColumnTypes = new Map()) => {
+    writeFileSync(file, content)
+    return Array.fromAsync(readRecords(file, ['id'], types))
+  }
+}
+
+test('the same records are read from every usual form', async (t) => {
+  const read = readerFor(t)
+  const records = [
+    { id: '007', name: 'Zoë\nB' },
+    { id: 'b', name: '5" disk' }
+  ]
+  const csv = 'id,name\n007,"Zoë\nB"\nb,"5"" disk"\n'
+  const forms = [
+    csv,
+    `\ufeff${csv.replaceAll('\n', '\r\n')}`,
+    csv.replaceAll('\n', '\r').replaceAll(',', '\t'),
+    Buffer.from(`\ufeffsep=;\n${csv.replaceAll(',', ';')}`, 'utf16le'),
+    'Our customers, in May\n\n"id", name ,\n007, "Zoë\nB",\n,,\n\nid,name,\nb,5" disk,',
+    JSON.stringify(records),
+    `\ufeff${JSON.stringify(records, null, 2)}`,
+    records.map((record) => JSON.stringify(record)).join('\r\n\r\n')
+  ]
+  for (const form of forms)
+    assert.deepEqual(
+      (await read(form)).map(({ fields }) => fields),
+      records,
+      String(form)
+    )
+  assert.deepEqual(
+    (await read(`title\r\n${csv.replaceAll('\n', '\r\n')}`)).map(({ line }) => line),
+    [3, 5]
+  )
+})
+
+test('a column has the type that it is given, and no number is guessed', async (t) => {
+  const read = readerFor(t)
+  const cell = async (text: string, type: 'number' | 'comma-number' | 'boolean' | 'json') =>
+    (await read(`id;x\na;${text}`, new Map([['x', type]])))[0]?.fields.x
+  assert.equal(await cell('-1,234.50', 'number'), -1234.5)
+  assert.equal(await cell('1.234,5', 'comma-number'), 1234.5)
+  assert.equal(await cell('TRUE', 'boolean'), true)
+  assert.deepEqual(await cell('[1]', 'json'), [1])
+  assert.equal(await cell('', 'number'), undefined)
+  for (const text of ['1,234', '1.234', '1,5', '-', '4 €', '9007199254740993'])
+    await assert.rejects(cell(text, 'number'), /line 2: /, text)
+})
+
+test('a mistake is refused with its line and its cause', async (t) => {
+  const read = readerFor(t)
+  const cases = [
+    ['', /is empty/],
+    ['ID,name\na,b', /no line is a header with id/],
+    ['id,price\na,1\nTotal,1\n', /line 3: .*a total/],
+    ['id,id\na,b', /line 1: two columns/],
+    ['id,name\na,b\nc,d,e', /line 3: the row has 3 cells/],
+    ['id,name\na,b\nc,"d\ne,f', /line 3: a quote/],
+    [Buffer.from('id\na\nZoë\n', 'latin1'), /line 3: .*save it as UTF-8/],
+    ['{"id": 1}\n{"id": 2,}', /line 2: the record is not JSON/],
+    ['{"id": 1}\n{"id": 2\n', /line 2: .*cut off/],
+    ['[{"id": 1},\n', /no closing \]/],
+    ['[\n[1]]', /line 2: a record is an object/]
+  ] as const
+  for (const [content, message] of cases) await assert.rejects(read(content), message)
+})
+
+test('JSON is split as JSON.parse reads it, wherever its chunks end, and damaged JSON is refused in order', async () => {
+  const text = fc.string({ unit: fc.constantFrom(...'a{}[]",\\\né') })
+  const records = fc.array(fc.dictionary(text, fc.oneof(text, fc.array(fc.dictionary(text, fc.integer())))))
+  const split = async (...chunks: string[]) =>
+    (await Array.fromAsync(jsonRecords(Readable.from(chunks)))).map(({ fields }) => fields)
+  const same = fc.asyncProperty(records, fc.nat(), text, async (all, seed, noise) => {
+    const json = JSON.stringify(all, null, seed % 2)
+    const [head, tail] = [json.slice(0, seed % json.length), json.slice(seed % json.length)]
+    assert.deepEqual(await split(head, tail), JSON.parse(json))
+    await split(head, noise, tail).catch((error) => assert.equal(error.code, 'FILE_INVALID'))
+  })
+  await fc.assert(same, { seed: 1, numRuns: 50 })
+})

@@ -1,0 +1,122 @@
+// `halley deploy` for a project with a page, and what `rollback`, `undo` and an import do to that page.
+import '../../../../test/support/warm-sandbox.ts'
+import assert from 'node:assert/strict'
+import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { startGateway } from '@halley/gateway'
+import { createNode } from 'halley'
+import { temporaryFolder } from '../../../../test/support/folder.ts'
+import { captured } from './captured.ts'
+
+const LOOPBACK = { host: '127.0.0.1', port: 0 }
+
+const counter = (edition: number, more = '') =>
+  `export default class { count = 0; add() { return [${edition}, ++this.count] } ${more} }`
+
+async function cluster(t: TestContext, tuning = {}) {
+  const node = await createNode({ n: 1, r: 1, w: 1, workers: 1, tuning: { orderedGroups: 2, ...tuning } })
+  const gateway = await startGateway(node, { ...LOOPBACK, page: LOOPBACK })
+  t.after(() => gateway.stop().then(() => node.stop()))
+  const attempt = (...words: string[]) => captured(...words, '--node', gateway.url)
+  const halley = async (...words: string[]): Promise<string> => {
+    const { code, out, err } = await attempt(...words)
+    assert.equal(code, 0, err)
+    return `${out}\n${err}`
+  }
+  const page = async (path = '/') => (await fetch(gateway.pageUrl + path)).text()
+  return { node, attempt, halley, page, add: () => node.object('counter', 'a').add!() }
+}
+
+test('the page of a project', async (t) => {
+  const folder = temporaryFolder(t)
+  const saves = ['--saves', join(folder, 'saves')]
+  const write = (files: Record<string, string | Uint8Array>) => {
+    for (const [name, content] of Object.entries(files)) {
+      mkdirSync(dirname(join(folder, name)), { recursive: true })
+      writeFileSync(join(folder, name), content)
+    }
+  }
+  const settings = (page: string) => ({ 'package.json': `\uFEFF${JSON.stringify({ halley: { page } })}\r\n` })
+  const { node, attempt, halley, page, add } = await cluster(t)
+  const deploy = (...flags: string[]) => halley('deploy', folder, ...saves, ...flags)
+
+  await t.test('leaves hidden files behind', async () => {
+    write({ ...settings('out\\site'), 'counter.ts': counter(1), 'out/site/index.html': 'one' })
+    write({ 'out/site/.env.txt': 'secret', 'out/site/.well-known/security.txt': 'contact' })
+    assert.match(await deploy('--dry-run'), /the page would be replaced: 2 files/)
+    assert.match(await page(), /No page/)
+    await deploy()
+    assert.deepEqual(
+      [await page(), await page('/.env.txt'), await page('/.well-known/security.txt')],
+      ['one', 'Not found.\n', 'contact']
+    )
+  })
+
+  await t.test('stops the whole deploy if its folder would publish more', async () => {
+    const refused = async (why: RegExp) => assert.match((await attempt('deploy', folder, ...saves)).err, why)
+    write({ 'counter.ts': counter(2), ...settings('.') })
+    await refused(/sources and secrets would be published/)
+    write(settings('dist'))
+    await refused(/does not exist/)
+    write(settings('out/site'))
+    symlinkSync(join(folder, 'counter.ts'), join(folder, 'out/site/link.txt'))
+    await refused(/has link.txt, which is neither/)
+    rmSync(join(folder, 'out/site/link.txt'))
+    assert.deepEqual(await add(), [1, 1])
+  })
+
+  await t.test('waits for the end of a rollout, and a rollback takes one deploy at a time', async () => {
+    write({ 'out/site/index.html': 'two' })
+    assert.match(await deploy('--percent', '1'), /the page stays/)
+    assert.equal(await page(), 'one')
+    await deploy()
+    write({ 'counter.ts': counter(3) })
+    await halley('deploy', join(folder, 'counter.ts'), ...saves)
+    await halley('rollback')
+    assert.deepEqual([await add(), await page()], [[2, 2], 'two'])
+  })
+
+  await t.test('returns with an undo', async () => {
+    write({ 'counter.ts': counter(4, 'onUpgrade() { this.count = 0 }'), 'out/site/index.html': 'four' })
+    await deploy()
+    assert.deepEqual([await add(), await page()], [[4, 1], 'four'])
+    assert.match(await halley('undo', '--dry-run', ...saves), /the earlier page is served again/)
+    assert.equal(await page(), 'four')
+    await halley('undo', '--yes', ...saves)
+    assert.deepEqual([await add(), await page()], [[2, 3], 'two'])
+  })
+
+  await t.test('returns with an undo although another class was deployed since, which stays', async () => {
+    write({ 'other.ts': counter(1), 'counter.ts': counter(2), 'out/site/index.html': 'two' })
+    await deploy()
+    write({ 'counter.ts': counter(5, 'onUpgrade() { this.count = 0 }'), 'out/site/index.html': 'five' })
+    await deploy()
+    write({ 'other.ts': counter(6) })
+    await halley('deploy', join(folder, 'other.ts'), ...saves)
+    const undone = await halley('undo', '--yes', ...saves)
+    const editions = async () => [await add(), await node.object('other', 'a').add!(), await page()]
+    assert.deepEqual(await editions(), [[2, 4], [6, 1], 'two'])
+    await halley('undo', /"halley undo (\S+)"/.exec(undone)?.[1] ?? assert.fail(undone), '--yes', ...saves)
+    assert.deepEqual(await editions(), [[5, 1], [6, 2], 'five'])
+    await halley('rollback')
+    assert.equal(await page(), 'two')
+  })
+
+  await t.test('moves to another cluster with an export', async (t) => {
+    await halley('export', join(folder, 'all.jsonl'))
+    const other = await cluster(t)
+    await other.halley('import', join(folder, 'all.jsonl'), ...saves)
+    assert.equal(await other.page(), 'two')
+  })
+
+  await t.test('deploys nothing if the cluster has no room for it', async (t) => {
+    const small = await cluster(t, { storageBytes: 2 ** 20 })
+    write({ 'out/site/film.mp4': Uint8Array.from({ length: 3_000_000 }, (_, at) => at / 20_000) })
+    assert.match(
+      (await small.attempt('deploy', folder, ...saves)).err,
+      /nothing was deployed.*STORAGE_EXCEEDED/
+    )
+    assert.deepEqual(await small.node.classes.list(), [])
+  })
+})

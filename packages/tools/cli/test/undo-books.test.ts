@@ -1,0 +1,262 @@
+// Money moves between accounts during a bad deploy and its undo, and the sum has to stay the same.
+import '../../../../test/support/warm-sandbox.ts'
+import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { setTimeout } from 'node:timers/promises'
+import { startGateway } from '@halley/gateway'
+import { isInShare } from '@halley/model'
+import { createNode } from 'halley'
+import { temporaryFolder } from '../../../../test/support/folder.ts'
+import { until } from '../../../../test/support/wait.ts'
+import { captured } from './captured.ts'
+import { startProxy } from './proxy.ts'
+
+/** The first version's onUpgrade is not idempotent, so a needless upgrade shows. */
+const account = (onUpgrade = 'this.balance *= 100') => `import { comet } from 'halley-dht/object'
+export default class Account {
+  static senders = { deposit: ['account', 'bank'] }
+  balance = 1000
+  transfer(to: string, amount: number) { this.balance -= amount; comet.send(to, { context: amount }).deposit(amount) }
+  deposit(amount: number) { if (amount === 13) throw new Error('unlucky'); this.balance += amount }
+  onAnswer({ error, context }: any) { if (error) this.balance += context }
+  earn(amount: number) { this.balance += amount }
+  read() { return this.balance }
+  onUpgrade() { ${onUpgrade} }
+}`
+const ZEROING = account('this.balance = 0')
+/** Keeps the traffic from taking a whole core. */
+const PACE_MS = 20
+const keysOf = (name: string, count: number) => Array.from({ length: count }, (_, at) => `${name}/${at}`)
+
+async function bank(t: TestContext, files: Record<string, string>, keys: readonly string[]) {
+  const folder = temporaryFolder(t)
+  const node = await createNode({ n: 1, r: 1, w: 1, tuning: { orderedGroups: 2 } })
+  const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
+  t.after(() => gateway.stop().then(() => node.stop()))
+  const attempt = (...words: string[]) =>
+    captured(words[0] as string, '--saves', join(folder, 'saves'), '--node', gateway.url, ...words.slice(1))
+  const swept = () => until(async () => (await node.classes.list()).every(({ state }) => state === 'current'))
+  const halley = async (...words: string[]): Promise<string> => {
+    const { code, out, err } = await attempt(...words)
+    assert.equal(code, 0, err)
+    await swept()
+    return `${out}\n${err}`
+  }
+  const deploy = (changed: Record<string, string>, ...flags: string[]) => {
+    for (const [name, text] of Object.entries(changed)) writeFileSync(join(folder, `${name}.ts`), text)
+    return halley('deploy', folder, ...flags)
+  }
+  const call = async (key: string, method: string, ...args: (string | number)[]) =>
+    (await node.classes.call(...(key.split('/') as [string, string]), method, args)).value as number
+  /** When no message is left in an outbox. */
+  const balances = async (): Promise<number[]> => {
+    const isQuiet = async (key: string) => !(await node.ordered.inspect(key)).outbox?.size
+    await until(async () => (await Promise.all(keys.map(isQuiet))).every(Boolean))
+    return Promise.all(keys.map((key) => call(key, 'read')))
+  }
+  /** No message is delivered until the returned function is called. */
+  const holdMessages = async () => {
+    const { id } = await node.ordered.cut({ isImport: true, leaseMs: 600_000 })
+    return () => node.ordered.cut({ id, isImport: true, leaseMs: 0 })
+  }
+  await deploy(files)
+  for (const key of keys) await call(key, 'earn', 1)
+  return { node, url: gateway.url, attempt, halley, deploy, call, balances, holdMessages }
+}
+
+test('the sum stays the same, although money moves during the deploy and the undo', async (t) => {
+  const keys = keysOf('account', 6)
+  const { halley, deploy, call, balances, holdMessages } = await bank(t, { account: account() }, keys)
+  const transfer = (at: number, amount: number) => call(keys[at]!, 'transfer', keys[(at + 1) % 6]!, amount)
+  const release = await holdMessages()
+  for (const [at, amount] of [5, 13, 70].entries()) await transfer(at, amount)
+  let isBusy = true
+  const traffic = Promise.all(
+    [3, 4].map(async (at) => {
+      // An instance may be replaced under a call.
+      while (isBusy) await Promise.allSettled([transfer(at, 1), setTimeout(PACE_MS)])
+    })
+  )
+  t.after(() => {
+    isBusy = false
+    return traffic
+  })
+  await deploy({ account: ZEROING })
+  await release()
+  await call('account/late', 'transfer', keys[0]!, 500)
+  assert.match(await halley('undo', '--yes'), /messages and webhooks that waited then continue/)
+  isBusy = false
+  await traffic
+  const after = await balances()
+  assert.deepEqual(after.slice(0, 3), [996, 1006, 931])
+  assert.equal(
+    after.reduce((sum, one) => sum + one),
+    6 * 1001
+  )
+})
+
+test('a message that waits at the save and still at the undo arrives once', async (t) => {
+  const keys = keysOf('account', 2)
+  const { halley, deploy, call, balances, holdMessages } = await bank(t, { account: account() }, keys)
+  const release = await holdMessages()
+  await call('account/0', 'transfer', 'account/1', 5)
+  await deploy({ account: ZEROING })
+  await halley('undo', '--yes')
+  await release()
+  assert.deepEqual(await balances(), [996, 1006])
+})
+
+test('transfers with another class', async (t) => {
+  const keys = [...keysOf('account', 2), ...keysOf('bank', 2)]
+  const files = {
+    account: account(),
+    bank: account(),
+    note: 'export default class { n = 0; earn() { this.n++ } }'
+  }
+  const { attempt, halley, deploy, call, balances, holdMessages } = await bank(t, files, keys)
+
+  await t.test('are no obstacle while that class has not changed', async () => {
+    await deploy({ account: ZEROING })
+    await call('note/a', 'earn')
+    assert.doesNotMatch(await halley('undo', '--yes'), /warning/)
+  })
+
+  await t.test('stop the undo, until --all takes both ends back', async () => {
+    await deploy({ account: ZEROING })
+    await call('bank/0', 'transfer', 'account/0', 30)
+    const before = await balances()
+    assert.match((await attempt('undo', '--yes')).err, /nothing was changed.* 1 of bank .*UNDO_UNSAFE/)
+    assert.match(await halley('undo', '--dry-run'), /warning: a transfer may be lost/)
+    assert.deepEqual(await balances(), before)
+    await halley('undo', '--yes', '--all')
+    assert.deepEqual(await balances(), [1001, 1001, 1001, 1001])
+  })
+
+  await t.test('that were in flight at the save take effect once, also with --force', async () => {
+    const release = await holdMessages()
+    for (const amount of [5, 13]) await call('account/0', 'transfer', 'bank/0', amount)
+    for (const amount of [70, 13]) await call('bank/1', 'transfer', 'account/1', amount)
+    await deploy({ account: ZEROING })
+    await release()
+    await balances()
+    await call('bank/0', 'earn', 200)
+    await halley('undo', '--yes', '--force')
+    assert.deepEqual(await balances(), [996, 1071, 1206, 931])
+  })
+})
+
+test('the undo of a rollout', async (t) => {
+  const keys = keysOf('account', 12)
+  const [inside, outside] = [true, false].map((is) => keys.filter((key) => isInShare(key, 40) === is)) as [
+    string[],
+    string[]
+  ]
+  const quiet = (code: string) => code.replace(/^ {2}(?:static senders|transfer).*$/gm, '')
+  const { node, url, attempt, halley, deploy, call, balances } = await bank(
+    t,
+    { account: quiet(account()) },
+    keys
+  )
+  const earnAll = () => Promise.all(keys.map((key) => call(key, 'earn', 10)))
+  const expected = (kept: number) => keys.map((key) => (inside.includes(key) ? 1001 : kept))
+
+  await t.test('leaves the instances outside its share alone, also after a rollback', async () => {
+    await deploy({ account: quiet(ZEROING) }, '--percent', '40')
+    await earnAll()
+    await node.classes.rollback('account')
+    assert.match(await halley('undo', '--yes'), new RegExp(`${outside.length} never had the new code`))
+    assert.deepEqual(await balances(), expected(1011))
+  })
+
+  await t.test('follows a pause, and keeps the instances that were created during it', async () => {
+    const rollout = async (verb: string) => (await captured('class', verb, 'account', '--node', url)).out
+    await deploy({ account: quiet(ZEROING) }, '--percent', '40')
+    assert.match(await rollout('pause'), /no further instance of account gets version/)
+    assert.match(await rollout('resume'), /for 40 % of the instances/)
+    await rollout('pause')
+    const late = keysOf('account', 40).findLast((key) => isInShare(key, 40)) as string
+    await call(late, 'earn', 5)
+    await halley('undo', '--yes')
+    assert.deepEqual([await balances(), await call(late, 'read')], [expected(1011), 1005])
+  })
+
+  await t.test('leaves those alone that it has not reached, also when it is repeated', async (t) => {
+    await deploy({ account: quiet(account('if (this.balance > 1001) return null; this.balance = 0')) })
+    await earnAll()
+    const proxy = await startProxy(t, url)
+    const error = JSON.stringify({ error: { code: 'REFUSED', message: 'cut off' } })
+    let isRolledBack = false
+    proxy.handle = (path, response, pass) => {
+      if (isRolledBack && path !== '/v1/cuts') return void response.writeHead(403).end(error)
+      isRolledBack ||= path.endsWith('/rollback')
+      pass()
+    }
+    assert.match((await attempt('undo', '--yes', '--node', proxy.url)).err, /not finished/)
+    await halley('undo', '--yes')
+    assert.deepEqual(await balances(), expected(1021))
+  })
+
+  await t.test('stops if transfers may have crossed the edge of the share', async () => {
+    await deploy({ account: account('') })
+    await deploy({ account: ZEROING }, '--percent', '40')
+    await call(outside[0]!, 'transfer', inside[0]!, 7)
+    await balances()
+    assert.match((await attempt('undo', '--yes')).err, /1 of account.*--all.*UNDO_UNSAFE/)
+    await halley('undo', '--yes', '--all')
+    assert.deepEqual(await balances(), expected(1021))
+  })
+})
+
+test('an undo among other deploys', async (t) => {
+  const keys = keysOf('account', 6)
+  const code = (onUpgrade: string) => account(onUpgrade).replace(/^ {2}(?:static senders|transfer).*$/gm, '')
+  const [good, bad] = [code('this.balance += 1'), code('this.balance = 0')]
+  const shop = (edition: number) => `export default class { read() { return ${edition} } }`
+  const { node, halley, deploy, call, balances } = await bank(t, { account: good, shop: shop(1) }, keys)
+  const whole = keys.map(() => 1001)
+  const spoilt = keys.map((key) => (isInShare(key, 40) ? 0 : 1001))
+  assert.deepEqual(new Set(spoilt), new Set([0, 1001]))
+
+  await t.test('finds the version paused that was deployed again', async () => {
+    await deploy({ account: bad }, '--percent', '40')
+    await node.classes.pause('account')
+    for (const flags of [['--dry-run'], []]) {
+      const said = await deploy({}, ...flags)
+      assert.match(said, /version 2 of account stays paused.*"halley class resume account"/)
+      assert.doesNotMatch(said, /saved/)
+    }
+    assert.deepEqual(await balances(), spoilt)
+  })
+
+  await t.test('takes back what a correction did to the instances of the paused version', async () => {
+    await deploy({ account: good })
+    const said = await halley('undo', '--yes')
+    assert.match(said, new RegExp(`; ${spoilt.filter(Boolean).length} never had the new code`))
+    assert.match(said, /had version 2 before this save, and keep what it did.*a further "halley undo"/)
+    await halley('undo', '--yes')
+    assert.deepEqual(await balances(), whole)
+  })
+
+  await t.test('spares nothing that has had bad code since an earlier undo spared it', async () => {
+    await deploy({ account: bad }, '--percent', '40')
+    const [, undo = ''] = /"halley undo (\S+)" takes this undo/.exec(await halley('undo', '--yes')) ?? []
+    const [, first = ''] = /(\S+-deploy) /.exec(await halley('undo', '--list')) ?? []
+    await deploy({ account: bad }, '--no-save')
+    await node.classes.rollback('account')
+    assert.doesNotMatch(await halley('undo', undo, '--dry-run'), /never had/)
+    await halley('undo', first, '--yes')
+    assert.deepEqual(await balances(), whole)
+  })
+
+  await t.test('names the later deploys that made no save', async () => {
+    await deploy({ account: bad })
+    assert.doesNotMatch(await halley('undo', '--dry-run'), /note:/)
+    await deploy({ account: code('this.balance = 2'), shop: shop(2) }, '--no-save')
+    const said = await halley('undo', '--yes')
+    assert.match(said, /the latest deploy of shop .* stays; "halley class rollback shop" takes it back/)
+    assert.match(said, /account was deployed again later .* taken back too/)
+    assert.deepEqual([await balances(), await call('shop/a', 'read')], [whole, 2])
+  })
+})

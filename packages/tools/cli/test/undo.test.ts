@@ -1,0 +1,293 @@
+// halley undo and halley restore after a migration that destroys data, and scheduled backups.
+import '../../../../test/support/warm-sandbox.ts'
+import assert from 'node:assert/strict'
+import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { thinnedOut } from '@halley/exports'
+import { startGateway } from '@halley/gateway'
+import fc from 'fast-check'
+import { createNode } from 'halley'
+import { temporaryFolder } from '../../../../test/support/folder.ts'
+import { until } from '../../../../test/support/wait.ts'
+import { captured, running } from './captured.ts'
+import { startProxy } from './proxy.ts'
+
+/** The first version's onUpgrade is not idempotent, so a needless upgrade shows. */
+const wallet = (onUpgrade = 'this.balance *= 100', more = '') => `import { comet } from 'halley-dht/object'
+export default class Wallet {
+  balance = 0
+  ${more}
+  add(amount: number) { return this.balance += amount }
+  fill(rows: number) { for (let at = 0; at < rows; at++) comet.rows.put('r' + at, at); comet.setTimer('t', { after: '1d' }) }
+  read() { return this.balance }
+  onTimer() {}
+  onDelete() { throw new Error('never') }
+  onUpgrade() { ${onUpgrade} }
+}`
+const ZEROING = 'this.balance = 0'
+
+const note = (edition: number) =>
+  `export default class { text = ''; set(text: string) { this.text = text } read() { return [${edition}, this.text] } }`
+
+async function project(t: TestContext) {
+  const folder = temporaryFolder(t)
+  const node = await createNode({
+    n: 1,
+    r: 1,
+    w: 1,
+    data: join(folder, 'data'),
+    tuning: { orderedGroups: 2 }
+  })
+  const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
+  t.after(() => gateway.stop().then(() => node.stop()))
+  const saves = join(folder, 'saves')
+  const attempt = (command: string, ...args: string[]) =>
+    captured(
+      command,
+      ...args,
+      ...(/^(?:export|backup)$/.test(command) ? [] : ['--saves', saves]),
+      '--node',
+      gateway.url
+    )
+  const halley = async (command: string, ...args: string[]): Promise<string> => {
+    const { code, out, err } = await attempt(command, ...args)
+    assert.equal(code, 0, err)
+    return out
+  }
+  const swept = () => until(async () => (await node.classes.list()).every(({ state }) => state === 'current'))
+  const deploy = async (files: Record<string, string>, ...flags: string[]): Promise<string> => {
+    for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, `${name}.ts`), text)
+    const out = await halley('deploy', folder, ...flags)
+    await swept()
+    return out
+  }
+  const call = async (path: string, method: string, ...args: (string | number)[]) =>
+    (await node.classes.call(...(path.split('/') as [string, string]), method, args)).value
+  const ids = async () => (await node.classes.instances('wallet')).instances.map(({ id }) => id).sort()
+  return { folder, saves, node, url: gateway.url, attempt, halley, deploy, swept, call, ids }
+}
+
+test('undo brings back code, state, rows and timers, and leaves other classes alone', async (t) => {
+  const { folder, saves, url, node, attempt, halley, deploy, swept, call, ids } = await project(t)
+  await deploy({ wallet: wallet(), note: note(1) })
+  await call('wallet/ann', 'add', 5)
+  await call('wallet/ann', 'fill', 900)
+  await call('wallet/bob', 'add', 7)
+  assert.doesNotMatch(await deploy({ note: note(2) }), /saved/)
+  const bad = { wallet: wallet(`${ZEROING}; comet.rows.delete('r1'); comet.clearTimer('t')`), note: note(3) }
+  assert.match(await deploy(bad), /saved 2 objects first/)
+  await call('wallet/new', 'add', 1)
+  await call('note/a', 'set', 'kept')
+  const isUnchanged = async () =>
+    assert.deepEqual([await call('wallet/ann', 'read'), await ids()], [0, ['ann', 'bob', 'new']])
+
+  await t.test('a refused deploy leaves no save', async () => {
+    writeFileSync(join(folder, 'wallet.ts'), wallet('', 'static ordered = false'))
+    assert.match((await attempt('deploy', join(folder, 'wallet.ts'))).err, /cannot change their kind/)
+    assert.equal(readdirSync(saves).length, 1)
+  })
+
+  await t.test('it says what is lost, and asks', async () => {
+    const { code, out } = await attempt('undo')
+    assert.equal(code, 2)
+    assert.match(
+      out,
+      /wallet: .*version 2 back to the code of version 1; 2 instances get .*; 1 newer instance is deleted/
+    )
+    assert.match(out, /note: .*its instances keep their state\nAll that was written to these since 20/)
+    await isUnchanged()
+  })
+
+  await t.test('without room, or with a damaged save, nothing changes', async (t) => {
+    const proxy = await startProxy(t, url)
+    const { disks } = await node.activity.disks()
+    assert.deepEqual(
+      disks.map((disk) => disk.node),
+      [node.id]
+    )
+    const full = JSON.stringify({ disks: [...disks, { node: 'another', freeBytes: 10 }] })
+    proxy.handle = (path, response, pass) => (path === '/v1/disks' ? response.end(full) : pass())
+    assert.match(
+      (await captured('undo', '--yes', '--saves', saves, '--node', proxy.url)).err,
+      /: the disk of another has 10 bytes free.*DISK_FULL/
+    )
+    writeFileSync(join(folder, 'wallet.ts'), wallet('this.balance = 9'))
+    const blocked = await captured('deploy', folder, '--saves', join(folder, 'note.ts'), '--node', url)
+    assert.match(blocked.err, /nothing was changed.*--no-save.*FILE_UNWRITABLE/)
+    const file = join(saves, readdirSync(saves)[0] as string, 'objects.jsonl')
+    const whole = readFileSync(file)
+    writeFileSync(file, whole.subarray(0, -60))
+    assert.match((await attempt('undo', '--yes')).err, /cut off/)
+    writeFileSync(file, whole)
+    await isUnchanged()
+  })
+
+  const undone = await halley('undo', '--yes')
+  await swept()
+  assert.deepEqual([await call('wallet/ann', 'read'), await call('wallet/bob', 'read')], [5, 7])
+  assert.deepEqual(await ids(), ['ann', 'bob'])
+  assert.equal((await node.ordered.rows('wallet/ann')).count, 900)
+  assert.equal((await node.ordered.exportOne('wallet/ann')).objects[0]?.versions[0]?.timers?.[0]?.name, 't')
+  assert.deepEqual(await call('note/a', 'read'), [2, 'kept'])
+  assert.match((await attempt('undo', '--yes')).err, /SAVE_ABSENT/)
+
+  await t.test('the undo can be undone', async () => {
+    const [, name = ''] = /"halley undo (\S+)" takes this undo back/.exec(undone) ?? assert.fail(undone)
+    assert.ok((await halley('undo', '--list')).includes(name))
+    await halley('undo', name, '--yes')
+    await isUnchanged()
+  })
+})
+
+test('undo gives a workflow its code back, and does not repeat its runs', async (t) => {
+  const { folder, node, halley, deploy, swept, call } = await project(t)
+  const pay = (edition: number) => `import { comet } from 'halley-dht/object'
+    export default async function pay() { await comet.receive('go'); return ${edition} }`
+  const run = (id: string) => node.workflow('pay', id)
+  const finish = async (id: string) => {
+    await run(id).start()
+    await run(id).signal('go')
+    return run(id).result()
+  }
+  await deploy({ wallet: wallet(), pay: pay(1) })
+  await call('wallet/ann', 'add', 5)
+
+  await t.test('to ask for a run that has not started is no failure of the workflow', async () => {
+    await assert.rejects(run('old').status(), { code: 'RUN_UNKNOWN' })
+    const [{ lines }, { failures }] = [await node.activity.logs('pay'), await node.activity.summary('pay')]
+    assert.deepEqual([lines, failures], [[], []])
+  })
+
+  await run('old').start()
+  await halley('export', join(folder, 'all.jsonl'))
+  assert.doesNotMatch(await deploy({ pay: pay(2) }), /saved/)
+  assert.match(await deploy({ wallet: wallet(ZEROING), pay: pay(3) }), /saved 1 object first/)
+  assert.deepEqual([await finish('old'), await finish('new')], [1, 3])
+  await halley('undo', '--yes')
+  await swept()
+  assert.deepEqual([(await run('old').status()).state, await run('new').result()], ['completed', 3])
+  assert.deepEqual([await finish('later'), await call('wallet/ann', 'read')], [2, 5])
+
+  await t.test('a single run is restored after a deploy, and continues with its code', async () => {
+    await halley('restore', join(folder, 'all.jsonl'), 'pay/old')
+    assert.equal((await run('old').status()).state, 'waiting')
+    assert.equal(await finish('old'), 1)
+  })
+})
+
+test('undo returns to a partial rollout, brings back a removed class, and takes back an import', async (t) => {
+  const { folder, node, halley, deploy, swept, call, ids } = await project(t)
+  const names = [...'abcdefgh']
+  const balances = () => Promise.all(names.map((id) => call(`wallet/${id}`, 'read')))
+  const plain = 'static ordered = false'
+  await deploy({ wallet: wallet(undefined, plain) })
+  for (const id of names) await call(`wallet/${id}`, 'add', 1)
+  await deploy({ wallet: wallet('this.balance += 10', plain) }, '--percent', '50')
+  const half = await balances()
+  assert.deepEqual(new Set(half), new Set([1, 11]))
+  await deploy({})
+  await halley('undo', '--yes')
+  await swept()
+  assert.deepEqual(await balances(), half)
+  await halley('undo', '--yes')
+  await halley('class', 'remove', 'wallet', '--yes')
+  await halley('undo', '--yes')
+  await swept()
+  assert.deepEqual([await ids(), new Set(await balances())], [names, new Set([1])])
+
+  await node.set('colour', 'blue')
+  writeFileSync(
+    join(folder, 'in.jsonl'),
+    '{"key":"colour","value":"red"}\n{"key":"added","ordered":true,"value":1}\n'
+  )
+  await halley('import', join(folder, 'in.jsonl'))
+  await node.set('other', 1)
+  await halley('undo', '--yes')
+  const found = [await node.get('colour'), await node.get('other'), await node.ordered.get('added')]
+  assert.deepEqual(
+    found.map(({ found, value }) => found && value),
+    ['blue', 1, false]
+  )
+})
+
+test('restore does not run the onUpgrade again that has spoilt the instances', async (t) => {
+  const { folder, attempt, halley, deploy, swept, call, ids } = await project(t)
+  const [backup, file] = [join(folder, 'backup'), join(folder, 'all.jsonl')]
+  await deploy({ wallet: wallet(), note: note(1) })
+  await call('wallet/ann', 'add', 5)
+  await call('note/a', 'set', 'old')
+  await halley('backup', backup)
+  await halley('export', file)
+  const spoil = () => deploy({ wallet: wallet(ZEROING) }, '--no-save')
+  const state = async () =>
+    swept().then(async () => [await call('wallet/ann', 'read'), await call('note/a', 'read'), await ids()])
+  await spoil()
+  await call('wallet/new', 'add', 1)
+  await call('note/a', 'set', 'new')
+  assert.match((await attempt('restore', backup, 'wallet/ann')).err, /nothing was changed.*--class wallet/)
+  assert.match(await halley('restore', backup), /wallet has got an onUpgrade since/)
+  assert.deepEqual(await state(), [5, [1, 'old'], ['ann', 'new']])
+  await halley('undo', '--yes')
+  assert.deepEqual(await state(), [0, [1, 'new'], ['ann', 'new']])
+  await halley('restore', file, '--class', 'wallet', '--yes')
+  assert.deepEqual(await state(), [5, [1, 'new'], ['ann']])
+  await spoil()
+  await halley('restore', backup, '--keep-code')
+  assert.equal(await call('wallet/ann', 'read'), 0)
+  assert.match((await attempt('import', file)).err, /onUpgrade of wallet runs on the imported instances/)
+})
+
+test('a node makes backups that restore, and warns while it cannot', {
+  skip: process.platform === 'win32'
+}, async (t) => {
+  const folder = temporaryFolder(t)
+  const backups = join(folder, 'backups')
+  const flags = ['--n', '1', '--groups', '2', '--backup-every', '1s', '--backup-folder', backups, '--json']
+  const node = running(t, ['start', '--data', join(folder, 'data'), '--http', '127.0.0.1:0', ...flags])
+  const { http } = JSON.parse(await node.says('"started"'))
+  const halley = async (...args: string[]) => (await captured(...args, '--node', http)).out
+  await halley('set', 'colour', 'blue', '--ordered')
+  const holdsIt = (name: string) =>
+    name.endsWith('.jsonl') && readFileSync(join(backups, name), 'utf8').includes('blue')
+  await until(() => existsSync(backups) && readdirSync(backups).some(holdsIt))
+  const kept = join(folder, 'kept')
+  // The node would create the folder again.
+  node.child.kill('SIGSTOP')
+  renameSync(backups, kept)
+  writeFileSync(backups, '')
+  node.child.kill('SIGCONT')
+  await until(async () => /last backup .* is old, from .*EEXIST/.test(await halley('health')))
+  assert.match(
+    await (await fetch(`${http}/metrics`)).text(),
+    /^halley_backup_last_success_timestamp_seconds [1-9]/m
+  )
+  await halley('set', 'colour', 'red', '--ordered')
+  await halley(
+    'restore',
+    join(kept, readdirSync(kept).findLast((name) => name.endsWith('.jsonl')) as string),
+    '--no-save'
+  )
+  assert.match(await halley('get', 'colour', '--ordered'), /blue/)
+  rmSync(backups)
+  await until(async () => !/backup/.test(await halley('health')))
+  assert.equal(await node.stop(), 0)
+})
+
+test('backups thin out, and leave no gap that is large for its age', () => {
+  const [HOUR, DAY] = [3_600_000, 86_400_000]
+  const thinning = fc.property(fc.integer({ min: HOUR / 2, max: 2 * DAY }), fc.nat(), (everyMs, start) => {
+    let times: number[] = []
+    let at = start
+    for (; at < start + 45 * DAY; at += everyMs) {
+      const gone = thinnedOut([...times, at], 30 * DAY)
+      times = [...times, at].filter((one) => !gone.includes(one))
+    }
+    const ages = times.map((one) => at - everyMs - one)
+    assert.equal(ages.at(-1), 0)
+    assert.ok(times.length <= 6 + 25 + 8 + 5 && ages[0]! <= 30 * DAY && ages[0]! > 20 * DAY)
+    for (const [index, age] of ages.slice(0, -1).entries())
+      assert.ok(age - ages[index + 1]! <= everyMs + (age <= DAY ? HOUR : age <= 7 * DAY ? DAY : 7 * DAY))
+  })
+  fc.assert(thinning, { seed: 1, numRuns: 20 })
+})

@@ -1,0 +1,194 @@
+// Bundles the console for browsers. packages/tools/cli/bin/bundle.js calls this, and nodes serve the files (packages/interfaces/gateway/src/routes/console.ts).
+//
+//   index.html                 the page
+//   main-HASH.js, …            its modules; the editor and the figures are loaded when they are needed
+//   trials-HASH.js             the web worker that runs handlers in the sandbox of nodes
+//   world-HASH.js              the web worker with a simulated network
+//   interpreter-HASH.wasm      the JavaScript engine of the sandbox
+//
+// All are compressed already. The names change with the contents, so browsers keep the files for ever.
+//
+// This is plain JavaScript, because npm also runs it on older versions of Node (build.js).
+import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
+import { createRequire } from 'node:module'
+import { dirname, join, relative, sep } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { gzipSync } from 'node:zlib'
+import { build } from 'esbuild'
+
+const ROOT = fileURLToPath(new URL('../../../..', import.meta.url))
+const SOURCES = join(ROOT, 'packages/tools/console/src')
+
+/** What the worker gets in place of modules of Node.js, and of the engine and the threads of the sandbox. */
+const IN_BROWSER = {
+  'node:buffer': 'others.ts',
+  'node:crypto': 'crypto.ts',
+  'node:zlib': 'zlib.ts',
+  'node:util': 'others.ts',
+  'node:timers/promises': 'others.ts',
+  'node:os': 'others.ts',
+  'node:worker_threads': 'others.ts',
+  './engine.ts': 'others.ts',
+  './pool/pool.ts': 'others.ts',
+  './long-pool.ts': 'others.ts',
+  './pool.ts': 'others.ts',
+  './subtle.ts': 'others.ts'
+}
+
+/** What packages/measuring/testing takes from the library. */
+const OF_LIBRARY = `
+  export { NodeClasses, objectOf, queriesOf, roomOf, workflowOf } from '@halley/classes'
+  export { Client, HalleyError, Logs, Operators } from '@halley/local-client'
+  export { orderedObjects } from './api/ordered.ts'
+  export { evaluate, evaluateJob } from './driver/handlers/evaluate.ts'`
+
+const COMMON = {
+  bundle: true,
+  format: 'esm',
+  target: 'es2022',
+  minify: true,
+  write: false,
+  absWorkingDir: ROOT,
+  legalComments: 'none',
+  logLevel: 'error',
+  entryNames: '[name]-[hash]',
+  chunkNames: '[name]-[hash]',
+  assetNames: '[name]-[hash]',
+  loader: { '.wasm': 'copy', '.svg': 'copy' }
+}
+
+/** @param {string} folder is made */
+export async function buildConsole(folder) {
+  const assets = await build({
+    ...COMMON,
+    entryPoints: {
+      icon: join(SOURCES, 'page/icon.svg'),
+      interpreter: '@jitl/quickjs-wasmfile-release-sync/wasm'
+    },
+    outdir: folder
+  })
+  const worker = await build({
+    ...COMMON,
+    entryPoints: ['trials', 'world'].map((name) => join(SOURCES, `worker/${name}.ts`)),
+    outdir: folder,
+    splitting: true,
+    inject: [join(SOURCES, 'worker/node/globals.ts')],
+    define: {
+      INTERPRETER: JSON.stringify(nameOf(assets, 'interpreter', '.wasm'))
+    },
+    plugins: [{ name: 'browser', setup: inBrowser }]
+  })
+  const page = await build({
+    ...COMMON,
+    entryPoints: [join(SOURCES, 'page/main.tsx')],
+    outdir: folder,
+    splitting: true,
+    jsx: 'automatic',
+    jsxImportSource: 'preact',
+    define: {
+      TRIALS: JSON.stringify(`console/${nameOf(worker, 'trials')}`),
+      WORLD: JSON.stringify(`console/${nameOf(worker, 'world')}`),
+      REMEDIES: JSON.stringify(await readRemedies()),
+      EXAMPLES: JSON.stringify(await readExamples()),
+      COMET: JSON.stringify(await readComet())
+    }
+  })
+  const html = (await readFile(join(SOURCES, 'page/index.html'), 'utf8'))
+    .replace('main.tsx', `console/${nameOf(page, 'main')}`)
+    .replace('style.css', `console/${nameOf(page, 'main', '.css')}`)
+    .replace('icon.svg', `console/${nameOf(assets, 'icon', '.svg')}`)
+  await mkdir(folder, { recursive: true })
+  const files = [assets, worker, page].flatMap(({ outputFiles }) => outputFiles)
+  for (const { path, contents } of [...files, { path: join(folder, 'index.html'), contents: html }])
+    await writeFile(`${path}.gz`, gzipSync(contents, { level: 9 }))
+}
+
+/** The file that an entry point became. @param {import('esbuild').BuildResult} result @param {string} entry */
+function nameOf({ outputFiles }, entry, ending = '.js') {
+  const names = outputFiles.map(({ path }) => path.split(/[\\/]/).at(-1))
+  return names.find((name) => name.startsWith(`${entry}-`) && name.endsWith(ending))
+}
+
+/** What docs/reference/errors.md advises for each code: the column before the last. */
+async function readRemedies() {
+  const page = await readFile(join(ROOT, 'docs/reference/errors.md'), 'utf8')
+  const rows = page.split('\n').filter((line) => line.startsWith('| <a id='))
+  return Object.fromEntries(
+    rows.map((row) => {
+      const [, code = ''] = /id="(\w+)"/.exec(row) ?? []
+      const advice = row.split(' | ').at(-2) ?? ''
+      return [code, withoutLinks(advice)]
+    })
+  )
+}
+
+/** @param {string} text in Markdown */
+function withoutLinks(text) {
+  return text.replace(/\[([^\]]*)\]\([^)]*\)/g, '$1')
+}
+
+/** The objects in JavaScript, with the first paragraph of their pages. */
+async function readExamples() {
+  const folder = join(ROOT, 'examples')
+  const examples = []
+  for (const name of await readdir(folder)) {
+    const file = (await readdir(join(folder, name)).catch(() => [])).find((one) => one.endsWith('.aso.js'))
+    if (file === undefined) continue
+    const code = await readFile(join(folder, name, file), 'utf8')
+    const [, about = ''] = (await readFile(join(folder, name, 'README.md'), 'utf8')).split(/\n\n/)
+    examples.push({
+      name,
+      about: withoutLinks(about).replace(/[\s`_*]+/g, ' '),
+      isOrdered: about.includes('ordered.md'),
+      code
+    })
+  }
+  return examples.sort((a, b) => a.code.length - b.code.length)
+}
+
+/** The functions of `comet`, with their types and comments. */
+async function readComet() {
+  const source = await readFile(join(ROOT, 'packages/dht/aso/src/comet.ts'), 'utf8')
+  const [, inner = ''] = /export interface Comet \{\n(.*?)\n\}/s.exec(source) ?? []
+  const found = [...inner.matchAll(/(?:\/\*\*((?:(?!\*\/).)*)\*\/\s*)?^ {2}(\w+)(\([^\n]*)$/gms)]
+  return found.map(([, about = '', name, type]) => ({
+    name,
+    type,
+    about: about.replace(/\s+\*? ?/g, ' ').trim()
+  }))
+}
+
+/** Replaces a module that reads guest code from its folder by one that contains that code. @param {{ path: string }} module */
+async function withGuestFiles({ path }) {
+  const files = {}
+  for (const file of await readdir(dirname(path), { recursive: true }))
+    if (file.endsWith('.js'))
+      files[file.replaceAll(sep, '/')] = await readFile(join(dirname(path), file), 'utf8')
+  return {
+    contents: `const files = ${JSON.stringify(files)}\nexport const readGuestFile = (path) => files[path]`
+  }
+}
+
+/** Replaces the module that reads the library of streams. @param {{ path: string }} module */
+async function withStreamsLibrary({ path }) {
+  const text = await readFile(createRequire(path).resolve('web-streams-polyfill'), 'utf8')
+  return { contents: `export const readStreamsLibrary = () => ${JSON.stringify(text)}` }
+}
+
+/** @param {import('esbuild').PluginBuild} bundler */
+function inBrowser(bundler) {
+  bundler.onResolve({ filter: /^(node:|\.\/)/ }, ({ path, importer }) => {
+    const isOurs = path.startsWith('node:') || relative(ROOT, importer).startsWith('sandbox')
+    const file = isOurs ? IN_BROWSER[path] : undefined
+    return file === undefined ? undefined : { path: join(SOURCES, 'worker/node', file) }
+  })
+  bundler.onLoad({ filter: /[\\/]guest[\\/]files\.ts$/ }, withGuestFiles)
+  bundler.onLoad({ filter: /[\\/]web[\\/]streams-library\.ts$/ }, withStreamsLibrary)
+  // The simulated network needs little of the library, whose other parts have sockets and disks.
+  const library = join(ROOT, 'packages/interfaces/library/src')
+  bundler.onLoad({ filter: /[\\/]halley[\\/]src[\\/]index\.ts$/ }, () => ({
+    loader: 'ts',
+    resolveDir: library,
+    contents: OF_LIBRARY
+  }))
+}

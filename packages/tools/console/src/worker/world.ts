@@ -1,0 +1,125 @@
+// The web worker of the Play section: a simulated network (packages/measuring/testing) with one object, whose nodes run the real code. The page sends
+// commands, and gets the replicas back after each step.
+import { ModelError, parseJson, toJson } from '@halley/model'
+import { createTestNetwork, type TestNetwork, type TestNode, type TestObjects } from '@halley/testing'
+import { HalleyError } from 'halley'
+import type { PlayAnswer, PlayRequest, World } from './messages.ts'
+
+/** The web worker's global scope. */
+declare const self: {
+  onmessage: (event: { readonly data: PlayRequest }) => Promise<void>
+  postMessage(answer: PlayAnswer): void
+}
+
+const NODES = 5
+
+/** The nodes on the smaller side of a split, which are enough for a write quorum. */
+const MINORITY_SIZE = 2
+
+/** How often the page is shown the copies while time passes. */
+const STEPS = 24
+
+let network: TestNetwork | undefined
+let key = ''
+let isSplit = false
+let isOrdered = false
+
+self.onmessage = async ({ data }) => {
+  const { id } = data
+  try {
+    const result = await execute(data, (world) => self.postMessage({ id, world, more: true }))
+    self.postMessage({ id, world: snapshot(), ...(result === undefined ? {} : { result }) })
+  } catch (error) {
+    const isKnown = error instanceof ModelError || error instanceof HalleyError
+    const { message } = error as Error
+    self.postMessage({ id, world: snapshot(), error: { code: isKnown ? error.code : 'INTERNAL', message } })
+  }
+}
+
+/** @returns the response that the client gets, as JSON */
+async function execute(request: PlayRequest, show: (world: World) => void): Promise<unknown> {
+  if (request.do === 'begin') {
+    await network?.close()
+    isSplit = false
+    isOrdered = request.ordered === true
+    // Recording hours of events would fill the memory.
+    network = await createTestNetwork({ nodes: NODES, story: false })
+    await putObject(network, request)
+    return undefined
+  }
+  const world = network as TestNetwork
+  const node = world.nodes.find(({ id }) => id === request.node)
+  const objects = node && objectsAt(node, request)
+  switch (request.do) {
+    case 'put': {
+      const { value } =
+        (await objects?.put(key, { value: parseJson(request.value ?? 'null', 'the value') })) ?? {}
+      return value === undefined ? undefined : toJson(value)
+    }
+    case 'get':
+      return toJson((await objects?.get(key))?.value ?? null)
+    case 'split':
+      world.partition(world.nodes.slice(0, MINORITY_SIZE))
+      isSplit = true
+      return undefined
+    case 'heal':
+      world.heal()
+      isSplit = false
+      return undefined
+    case 'kill':
+      return node?.crash()
+    case 'restart':
+      return node?.restart()
+    case 'pass':
+      for (let step = 0; step < STEPS; step++) {
+        await world.advance((request.ms ?? 0) / STEPS)
+        show(snapshot())
+      }
+      return undefined
+  }
+}
+
+/** The object's key space at a node, for the user that the page acts as. */
+function objectsAt(node: TestNode, { user, claims }: PlayRequest): TestObjects {
+  const parsed = claims === undefined ? undefined : (parseJson(claims, 'the set of claims') as object)
+  const client = user === undefined ? node : node.as(user, parsed)
+  return isOrdered ? client.ordered : client
+}
+
+/** Keys that are tried. Most groups have their majority on the larger side. */
+const KEYS = 16
+
+/** An ordered object gets a key whose group has its majority on the larger side of a split, as people expect. */
+async function putObject(world: TestNetwork, request: PlayRequest): Promise<void> {
+  const first = world.nodes[0] as TestNode
+  const put = () => objectsAt(first, request).put(key, { code: request.code ?? '' })
+  key = 'object'
+  if (!isOrdered) return void (await put())
+  const few = world.nodes.slice(0, MINORITY_SIZE).map(({ id }) => id)
+  for (let at = 0; at < KEYS; at++) {
+    key = `object ${at}`
+    await put()
+    await world.advance('3s') // until the group has all its members
+    if ((await first.ordered.lookup(key)).filter((id) => few.includes(id)).length <= 1) return
+  }
+}
+
+function snapshot(): World {
+  if (network === undefined) return { ms: 0, isSplit, isOrdered, nodes: [] }
+  const copies = new Map(
+    (isOrdered ? network.ordered : network).replicas(key).map(({ node, versions }) => [node, versions])
+  )
+  return {
+    ms: network.now,
+    isSplit,
+    isOrdered,
+    nodes: network.nodes.map(({ id, isReachable }, at) => ({
+      id,
+      isUp: isReachable,
+      isCutOff: isSplit && at < MINORITY_SIZE,
+      versions: (copies.get(id) ?? []).flatMap(({ version, state }) =>
+        state === undefined ? [] : [{ version, state: toJson(state) }]
+      )
+    }))
+  }
+}

@@ -1,0 +1,247 @@
+// Fetches all objects for `halley export`, and then verifies that none is missing:
+//
+// 1. The pages of /v1/export, which the node collects from the indexes of all nodes.
+// 2. The check: /v1/keys lists the node's own records, without an index and in another order. Objects that the pages lacked, and those that
+//    they could not read, are fetched one by one.
+//
+// Ordered and always-writable objects have separate key spaces, so the same key can name one of each. This file marks the ordered keys.
+
+import type { Retries } from '@halley/cli-kit'
+import { CliError, keyPages } from '@halley/cli-kit'
+import { wallMs } from '@halley/clock'
+import { bareKey, FORMS, hashBits, isOrdered, orderedKey, RESERVED_PREFIX } from '@halley/model'
+import type { ExportedSend, Status } from 'halley'
+import { isRowsPart } from '../import/store-objects.ts'
+import { readRevisions } from './revisions.ts'
+import type { Output } from './write.ts'
+
+export interface ExportTotals {
+  readonly objects: number
+  /** Nodes that did not answer. */
+  readonly silent: readonly string[]
+  /** Keys of which no copy could be read. */
+  readonly unread: readonly string[]
+}
+
+/** All that a resumed export needs besides the objects in its file. */
+export interface Checkpoint extends Omit<ExportTotals, 'objects'> {
+  /** When the export began, by the node's clock. */
+  readonly at: number
+  /** The next page. If absent, only the check is left. */
+  readonly next?: string | undefined
+  /** Why sends may be lost or repeated by an import. */
+  readonly flaw?: string | undefined
+  readonly revision?: number | undefined
+  /** The only kind of object that is exported. Default: both. */
+  readonly ordered?: boolean | undefined
+}
+
+/** Some objects, for a save (../undo/saves.ts). Keys are marked if they are ordered. */
+export interface Part {
+  readonly has: (key: string) => boolean
+  /** All its keys, if they are few. */
+  readonly keys?: ReadonlySet<string>
+  /** It has nothing but instances of these ordered classes, and Halley's own objects. */
+  readonly classes?: readonly string[]
+}
+
+interface Line {
+  readonly key: string
+  readonly ordered?: true
+  readonly w?: number
+  readonly versions?: readonly { readonly w?: number }[]
+}
+
+interface Page extends Omit<ExportTotals, 'objects'> {
+  readonly objects: readonly Line[]
+  readonly ordered?: true
+  readonly sends?: readonly object[]
+  readonly flaw?: string
+  readonly revision?: number
+  readonly next?: string
+}
+
+/** The allowed clock skew between nodes. An object that is older than the export by more than this existed when the export began. */
+const MAX_CLOCK_SKEW_MS = 60_000
+
+/** The check covers objects written up to this long after the export began, because that moment is known only roughly. */
+const CHECKED_BEYOND_MS = 3_000
+
+const BLIND =
+  'this node is too old to see the ordered objects that newer nodes may have; ask one of those, or add --no-ordered'
+
+export class Collector {
+  readonly #retries: Retries
+  readonly #ordered: boolean | undefined
+  readonly #part: Part | undefined
+  /** Undefined if the node has to list all objects. */
+  #classes: string | undefined
+  readonly #keys = new KeySet()
+  #ownObjects = 0
+  #objects = 0
+  #sends = 0
+  /** The smallest write quorum (W) that any object has chosen for itself. */
+  #minW = Number.POSITIVE_INFINITY
+
+  /** @param ordered exports only ordered objects, or none of them */
+  constructor(retries: Retries, ordered?: boolean, part?: Part) {
+    this.#part = part
+    this.#classes = part?.classes?.join()
+    this.#ordered = ordered
+    this.#retries = retries
+  }
+
+  /** Counts a line that is in the output. */
+  note(object: object): void {
+    if ('send' in object) this.#sends++
+    if (isRowsPart(object) || !('key' in object)) return
+    const { key, ordered, w, versions = [{ w }] } = object as Line
+    this.#keys.add(ordered ? orderedKey(key) : key)
+    this.#objects++
+    if (ordered && key.startsWith(RESERVED_PREFIX)) this.#ownObjects++
+    for (const { w } of versions) this.#minW = Math.min(this.#minW, w ?? this.#minW)
+  }
+
+  /** Writes the export. `doubts` lists the reasons why objects may be missing. */
+  async collect(
+    output: Pick<Output, 'write'>,
+    from?: Checkpoint
+  ): Promise<ExportTotals & Pick<Checkpoint, 'flaw'> & { readonly doubts: readonly string[] }> {
+    const status = await this.#retries.ask({ method: 'GET', path: '/v1/status' })
+    // The first release reports no programs.
+    const { programs }: Partial<Status> = status.body
+    const isOlder = (programs?.forms ?? 0) < FORMS.ordered
+    let checkpoint: Checkpoint = from ?? {
+      ordered: this.#ordered,
+      at: status.sentAt ?? wallMs(),
+      next: this.#part?.keys === undefined ? '' : undefined,
+      silent: [],
+      unread: []
+    }
+    const part = this.#part
+    const write = (lines: readonly object[]): Promise<void> => {
+      const objects = lines.filter((line) => part === undefined || keysOf(line).some(part.has))
+      for (const object of objects) this.note(object)
+      return output.write(objects, checkpoint)
+    }
+    while (checkpoint.next !== undefined) {
+      // An older node has only always-writable objects, and refuses the parameter.
+      const ordered = isOlder && !checkpoint.ordered ? undefined : checkpoint.ordered
+      const page = await this.#listed({ next: checkpoint.next || undefined, ordered })
+      const { objects, sends = [], silent, flaw, revision, next } = page
+      const unread = page.ordered ? page.unread.map(orderedKey) : page.unread
+      if (checkpoint.next === '') await output.write([await this.#firstLine(!isOlder && ordered !== false)])
+      checkpoint = { ...checkpoint, next, silent, flaw, revision, unread: [...checkpoint.unread, ...unread] }
+      await write([...objects, ...sends])
+    }
+
+    const { at, silent } = checkpoint
+    const fetch = async (key: string): Promise<boolean> => {
+      if (this.#keys.has(key) || part?.has(key) === false) return false
+      let next: string | undefined
+      do {
+        const page = await this.#page({ key: bareKey(key), ordered: isOrdered(key) || undefined, next })
+        await write(page.objects)
+        next = page.next
+      } while (next !== undefined)
+      return this.#keys.has(key)
+    }
+    let skipped = 0
+    if (part?.keys !== undefined) {
+      await output.write([await this.#firstLine(!isOlder && part.keys.values().some(isOrdered))])
+      for (const key of part.keys) await fetch(key)
+    }
+    for await (const { keys } of checkpoint.ordered || part?.keys ? [] : keyPages(this.#retries))
+      for (const { key, writtenAt } of keys) {
+        // Without the limit, the check would chase busy clients forever.
+        const wasMissing = writtenAt <= at + CHECKED_BEYOND_MS && (await fetch(key))
+        if (wasMissing && writtenAt < at - MAX_CLOCK_SKEW_MS) skipped++
+      }
+    for (const key of checkpoint.unread) await fetch(key)
+    const unread = checkpoint.unread.filter((key) => !this.#keys.has(key)).map(bareKey)
+
+    // Each write is on W nodes, so nothing is missing as long as fewer than W nodes were silent.
+    const w = Math.min(this.#minW, (status.body as unknown as Status).quorum.w)
+    const hasNewer = programs?.others.some(({ forms = 0 }) => forms >= FORMS.ordered)
+    const doubts = [
+      ...(isOlder && hasNewer && checkpoint.ordered !== false && !part?.keys ? [BLIND] : []),
+      // A save with a flaw is better than none, and an object that cannot be read cannot be lost.
+      ...(checkpoint.flaw === undefined || part ? [] : [checkpoint.flaw]),
+      ...(silent.length < w ? [] : [`no answer from ${silent.join(', ')} (down, or without --allow-export)`]),
+      ...(unread.length === 0 || part ? [] : [`no readable copy of ${unread.join(', ')}`]),
+      ...(skipped === 0
+        ? []
+        : [
+            `the listing skipped ${skipped} of this node's objects, which were added, and may have skipped those of others`
+          ])
+    ]
+    const objects = this.#objects
+    await output.write([
+      {
+        end: true,
+        objects,
+        ...(this.#sends > 0 && { sends: this.#sends }),
+        ...(checkpoint.revision !== undefined && { revision: checkpoint.revision, at: wallMs() }),
+        ...(doubts.length > 0 && { incomplete: true })
+      }
+    ])
+    if (part === undefined) return { objects, silent, unread, doubts }
+    return { objects: objects - this.#ownObjects, silent, unread, doubts, flaw: checkpoint.flaw }
+  }
+
+  /** An import needs the source's revisions before it stores the first ordered object. */
+  async #firstLine(hasOrdered: boolean): Promise<object> {
+    const at = new Date(wallMs()).toISOString()
+    const found = hasOrdered ? await readRevisions(this.#retries) : undefined
+    return { halley: 'export', at, ...(found && { cluster: found.cluster, revision: found.highest }) }
+  }
+
+  /** An older node refuses the parameter `classes`. */
+  async #listed(parameters: { next: string | undefined; ordered: boolean | undefined }): Promise<Page> {
+    try {
+      return await this.#page({ ...parameters, classes: this.#classes })
+    } catch (error) {
+      if (this.#classes === undefined || !(error instanceof CliError && error.code === 'REQUEST_INVALID'))
+        throw error
+      this.#classes = undefined
+      return this.#page(parameters)
+    }
+  }
+
+  async #page(parameters: Readonly<Record<string, string | boolean | undefined>>): Promise<Page> {
+    const given = Object.entries(parameters).flatMap(([name, value]) =>
+      value === undefined ? [] : `${name}=${encodeURIComponent(value)}`
+    )
+    const query = given.length === 0 ? '' : `?${given.join('&')}`
+    return (await this.#retries.ask({ method: 'GET', path: `/v1/export${query}` })).body as unknown as Page
+  }
+}
+
+/** The marked key of an object, or those of the objects at the ends of a send. */
+function keysOf(line: object): string[] {
+  const { key, ordered, kind, from, to } = line as Line & ExportedSend
+  if (!('send' in line)) return [ordered ? orderedKey(key) : key]
+  return (kind === 'message' ? [from, to] : [from]).map(orderedKey)
+}
+
+/** Holds a 64-bit hash of each key. It is sharded, because one Set holds at most 16 million entries. */
+class KeySet {
+  readonly #sets: Set<number>[] = []
+
+  add(key: string): void {
+    const [set, rest] = this.#place(key)
+    set.add(rest)
+  }
+
+  has(key: string): boolean {
+    const [set, rest] = this.#place(key)
+    return set.has(rest)
+  }
+
+  #place(key: string): [Set<number>, number] {
+    const { high, low } = hashBits(key)
+    const at = high >>> 21
+    this.#sets[at] ??= new Set()
+    return [this.#sets[at], (high % 2 ** 21) * 2 ** 32 + low]
+  }
+}

@@ -1,0 +1,73 @@
+// Holds a consistent snapshot for as long as a backup or an import takes, by renewing its lease. The API calls such a snapshot a cut
+// (interfaces/library/src/backup/snapshot.ts).
+
+import type { Retries } from '@halley/cli-kit'
+import { CliError } from '@halley/cli-kit'
+import type { Cut } from 'halley'
+
+/**
+ * A snapshot outlasts its command by this long. A backup's lease is long, because it only takes disk space and lets the backup be resumed.
+ * An import's lease is short, because it stops timers.
+ */
+const LEASE_MS = { backup: 600_000, import: 60_000 }
+const RENEW_MS = 15_000
+
+export class HeldCut {
+  readonly id: string
+  readonly #renew: (leaseMs: number) => Promise<Cut>
+  readonly #timer: NodeJS.Timeout
+  #isIntact: boolean
+  #renewal: Promise<void> = Promise.resolve()
+
+  /**
+   * Undefined if the node or a member of a group is too old for snapshots.
+   * @param id continues this snapshot
+   */
+  static async take(
+    retries: Pick<Retries, 'ask'>,
+    purpose: keyof typeof LEASE_MS,
+    id?: string
+  ): Promise<HeldCut | undefined> {
+    const request = async (options: { id?: string | undefined; leaseMs: number }): Promise<Cut> => {
+      const body = { ...options, isImport: purpose === 'import' }
+      return (await retries.ask({ method: 'POST', path: '/v1/cuts', body })).body as unknown as Cut
+    }
+    try {
+      const cut = await request({ id, leaseMs: LEASE_MS[purpose] })
+      return new HeldCut(cut, LEASE_MS[purpose], (leaseMs) => request({ id: cut.id, leaseMs }))
+    } catch (error) {
+      if (error instanceof CliError && TOO_OLD.includes(error.code)) return undefined
+      throw error
+    }
+  }
+
+  private constructor({ id, isIntact }: Cut, leaseMs: number, renew: (leaseMs: number) => Promise<Cut>) {
+    this.id = id
+    this.#isIntact = isIntact
+    this.#renew = renew
+    this.#timer = setInterval(() => {
+      this.#renewal = this.#renewal.then(() => this.#lease(leaseMs, true))
+    }, RENEW_MS).unref()
+  }
+
+  /** Ends the snapshot. Resolves to whether it is known to have lasted until now. */
+  async end(): Promise<boolean> {
+    this.leave()
+    await this.#renewal
+    await this.#lease(0, false)
+    return this.#isIntact
+  }
+
+  /** Lets the lease run out. */
+  leave(): void {
+    clearInterval(this.#timer)
+  }
+
+  /** @param isRepeated a later request will tell whether the lease has run out */
+  async #lease(ms: number, isRepeated: boolean): Promise<void> {
+    const cut = await this.#renew(ms).catch(() => ({ isIntact: isRepeated }))
+    this.#isIntact &&= cut.isIntact
+  }
+}
+
+const TOO_OLD = ['ROUTE_UNKNOWN', 'OUTBOX_UNSUPPORTED']

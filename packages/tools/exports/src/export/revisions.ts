@@ -1,0 +1,63 @@
+// Keeps the revisions of ordered objects growing across an import. Applications use revisions as fencing tokens, so afterwards they have to
+// exceed all that the source cluster has handed out, including those after the export or backup was made. They are raised only if that is
+// necessary, because a cluster with raised revisions cannot be downgraded safely.
+import { randomUUID } from 'node:crypto'
+import { CliError, isTransient, type Retries } from '@halley/cli-kit'
+import { wallMs } from '@halley/clock'
+import { decodeContext, OLDEST_PEER, orderedKey, REVISIONS_PER_MS } from '@halley/model'
+import type { GroupView, Status } from 'halley'
+
+/** What an export or a backup knows of its source. Exports of older versions know neither the cluster nor the revision. */
+export interface Source {
+  /** The id in the contexts of its ordered objects. */
+  readonly cluster?: string | undefined
+  /** The highest revision at the time `at`. */
+  readonly revision?: number | undefined
+  readonly at: number
+}
+
+/** Allows for clocks that differ by twelve days, or for seven recoveries of the source that the export does not know of. */
+const MARGIN = 2 ** 36
+
+/** The id of the cluster, and the range of its groups' revisions. Undefined if it has no groups, or the node cannot tell. */
+export async function readRevisions(retries: Retries) {
+  try {
+    const groups = (await retries.ask({ method: 'GET', path: '/v1/groups' })).body.groups as GroupView[]
+    if (groups.length === 0) return undefined
+    // Even older nodes name their cluster in the context of an absent object, and no handler runs for it.
+    const key = randomUUID()
+    const context = await retries.contextOfAbsent(`/v1/ordered/${key}`)
+    const [cluster] = context === undefined ? [] : Object.keys(decodeContext(orderedKey(key), context))
+    // An absent object has the odd revision after that of its group.
+    const revisions = groups.map(({ revision }) => revision + 1)
+    return { cluster, lowest: Math.min(...revisions), highest: Math.max(...revisions) }
+  } catch (error) {
+    if (error instanceof CliError && !isTransient(error)) return undefined
+    throw error
+  }
+}
+
+/**
+ * Resolves to how the revisions compare with those of the source afterwards. They stay `lower` or `unknown` only if some node is too old for
+ * a raise: as a leader, it would go back to the low revisions.
+ */
+export async function raiseRevisions(
+  retries: Retries,
+  source: Source
+): Promise<'higher' | 'lower' | 'unknown'> {
+  const { cluster, revision = 0, at } = source
+  const here = await readRevisions(retries)
+  // A cluster that was started on older copies has the same id, but is behind.
+  if (cluster !== undefined && here?.cluster === cluster && here.highest >= revision) return 'higher'
+  const now = wallMs()
+  const reached = Math.ceil(
+    Math.max(now * REVISIONS_PER_MS, revision + Math.max(0, now - at) * REVISIONS_PER_MS)
+  )
+  const lowest = here?.lowest ?? 0
+  if (lowest >= reached) return 'higher'
+  const { programs }: Partial<Status> = (await retries.ask({ method: 'GET', path: '/v1/status' })).body
+  if (programs === undefined || programs.readByAll < OLDEST_PEER.forms)
+    return lowest < revision ? 'lower' : 'unknown'
+  await retries.ask({ method: 'POST', path: '/v1/cuts', body: { leaseMs: 0, above: reached + MARGIN } })
+  return 'higher'
+}

@@ -1,0 +1,221 @@
+// --backup-every: a running node exports the whole cluster to a folder at intervals, and deletes older files so that they thin out.
+//
+// The files are the only state. So the schedule survives a restart, and nodes that share a folder take turns.
+import { randomInt } from 'node:crypto'
+import { mkdir, rm, statfs } from 'node:fs/promises'
+import { setTimeout } from 'node:timers/promises'
+import type { ApiRequest, Reply } from '@halley/cli-kit'
+import { CliError, grouped, plural, Retries } from '@halley/cli-kit'
+import { wallMs } from '@halley/clock'
+import type { BackupState, Gateway } from '@halley/gateway'
+import type { HalleyNode, LogEvent } from 'halley'
+import { type Backup, backupFile, findBackups, tagOf } from './backup-files.ts'
+import { Collector } from './collect.ts'
+import { readRevisions } from './revisions.ts'
+import { openOutput } from './write.ts'
+
+export interface BackupOptions {
+  readonly folder: string
+  readonly everyMs: number
+  /** The age at which a backup is deleted. */
+  readonly keepMs: number
+  /** Backups from before this time are never deleted. */
+  readonly sparedBefore?: number
+}
+
+const HOUR_MS = 3_600_000
+const DAY_MS = 24 * HOUR_MS
+
+/** The latest backups that are all kept. */
+const LATEST = 6
+
+/** The latest backups that stay at any age. After a long outage, the one before the latest is all that is left of the time before. */
+const ALWAYS_KEPT = 2
+
+/** Of the others, the first of each period is kept, up to an age. */
+const TIERS = [
+  { periodMs: HOUR_MS, ageMs: DAY_MS },
+  { periodMs: DAY_MS, ageMs: 7 * DAY_MS },
+  { periodMs: 7 * DAY_MS, ageMs: 91 * DAY_MS },
+  { periodMs: 28 * DAY_MS, ageMs: Number.POSITIVE_INFINITY }
+]
+
+/** The longest pause: before the first backup, between looks at the folder, and after a failure. */
+const PAUSE_MS = { first: 5_000, look: 60_000, failure: 300_000 }
+
+/** A backup leaves this much of its disk free, because the database may be on the same one. */
+const RESERVE_BYTES = 100_000_000
+
+/** The times of the backups to delete. */
+export function thinnedOut(times: readonly number[], keepMs: number): number[] {
+  const sorted = times.toSorted((a, b) => a - b)
+  const latest = sorted.at(-1) ?? 0
+  return sorted.slice(0, -ALWAYS_KEPT).filter((at, index) => {
+    const isFirstOf = (periodMs: number): boolean =>
+      index === 0 || Math.floor((sorted[index - 1] as number) / periodMs) < Math.floor(at / periodMs)
+    const isInTier = TIERS.some(({ periodMs, ageMs }) => latest - at <= ageMs && isFirstOf(periodMs))
+    return latest - at > keepMs || !(isInTier || index >= sorted.length - LATEST)
+  })
+}
+
+export class ScheduledBackups {
+  readonly #options: BackupOptions
+  readonly #node: HalleyNode
+  readonly #retries: Retries
+  readonly #log: (entry: Omit<LogEvent, 'at'>) => void
+  readonly #end = new AbortController()
+  readonly #running: Promise<void>
+  #lastAt = 0
+  /** The id of the cluster's Raft groups, once it is known. */
+  #groups: string | undefined
+  /** Why the last attempt has failed. */
+  #failure: string | undefined
+
+  constructor(
+    options: BackupOptions,
+    node: HalleyNode,
+    gateway: Gateway,
+    log: (entry: Omit<LogEvent, 'at'>) => void
+  ) {
+    this.#options = options
+    this.#node = node
+    this.#retries = new OwnNode(gateway, this.#end.signal)
+    this.#log = log
+    this.#running = this.#run()
+  }
+
+  get state(): BackupState {
+    const { everyMs, folder } = this.#options
+    const lastAt = this.#lastAt
+    const isOld = lastAt === 0 ? this.#failure !== undefined : wallMs() - lastAt > 2 * everyMs
+    const last =
+      lastAt === 0
+        ? `there is no backup in ${folder}`
+        : `the last backup in ${folder} is old, from ${new Date(lastAt).toISOString()}`
+    const cause = this.#failure === undefined ? '' : `: ${this.#failure}`
+    return { lastAt, everyMs, warning: isOld ? last + cause : undefined }
+  }
+
+  stop(): Promise<void> {
+    this.#end.abort()
+    return this.#running
+  }
+
+  async #run(): Promise<void> {
+    const { everyMs, folder } = this.#options
+    const { signal } = this.#end
+    // The groups keep few snapshots at a time, so nodes with one schedule must not all begin together.
+    const spread = (ms: number): number => ms / 2 + randomInt(Math.ceil(ms / 2))
+    for (let isFirst = true; !signal.aborted; isFirst = false) {
+      let pauseMs = spread(Math.min(everyMs, PAUSE_MS.first))
+      try {
+        await mkdir(folder, { recursive: true, mode: 0o700 })
+        const backups = await this.#find()
+        this.#lastAt = Math.max(0, ...backups.flatMap(({ at, isComplete }) => (isComplete ? at : [])))
+        if (!isFirst && wallMs() - this.#lastAt >= everyMs) {
+          await this.#backUp()
+          await this.#thinOut(backups)
+        }
+        if (!isFirst) pauseMs = Math.min(PAUSE_MS.look, Math.max(0, this.#lastAt + everyMs - wallMs()))
+      } catch (error) {
+        if (signal.aborted) return
+        const cause = (error as Error).message
+        if (cause !== this.#failure)
+          this.#log({
+            level: 'warn',
+            event: 'backup-failed',
+            message: `no backup was written to ${folder}`,
+            cause
+          })
+        this.#failure = cause
+        pauseMs = spread(Math.min(everyMs, this.#lastAt === 0 ? PAUSE_MS.look : PAUSE_MS.failure))
+      }
+      await setTimeout(pauseMs, undefined, { signal }).catch(() => 'the node stops')
+    }
+  }
+
+  #find(): Promise<Backup[]> {
+    return findBackups(this.#options.folder, {
+      tag: tagOf(this.#node),
+      groups: async () => {
+        // The id never changes. While the groups cannot be reached, older files count as those of another cluster.
+        this.#groups ??= (await readRevisions(this.#retries).catch(unlessUnreachable))?.cluster
+        return this.#groups
+      }
+    })
+  }
+
+  /** @param earlier the backups before the one that has just been written */
+  async #thinOut(earlier: readonly Backup[]): Promise<void> {
+    const { keepMs, sparedBefore = 0 } = this.#options
+    const backups = earlier.filter(({ at }) => at >= sparedBefore)
+    const times = backups.flatMap(({ at, isComplete }) => (isComplete ? at : []))
+    const due = new Set(thinnedOut([...new Set([...times, this.#lastAt])], keepMs))
+    for (const { at, file, isComplete } of backups)
+      if (isComplete ? due.has(at) : this.#lastAt - at > keepMs) await rm(file, { force: true })
+  }
+
+  async #backUp(): Promise<void> {
+    const { folder } = this.#options
+    const { peers, quorum } = this.#node.status()
+    // An export knows nothing of nodes that this one has not met since its start.
+    if (peers < quorum.n - quorum.w) throw new Error('too few nodes are connected')
+    const at = Math.floor(wallMs() / 1_000) * 1_000
+    const file = backupFile(folder, at, tagOf(this.#node))
+    const output = await openOutput(file, SILENT)
+    try {
+      const write: typeof output.write = async (lines) => {
+        const { bavail, bsize } = await statfs(folder)
+        if (bavail * bsize < RESERVE_BYTES)
+          throw new Error(`its disk has only ${grouped(bavail * bsize)} bytes free`)
+        await output.write(lines)
+      }
+      const { objects, doubts } = await new Collector(this.#retries).collect({ ...output, write })
+      if (doubts.length > 0) throw new Error(`objects may be missing: ${doubts.join('; ')}`)
+      await output.finish(true)
+      this.#log({
+        level: 'info',
+        event: 'backup',
+        message: `${plural(objects, 'object')} written to ${file}`
+      })
+    } catch (error) {
+      await output.abandon()
+      throw error
+    }
+    this.#lastAt = at
+    this.#failure = undefined
+  }
+}
+
+function unlessUnreachable(error: unknown): undefined {
+  if (error instanceof CliError) return undefined
+  throw error
+}
+
+const SILENT = { out: () => {}, err: () => {}, colour: false }
+
+/** Asks the gateway of this process, which needs neither a token nor a certificate. */
+class OwnNode extends Retries {
+  readonly #gateway: Gateway
+  readonly #signal: AbortSignal
+
+  constructor(gateway: Gateway, signal: AbortSignal) {
+    super({ node: gateway.url }, SILENT)
+    this.#gateway = gateway
+    this.#signal = signal
+  }
+
+  override ask({ path }: ApiRequest): Promise<Reply> {
+    return this.run(async () => {
+      this.#signal.throwIfAborted()
+      const { status, body = {} } = await this.#gateway.get(path)
+      const { error } = body as { error?: { code: string; message: string } }
+      if (error !== undefined) throw new CliError(error.code, error.message)
+      return { status, body: body as Reply['body'] }
+    })
+  }
+
+  override async contextOfAbsent(path: string): Promise<string | undefined> {
+    return (await this.#gateway.get(path)).headers?.['halley-context']
+  }
+}

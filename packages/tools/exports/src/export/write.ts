@@ -1,0 +1,151 @@
+// Writes the lines of an export to a file or a stream. read.ts describes the format.
+//
+// A regular file is written as FILE.part, and gets its name only when it is complete. Until then it ends with a checkpoint, from which
+// `halley export --resume` continues. Each page of objects overwrites the previous checkpoint. An export that may lack objects never
+// replaces a file: it becomes FILE.incomplete.
+import { existsSync } from 'node:fs'
+import { type FileHandle, open, rename, rm, stat } from 'node:fs/promises'
+import {
+  bytesOf,
+  CliError,
+  isNotText,
+  isStandardOutput,
+  isStream,
+  linesOf,
+  outputDrained,
+  resolveLinks,
+  type Terminal,
+  unwritable
+} from '@halley/cli-kit'
+
+export interface Output {
+  write(lines: readonly object[], checkpoint?: object): Promise<void>
+  /** All lines are written. Resolves to the name of the file, if it differs from the requested one. */
+  finish(isComplete: boolean): Promise<string | undefined>
+  /** The export has failed. Resolves to whether it can be resumed. */
+  abandon(): Promise<boolean>
+}
+
+/** The states of objects may be secret, so only the owner may read the file. */
+const PRIVATE = 0o600
+
+/** @throws the errors of the file system, here and in the methods */
+export async function openOutput(file: string, terminal: Terminal): Promise<Output> {
+  if (isStandardOutput(file)) return stdoutOutput(terminal)
+  if (await isStream(file)) return streamOutput(await open(file, 'a', PRIVATE))
+  const target = await resolveLinks(file)
+  if (existsSync(target) && (await stat(target)).isDirectory())
+    throw unwritable(file, new Error('it is a folder'))
+  // An earlier one may be a link, or readable by others.
+  await rm(partOf(target), { force: true })
+  return draftOutput(await open(partOf(target), 'ax', PRIVATE), target, 0)
+}
+
+/**
+ * Continues the file of an export that failed.
+ * @param found is called with each line that the file has
+ * @throws CliError FILE_UNREADABLE, FILE_INVALID
+ */
+export async function resumeOutput(
+  file: string,
+  found: (object: object) => void
+): Promise<{ readonly output: Output; readonly checkpoint: object }> {
+  const target = await resolveLinks(file)
+  const part = partOf(target)
+  let length = 0
+  try {
+    for await (const text of linesOf(bytesOf(part))) {
+      const line = JSON.parse(text)
+      if ('checkpoint' in line)
+        return {
+          output: await draftOutput(await open(part, 'a'), target, length),
+          checkpoint: line.checkpoint
+        }
+      found(line)
+      length += Buffer.byteLength(text) + 1
+    }
+  } catch (error) {
+    if (!(error instanceof SyntaxError || isNotText(error))) throw error
+  }
+  throw new CliError('FILE_INVALID', `${part} cannot be resumed; export again without --resume`, {
+    file: part
+  })
+}
+
+function stdoutOutput(terminal: Terminal): Output {
+  return {
+    async write(lines) {
+      if (lines.length > 0) terminal.out(textOf(lines).slice(0, -1))
+      if (await outputDrained()) return
+      const error: NodeJS.ErrnoException | null = process.stdout.errored
+      throw unwritable(
+        'the standard output',
+        error === null || error.code === 'EPIPE' ? new Error('its reader has ended') : error
+      )
+    },
+    finish: async () => undefined,
+    abandon: async () => false
+  }
+}
+
+function streamOutput(handle: FileHandle): Output {
+  return {
+    write: (lines) => handle.appendFile(textOf(lines)),
+    finish: () => handle.close().then(() => undefined),
+    abandon: () => handle.close().then(() => false)
+  }
+}
+
+/** @param length the bytes written so far, without the checkpoint */
+async function draftOutput(handle: FileHandle, target: string, length: number): Promise<Output> {
+  const part = partOf(target)
+  let hasCheckpoint = length > 0
+  const opened = await handle.stat({ bigint: true })
+  let size = Number(opened.size)
+  // A second export to the same file replaces the draft, or writes to it with --resume. The draft then belongs to that export.
+  let isTakenOver = false
+  const checkOwnership = async () => {
+    const found = existsSync(part) ? await stat(part, { bigint: true }) : undefined
+    isTakenOver = found?.ino !== opened.ino || Number(found.size) !== size
+    if (isTakenOver)
+      throw unwritable(
+        target,
+        new Error(`another process has changed ${part}; run one export to a file at a time`)
+      )
+  }
+  return {
+    async write(lines, checkpoint) {
+      await checkOwnership()
+      const text = textOf(lines)
+      const page = checkpoint === undefined ? text : text + JSON.stringify({ checkpoint })
+      hasCheckpoint = false
+      await handle.truncate(length)
+      await handle.appendFile(page)
+      size = length + Buffer.byteLength(page)
+      length += Buffer.byteLength(text)
+      hasCheckpoint = checkpoint !== undefined
+    },
+    async finish(isComplete) {
+      await handle.sync()
+      await checkOwnership()
+      await handle.close()
+      const aside = !isComplete && existsSync(target) ? `${target}.incomplete` : undefined
+      await rename(part, aside ?? target)
+      return aside
+    },
+    async abandon() {
+      await handle.close()
+      if (isTakenOver) return false
+      if (!hasCheckpoint) await rm(part, { force: true })
+      return hasCheckpoint
+    }
+  }
+}
+
+function partOf(file: string): string {
+  return `${file}.part`
+}
+
+function textOf(lines: readonly object[]): string {
+  return lines.map((line) => `${JSON.stringify(line)}\n`).join('')
+}

@@ -1,0 +1,91 @@
+// Lets the node check every line of an import or a restore before the first one is stored, so that one that is refused changes nothing.
+
+import { CliError, type Retries, resumable } from '@halley/cli-kit'
+import { RESERVED_PREFIX } from '@halley/model'
+import { type Contents, classOf, deployedClasses, type Line } from '../undo/classes.ts'
+import { Batches } from './batches.ts'
+import { DRY_RUN, lacksDryRuns } from './instances.ts'
+import { isRowsPart, type ObjectToStore, skipThrough, withLocation } from './store-objects.ts'
+
+/** Lines in flight, and the characters after which fewer are. */
+const WINDOW = { lines: 128, characters: 1_000_000 }
+
+/**
+ * A node of 0.3.0 or before has no such check. It refuses a line when that arrives.
+ * @param after the objects up to this key are skipped
+ * @throws CliError that names the first line that is refused
+ */
+export async function checkImport(
+  lines: AsyncIterable<Line>,
+  contents: Contents,
+  retries: Retries,
+  options: ConstructorParameters<typeof Batches>[0] & { readonly after?: string }
+): Promise<void> {
+  const batches = new Batches(options, DRY_RUN)
+  const checkOne = async (line: ObjectToStore): Promise<void> => {
+    if ((await batches.send(line.object))?.versions !== undefined) return retries.answered()
+    await retries.ask({ method: 'POST', path: DRY_RUN, body: line.object }).catch((error: unknown) => {
+      throw withLocation(error, line)
+    })
+  }
+  const sends: object[] = []
+  const objects = objectsOf(lines, sends, await checkOfOrder(contents, retries))
+  try {
+    for await (const window of windowsOf(
+      options.after === undefined ? objects : skipThrough(options.after, objects)
+    ))
+      for (const result of await Promise.allSettled(window.map(checkOne)))
+        if (result.status === 'rejected') throw result.reason
+    for await (const window of windowsOf(sends))
+      await retries.ask({ method: 'POST', path: '/v1/sends', body: { sends: window, dryRun: true } })
+  } catch (error) {
+    if (!lacksDryRuns(error)) throw resumable(error, 'nothing was changed')
+  }
+}
+
+async function* objectsOf(
+  lines: AsyncIterable<Line>,
+  sends: object[],
+  check: (line: ObjectToStore) => void
+): AsyncGenerator<ObjectToStore> {
+  for await (const line of lines) {
+    if ('send' in line) sends.push(line.send)
+    if (!('object' in line)) continue
+    check(line)
+    yield line
+  }
+}
+
+/** Returns a check of what the node cannot see in a single line. */
+async function checkOfOrder(contents: Contents, retries: Retries): Promise<(line: ObjectToStore) => void> {
+  const deployed = contents.hasClasses ? await deployedClasses(retries) : []
+  /** For each object whose rows have begun: the part that has to come next. */
+  const expected = new Map<string, string>()
+  return (line) => {
+    const { key, object } = line
+    const refuse = (why: string) => withLocation(new CliError('FILE_INVALID', why), line)
+    const { series, part } = object as { readonly series?: unknown; readonly part?: unknown }
+    if (typeof part === 'number' && part > 0 && expected.get(key) !== `${series} ${part}`)
+      throw refuse(`earlier parts of the rows are missing: part ${part - 1} has to come before this one`)
+    if (isRowsPart(object)) return void expected.set(key, `${series} ${Number(part) + 1}`)
+    expected.delete(key)
+    const name = key.startsWith(RESERVED_PREFIX) ? '' : classOf(key)
+    const isSeed = !('owner' in object || 'versions' in object || 'code' in object)
+    if (isSeed && contents.classNamed(name) && !deployed.some((view) => view.name === name))
+      throw refuse(
+        `the class ${name} comes with this file; import lines that were written by hand after it, from a file of their own`
+      )
+  }
+}
+
+async function* windowsOf<T>(items: AsyncIterable<T> | Iterable<T>): AsyncGenerator<T[]> {
+  const window: T[] = []
+  let characters = 0
+  for await (const item of items) {
+    characters += JSON.stringify(item).length
+    if (window.push(item) < WINDOW.lines && characters < WINDOW.characters) continue
+    yield window.splice(0)
+    characters = 0
+  }
+  if (window.length > 0) yield window
+}

@@ -1,0 +1,115 @@
+// Makes sure that the instances and runs of an import or a restore will work. The node sees one line at a time, so it cannot tell whether
+// their code is still to come.
+
+import { CliError, isTransient, type Retries } from '@halley/cli-kit'
+import { isOrdered, parseStub } from '@halley/model'
+import type { ClassView } from 'halley'
+import {
+  Contents,
+  classOf,
+  deployedClasses,
+  deployedSource,
+  type Exported,
+  type Line,
+  versionsOf
+} from '../undo/classes.ts'
+import { isRowsPart, type ObjectToStore, withLocation } from './store-objects.ts'
+
+export const DRY_RUN = '/v1/import?dryRun=true'
+
+/**
+ * Returns a function that stores the classes which named keys need, and of which the cluster lacks a version. Nothing changes until then.
+ * @param readAll reads the whole file. Undefined unless keys were named
+ * @throws CliError if a class cannot be added, or an object would leave an id that no call can use
+ */
+export async function prepareInstances(
+  lines: AsyncIterable<Line>,
+  contents: Contents,
+  readAll: (() => AsyncIterable<Line>) | undefined,
+  retries: Retries
+): Promise<() => Promise<void>> {
+  const deployed = new Map((await classesFor(contents, retries)).map((view) => [view.name, view]))
+  const lacking = [...contents.hashes].flatMap(([name, hashes]) =>
+    hashes.isSubsetOf(new Set(deployed.get(name)?.versions.map(({ hash }) => hash))) ? [] : name
+  )
+  const whole = readAll && lacking.length > 0 ? await Contents.of(readAll()) : undefined
+  const added = lacking.flatMap((name) => {
+    const view = whole?.classNamed(name)
+    return whole && view ? whole.objectsOf(view) : []
+  })
+  const send = async (path: string): Promise<void> => {
+    for (const body of added) await retries.ask({ method: 'POST', path, body })
+  }
+  await isChecked(send(DRY_RUN))
+  // A node that has dry runs also makes instances of hand-written lines.
+  let probe: Promise<boolean> | undefined
+  const makesInstances = () =>
+    (probe ??= isChecked(retries.ask({ method: 'POST', path: DRY_RUN, body: { objects: [] } })))
+  if (deployed.size > 0)
+    for await (const line of lines) {
+      if (!('object' in line) || isRowsPart(line.object)) continue
+      const view = deployed.get(classOf(line.key))
+      // A file with the class is the state of a cluster, and comes back as it was.
+      if (view === undefined || view.state === 'removing' || (whole ?? contents).classNamed(view.name))
+        continue
+      const why = await obstacleOf(line, view, retries, makesInstances)
+      if (why !== undefined) throw withLocation(new CliError('CONFLICT', `${why}; nothing was changed`), line)
+    }
+  return () => send('/v1/import')
+}
+
+/** The deployed classes, if the objects may concern any. */
+async function classesFor({ keys, hashes }: Contents, retries: Retries): Promise<ClassView[]> {
+  if (keys.values().every((key) => classOf(key) === '')) return []
+  if (hashes.size > 0 || keys.values().some(isOrdered)) return deployedClasses(retries)
+  // Listing the classes needs a majority, and an import of always-writable objects must not.
+  return deployedClasses({ ask: (request) => retries.askAtMostOnce(request) }).catch((error: unknown) => {
+    if (!isTransient(error)) throw error
+    return []
+  })
+}
+
+/** Waits for a dry run. Resolves to false if the node is too old for one. */
+function isChecked(dryRun: Promise<unknown>): Promise<boolean> {
+  return dryRun.then(
+    () => true,
+    (error: unknown) => (lacksDryRuns(error) ? false : Promise.reject(error))
+  )
+}
+
+export function lacksDryRuns(error: unknown): boolean {
+  return (
+    error instanceof CliError &&
+    (error.code === 'ROUTE_UNKNOWN' || /unknown (?:query parameter|property) "dryRun"/.test(error.message))
+  )
+}
+
+/** Why the object would not work under the key of an instance of this class. */
+async function obstacleOf(
+  { key, object }: ObjectToStore,
+  { name, ordered, isWorkflow, versions }: ClassView,
+  retries: Retries,
+  makesInstances: () => Promise<boolean>
+): Promise<string | undefined> {
+  if (ordered !== ((object as Exported).ordered === true)) return undefined
+  const [stub] = stubsOf(object as Exported)
+  if (stub !== undefined) {
+    // An instance gets the present code, but a run keeps its own.
+    if (!isWorkflow || versions.some(({ hash }) => hash === stub.hash)) return undefined
+    if ((await deployedSource(retries, stub.hash)) !== undefined) return undefined
+    return 'the code of this run is neither in the cluster nor in the file. Name its key with the whole export'
+  }
+  // The node makes an instance of a version without an owner.
+  if (!versionsOf(object as Exported).every((version) => 'owner' in { ...version }))
+    return (await makesInstances())
+      ? undefined
+      : `the node runs a version that would store this as a plain object, which blocks an instance of ${name}. Update the node`
+  const path = `/v1/export?ordered=${ordered}&key=${encodeURIComponent(key)}`
+  const [present] = (await retries.ask({ method: 'GET', path })).body.objects as Exported[]
+  if (present !== undefined && stubsOf(present).length === 0) return undefined
+  return `this object would block an instance of ${name}. Leave out "owner" to make it that instance, or remove the class first`
+}
+
+function stubsOf(object: Exported) {
+  return versionsOf(object).flatMap((version) => parseStub(version?.code) ?? [])
+}

@@ -1,0 +1,165 @@
+// Reads the file of an export, which has an object in each line. The first and the last line distinguish a complete export from a truncated
+// one:
+//
+//   {"halley":"export","at":"2026-05-01T03:00:00.000Z"}   with "cluster" and "revision" if there are groups (revisions.ts)
+//   {"key":"colour","value":"blue"}
+//   {"key":"seat","ordered":true,"value":"Ann"}
+//   {"send":"msg_…","kind":"webhook","from":"seat",…}     a message or a webhook that waits (interfaces/library/src/backup/outbox.ts)
+//   {"end":true,"objects":2,"sends":1}                    with "incomplete":true if the export ended with EXPORT_INCOMPLETE
+//
+// People and other programs may leave both out. An object with many rows has further lines before its own (interfaces/library/src/backup/rows.ts).
+
+import { bytesOf, CliError, inputName, isNotText, linesOf, plural } from '@halley/cli-kit'
+import { wallMs } from '@halley/clock'
+import { isPlainObject, ModelError, parseJsonText, parseKey } from '@halley/model'
+import type { Remark, SendToStore } from './sends.ts'
+import { isRowsPart, type ObjectToStore, type Selection } from './store-objects.ts'
+
+/**
+ * @param warn receives the reasons why objects may be missing from a file that is valid
+ * @throws CliError FILE_UNREADABLE; FILE_INVALID if the file is empty, was cut off, or has a line that is not an object; KEY_ABSENT
+ */
+export async function* readExport(
+  file: string,
+  { keys, ordered }: Selection,
+  warn: (text: string) => void
+): AsyncGenerator<ObjectToStore | SendToStore | Remark> {
+  const name = inputName(file)
+  const wanted = new Set(keys)
+  const missing = new Set(keys)
+  let last = 0
+  /** Objects since the last line that began or ended an export. */
+  let objects = 0
+  let sends = 0
+  let skipped = 0
+  let isInside = false
+  let cluster: string | undefined
+  const cutOff = (number: number, sign = '') =>
+    invalid(file, number, `the export was cut off here${sign}. ${REMOVE}`)
+  for await (const { number, text, isLast } of numberedLines(file)) {
+    last = number
+    let line: Record<string, unknown>
+    try {
+      line = parseLine(text)
+    } catch (error) {
+      if (!(error instanceof ModelError)) throw error
+      throw isInside && isLast ? cutOff(number) : invalid(file, number, error.message)
+    }
+    const { key } = line
+    if (typeof key === 'string') {
+      if (!isRowsPart(line)) objects++
+      if (ordered && line.ordered !== true) {
+        if (wanted.size === 0) skipped++
+        continue
+      }
+      if (!isRowsPart(line)) missing.delete(key)
+      if (wanted.size === 0 || wanted.has(key)) yield { line: number, key, object: line }
+    } else if ('send' in line) {
+      sends++
+      if (wanted.size === 0 || wanted.has(String(line.from))) yield { send: line }
+    } else if (line.halley === 'export') {
+      if (isInside) throw cutOff(number)
+      isInside = true
+      objects = 0
+      sends = 0
+      cluster = typeof line.cluster === 'string' ? line.cluster : undefined
+      const revision = typeof line.revision === 'number' ? line.revision : undefined
+      yield { source: { cluster, revision, at: Date.parse(String(line.at)) || wallMs() } }
+    } else {
+      if (isInside && objects !== line.objects)
+        throw cutOff(
+          number,
+          `: it has ${plural(objects, 'object')}, and should have ${JSON.stringify(line.objects)}`
+        )
+      if (isInside && sends !== (line.sends ?? 0))
+        throw cutOff(
+          number,
+          `: it has ${plural(sends, 'send')}, and should have ${JSON.stringify(line.sends ?? 0)}`
+        )
+      if (objects !== line.objects)
+        warn(`${name} has ${plural(objects, 'object')}, and its export had ${line.objects}`)
+      const { revision, at } = line
+      if (typeof revision === 'number' && typeof at === 'number') yield { source: { cluster, revision, at } }
+      if (line.incomplete === true) {
+        const flaw = `${name} may lack objects or sends: its export ended with EXPORT_INCOMPLETE`
+        // A named key that is missing has an error of its own.
+        if (wanted.size > 0) warn(flaw)
+        else yield { flaw }
+      }
+      isInside = false
+      objects = 0
+    }
+  }
+  if (isInside) throw cutOff(last)
+  if (last === 0) throw new CliError('FILE_INVALID', `${name} is empty`, { file })
+  if (skipped > 0) warn(`--ordered has skipped ${plural(skipped, 'line')} without "ordered":true`)
+  const [absent] = missing
+  if (absent !== undefined)
+    throw new CliError('KEY_ABSENT', `${name} has no object ${absent}`, { key: absent })
+}
+
+const REMOVE = 'To import what is there, remove the line with "halley":"export"'
+
+/** @throws ModelError */
+function parseLine(text: string): Record<string, unknown> {
+  if (text.trimStart().startsWith('['))
+    throw new ModelError(
+      'VALUE_INVALID',
+      "it begins a list, and each line has to be one object; jq -c '.[]' converts it"
+    )
+  const line = parseJsonText(text, 'it')
+  if (!isPlainObject(line)) throw new ModelError('VALUE_INVALID', 'it is not a JSON object')
+  if ('key' in line) parseKey(line.key)
+  else if (!('send' in line) && line.halley !== 'export' && line.end !== true)
+    throw new ModelError('VALUE_INVALID', 'it has no "key", and is not the first or last line of an export')
+  return line
+}
+
+interface NumberedLine {
+  readonly number: number
+  readonly text: string
+  /** No line end follows. */
+  readonly isLast: boolean
+}
+
+/** The lines that are not blank. @throws CliError FILE_UNREADABLE, FILE_INVALID */
+async function* numberedLines(file: string): AsyncGenerator<NumberedLine> {
+  let number = 0
+  let text = ''
+  try {
+    for await (const line of linesOf(uncompressed(file)))
+      for (const next of line.split('\r')) {
+        if (text.trim() !== '') yield { number, text, isLast: false }
+        number++
+        // Files that were joined with `cat` have a byte order mark each.
+        text = next.replace(/^\ufeff/, '')
+      }
+  } catch (error) {
+    if (!isNotText(error)) throw error
+    const line = Math.max(1, number)
+    throw new CliError(
+      'FILE_INVALID',
+      `${inputName(file)} is not UTF-8 after line ${line}, or was cut off inside a character`,
+      { file, line }
+    )
+  }
+  if (text.trim() !== '') yield { number, text, isLast: true }
+}
+
+async function* uncompressed(file: string): AsyncGenerator<Buffer> {
+  let isFirst = true
+  for await (const bytes of bytesOf(file)) {
+    if (isFirst && bytes[0] === 0x1f && bytes[1] === 0x8b)
+      throw new CliError(
+        'FILE_INVALID',
+        `${inputName(file)} is compressed: gunzip < FILE | halley import -`,
+        { file }
+      )
+    isFirst = false
+    yield bytes
+  }
+}
+
+function invalid(file: string, line: number, why: string): CliError {
+  return new CliError('FILE_INVALID', `${inputName(file)}, line ${line}: ${why}`, { file, line })
+}

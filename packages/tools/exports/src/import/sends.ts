@@ -1,0 +1,146 @@
+// Imports the messages and webhooks of an export or a backup. They are stored after all objects, and the groups are paused from the first
+// ordered object with code until then. Otherwise a send, or an overdue timer, could change a receiver that is replaced a moment later.
+
+import type { Retries } from '@halley/cli-kit'
+import { CliError, plural } from '@halley/cli-kit'
+import { HeldCut } from '../export/cut.ts'
+import { raiseRevisions, type Source } from '../export/revisions.ts'
+
+/** What an export or a backup says about itself: its revisions, or why it is not whole. */
+export type Remark = { readonly source: Source } | { readonly flaw: string }
+
+/** A message or a webhook that waits, as `POST /v1/sends` takes it. */
+export interface SendToStore {
+  readonly send: object
+}
+
+/** Characters of the sends in one request. */
+const BATCH = 1_000_000
+
+const REFUSALS = new Set(['REQUEST_INVALID', 'OUTBOX_UNSUPPORTED', 'ROUTE_UNKNOWN'])
+
+const NOT_RAISED =
+  'lower than at the source, because some nodes run a version before 0.3.0. Update all nodes, and run this command again'
+
+export class SendsImport {
+  /** Empty if the import has no sends. */
+  readonly counts: { sends?: number; sendsLeftOut?: number; failedSends?: number } = {}
+  readonly warnings: string[] = []
+  /** Why the import is not whole. */
+  readonly flaws = new Set<string>()
+  /** Whether any send may have been stored. */
+  hasBegun = false
+  readonly #retries: Retries
+  readonly #isWhole: boolean
+  /** The limits of outboxes bound these. */
+  readonly #sends: object[] = []
+  readonly #failed: object[] = []
+  /** Undefined for lines that were written by hand. */
+  #source: Source | undefined
+  /** Undefined until they were compared with those of the source. */
+  #revisions: Awaited<ReturnType<typeof raiseRevisions>> | undefined
+  #hasOrdered = false
+  /** Undefined until it is needed; null if the nodes are too old. */
+  #pause: HeldCut | null | undefined
+
+  /** @param isWhole all objects are imported, not only some keys */
+  constructor(retries: Retries, isWhole: boolean) {
+    this.#retries = retries
+    this.#isWhole = isWhole
+  }
+
+  get summary(): string {
+    const { sends, failedSends } = this.counts
+    const kept = failedSends === undefined ? '' : `; ${plural(failedSends, 'failed send')} can be resent`
+    return (sends === undefined ? '' : `; ${plural(sends, 'send')} will continue`) + kept
+  }
+
+  /** Passes the objects on, and keeps the sends for `finish`. */
+  async *objectsOf<T extends { readonly object: object }>(
+    lines: AsyncIterable<T | SendToStore | Remark>
+  ): AsyncGenerator<T> {
+    for await (const line of lines) {
+      if ('flaw' in line) {
+        this.flaws.add(line.flaw)
+        continue
+      }
+      if ('source' in line) {
+        this.#source = line.source
+        // Even without an ordered object: a lock that was free at that moment has had revisions, too.
+        const isDue = line.source.revision !== undefined && (this.#isWhole || this.#hasOrdered)
+        this.#revisions = isDue ? await raiseRevisions(this.#retries, line.source) : undefined
+        continue
+      }
+      if ('object' in line && 'ordered' in line.object) {
+        this.#hasOrdered = true
+        this.#revisions ??= this.#source && (await raiseRevisions(this.#retries, this.#source))
+      }
+      const mayAct = 'send' in line || ('ordered' in line.object && 'code' in line.object)
+      if (mayAct && this.#isWhole && this.#pause === undefined)
+        this.#pause = (await HeldCut.take(this.#retries, 'import')) ?? null
+      if ('send' in line) ('failure' in line.send ? this.#failed : this.#sends).push(line.send)
+      else yield line
+    }
+  }
+
+  /** @param hasKept some ordered objects were not replaced. Nobody knows which of the sends they have received since */
+  async finish(hasKept: boolean): Promise<void> {
+    if (this.#revisions === 'lower' && this.#hasOrdered) this.flaws.add(`revisions are ${NOT_RAISED}`)
+    else if (this.#revisions !== undefined && this.#revisions !== 'higher')
+      this.warnings.push(`revisions may be ${NOT_RAISED}`)
+    const { length } = this.#sends
+    const isLeftOut = hasKept || !this.#pause
+    if (length > 0 && isLeftOut) {
+      const why =
+        this.#pause === null
+          ? 'some nodes are below protocol level 19'
+          : 'only a part of the objects was imported'
+      this.counts.sendsLeftOut = length
+      const text = `left out ${plural(length, 'send')} (messages and webhooks that waited), because ${why}`
+      if (this.#pause === null) this.flaws.add(text)
+      else this.warnings.push(text)
+    } else if (length > 0) this.counts.sends = await this.#store(this.#sends)
+    if (this.#failed.length > 0) await this.#storeFailed()
+    if ((await this.#pause?.end()) === false)
+      this.flaws.add(
+        'the pause of timers and sends may have ended early, so messages may be lost or repeated'
+      )
+  }
+
+  /** The pause lasts a little longer, so that the import can be resumed within it. */
+  abandon(): void {
+    this.#pause?.leave()
+  }
+
+  /** Nothing is sent before an operator says so, so these are stored after a partial import, too. */
+  async #storeFailed(): Promise<void> {
+    try {
+      this.counts.failedSends = await this.#store(this.#failed)
+    } catch (error) {
+      // An older node takes such a line for a malformed one, and the oldest lack the route.
+      if (!(error instanceof CliError && REFUSALS.has(error.code))) throw error
+      this.flaws.add(
+        `the nodes did not take all failed sends, as versions before 0.3.0 do not: ${error.message}`
+      )
+    }
+  }
+
+  async #store(sends: readonly object[]): Promise<number> {
+    this.hasBegun = true
+    await storeSends(this.#retries, sends)
+    return sends.length
+  }
+}
+
+/** Puts the sends into their outboxes, in their order. */
+export async function storeSends(retries: Retries, sends: readonly object[]): Promise<void> {
+  const batch: object[] = []
+  let characters = 0
+  for (const send of sends) {
+    batch.push(send)
+    characters += JSON.stringify(send).length
+    if (characters < BATCH && send !== sends.at(-1)) continue
+    await retries.ask({ method: 'POST', path: '/v1/sends', body: { sends: batch.splice(0) } })
+    characters = 0
+  }
+}

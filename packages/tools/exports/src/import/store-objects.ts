@@ -1,0 +1,209 @@
+// For `halley import` and `halley restore`: sends the objects of an export or a backup to a node, several at a time. If that fails or is
+// interrupted, the error says where to resume.
+
+import type { Terminal } from '@halley/cli-kit'
+import {
+  CliError,
+  keyArgument,
+  type ObjectOptions,
+  plural,
+  quoted,
+  Retries,
+  resumable,
+  stopRequest,
+  withNode,
+  withOrdered,
+  withOwnerKey
+} from '@halley/cli-kit'
+import { type Command, Option } from 'commander'
+import { Batches } from './batches.ts'
+import { type Remark, SendsImport, type SendToStore } from './sends.ts'
+
+/** Objects that are stored at the same time. Their writes share disk syncs. */
+const CONCURRENCY = 128
+
+export interface ObjectToStore {
+  readonly key: string
+  /** As `POST /v1/import` takes it. */
+  readonly object: object
+  /** Its line in a file. */
+  readonly line?: number
+}
+
+/** Whether a line of an export has only rows, of an object that follows. */
+export function isRowsPart(line: object): boolean {
+  return 'part' in line && !('value' in line || 'versions' in line)
+}
+
+export interface Selection extends Pick<ObjectOptions, 'ordered'> {
+  /** Only the objects with these keys; none means all. */
+  readonly keys: readonly string[]
+}
+
+export interface StoreOptions extends ObjectOptions {
+  readonly ifAbsent?: boolean
+  readonly after?: string
+}
+
+/** Adds the options of `storeObjects`. */
+export function withStoreOptions(command: Command): Command {
+  const after = new Option(
+    '--after <key>',
+    'resume: skip the objects up to this key, which the error has named'
+  )
+  withOrdered(command, 'only ordered objects (default: both kinds, each to its own key space)')
+  withOwnerKey(command)
+  return withNode(
+    command.option('--if-absent', 'skip objects that already exist').addOption(after.argParser(keyArgument))
+  )
+}
+
+interface StoreCounts {
+  imported: number
+  /** Left as they were, because of --if-absent. */
+  kept: number
+  expired: number
+}
+
+/** Stores the objects, and prints how many. @throws CliError */
+export async function storeObjects(
+  lines: AsyncIterable<ObjectToStore | SendToStore | Remark>,
+  options: StoreOptions & Selection & { readonly isPartial?: boolean },
+  terminal: Terminal
+): Promise<void> {
+  const upload = new Upload(options, terminal)
+  const sends = new SendsImport(
+    new Retries(options, terminal),
+    options.keys.length === 0 && !options.isPartial
+  )
+  const objects = sends.objectsOf(lines)
+  const stop = stopRequest()
+  const interrupted = stop.requested.then(() => Promise.reject(new CliError('INTERRUPTED', 'interrupted')))
+  try {
+    await Promise.race([
+      upload.all(options.after === undefined ? objects : skipThrough(options.after, objects)),
+      interrupted
+    ])
+    await Promise.race([sends.finish(upload.hasKeptOrdered), interrupted])
+  } catch (error) {
+    sends.abandon()
+    if (sends.hasBegun)
+      throw resumable(error, 'some sends may be delivered; import everything again, into an empty cluster')
+    const { done, doneUpTo: after } = upload
+    if (after === options.after && done.imported === 0) throw error
+    const resume = after === undefined ? '' : `; to resume, add --after ${quoted(after)}`
+    throw resumable(error, `${plural(done.imported, 'object')} had been imported${resume}`, {
+      imported: done.imported,
+      after
+    })
+  } finally {
+    stop.dispose()
+  }
+  const { done } = upload
+  terminal.out(options.json ? JSON.stringify({ ...done, ...sends.counts }) : show(done) + sends.summary)
+  if (!options.json) for (const warning of sends.warnings) terminal.err(`halley: ${warning}`)
+  if (done.imported + done.kept + done.expired === 0) terminal.err('halley: there were no objects to import')
+  if (sends.flaws.size > 0)
+    throw new CliError('IMPORT_INCOMPLETE', `what was there is stored, but: ${[...sends.flaws].join('; ')}`, {
+      ...done
+    })
+}
+
+export async function* skipThrough(
+  key: string,
+  objects: AsyncIterable<ObjectToStore>
+): AsyncGenerator<ObjectToStore> {
+  let isFound = false
+  for await (const object of objects) {
+    if (isFound) yield object
+    else isFound = object.key === key && !isRowsPart(object.object)
+  }
+  if (!isFound) throw new CliError('KEY_ABSENT', `there is no object ${key} to resume after`, { key })
+}
+
+class Upload {
+  readonly done: StoreCounts = { imported: 0, kept: 0, expired: 0 }
+  /** Whether --if-absent has kept an ordered object. */
+  hasKeptOrdered = false
+  readonly #retries: Retries
+  readonly #path: string
+  readonly #batches: Batches
+  readonly #inFlight = new Map<string, Promise<void>>()
+  /** For each object that is in flight or has failed, in the order of the input: the key before it. */
+  readonly #unfinished = new Map<ObjectToStore, string | undefined>()
+  #onRoom = (): void => {}
+  #last: string | undefined
+  #failure: { readonly error: unknown } | undefined
+
+  constructor(options: StoreOptions, terminal: Terminal) {
+    this.#retries = new Retries(options, terminal)
+    this.#path = `/v1/import${options.ifAbsent ? '?ifNoneMatch=*' : ''}`
+    this.#batches = new Batches(options, this.#path)
+    this.#last = options.after
+  }
+
+  /** All objects up to this key are stored. */
+  get doneUpTo(): string | undefined {
+    return this.#unfinished.size === 0 ? this.#last : this.#unfinished.values().next().value
+  }
+
+  async all(objects: AsyncIterable<ObjectToStore>): Promise<void> {
+    const inFlight = this.#inFlight
+    try {
+      for await (const object of objects) {
+        // Of two lines with one key the later one wins, and the parts of an object's rows keep their order.
+        await inFlight.get(object.key)
+        if (inFlight.size === CONCURRENCY) await new Promise<void>((resolve) => (this.#onRoom = resolve))
+        if (this.#failure !== undefined) break
+        this.#unfinished.set(object, this.#last)
+        if (!isRowsPart(object.object)) this.#last = object.key
+        inFlight.set(object.key, this.#storeOne(object))
+      }
+    } finally {
+      await Promise.all(inFlight.values())
+    }
+    if (this.#failure !== undefined) throw this.#failure.error
+  }
+
+  async #storeOne(object: ObjectToStore): Promise<void> {
+    try {
+      const outcome = await this.#send(object.object)
+      if (!isRowsPart(object.object)) this.done[outcome]++
+      this.hasKeptOrdered ||= outcome === 'kept' && 'ordered' in object.object
+      this.#unfinished.delete(object)
+    } catch (error) {
+      this.#failure ??= { error: withLocation(error, object) }
+    }
+    this.#inFlight.delete(object.key)
+    this.#onRoom()
+  }
+
+  // An import runs no handler and replaces what is there, so it is idempotent.
+  async #send(object: object): Promise<keyof StoreCounts> {
+    const batched = await this.#batches.send(object)
+    if (batched !== undefined) this.#retries.answered()
+    if (batched?.error?.code === 'PRECONDITION_FAILED') return 'kept'
+    try {
+      const alone = { method: 'POST', path: this.#path, body: object } as const
+      const versions = batched?.versions ?? ((await this.#retries.ask(alone)).body.versions as string[])
+      return versions.length === 0 ? 'expired' : 'imported'
+    } catch (error) {
+      if ((error as CliError).code === 'PRECONDITION_FAILED') return 'kept'
+      throw error
+    }
+  }
+}
+
+export function withLocation(error: unknown, { key, line }: ObjectToStore): unknown {
+  if (!(error instanceof CliError)) return error
+  const where = line === undefined ? key : `line ${line} (${key})`
+  return new CliError(error.code, `${where}: ${error.message}`, { ...error.details, key, line }, error)
+}
+
+function show({ imported, kept, expired }: StoreCounts): string {
+  const others = [
+    ...(kept === 0 ? [] : [`${kept} existed and stayed as they were`]),
+    ...(expired === 0 ? [] : [`${expired} had expired`])
+  ]
+  return [`imported ${plural(imported, 'object')}`, ...others].join('; ')
+}

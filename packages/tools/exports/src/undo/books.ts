@@ -1,0 +1,121 @@
+// Keeps the books of an undo: no message may be lost, or take effect twice. A save is a consistent snapshot, so that holds among the
+// objects that go back, if their waiting sends return with them. A message that waited between one of those and an object that stays has
+// met its fate since, and only the side that goes back has forgotten it:
+//
+//   goes back    the message since     so
+//   sender       still waits           it waits again
+//   sender       was answered          it returns with its answer, for onAnswer
+//   receiver     took effect           it is delivered again, and the sender is not told
+//
+// Later messages between the two sides have left no trace. There were none to speak of if the partners (partners.ts) that stay have not
+// changed, so this compares them with the save.
+import { createHash, type Hash } from 'node:crypto'
+import type { Retries } from '@halley/cli-kit'
+import { bareKey, orderedKey } from '@halley/model'
+import type { ExportedSend } from 'halley'
+import { Collector } from '../export/collect.ts'
+import { isRowsPart } from '../import/store-objects.ts'
+import { classOf, type Line, markedKeyOf } from './classes.ts'
+
+export interface Books {
+  /** The sends to store after the objects. */
+  readonly sends: readonly ExportedSend[]
+  /** The marked keys that go back and have sends waiting. A deleted sender's have to be cancelled too. */
+  readonly senders: readonly string[]
+  /** The marked keys of partners that stay, and may have exchanged messages with the others since the save. */
+  readonly atRisk: readonly string[]
+}
+
+export interface Sides {
+  /** Whether the object with this marked key goes back. */
+  goesBack(key: string): boolean
+  /** The names of all partners, and of those that have instances which stay. */
+  readonly partners: readonly string[]
+  readonly staying: readonly string[]
+}
+
+/** Ends the id of a message that is delivered again. Its sender may still have the first one, with the answer. */
+const AGAIN = '-again'
+
+export async function booksOf(lines: AsyncIterable<Line>, sides: Sides, retries: Retries): Promise<Books> {
+  const goesBack = (key: string): boolean => sides.goesBack(orderedKey(key))
+  const stays = (key: string): boolean => sides.staying.includes(classOf(key)) && !goesBack(key)
+  const [saved, now] = [new Ledger(stays), new Ledger(stays)]
+  for await (const line of lines) saved.add('object' in line ? line.object : 'send' in line ? line.send : {})
+  const waited = [...saved.sends.values()].filter(({ failure }) => failure === undefined)
+  const crosses = (send: ExportedSend) => isInFlight(send) && goesBack(send.from) !== goesBack(send.to)
+  if (sides.partners.length > 0 || waited.some(crosses)) {
+    const part = { has: () => true, classes: sides.staying }
+    await new Collector(retries, true, part).collect({ write: async (all) => all.forEach(now.add) })
+  }
+
+  const sends = waited.flatMap((send) => {
+    if (crosses(send)) return settled(send, now.sends.get(send.send), goesBack(send.from))
+    return goesBack(send.from) ? [send] : []
+  })
+  const arrived = waited.filter((send) => isInFlight(send) && !isInFlight(now.sends.get(send.send)))
+  const sentSince = [...now.sends].flatMap(([id, send]) =>
+    isInFlight(send) && !saved.sends.has(id.replace(AGAIN, '')) ? send : []
+  )
+  const keys = [...saved.digests.keys(), ...now.digests.keys()]
+  const active = new Set([
+    ...keys.filter((key) => saved.digests.get(key) !== now.digests.get(key)),
+    ...arrived.map(({ to }) => to),
+    ...sentSince.map(({ from }) => from)
+  ])
+  const senders = new Set(Array.from(now.sends.values(), ({ from }) => from))
+  return {
+    sends,
+    senders: [...senders].filter(goesBack).map(orderedKey),
+    atRisk: [...active].filter(stays).map(orderedKey)
+  }
+}
+
+/** Whether it is a message that has not reached its receiver. */
+function isInFlight(send: ExportedSend | undefined): boolean {
+  return send?.kind === 'message' && send.answer === undefined && send.failure === undefined
+}
+
+/**
+ * What to store for a message of which only one end goes back.
+ * @param since the same message now. Undefined if it has left the outbox, which only one that took effect does without a trace
+ */
+function settled(send: ExportedSend, since: ExportedSend | undefined, isSender: boolean): ExportedSend[] {
+  if (isInFlight(since)) return isSender ? [send] : []
+  const error = since?.failure && { code: since.failure.code, message: since.failure.message }
+  const answer = since?.answer ?? (error ? { error } : {})
+  if (isSender) return send.wantsAnswer ? [{ ...send, answer }] : []
+  return answer.error ? [] : [{ ...send, send: send.send.replace(AGAIN, '') + AGAIN, wantsAnswer: false }]
+}
+
+interface ObjectLine {
+  readonly value?: unknown
+  readonly rows?: readonly object[]
+}
+
+/** The sends in the lines of an export, and a digest of the state and rows of some ordered objects. */
+class Ledger {
+  /** By their ids, also if they have failed. */
+  readonly sends = new Map<string, ExportedSend>()
+  readonly digests = new Map<string, string>()
+  readonly #isWanted: (key: string) => boolean
+  /** Of the objects whose rows have begun. */
+  readonly #unfinished = new Map<string, Hash>()
+
+  constructor(isWanted: (key: string) => boolean) {
+    this.#isWanted = isWanted
+  }
+
+  readonly add = (line: object): void => {
+    if ('send' in line) this.sends.set(String(line.send).replace(/^failed:/, ''), line as ExportedSend)
+    if (!('ordered' in line)) return
+    const key = bareKey(markedKeyOf(line))
+    if (!this.#isWanted(key)) return
+    const { value, rows = [] } = line as ObjectLine
+    const hash = this.#unfinished.get(key) ?? createHash('sha256')
+    for (const row of rows) if (!('connection' in row)) hash.update(JSON.stringify(row))
+    if (isRowsPart(line)) return void this.#unfinished.set(key, hash)
+    this.#unfinished.delete(key)
+    this.digests.set(key, hash.update(JSON.stringify(value ?? null)).digest('base64'))
+  }
+}

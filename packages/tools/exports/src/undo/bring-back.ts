@@ -1,0 +1,250 @@
+// Returns some classes, or some keys, to their state in a save or a backup, for `halley undo` and `halley restore --class`:
+//
+//   plan, and ask ──► save the present state ──► pause, and plan again ──► code ──► delete what is newer ──► objects ──► sends ──► page
+//
+// Nothing changes before the step "code". From there on each step is idempotent, so the same command finishes one that has failed.
+
+import type { Terminal } from '@halley/cli-kit'
+import { CliError, classPath, grouped, objectPath, printableLine, Retries, resumable } from '@halley/cli-kit'
+import { wallMs } from '@halley/clock'
+import { bareKey, isOrdered, orderedKey } from '@halley/model'
+import { returnToRelease } from '@halley/project'
+import type { Command } from 'commander'
+import type { ClassView, Disks, Status } from 'halley'
+import { HeldCut } from '../export/cut.ts'
+import { checkImport } from '../import/check.ts'
+import { storeSends } from '../import/sends.ts'
+import { storeObjects } from '../import/store-objects.ts'
+import {
+  bringBackCode,
+  Contents,
+  deployedClasses,
+  honoursPauses,
+  type Line,
+  markedKeyOf,
+  renumbered
+} from './classes.ts'
+import { type Plan, planOf, showPlan, summaryOf, type Wanted } from './plan.ts'
+import { type Save, type SaveOptions, saveFirst } from './saves.ts'
+import { instancesOf, LISTING_MS } from './scope.ts'
+
+export interface BringBackOptions extends SaveOptions {
+  readonly dryRun?: boolean
+  readonly yes?: boolean
+  readonly all?: boolean
+  readonly force?: boolean
+}
+
+/** Objects that are deleted at the same time. */
+const CONCURRENCY = 64
+
+/** An object is written to a log, and to pages of the database that are only partly full. */
+const ROOM_FACTOR = 3
+
+export function withQuestion(command: Command, note = ''): Command {
+  return command
+    .option('--dry-run', `${note}change nothing, and show what would be brought back and lost`)
+    .option('--yes', `${note}do not ask for confirmation`)
+    .option(
+      '--all',
+      `${note}take back all instances, and the classes with which they exchange messages, so that every transfer stays whole`
+    )
+    .option('--force', `${note}continue although a transfer may be lost or made twice`)
+}
+
+/** Resolves to false after a dry run. @throws CliError */
+export async function bringBack(
+  command: Command,
+  wanted: Wanted,
+  options: BringBackOptions,
+  terminal: Terminal
+): Promise<boolean> {
+  const retries = new Retries(options, terminal)
+  const contents = await Contents.of(wanted.lines())
+  const plan = await planOf(wanted, contents, options, retries)
+  const summary = summaryOf(plan, contents)
+  if (!options.json) terminal.out(showPlan(wanted.title, summary))
+  if (!options.dryRun) checkRisk(plan, options)
+  if (!options.json && plan.risk !== undefined) terminal.err(printableLine(`warning: ${plan.risk}`))
+  if (options.dryRun) {
+    if (options.json) terminal.out(JSON.stringify({ ...summary, changed: false }))
+    return false
+  }
+  await confirm(command, options, terminal)
+
+  await checkRoom(linesOf(wanted, plan), retries)
+  await checkImport(linesOf(wanted, plan), contents, retries, options)
+  const existing = (views: readonly ClassView[]) =>
+    plan.present.filter(({ name, state }) => state !== 'removing' && views.some((view) => view.name === name))
+  const classes = existing(plan.classes.map(({ view }) => view))
+  const code = existing(plan.code).filter((view) => !classes.includes(view))
+  const own = await saveFirst(wanted.action, { classes, code, keys: plan.keys }, options, terminal)
+  const done = await new Reversal(wanted, contents, options, terminal).run(plan, own)
+  const result = { ...summaryOf(done, contents), changed: true }
+  terminal.out(options.json ? JSON.stringify(result) : `the ${wanted.action} is complete`)
+  return true
+}
+
+/** @throws CliError UNDO_UNSAFE */
+function checkRisk({ risk, books }: Plan, { force }: BringBackOptions): void {
+  if (risk === undefined || force) return
+  throw new CliError('UNDO_UNSAFE', `nothing was changed: ${risk}`, { instances: books.atRisk.length })
+}
+
+/** The objects that go back, and their failed sends. The sends that wait are in the plan's books. */
+async function* linesOf({ lines }: Wanted, { goesBack }: Plan): AsyncGenerator<Line> {
+  for await (const line of lines()) {
+    if ('object' in line && !goesBack(markedKeyOf(line.object))) continue
+    const from = 'send' in line && orderedKey(String(Reflect.get(line.send, 'from')))
+    if (!from || ('failure' in line.send && goesBack(from))) yield line
+  }
+}
+
+/** The steps from the pause on. */
+class Reversal {
+  readonly #wanted: Wanted
+  readonly #contents: Contents
+  readonly #options: BringBackOptions
+  readonly #terminal: Terminal
+  readonly #retries: Retries
+  /** The classes whose rollouts this command has paused. */
+  readonly #paused: string[] = []
+
+  constructor(wanted: Wanted, contents: Contents, options: BringBackOptions, terminal: Terminal) {
+    this.#wanted = wanted
+    this.#contents = contents
+    this.#options = options
+    this.#terminal = terminal
+    this.#retries = new Retries(options, terminal)
+  }
+
+  /** Resolves to the plan that it has carried out. @param own the save of this command */
+  async run(first: Plan, own: Save | undefined): Promise<Plan> {
+    // Otherwise a timer or a message of an instance that is about to be replaced could change one that is back already.
+    const pause = first.hasOutboxes ? await HeldCut.take(this.#retries, 'import') : undefined
+    try {
+      const plan = await this.#finalPlan(first, own)
+      await this.#carryOut(plan, pause).catch((error: unknown) => {
+        const cause =
+          error instanceof CliError && error.cause instanceof CliError && 'imported' in error.details
+            ? error.cause
+            : error
+        throw resumable(cause, `the ${this.#wanted.action} is not finished; run the same command again`)
+      })
+      return plan
+    } catch (error) {
+      await pause?.end()
+      throw error
+    }
+  }
+
+  /** Instances have upgraded and messages have arrived since the first plan. Both stop now, so that this one holds. */
+  async #finalPlan(first: Plan, own: Save | undefined): Promise<Plan> {
+    try {
+      await this.#pauseRollouts(first)
+      const plan = await planOf(this.#wanted, this.#contents, this.#options, this.#retries)
+      checkRisk(plan, this.#options)
+      const spared = plan.classes.flatMap(({ scope }) => scope.spared)
+      for (const save of [this.#wanted.save, own]) await save?.noteSpared(spared)
+      return plan
+    } catch (error) {
+      await own?.discard()
+      for (const name of this.#paused)
+        await this.#retries.ask({ method: 'POST', path: classPath(name, 'resume') })
+      throw error
+    }
+  }
+
+  async #pauseRollouts({ classes, present }: Plan): Promise<void> {
+    for (const { name, isPaused } of present) {
+      const hasSpared = classes.some(({ view, scope }) => view.name === name && scope.spared.length > 0)
+      if (!hasSpared || isPaused || this.#wanted.save?.about.action !== 'deploy') continue
+      if (!(await honoursPauses(this.#retries))) return
+      try {
+        await this.#retries.ask({ method: 'POST', path: classPath(name, 'pause') })
+        this.#paused.push(name)
+      } catch (error) {
+        // The rollout has ended.
+        if (!(error instanceof CliError && error.code === 'REQUEST_INVALID')) throw error
+      }
+    }
+  }
+
+  async #carryOut(plan: Plan, pause: HeldCut | undefined): Promise<void> {
+    const [contents, options, retries] = [this.#contents, this.#options, this.#retries]
+    await bringBackCode(plan.code, contents, options, retries)
+    const deployed = await deployedClasses(retries)
+    const newer = new Set([...plan.absent, ...plan.books.senders])
+    // Until now, calls have created instances with the code that has just been replaced.
+    for (const view of deployed.filter(({ name }) => plan.classes.some(({ view }) => view.name === name)))
+      for (const key of (await instancesOf(view, retries)).versions.keys()) newer.add(key)
+    await erase(
+      [...newer].filter((key) => plan.goesBack(key) && !contents.keys.has(key)),
+      retries
+    )
+    if (contents.keys.values().some(plan.goesBack)) {
+      const lines = renumbered(linesOf(this.#wanted, plan), deployed)
+      await storeObjects(
+        lines,
+        { ...options, keys: [], isPartial: true },
+        { ...this.#terminal, out: () => {} }
+      )
+    }
+    if (pause !== undefined) await storeSends(retries, plan.books.sends)
+    if ((await pause?.end()) === false)
+      throw new CliError('IMPORT_INCOMPLETE', 'the pause of timers and sends may have ended early')
+    if (plan.release !== undefined) await returnToRelease(options, plan.release, this.#terminal)
+  }
+}
+
+/** An onDelete could refuse, or send. So each object first becomes a plain value, which expires if the command is killed. */
+async function erase(keys: readonly string[], retries: Retries): Promise<void> {
+  const eraseOne = async (marked: string): Promise<void> => {
+    const [key, ordered] = [bareKey(marked), isOrdered(marked)]
+    const body = {
+      key,
+      ...(ordered && { ordered }),
+      value: null,
+      expiresAt: Math.round(wallMs()) + LISTING_MS
+    }
+    await retries.ask({ method: 'POST', path: '/v1/import', body })
+    await retries.ask({ method: 'DELETE', path: objectPath(key, '', ordered) }).catch((error: CliError) => {
+      if (error.code !== 'NOT_FOUND') throw error
+    })
+  }
+  for (let at = 0; at < keys.length; at += CONCURRENCY)
+    await Promise.all(keys.slice(at, at + CONCURRENCY).map(eraseOne))
+}
+
+/** @throws CliError DISK_FULL */
+async function checkRoom(lines: AsyncIterable<Line>, retries: Retries): Promise<void> {
+  let bytes = 0
+  for await (const line of lines) bytes += ROOM_FACTOR * JSON.stringify(line).length
+  const full = (await disksOf(retries)).filter(({ freeBytes }) => freeBytes < bytes)
+  if (full.length === 0) return
+  const rooms = full.map(({ node, freeBytes }) => `the disk of ${node} has ${grouped(freeBytes)} bytes free`)
+  const message = `${rooms.join(', ')}, and the objects may need ${grouped(bytes)}; nothing was changed`
+  throw new CliError('DISK_FULL', message)
+}
+
+/** A node of an earlier version knows only its own. */
+async function disksOf(retries: Retries): Promise<Disks['disks']> {
+  try {
+    return ((await retries.ask({ method: 'GET', path: '/v1/disks' })).body as unknown as Disks).disks
+  } catch (error) {
+    if (!(error instanceof CliError && error.code === 'ROUTE_UNKNOWN')) throw error
+    const { disk }: Partial<Status> = (await retries.ask({ method: 'GET', path: '/v1/status' })).body
+    return disk === undefined ? [] : [{ node: 'the node', freeBytes: disk.freeBytes }]
+  }
+}
+
+export async function confirm(
+  command: Command,
+  { yes, json }: Pick<BringBackOptions, 'yes' | 'json'>,
+  terminal: Terminal
+): Promise<void> {
+  if (yes) return
+  if (terminal.confirm === undefined || json)
+    command.error('error: nothing was changed; add --yes to proceed')
+  if (!(await terminal.confirm?.('Continue?'))) throw new CliError('INTERRUPTED', 'nothing was changed')
+}

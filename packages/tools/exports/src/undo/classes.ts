@@ -1,0 +1,250 @@
+// The classes in an export or a backup, and how their code comes back.
+//
+// A restored instance names the version that it had. Left like that, it would upgrade to the latest one again, through the very onUpgrade
+// that may have spoilt it. So the earlier code is deployed first, as a new version, and the instances are stored with that number.
+import { setTimeout } from 'node:timers/promises'
+import type { Retries } from '@halley/cli-kit'
+import { ask, CliError, classPath, latestVersion, type Target } from '@halley/cli-kit'
+import {
+  FORMS,
+  fromJson,
+  orderedKey,
+  parseStub,
+  RESERVED_PREFIX,
+  sha256,
+  stubOf,
+  type Value
+} from '@halley/model'
+import type { ClassView, Status, VersionView } from 'halley'
+import type { Remark, SendToStore } from '../import/sends.ts'
+import { isRowsPart, type ObjectToStore } from '../import/store-objects.ts'
+
+export type Line = ObjectToStore | SendToStore | Remark
+
+/** An object of an export, as far as it matters here. */
+export interface Exported {
+  readonly key: string
+  readonly ordered?: true
+  readonly value?: unknown
+  readonly code?: string
+  readonly versions?: readonly { readonly code?: string }[]
+}
+
+/** The keys under which the nodes keep classes (interfaces/library/src/classes). */
+export const CATALOG_KEY = orderedKey(`${RESERVED_PREFIX}classes`)
+const SOURCES = `${RESERVED_PREFIX}source/`
+const ORDERED_RESERVED = orderedKey(RESERVED_PREFIX)
+
+const POLL_MS = 500
+
+export function markedKeyOf(object: object): string {
+  const { key, ordered } = object as Exported
+  return ordered ? orderedKey(key) : key
+}
+
+export function isReserved(markedKey: string): boolean {
+  return markedKey.startsWith(ORDERED_RESERVED)
+}
+
+/** The name of the class that would have an instance under this key. */
+export function classOf(key: string): string {
+  return key.slice(0, Math.max(0, key.indexOf('/')))
+}
+
+/** Empty unless the key holds a source, or a piece of one. */
+export function sourceHashOf(markedKey: string): string {
+  const start = orderedKey(SOURCES)
+  return markedKey.startsWith(start) ? markedKey.slice(start.length, start.length + 64) : ''
+}
+
+/** What one pass over an export or a backup finds. */
+export class Contents {
+  /** Marked if ordered, and without Halley's own. */
+  readonly keys = new Set<string>()
+  /** For each class, the hashes of the code that its instances have. */
+  readonly hashes = new Map<string, Set<string>>()
+  /** For each instance, the hash of its code. */
+  readonly hashOf = new Map<string, string>()
+  /** Why objects may be missing. */
+  readonly flaws: string[] = []
+  readonly sources = new Map<string, Exported>()
+  #catalog: Record<string, Omit<ClassView, 'name'>> = {}
+  /** When it was taken. */
+  at: number | undefined
+
+  static async of(lines: AsyncIterable<Line>): Promise<Contents> {
+    const contents = new Contents()
+    for await (const line of lines) {
+      if ('flaw' in line) contents.flaws.push(line.flaw)
+      else if ('source' in line) contents.at ??= line.source.at
+      else if ('object' in line && !isRowsPart(line.object)) contents.#add(line.object as Exported)
+    }
+    return contents
+  }
+
+  #add(object: Exported): void {
+    const key = markedKeyOf(object)
+    if (key === CATALOG_KEY) this.#catalog = { ...(object.value as object) }
+    if (sourceHashOf(key) !== '') this.sources.set(object.key, object)
+    if (isReserved(key)) return
+    this.keys.add(key)
+    for (const version of versionsOf(object)) {
+      const stub = parseStub(version?.code)
+      const name = classOf(object.key)
+      if (stub === undefined) continue
+      this.hashes.set(name, (this.hashes.get(name) ?? new Set()).add(stub.hash))
+      this.hashOf.set(key, stub.hash)
+    }
+  }
+
+  get hasClasses(): boolean {
+    return Object.keys(this.#catalog).length > 0
+  }
+
+  /** Undefined unless the class took calls at that time. */
+  classNamed(name: string): ClassView | undefined {
+    const record = Object.hasOwn(this.#catalog, name) ? this.#catalog[name] : undefined
+    return record?.state === 'current' || record?.state === 'upgrading' ? { ...record, name } : undefined
+  }
+
+  /** What an import of this class alone stores: its sources, and then its part of the catalog. */
+  objectsOf({ name, ...record }: ClassView): Exported[] {
+    const sources = [...this.sources.values()].filter(({ key }) =>
+      record.versions.some(({ hash }) => key.startsWith(SOURCES + hash))
+    )
+    return [...sources, { key: `${RESERVED_PREFIX}classes`, ordered: true, value: { [name]: record } }]
+  }
+
+  /** @throws CliError FILE_INVALID */
+  async source(hash: string): Promise<string> {
+    const source = await joined(hash, async (key) => this.sources.get(key))
+    if (source !== undefined) return source
+    throw new CliError('FILE_INVALID', `the code with the hash ${hash} is missing, so nothing was changed`)
+  }
+}
+
+/** A file may be written by hand. The node refuses what is malformed. */
+export function versionsOf(object: Exported): readonly ({ readonly code?: string } | null)[] {
+  return Array.isArray(object.versions) ? object.versions : [object]
+}
+
+/** A large source is stored in pieces, whose number stands under its key. */
+async function joined(
+  hash: string,
+  get: (key: string) => Promise<Exported | undefined>
+): Promise<string | undefined> {
+  const read = async (key: string): Promise<Value> => fromJson((await get(key))?.value ?? null)
+  const first = await read(SOURCES + hash)
+  const pieces: Uint8Array[] = []
+  for (let at = 0; typeof first === 'number' && at < first; at++) {
+    const piece = await read(`${SOURCES}${hash}/${at}`)
+    if (!(piece instanceof Uint8Array)) return undefined
+    pieces.push(piece)
+  }
+  const source = typeof first === 'string' ? first : Buffer.concat(pieces).toString()
+  return sha256(source) === hash ? source : undefined
+}
+
+/** Undefined if the cluster has lost it. */
+export function deployedSource(retries: Retries, hash: string): Promise<string | undefined> {
+  return joined(hash, async (key) => {
+    const path = `/v1/export?ordered=true&key=${encodeURIComponent(key)}`
+    return ((await retries.ask({ method: 'GET', path })).body.objects as Exported[])[0]
+  })
+}
+
+/** The classes of the cluster. A node of a version without classes has none. */
+export async function deployedClasses(retries: Pick<Retries, 'ask'>): Promise<ClassView[]> {
+  try {
+    return (await retries.ask({ method: 'GET', path: '/v1/classes' })).body.classes as ClassView[]
+  } catch (error) {
+    if (error instanceof CliError && error.code === 'CLASSES_ABSENT') return []
+    throw error
+  }
+}
+
+/** Whether a pause stops a rollout at all nodes. Those of 0.3.0 ignore it. */
+export async function honoursPauses(retries: Retries): Promise<boolean> {
+  const { programs }: Partial<Status> = (await retries.ask({ method: 'GET', path: '/v1/status' })).body
+  return (programs?.readByAll ?? 0) >= FORMS.fields
+}
+
+/** The versions that instances get: the stable one, and the latest if a rollout is at a part of them. */
+export function targetsOf(view: ClassView): VersionView[] {
+  const latest = view.versions.at(-1) as VersionView
+  const stable = view.versions.findLast(({ version }) => version === view.stable)
+  if (stable !== undefined && view.isPaused) return [stable]
+  return stable !== undefined && view.percent < 100 ? [stable, latest] : [latest]
+}
+
+export function hasSameCode(one: ClassView, other: ClassView | undefined): boolean {
+  const codeOf = (view: ClassView) =>
+    `${view.isPaused ? 100 : view.percent} ${targetsOf(view).map(({ hash }) => hash)}`
+  // Some instances still have the version that was paused.
+  if (other?.isPaused && latestVersion(other) !== latestVersion(one)) return false
+  return other !== undefined && other.state !== 'removing' && codeOf(one) === codeOf(other)
+}
+
+/** Gives the classes the code that they had, and their rollouts the share. */
+export async function bringBackCode(
+  saved: readonly ClassView[],
+  contents: Contents,
+  target: Target,
+  retries: Retries
+): Promise<void> {
+  for (const view of saved) {
+    const { name } = view
+    const current = async () => (await deployedClasses(retries)).find((one) => one.name === name)
+    while ((await current())?.state === 'removing') await setTimeout(POLL_MS)
+    // Instances that were outdated then need the code of their versions.
+    for (const body of contents.objectsOf(view))
+      await retries.ask({ method: 'POST', path: '/v1/import', body })
+    const now = await current()
+    if (hasSameCode(view, now)) continue
+    for (const [at, { version, hash }] of targetsOf(view).entries()) {
+      // A rollback also marks the code that it replaces, so that no later rollback returns to that.
+      const isKnown = at === 0 && now?.versions.find((one) => one.version === version)?.hash === hash
+      const path = isKnown
+        ? classPath(name, 'rollback')
+        : `${classPath(name)}?percent=${at === 0 ? 100 : view.percent}`
+      const body = isKnown ? { version } : { code: await contents.source(hash) }
+      await retries.run(() => ask(target, { method: isKnown ? 'POST' : 'PUT', path, body }))
+    }
+  }
+}
+
+/** Gives each instance whose code is deployed now the present number of that code, so that it does not upgrade. */
+export async function* renumbered(
+  lines: AsyncIterable<Line>,
+  classes: readonly ClassView[]
+): AsyncGenerator<Line> {
+  const targets = new Map(classes.map((view) => [view.name, targetsOf(view)]))
+  for await (const line of lines) {
+    const present = 'object' in line ? targets.get(classOf(line.key)) : undefined
+    if (!('object' in line) || present === undefined) {
+      yield line
+      continue
+    }
+    const renumber = <T extends { readonly code?: string } | null>(version: T): T => {
+      const stub = parseStub(version?.code)
+      const now = stub && present.find(({ hash, version }) => hash === stub.hash && version > stub.version)
+      return now === undefined ? version : { ...version, code: stubOf(now) }
+    }
+    const object = line.object as Exported
+    const { versions } = object
+    yield {
+      ...line,
+      object: Array.isArray(versions) ? { ...object, versions: versions.map(renumber) } : renumber(object)
+    }
+  }
+}
+
+export function showCode(saved: ClassView, now: ClassView | undefined): string {
+  if (hasSameCode(saved, now)) return 'its code stays'
+  const share = targetsOf(saved).length > 1 ? `, at ${saved.percent} %` : ''
+  const from =
+    now === undefined || now.state === 'removing'
+      ? 'comes back with'
+      : `goes from version ${latestVersion(now)} back to`
+  return `it ${from} the code of version ${targetsOf(saved).at(-1)?.version}${share}`
+}

@@ -1,0 +1,68 @@
+// Tells where an undo does something else than "take back my last deploy". Not every deploy makes a save, so the latest save may be older
+// than the latest deploy. And a save may have been made when bad code had run already.
+import { latestVersion } from '@halley/cli-kit'
+import type { ClassView, VersionView } from 'halley'
+import { type Contents, hasSameCode, targetsOf } from './classes.ts'
+import type { Save } from './saves.ts'
+
+/**
+ * @param later the saves that were made after `save`
+ * @param code the classes whose code goes back, as they were
+ */
+export function notesOf(
+  { about }: Save,
+  later: readonly Save[],
+  contents: Contents,
+  code: readonly ClassView[],
+  present: readonly ClassView[]
+): string[] {
+  return present.flatMap((now) => {
+    if (now.state === 'removing') return []
+    const saved = code.find(({ name }) => name === now.name)
+    if (saved === undefined) return stayingDeploy(now, later, contents, about.at)
+    return [...(about.action === 'deploy' ? furtherDeploy(saved, now) : []), ...earlierHarm(saved, contents)]
+  })
+}
+
+/** For a class that the undo leaves alone. */
+function stayingDeploy(now: ClassView, later: readonly Save[], contents: Contents, at: number): string[] {
+  const { name, versions } = now
+  // The save of an import may lack the catalog. Only then do two machines' clocks have to be compared.
+  const saved = contents.classNamed(name)
+  const then = contents.hasClasses
+    ? saved?.versions.at(-1)
+    : versions.findLast(({ deployedAt }) => deployedAt <= at)
+  if (then === undefined)
+    return [`${name} is new since this save, and stays; "halley class remove ${name}" removes it`]
+  if (then.hash === versions.at(-1)?.hash && now.percent <= (saved?.percent ?? 100)) return []
+  const own = later.find(
+    ({ about }) => about.action === 'deploy' && !about.isUndone && about.classes.includes(name)
+  )
+  const command = own === undefined ? `halley class rollback ${name}` : `halley undo ${own.id}`
+  return [
+    `the latest deploy of ${name} (version ${latestVersion(now)}) came after this save, and stays; "${command}" takes it back`
+  ]
+}
+
+/** For a class that has got other code again after the deploy of the save. */
+function furtherDeploy(saved: ClassView, now: ClassView): string[] {
+  const first = now.versions.find(({ version }) => version > latestVersion(saved))
+  if (first === undefined || first.hash === now.versions.at(-1)?.hash || hasSameCode(saved, now)) return []
+  return [
+    `${now.name} was deployed again later (version ${latestVersion(now)}), and that is taken back too; "halley class rollback ${now.name}" takes back only the latest code, and keeps the state`
+  ]
+}
+
+/** For a rollout that was paused or replaced before the save. Its code does not return, but its changes are in the save. */
+function earlierHarm(saved: ClassView, contents: Contents): string[] {
+  const isLeft = ({ version, hash }: VersionView): boolean =>
+    version > saved.stable &&
+    contents.hashes.get(saved.name)?.has(hash) === true &&
+    targetsOf(saved).every((target) => target.hash !== hash)
+  return saved.versions
+    .filter((version) => !saved.isWorkflow && isLeft(version))
+    .map(
+      ({ version }) =>
+        `some instances of ${saved.name} had version ${version} before this save, and keep what it did to their state; if that deploy made a save, a further "halley undo" takes it back`
+    )
+}

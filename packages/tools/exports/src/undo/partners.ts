@@ -1,0 +1,84 @@
+// Finds the partners of a class: the classes and workflows with which it exchanges messages, directly or through others. A transfer changes
+// both its ends, so an undo can vouch for it only if both go back, or neither has changed.
+//
+// The cluster keeps no history of messages, so this reads the code. In doubt, two classes are partners.
+import type { Retries } from '@halley/cli-kit'
+import type { ClassView } from 'halley'
+import { deployedSource } from './classes.ts'
+
+/** One version of an ordered class, or of a workflow. */
+export interface ClassCode {
+  readonly name: string
+  readonly code: string
+  readonly isWorkflow?: boolean | undefined
+}
+
+/** A call that sends a message, with the receiver's class if the code spells it out. */
+const SEND = /\bcomet\d*\.(send|object|workflow)\((?:["'`]([\w-]+)["'`/])?/g
+
+/** `static senders`, with its lists if the code spells them out. */
+const SENDERS = /(?:\bstatic |\.)senders ?= ?(\{[^{}]*\})?/g
+
+/** What a version says about its messages. */
+interface Mail extends Omit<ClassCode, 'code'> {
+  readonly sends: readonly { readonly call: string | undefined; readonly to: string | undefined }[]
+  /** The text of its `static senders`. */
+  readonly senders: string
+  readonly takesAnySender: boolean
+}
+
+/** Those of `names` that exchange messages, and all their partners. */
+export function partnersOf(names: readonly string[], versions: readonly ClassCode[]): string[] {
+  const all = versions.map(mailOf)
+  const links = all.flatMap((sender) =>
+    all.filter((receiver) => maySend(sender, receiver)).map((receiver) => [sender.name, receiver.name])
+  )
+  const linkedTo = (name: string): string[] => links.filter((ends) => ends.includes(name)).flat()
+  const partners = new Set(names.flatMap(linkedTo))
+  for (const name of partners) for (const other of linkedTo(name)) partners.add(other)
+  return [...partners].sort()
+}
+
+function mailOf({ code, ...version }: ClassCode): Mail {
+  const lists = Array.from(code.matchAll(SENDERS), ([, list]) => list)
+  const isUnclear = (list: string | undefined) => list === undefined || /"\*"|[:,[] ?[\w.]+[,\]}]/.test(list)
+  // Every bundle has one onMessage of Halley's own.
+  const hasOnMessage = (code.match(/\bonMessage\(/g)?.length ?? 0) > 1
+  return {
+    ...version,
+    sends: Array.from(code.matchAll(SEND), ([, call, to]) => ({ call, to })),
+    senders: lists.join(),
+    takesAnySender: hasOnMessage || lists.some(isUnclear)
+  }
+}
+
+function maySend(sender: Mail, receiver: Mail): boolean {
+  if (receiver.senders.includes(`"${sender.name}"`)) return true
+  return sender.sends.some(({ call, to }) => {
+    if (to !== undefined) return to === receiver.name
+    if (receiver.isWorkflow) return call === 'workflow'
+    return call === 'object' || (call === 'send' && receiver.takesAnySender)
+  })
+}
+
+/**
+ * The code that the ordered classes and workflows run.
+ * @param first gives the earliest version of a class that matters
+ */
+export async function runningCode(
+  classes: readonly ClassView[],
+  retries: Retries,
+  first: (view: ClassView) => number = ({ stable }) => stable
+): Promise<ClassCode[]> {
+  const found: ClassCode[] = []
+  for (const view of classes.filter(({ ordered }) => ordered)) {
+    const { name, isWorkflow } = view
+    // Runs keep the code with which they began.
+    const versions = view.versions.filter(({ version }) => isWorkflow || version >= first(view))
+    for (const hash of new Set(versions.map(({ hash }) => hash))) {
+      const code = await deployedSource(retries, hash)
+      if (code !== undefined) found.push({ name, code, isWorkflow })
+    }
+  }
+  return found
+}

@@ -1,0 +1,228 @@
+// Works out what an undo or a restore of classes would do, and says it. Nothing here changes the cluster.
+
+import { CliError, checkOwner, grouped, plural, type Retries, type Target } from '@halley/cli-kit'
+import { bareKey, isOrdered } from '@halley/model'
+import { type EarlierRelease, earlierRelease } from '@halley/project'
+import type { ClassView } from 'halley'
+import { type Books, booksOf } from './books.ts'
+import {
+  type Contents,
+  classOf,
+  deployedClasses,
+  honoursPauses,
+  type Line,
+  showCode,
+  targetsOf
+} from './classes.ts'
+import { notesOf } from './notes.ts'
+import { type ClassCode, partnersOf, runningCode } from './partners.ts'
+import type { Save } from './saves.ts'
+import { type ClassScope, scopeOf } from './scope.ts'
+
+export interface Wanted {
+  readonly action: 'undo' | 'restore'
+  /** What is taken back, as the start of a sentence. */
+  readonly title: string
+  /** Reads the save or the backup from its start. */
+  readonly lines: () => AsyncIterable<Line>
+  /** Their code and instances. */
+  readonly classes: readonly string[]
+  /** Absent for a backup, which has all classes. */
+  readonly save?: Save
+  /** The saves that were made after it. */
+  readonly later?: readonly Save[]
+}
+
+export interface Plan {
+  /** The classes whose instances go back, as they were. */
+  readonly classes: readonly { readonly view: ClassView; readonly scope: ClassScope }[]
+  /** All classes whose code goes back, as they were. */
+  readonly code: readonly ClassView[]
+  readonly present: readonly ClassView[]
+  /** Single objects, with marked keys, and those of them that the save lacks. */
+  readonly keys: ReadonlySet<string>
+  readonly absent: readonly string[]
+  readonly release: EarlierRelease | undefined
+  readonly books: Books
+  /** Whether some of what goes back may send or receive. */
+  readonly hasOutboxes: boolean
+  /** Why messages may be lost or repeated, with the ways out. */
+  readonly risk: string | undefined
+  /** What the user may not expect (notes.ts). */
+  readonly notes: readonly string[]
+  goesBack(key: string): boolean
+}
+
+/** @throws CliError KEY_ABSENT, FILE_INVALID, CONFLICT, NOT_OWNER */
+export async function planOf(
+  wanted: Wanted,
+  contents: Contents,
+  options: Target & { readonly all?: boolean },
+  retries: Retries
+): Promise<Plan> {
+  const { save } = wanted
+  const keys = (await save?.keys()) ?? new Set<string>()
+  const present = await deployedClasses(retries)
+  const now = (name: string) => present.find((view) => view.name === name)
+  const own = await savedClasses(contents, wanted.classes)
+  const partners = await partnersSince(contents, own, keys, present, retries)
+  // A run that went back would repeat its requests.
+  const mayGoBack = (name: string) => !now(name)?.isWorkflow && hasWhole(wanted, contents, name)
+  const joining = options.all
+    ? partners.filter((name) => !wanted.classes.includes(name) && mayGoBack(name))
+    : []
+  const earlier = [
+    ...wanted.classes,
+    ...(save?.about.code ?? []),
+    ...joining.filter((name) => contents.classNamed(name))
+  ]
+  const code = await savedClasses(contents, [...new Set(earlier)])
+  const whole = [...own, ...joining.flatMap((name) => contents.classNamed(name) ?? now(name) ?? [])]
+  for (const view of new Set([...code, ...whole])) {
+    await checkOwner(options, `the class ${view.name}`, now(view.name)?.owner)
+    checkKind(view, now(view.name))
+  }
+
+  const sparing =
+    save === undefined || options.all
+      ? undefined
+      : {
+          isDeploy: save.about.action === 'deploy',
+          // Any code may have reached the instances that a finished undo has spared.
+          before:
+            save.about.action === 'deploy' && save.about.isUndone ? new Set<string>() : await save.spared(),
+          canPause: await honoursPauses(retries)
+        }
+  const classes: Plan['classes'][number][] = []
+  for (const view of whole)
+    classes.push({ view, scope: await scopeOf(view, now(view.name), contents, sparing, retries) })
+  const goesBack = (key: string): boolean => keys.has(key) || classes.some(({ scope }) => scope.has(key))
+  const isWhole = (name: string) =>
+    classes.some(({ view, scope }) => view.name === name && scope.spared.length === 0)
+  const staying = partners.filter((name) => !isWhole(name))
+  const books = await booksOf(wanted.lines(), { goesBack, partners, staying }, retries)
+  const isIdle = keys.size === 0 && classes.every(({ scope }) => scope.restored + scope.deleted.length === 0)
+  const flaw = partners.length > 0 ? save?.about.flaw : undefined
+  return {
+    ...{ classes, code, present, keys, books, goesBack },
+    hasOutboxes: whole.some(({ ordered }) => ordered) || partners.length + books.sends.length > 0,
+    absent: [...keys].filter((key) => !contents.keys.has(key)),
+    // The new page would call methods that the earlier code lacks.
+    release: wanted.action === 'undo' ? await earlierRelease(options, code) : undefined,
+    notes: save === undefined ? [] : notesOf(save, wanted.later ?? [], contents, code, present),
+    risk: isIdle ? undefined : riskOf(books, flaw, mayGoBack)
+  }
+}
+
+/** The partners of what goes back, by all the code that has run since the save. */
+async function partnersSince(
+  contents: Contents,
+  classes: readonly ClassView[],
+  keys: ReadonlySet<string>,
+  present: readonly ClassView[],
+  retries: Retries
+): Promise<string[]> {
+  const ordered = classes.filter((view) => view.ordered)
+  const ofKeys = new Set([...keys].filter(isOrdered).map((key) => classOf(bareKey(key))))
+  const names = [...ordered, ...present.filter(({ name }) => ofKeys.has(name))].map(({ name }) => name)
+  if (names.length === 0) return []
+  const saved: ClassCode[] = []
+  for (const view of ordered)
+    for (const { hash } of targetsOf(view)) saved.push({ ...view, code: await contents.source(hash) })
+  const since = await runningCode(present, retries, ({ name }) => contents.classNamed(name)?.stable ?? 0)
+  return partnersOf(names, [...saved, ...since])
+}
+
+/** Whether the file has all instances that the class had. A save of 0.3.0 has no partners. */
+function hasWhole({ save }: Wanted, contents: Contents, name: string): boolean {
+  if (save === undefined || [...save.about.classes, ...(save.about.partners ?? [])].includes(name))
+    return true
+  return contents.hasClasses && contents.classNamed(name) === undefined
+}
+
+function riskOf({ atRisk }: Books, flaw: string | undefined, mayGoBack: (name: string) => boolean) {
+  if (flaw !== undefined) return `${flaw}. --force accepts that`
+  if (atRisk.length === 0) return undefined
+  const byClass = Map.groupBy(atRisk.map(bareKey), classOf)
+  const counts = Array.from(
+    byClass,
+    ([name, keys]) => `${grouped(keys.length)} of ${name} (such as ${keys[0]})`
+  )
+  const fixed = [...byClass.keys()].filter((name) => !mayGoBack(name))
+  const all =
+    fixed.length === 0
+      ? '--all takes them back too, which keeps every transfer whole and loses their later writes.'
+      : `${fixed.join(', ')} cannot go back, as a workflow or because the save lacks it; a restore of a whole backup keeps every transfer whole.`
+  return `a transfer may be lost or made twice, because instances that stay as they are may have exchanged messages with those that go back: ${counts.join(', ')}. ${all} --force leaves them as they are`
+}
+
+/** @throws CliError CONFLICT if the name has gone to a class whose instances cannot take the earlier code */
+function checkKind(saved: ClassView, now: ClassView | undefined): void {
+  if (now === undefined || now.state === 'removing') return
+  if (now.ordered === saved.ordered && now.isWorkflow === saved.isWorkflow) return
+  const message = `the class ${saved.name} is of another kind now, so nothing was changed; remove it first`
+  throw new CliError('CONFLICT', message)
+}
+
+/** @throws CliError KEY_ABSENT, FILE_INVALID unless all that is needed for these classes is there */
+async function savedClasses(contents: Contents, names: readonly string[]): Promise<ClassView[]> {
+  if (names.length > 0 && contents.flaws.length > 0) {
+    const message = `instances that are missing there would be deleted, so nothing was changed: ${contents.flaws.join('; ')}`
+    throw new CliError('FILE_INVALID', message)
+  }
+  const views = names.map((name) => {
+    const view = contents.classNamed(name)
+    if (view !== undefined) return view
+    throw new CliError('KEY_ABSENT', `there was no class ${name} at that time`, { key: name })
+  })
+  for (const { hash } of views.flatMap(targetsOf)) await contents.source(hash)
+  return views
+}
+
+/** The plan as `--json` prints it. */
+export function summaryOf(plan: Plan, { at }: Contents) {
+  const { classes, code, present, keys, absent, release, books, risk, notes } = plan
+  const codeOf = (view: ClassView) => {
+    const now = present.find(({ name }) => name === view.name)
+    return { name: view.name, code: showCode(view, now) }
+  }
+  return {
+    at,
+    classes: classes.map(({ view, scope: { restored, deleted, spared } }) => ({
+      ...codeOf(view),
+      ...{ restored, deleted: deleted.length, spared: spared.length }
+    })),
+    code: code.filter(({ name }) => !classes.some(({ view }) => view.name === name)).map(codeOf),
+    objects: { restored: keys.size - absent.length, deleted: absent.length },
+    page: release?.hasOtherPage === true,
+    sends: books.sends.length,
+    ...(notes.length > 0 && { notes }),
+    ...(risk !== undefined && { risk })
+  }
+}
+
+export function showPlan(title: string, summary: ReturnType<typeof summaryOf>): string {
+  const { at, classes, code, objects, page, sends, notes = [] } = summary
+  const counts = ({ restored, deleted }: typeof objects, what: string): string =>
+    `${plural(restored, `${what} gets its`, `${what}s get their`)} earlier state, rows and timers; ${plural(deleted, `newer ${what} is`, `newer ${what}s are`)} deleted`
+  const others = (spared: number): string =>
+    spared === 0
+      ? ''
+      : `; ${plural(spared, 'never had the new code, and keeps its', 'never had the new code, and keep their')} state`
+  const since = at === undefined ? 'then' : new Date(at).toISOString()
+  return [
+    `${title}:`,
+    ...classes.map((one) => `  ${one.name}: ${one.code}; ${counts(one, 'instance')}${others(one.spared)}`),
+    ...code.map((one) => `  ${one.name}: ${one.code}; its instances keep their state`),
+    ...(objects.restored + objects.deleted === 0 ? [] : [`  ${counts(objects, 'object')}`]),
+    ...(sends === 0
+      ? []
+      : [
+          `  ${plural(sends, 'message or webhook that waited then continues', 'messages and webhooks that waited then continue')}`
+        ]),
+    ...(page ? ['  the earlier page is served again'] : []),
+    `All that was written to these since ${since} is lost. Everything else stays as it is.`,
+    'Their webhooks since then are not recalled, nor are the messages between them and objects without a class.',
+    ...notes.map((note) => `note: ${note}`)
+  ].join('\n')
+}

@@ -1,0 +1,289 @@
+// Saves what a deploy, a removal, an import or a restore is about to change, for `halley undo`. A save is a folder at the machine of the
+// command:
+//
+//   2026-05-01T03-00-00-000Z-deploy/objects.jsonl   an export of the objects in its scope and of their partners (partners.ts), with the
+//                                                   catalog and the code of their classes
+//                                   keys.jsonl      for an import: the keys that it writes. Those that the export lacks were absent
+//                                   spared.json     the keys of the instances that an undo has left alone (scope.ts)
+//                                   about.json      written last, so a folder without it is no save
+import { appendFileSync, existsSync } from 'node:fs'
+import { access, constants, mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { dirname, join, resolve, sep } from 'node:path'
+import type { NodeOptions, Terminal } from '@halley/cli-kit'
+import {
+  bytesOf,
+  CliError,
+  linesOf,
+  plural,
+  printableLine,
+  Retries,
+  resumable,
+  unwritable
+} from '@halley/cli-kit'
+import { wallMs } from '@halley/clock'
+import { bareKey, isOrdered } from '@halley/model'
+import { type Command, Option } from 'commander'
+import type { ClassView, Status } from 'halley'
+import { Collector, type Part } from '../export/collect.ts'
+import { openOutput } from '../export/write.ts'
+import { CATALOG_KEY, classOf, deployedClasses, sourceHashOf } from './classes.ts'
+import { type ClassCode, partnersOf, runningCode } from './partners.ts'
+import { isInstanceOf } from './scope.ts'
+
+export interface SaveOptions extends NodeOptions {
+  readonly saves: string
+  /** False with --no-save. */
+  readonly save?: boolean
+}
+
+/** What a command changes, and an undo therefore brings back. Keys are marked if they are ordered. */
+export interface Scope {
+  /** Their code and all their instances. */
+  readonly classes: readonly ClassView[]
+  /** Only their code. */
+  readonly code?: readonly ClassView[]
+  /** `unknown` for a pipe. Everything is saved then, and the keys are noted as they arrive. */
+  readonly keys?: ReadonlySet<string> | 'unknown' | undefined
+  /** The code that is about to be deployed, which may send to further classes. */
+  readonly coming?: readonly ClassCode[]
+}
+
+export interface About {
+  readonly action: 'deploy' | 'removal' | 'import' | 'restore' | 'undo'
+  readonly at: number
+  readonly cluster: string
+  readonly classes: readonly string[]
+  readonly code: readonly string[]
+  /** The classes whose instances it has because of their messages. Saves of 0.3.0 have none. */
+  readonly partners?: readonly string[]
+  /** Why its sends may not agree with its objects. */
+  readonly flaw?: string | undefined
+  readonly objects: number
+  readonly isUndone?: true
+}
+
+/** Saves that are kept for each cluster. */
+const KEPT = 10
+
+/** Up to so many keys are fetched one by one, instead of reading all objects. */
+const FEW_KEYS = 1_000
+
+function savesOption(): Option {
+  return new Option('--saves <folder>', 'folder of the saves for halley undo')
+    .default('.halley/saves')
+    .env('HALLEY_SAVES')
+}
+
+export function withSaveOptions(command: Command): Command {
+  return command
+    .addOption(savesOption())
+    .option('--no-save', 'save nothing first, so that halley undo cannot take this back')
+}
+
+export class Save {
+  readonly folder: string
+  readonly id: string
+  readonly about: About
+
+  constructor(saves: string, id: string, about: About) {
+    this.folder = join(saves, id)
+    this.id = id
+    this.about = about
+  }
+
+  get file(): string {
+    return join(this.folder, 'objects.jsonl')
+  }
+
+  get #keysFile(): string {
+    return join(this.folder, 'keys.jsonl')
+  }
+
+  /** @throws CliError FILE_UNWRITABLE */
+  noteKeys(keys: Iterable<string>): void {
+    const text = Array.from(keys, (key) => `${JSON.stringify(key)}\n`).join('')
+    try {
+      appendFileSync(this.#keysFile, text, { mode: 0o600 })
+    } catch (error) {
+      throw unwritable(this.#keysFile, error)
+    }
+  }
+
+  async keys(): Promise<Set<string>> {
+    const keys = new Set<string>()
+    if (existsSync(this.#keysFile))
+      for await (const line of linesOf(bytesOf(this.#keysFile))) if (line !== '') keys.add(JSON.parse(line))
+    return keys
+  }
+
+  async spared(): Promise<Set<string>> {
+    const file = join(this.folder, 'spared.json')
+    return new Set(existsSync(file) ? JSON.parse(await readFile(file, 'utf8')) : [])
+  }
+
+  noteSpared(keys: readonly string[]): Promise<void> {
+    return this.#replace('spared.json', keys)
+  }
+
+  describe(about: About): Promise<void> {
+    return this.#replace('about.json', about)
+  }
+
+  /** @throws CliError FILE_UNWRITABLE */
+  async #replace(name: string, content: object): Promise<void> {
+    const file = join(this.folder, name)
+    try {
+      await writeFile(`${file}.part`, JSON.stringify(content), { mode: 0o600, flush: true })
+      await rename(`${file}.part`, file)
+    } catch (error) {
+      throw unwritable(file, error)
+    }
+  }
+
+  async discard(): Promise<void> {
+    if (existsSync(this.folder)) await rm(this.folder, { recursive: true })
+  }
+
+  /** Discards the saves of its cluster that are too old to be kept. */
+  async discardOldest(): Promise<void> {
+    for (const old of (await savesIn(dirname(this.folder), this.about.cluster)).slice(KEPT))
+      await old.discard()
+  }
+}
+
+/** The saves of the node's cluster, the latest first. */
+export async function savesOf(options: SaveOptions, retries: Retries): Promise<Save[]> {
+  return savesIn(options.saves, await clusterOf(options, retries))
+}
+
+async function savesIn(folder: string, cluster: string): Promise<Save[]> {
+  const saves: Save[] = []
+  for (const id of existsSync(folder) ? await readdir(folder) : []) {
+    const file = join(folder, id, 'about.json')
+    const about: About | undefined = existsSync(file) ? JSON.parse(await readFile(file, 'utf8')) : undefined
+    if (about?.cluster === cluster) saves.push(new Save(folder, id, about))
+  }
+  return saves.sort((a, b) => b.about.at - a.about.at)
+}
+
+/** A cluster that began with the first release has no id of its own. */
+async function clusterOf({ node }: NodeOptions, retries: Retries): Promise<string> {
+  const { cluster }: Partial<Status> = (await retries.ask({ method: 'GET', path: '/v1/status' })).body
+  return cluster?.id === undefined || cluster.id === 'none' ? (cluster?.name ?? node) : cluster.id
+}
+
+/**
+ * Resolves to undefined with --no-save, and if the nodes do not hand out all their objects, as those without a secret may not.
+ * @throws CliError FILE_UNWRITABLE, and those of the node; nothing is left behind then
+ */
+export async function saveFirst(
+  action: About['action'],
+  scope: Scope,
+  options: SaveOptions,
+  terminal: Terminal
+): Promise<Save | undefined> {
+  if (options.save === false) return undefined
+  const retries = new Retries(options, terminal)
+  const at = wallMs()
+  const [classes = [], code = []] = [scope.classes, scope.code ?? []].map((views) =>
+    views.map(({ name }) => name)
+  )
+  const about = { action, at, cluster: await clusterOf(options, retries), classes, code, objects: 0 }
+  const save = new Save(options.saves, `${new Date(at).toISOString().replace(/[:.]/g, '-')}-${action}`, about)
+  try {
+    await mkdir(save.folder, { recursive: true, mode: 0o700 })
+    // The objects may be private, and the folder may lie in a repository.
+    await writeFile(join(save.folder, '.gitignore'), '*\n')
+    const partners = await partnersIn(scope, retries)
+    const whole = {
+      ...scope,
+      classes: [...scope.classes, ...partners.filter(({ name }) => !classes.includes(name))]
+    }
+    const { objects, doubts, flaw } = await write(save.file, whole, retries, terminal)
+    if (doubts.length > 0) throw new CliError('EXPORT_INCOMPLETE', doubts.join('; '))
+    if (typeof scope.keys === 'object') save.noteKeys(scope.keys)
+    await save.describe({ ...about, objects, partners: partners.map(({ name }) => name), flaw })
+    // Scripts read what import and restore print.
+    const isTold = terminal.confirm !== undefined || (action !== 'import' && action !== 'restore')
+    // Without the name of its save, a further undo goes further back.
+    const undo = action === 'undo' ? `halley undo ${save.id}` : 'halley undo'
+    if (isTold && !options.json && objects > 0)
+      terminal.out(`saved ${plural(objects, 'object')} first; "${undo}" takes this ${action} back`)
+  } catch (error) {
+    await save.discard()
+    const cause = error instanceof Error && 'syscall' in error ? unwritable(save.folder, error) : error
+    if (!(cause instanceof CliError && NEVER_SAVED.has(cause.code)))
+      throw resumable(
+        cause,
+        `nothing was changed, because the ${action} could not be undone. --saves names another folder for the save, and --no-save continues without one`
+      )
+    const warning = `this ${action} cannot be undone, because the nodes do not hand out all objects: ${cause.message}`
+    terminal.err(options.json ? JSON.stringify({ warning }) : `halley: ${printableLine(warning)}`)
+    return undefined
+  }
+  // An undo may be about to read the oldest one, and a deploy may still be refused.
+  if (action !== 'undo' && action !== 'deploy') await save.discardOldest()
+  return save
+}
+
+/** Creates nothing. @throws CliError FILE_UNWRITABLE unless a save could be made in this folder */
+export async function checkWritable(folder: string): Promise<void> {
+  let existing = resolve(folder)
+  while (!existsSync(existing) && existing !== dirname(existing)) existing = dirname(existing)
+  try {
+    await access(existing + sep, constants.W_OK)
+  } catch (error) {
+    throw resumable(
+      unwritable(folder, error),
+      'the deploy could not make its save. --saves names another folder'
+    )
+  }
+}
+
+const NEVER_SAVED = new Set(['EXPORT_INCOMPLETE', 'NOT_A_HOME', 'ROUTE_UNKNOWN', 'ORDERED_ABSENT'])
+
+/** An undo compares these with the save, and may take them back too. */
+async function partnersIn({ classes, keys, coming = [] }: Scope, retries: Retries): Promise<ClassView[]> {
+  const orderedKeys = typeof keys === 'object' ? [...keys].filter(isOrdered) : []
+  const names = new Set([
+    ...classes.filter(({ ordered }) => ordered).map(({ name }) => name),
+    ...orderedKeys.map((key) => classOf(bareKey(key)))
+  ])
+  if (names.size === 0 && keys !== 'unknown') return []
+  const present = await deployedClasses(retries)
+  if (keys === 'unknown') return present
+  if (!present.some(({ name }) => names.has(name))) return []
+  const partners = partnersOf([...names], [...(await runningCode(present, retries)), ...coming])
+  return present.filter(({ name, ordered }) => ordered && partners.includes(name))
+}
+
+async function write(file: string, scope: Scope, retries: Retries, terminal: Terminal) {
+  const output = await openOutput(file, terminal)
+  try {
+    const { part, ordered } = partOf(scope)
+    const found = await new Collector(retries, ordered, part).collect(output)
+    await output.finish(true)
+    return found
+  } catch (error) {
+    await output.abandon()
+    throw error
+  }
+}
+
+/** What to export for a scope, with as little reading as it allows. */
+function partOf({ classes, code = [], keys = new Set() }: Scope): { part: Part; ordered?: boolean } {
+  if (keys === 'unknown') return { part: { has: () => true } }
+  const views = [...classes, ...code]
+  const hashes = new Set(views.flatMap(({ versions }) => versions.map(({ hash }) => hash)))
+  const isInstance = (key: string): boolean => classes.some((view) => isInstanceOf(view, key))
+  const has = (key: string): boolean =>
+    keys.has(key) ||
+    isInstance(key) ||
+    (views.length > 0 && key === CATALOG_KEY) ||
+    hashes.has(sourceHashOf(key))
+  if (views.length === 0 && keys.size <= FEW_KEYS) return { part: { has, keys } }
+  if (keys.values().every(isInstance) && classes.every(({ ordered }) => ordered))
+    return { part: { has, classes: classes.map(({ name }) => name) }, ordered: true }
+  const isAllPlain = views.length === 0 && !keys.values().some(isOrdered)
+  return { part: { has }, ...(isAllPlain && { ordered: false }) }
+}

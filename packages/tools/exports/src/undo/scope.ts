@@ -1,0 +1,100 @@
+// Decides which objects an undo or a restore returns to their saved state. The undo of a deploy spares the instances that never had its
+// version: those outside the share of a rollout, those that a paused one has not reached, and those whose upgrade failed.
+
+import { checkComplete, classPath, latestVersion, type Retries } from '@halley/cli-kit'
+import { bareKey, isInShare, isOrdered } from '@halley/model'
+import type { ClassView, InstancesPage } from 'halley'
+import { type Contents, classOf, markedKeyOf, targetsOf } from './classes.ts'
+
+/** A node is silent while it reads a page of instances. */
+export const LISTING_MS = 600_000
+
+export interface Sparing {
+  /** The save is that of a deploy. Otherwise only `before` is spared. */
+  readonly isDeploy: boolean
+  /** The keys that an earlier attempt has spared. Its rollback has given all instances a new version. */
+  readonly before: ReadonlySet<string>
+  /** A rollout can be paused. Otherwise an instance that it has not reached yet may get the version at any moment. */
+  readonly canPause: boolean
+}
+
+/** What becomes of the instances of one class. Keys are marked if they are ordered. */
+export interface ClassScope {
+  readonly restored: number
+  /** Those that were created since the save. */
+  readonly deleted: readonly string[]
+  readonly spared: readonly string[]
+  has(key: string): boolean
+}
+
+/** @param sparing undefined to spare none */
+export async function scopeOf(
+  saved: ClassView,
+  now: ClassView | undefined,
+  contents: Contents,
+  sparing: Sparing | undefined,
+  retries: Retries
+): Promise<ClassScope> {
+  const { versions, isComplete } = await instancesOf(now, retries)
+  const isSpared = (key: string): boolean => {
+    if (now === undefined || sparing === undefined) return false
+    if (!sparing.isDeploy) {
+      // An undo gives the instances that it spares the code that they have. Other code comes from a later deploy.
+      const hash = contents.hashOf.get(key)
+      const isUntouched =
+        hash === undefined || otherVersions(now, key, latestVersion(saved), hash).length === 0
+      return sparing.before.has(key) && isUntouched
+    }
+    const version = versions.get(key)
+    // Whatever is created during a pause gets the earlier code.
+    if (version === undefined && !contents.keys.has(key) && now.isPaused) return true
+    // A version above the stable one may have spread since the save, also if it was paused then.
+    const others = otherVersions(now, key, saved.stable, targetsOf(saved)[0]?.hash)
+    if (version === undefined) return others.length === 0
+    if (sparing.before.has(key)) return !others.includes(version)
+    const isSettled = isComplete && (sparing.canPause || now.state === 'current')
+    return others.every((other) => isSettled && other > version)
+  }
+  const has = (key: string): boolean => isInstanceOf(saved, key) && !isSpared(key)
+  const existing = [...versions.keys()]
+  return {
+    restored: contents.keys.values().reduce((sum, key) => sum + Number(has(key)), 0),
+    deleted: existing.filter((key) => !contents.keys.has(key) && has(key)),
+    spared: existing.filter(isSpared),
+    has
+  }
+}
+
+/** The versions above `after` that a rollout has brought to this key, or would have, and whose code is not `hash`. */
+function otherVersions(now: ClassView, key: string, after: number, hash: string | undefined): number[] {
+  const numbers = Array.from({ length: latestVersion(now) - after }, (_, at) => after + 1 + at)
+  return numbers.filter((number) => {
+    const version = now.versions.find((one) => one.version === number)
+    // The catalog has dropped it, so it may have been anything.
+    if (version === undefined) return true
+    const percent = number === latestVersion(now) ? now.percent : (version.percent ?? 100)
+    return version.hash !== hash && isInShare(bareKey(key), percent)
+  })
+}
+
+export function isInstanceOf({ name, ordered }: ClassView, key: string): boolean {
+  return classOf(bareKey(key)) === name && isOrdered(key) === ordered
+}
+
+/** The version of each instance, by its key. */
+export async function instancesOf(view: ClassView | undefined, retries: Retries) {
+  const found = { versions: new Map<string, number>(), isComplete: true }
+  if (view === undefined || view.state === 'removing') return found
+  for (let query = ''; ; ) {
+    const path = classPath(view.name, 'instances') + query
+    const { body } = await retries.ask({ method: 'GET', path, silenceMs: LISTING_MS })
+    const { instances, silent, next } = body as unknown as InstancesPage
+    // Always-writable instances have copies at other nodes, and must come back while one is down.
+    if (view.ordered) checkComplete(silent)
+    found.isComplete &&= silent.length === 0
+    for (const { id, version } of instances)
+      found.versions.set(markedKeyOf({ key: `${view.name}/${id}`, ordered: view.ordered }), version)
+    if (next === undefined) return found
+    query = `?next=${encodeURIComponent(next)}`
+  }
+}

@@ -1,0 +1,119 @@
+// Finds the classes whose onUpgrade is about to change instances: in a deploy, or because older instances arrive from a file.
+import { withCurrentUpgrade } from '@halley/aso/construction'
+import type { Terminal } from '@halley/cli-kit'
+import { CliError, Retries } from '@halley/cli-kit'
+import {
+  classFieldsOf,
+  encodeValue,
+  isWorkflow,
+  NO_ATTACHMENTS,
+  orderedKey,
+  sha256,
+  TRIAL_PAYLOAD
+} from '@halley/model'
+import { type Compiled, isDeployed } from '@halley/project'
+import { TRIAL_SANDBOX } from '@halley/testing/trial'
+import type { ClassView } from 'halley'
+import { type Contents, deployedClasses, deployedSource, hasSameCode, targetsOf } from './classes.ts'
+import { checkWritable, type SaveOptions, saveFirst } from './saves.ts'
+
+/** Asks the class itself, as a node does (ordered/classes/src/classes/changes.ts), because the handler may be inherited. In doubt it has one. */
+async function hasOnUpgrade(code: string): Promise<boolean> {
+  // A deploy changes no run. If it saved them, an undo would rewind them, and they would repeat their calls.
+  if (isWorkflow(code)) return false
+  // Loaded only here, so that the other commands start faster.
+  const [{ createSandbox }, { evaluate }] = await Promise.all([import('@halley/sandbox'), import('halley')])
+  const sandbox = await createSandbox(TRIAL_SANDBOX)
+  try {
+    const source = withCurrentUpgrade(code)
+    const trial = {
+      ...{ key: orderedKey('class/trial'), attachments: NO_ATTACHMENTS, source, hash: sha256(source) },
+      ...{ caller: { id: 'trial' }, time: 0, seed: () => 'trial' },
+      ...{ payload: encodeValue(TRIAL_PAYLOAD), incoming: encodeValue({}) }
+    }
+    const invocation = { ...trial, event: 'upgrade', isTrial: true, isDeployed: true } as const
+    const outcome = await evaluate(sandbox, invocation, { id: 'trial', address: '' })
+    return classFieldsOf('reply' in outcome ? outcome.reply : undefined)?.hasOnUpgrade ?? true
+  } finally {
+    await sandbox.close()
+  }
+}
+
+type DeployOptions = SaveOptions & { readonly percent?: number }
+
+/** The classes whose instances a deploy saves, and those of which it saves only the code. */
+async function classesToSave(all: readonly Compiled[], options: DeployOptions, retries: Retries) {
+  const present = await deployedClasses(retries)
+  const [classes, code]: [ClassView[], ClassView[]] = [[], []]
+  for (const one of all) {
+    const view = present.find(({ name, state }) => name === one.name && state !== 'removing')
+    if (view === undefined) continue
+    if (isDeployed(one, view, options.percent)) continue
+    const list = (await hasOnUpgrade(one.code)) ? classes : code
+    list.push(view)
+  }
+  return { classes, code }
+}
+
+/** For a dry run: checks that the deploy could make its save, and says what that would be. @throws CliError FILE_UNWRITABLE */
+export async function trySave(
+  all: readonly Compiled[],
+  options: DeployOptions,
+  terminal: Terminal
+): Promise<void> {
+  if (options.save === false) return
+  const { classes } = await classesToSave(all, options, new Retries(options, terminal))
+  if (classes.length === 0) return
+  await checkWritable(options.saves)
+  const names = classes.map(({ name }) => name).join(', ')
+  if (!options.json) terminal.out(`the instances of ${names} would be saved first, in ${options.saves}`)
+}
+
+/** Runs a deploy. If it has an onUpgrade, the instances of those classes are saved first, and the code of all that it changes. */
+export async function undoably<T>(
+  all: readonly Compiled[],
+  options: DeployOptions,
+  terminal: Terminal,
+  deploy: () => Promise<T>
+): Promise<T> {
+  if (options.save === false) return deploy()
+  const retries = new Retries(options, terminal)
+  const { classes, code } = await classesToSave(all, options, retries)
+  if (classes.length === 0) return deploy()
+  const coming = all.map(({ name, code }) => ({ name, code, isWorkflow: isWorkflow(code) }))
+  const save = await saveFirst('deploy', { classes, code, coming }, options, terminal)
+  const deployed = await deploy().catch(async (error: unknown) => {
+    // The save of a deploy that was refused would hide the one before it.
+    const isRefused = error instanceof CliError && error.details.outcome === undefined
+    const now = isRefused ? await deployedClasses(retries) : []
+    const isUnchanged = (view: ClassView) =>
+      hasSameCode(
+        view,
+        now.find(({ name }) => name === view.name)
+      )
+    if ([...classes, ...code].every(isUnchanged)) await save?.discard()
+    throw error
+  })
+  await save?.discardOldest()
+  return deployed
+}
+
+/** The classes whose present onUpgrade would run on instances from the file, although it had not been deployed when they were written. */
+export async function upgradingAgain(
+  contents: Contents,
+  present: readonly ClassView[],
+  retries: Retries
+): Promise<ClassView[]> {
+  const found: ClassView[] = []
+  for (const view of present) {
+    const saved = contents.classNamed(view.name)
+    const hashes = contents.hashes.get(view.name) ?? new Set()
+    if (view.state === 'removing' || (saved !== undefined && hasSameCode(saved, view))) continue
+    for (const { hash } of targetsOf(view)) {
+      if (hashes.size === Number(hashes.has(hash)) || found.includes(view)) continue
+      const code = await deployedSource(retries, hash)
+      if (code !== undefined && (await hasOnUpgrade(code))) found.push(view)
+    }
+  }
+  return found
+}

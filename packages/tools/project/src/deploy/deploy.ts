@@ -1,0 +1,115 @@
+// Deploys several classes and workflows as one application, in three steps. Only the last one stores anything, so a mistake in one file
+// deploys none.
+//
+//   files ──compileAll──► code ──plan──► what is new, changed or unchanged, and that the node would take it ──apply──► deployed
+
+import { CliError, nameOfFile, quoted, readCode } from '@halley/cli-kit'
+import { CodedError, classNameOf, mayInheritRules, RULES, sha256, workflowUnder } from '@halley/model'
+import type { Classes, ClassView } from 'halley'
+import { errorIn, failure } from '../trial/show.ts'
+import { load } from '../trial/warnings.ts'
+
+/** `node.classes`, or the same over HTTP (remote.ts). */
+export type Cluster = Pick<Classes, 'list' | 'deploy' | 'tryUpgrade'>
+
+export interface Compiled {
+  readonly file: string
+  readonly name: string
+  readonly code: string
+}
+
+export interface Plan extends Compiled {
+  readonly change: 'new' | 'changed' | 'unchanged'
+  /** The class as the deploy would leave it. Absent if the node runs a version without dry runs. */
+  readonly view?: ClassView
+}
+
+export interface Deployed extends Compiled {
+  readonly view: ClassView
+}
+
+/**
+ * @param chosenName of a single file. Default: each is named after its file
+ * @throws CliError CODE_INVALID, FILE_UNREADABLE, FILE_INVALID; with `details.isMisnamed` if a file is no class, or cannot have its name
+ */
+export async function compileAll(files: readonly string[], chosenName?: string): Promise<Compiled[]> {
+  const compiled: Compiled[] = []
+  for (const file of new Set(files)) {
+    const misnamed = (why: string) => new CliError('FILE_INVALID', why, { file, isMisnamed: true })
+    const code = await readCode(file)
+    if (classNameOf(code) === undefined)
+      throw misnamed(
+        `${file} has no "export default class" or "export default async function"; for a single object write: halley deploy KEY ${quoted(file)}`
+      )
+    const name = chosenName ?? nameOfFile(file)
+    if (name === undefined)
+      throw misnamed(`a class cannot be named after ${file}; rename it, or deploy it alone and give --name`)
+    const namesake = compiled.find((other) => other.name === name)
+    if (namesake !== undefined) throw misnamed(`${namesake.file} and ${file} would both be the class ${name}`)
+    compiled.push({ file, name, code })
+  }
+  return compiled
+}
+
+/** Whether a deploy would leave the class as it is. A share never shrinks, and a paused version stays paused. */
+export function isDeployed({ code }: Compiled, view: ClassView, percent = 100): boolean {
+  // The node writes the rules that a workflow inherits into its code.
+  const stored = mayInheritRules(code)
+    ? Object.values(RULES).map((rules) => workflowUnder(code, rules))
+    : [code]
+  const isCurrent =
+    stored.some((one) => view.versions.at(-1)?.hash === sha256(one)) && view.state !== 'removing'
+  return isCurrent && (percent <= view.percent || view.isPaused === true)
+}
+
+/** Asks the node whether it would take each one that has changed. @throws CliError the first refusal */
+export async function plan(all: readonly Compiled[], cluster: Cluster, percent = 100): Promise<Plan[]> {
+  const present = new Map((await cluster.list()).map((view) => [view.name, view]))
+  const plans: Plan[] = []
+  for (const one of all) {
+    const { file, name, code } = one
+    const view = present.get(name)
+    if (view !== undefined && isDeployed(one, view, percent)) {
+      plans.push({ ...one, change: 'unchanged', view })
+      continue
+    }
+    const change = view === undefined ? 'new' : 'changed'
+    try {
+      plans.push({ ...one, change, view: await cluster.deploy(name, { code, percent, dryRun: true }) })
+    } catch (error) {
+      if (!lacksDryRuns(error)) throw refusal(file, error, ['nothing was deployed'])
+      const outcome = await load(code)
+      if (!outcome.ok) throw failure(file, outcome)
+      plans.push({ ...one, change })
+    }
+  }
+  return plans
+}
+
+/** Deploys one after the other. @throws CliError that names what was deployed before it */
+export async function apply(all: readonly Compiled[], cluster: Cluster, percent = 100): Promise<Deployed[]> {
+  const deployed: Deployed[] = []
+  const listed = (label: string, some: readonly Compiled[]) =>
+    some.length === 0 ? [] : [`${label}: ${some.map(({ file }) => file).join(', ')}`]
+  for (const [at, one] of all.entries()) {
+    const view = await cluster.deploy(one.name, { code: one.code, percent }).catch((error: unknown) => {
+      const others = [...listed('already deployed', deployed), ...listed('not tried', all.slice(at + 1))]
+      throw refusal(one.file, error, others)
+    })
+    deployed.push({ ...one, view })
+  }
+  return deployed
+}
+
+function lacksDryRuns(error: unknown): boolean {
+  return error instanceof CliError && error.message.includes('unknown query parameter "dryRun"')
+}
+
+/** Names the file at which the deploy stopped, and what became of the others. */
+function refusal(file: string, error: unknown, others: readonly string[]): unknown {
+  const placed = errorIn(file, error)
+  if (!(placed instanceof CodedError) || others.length === 0) return placed
+  const details = { file, ...placed.details }
+  const cause = 'file' in placed.details ? placed.message : `${file}: ${placed.message}`
+  return new CliError(placed.code, [cause, ...others].join('; '), details, error)
+}

@@ -1,0 +1,113 @@
+// The steps of `halley deploy` that make a release (docs/build/pages.md). The page is uploaded before any class gets new code, and goes live
+// after all have it. So a full disk changes nothing, and a new page never meets an old class.
+
+import type { Terminal } from '@halley/cli-kit'
+import { ask, CliError, grouped, mayChange, plural, type Target } from '@halley/cli-kit'
+import type { ClassView, Release } from 'halley'
+import type { Page } from './page.ts'
+
+export const RELEASES_PATH = '/v1/releases'
+
+/** Uploads in flight. */
+const WIDTH = 4
+
+/** Undefined if the node runs a version without releases. */
+export async function releasesAt(target: Target): Promise<readonly Release[] | undefined> {
+  try {
+    return (await ask(target, { method: 'GET', path: RELEASES_PATH })).body.releases as Release[]
+  } catch (error) {
+    if (error instanceof CliError && error.code === 'ROUTE_UNKNOWN') return undefined
+    throw error
+  }
+}
+
+export function currentOf(releases: readonly Release[] = []): Release | undefined {
+  return releases.findLast(({ isRolledBack }) => !isRolledBack)
+}
+
+export function ownerOf(releases: readonly Release[] = []): string | undefined {
+  return releases.findLast(({ owner }) => owner !== undefined)?.owner
+}
+
+export async function upload(target: Target, { files, pieces }: Page, terminal: Terminal): Promise<void> {
+  const post = (step: string, body: object) =>
+    ask(target, { method: 'POST', path: `${RELEASES_PATH}/${step}`, body, isOneOfMany: true })
+  const missing = (await post('missing', { page: files })).body.missing as string[]
+  const { length } = missing
+  const work = async (): Promise<void> => {
+    for (let hash = missing.pop(); hash !== undefined; hash = missing.pop()) {
+      terminal.status?.(
+        `uploading the page: ${grouped(length - missing.length)} of ${plural(length, 'piece')}`
+      )
+      await post('pieces', { piece: pieces.get(hash)?.toString('base64') })
+    }
+  }
+  try {
+    await Promise.all(Array.from({ length: WIDTH }, work))
+  } catch (error) {
+    missing.length = 0
+    if (!(error instanceof CliError)) throw error
+    const message = `the page could not be uploaded, so nothing was deployed: ${error.message}`
+    throw new CliError(error.code, message, error.details, error)
+  } finally {
+    terminal.status?.('')
+  }
+}
+
+/** @param page undefined to keep the current one */
+export async function addRelease(target: Target, classes: readonly string[], page?: Page): Promise<Release> {
+  const body = { classes, page: page?.files }
+  return (await ask(target, { method: 'POST', path: RELEASES_PATH, body })).body as unknown as Release
+}
+
+export interface EarlierRelease {
+  readonly number: number
+  readonly hasOtherPage: boolean
+  /** It comes right before the current one. */
+  readonly isPrevious: boolean
+}
+
+/** The latest release that has the code which these classes get back. Undefined if that is the current one, or there is none. */
+export async function earlierRelease(
+  target: Target,
+  classes: readonly ClassView[]
+): Promise<EarlierRelease | undefined> {
+  const releases = (await releasesAt(target)) ?? []
+  const inForce = releases.filter((one) => !one.isRolledBack)
+  const current = inForce.at(-1)
+  if (current === undefined || !(await mayChange(target, ownerOf(releases)))) return undefined
+  const hashIn = (release: Release, name: string) => release.classes.find((one) => one.name === name)?.hash
+  const named = classes.filter(({ name }) => hashIn(current, name) !== undefined)
+  const fits = (release: Release): boolean =>
+    named.every(
+      ({ name, versions, stable }) =>
+        hashIn(release, name) === versions.find(({ version }) => version === stable)?.hash
+    )
+  // The undo of an undo returns to a release that was rolled back.
+  const earlier = inForce.findLast(fits) ?? releases.findLast(fits)
+  if (earlier === undefined || earlier === current) return undefined
+  const hasOtherPage = current.page?.hash !== earlier.page?.hash
+  return { number: earlier.number, hasOtherPage, isPrevious: earlier === inForce.at(-2) }
+}
+
+/** Serves the page of that release again. Classes keep the code that they have. */
+export async function returnToRelease(
+  target: Target,
+  { number, isPrevious }: EarlierRelease,
+  terminal: Terminal
+): Promise<void> {
+  try {
+    await ask(target, { method: 'POST', path: `${RELEASES_PATH}?returnTo=${number}`, body: {} })
+  } catch (error) {
+    if (!(error instanceof CliError && error.message.includes('unknown query parameter'))) throw error
+    if (isPrevious) await ask(target, { method: 'POST', path: `${RELEASES_PATH}/rollback` })
+    else
+      terminal.err(
+        'note: the page stays, because a node of 0.3.0 can go back only one release; deploy it again'
+      )
+  }
+}
+
+export function showPage({ files, bytes }: Pick<NonNullable<Release['page']>, 'files' | 'bytes'>): string {
+  return `${plural(files, 'file')}, ${grouped(Math.ceil(bytes / 1_000))} KB`
+}

@@ -1,0 +1,87 @@
+// The class side of `halley dev` for an application (serve.ts): deploys the project's classes and workflows, and deploys each again when
+// one of its files is saved.
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { CliError, indexNames, latestVersion, nameOfFile, printableLine, showWarnings } from '@halley/cli-kit'
+import type { Classes } from 'halley'
+import { codeFilesOf, type Project, placesOf } from '../files.ts'
+import { Saves, savedCode } from '../trial/saved-code.ts'
+
+interface Reports {
+  onDeployed(line: string, file: string): void
+  onRemoved(line: string, file: string): void
+  /** @param file absent if the error concerns the project */
+  onError(error: unknown, file?: string): void
+}
+
+/** Resolves when each class has been deployed once, or its error has been reported. */
+export async function keepDeployed(
+  project: Project,
+  classes: Classes,
+  { onDeployed, onRemoved, onError }: Reports
+): Promise<{ stop(): Promise<void> }> {
+  const end = new AbortController()
+  const saves = new Saves(end.signal)
+  const followed = new Set<string>()
+  const fileByName = new Map<string, string>()
+  const running: Promise<void>[] = []
+
+  const deploy = async (file: string, code: string | CliError): Promise<void> => {
+    if (code instanceof CliError) {
+      if (existsSync(file)) throw code
+      return onRemoved(printableLine(`${file} is gone; what it has deployed keeps running`), file)
+    }
+    const name = nameOfFile(file)
+    const holder = fileByName.get(name ?? '') ?? file
+    // A file that was moved, or has got another extension, keeps its name.
+    if (name === undefined || (holder !== file && existsSync(holder))) {
+      const why = name ? `${holder} has it already` : 'use ASCII letters, digits, - and _'
+      throw new CliError('FILE_INVALID', `${file} cannot give a class its name: ${why}`, { file })
+    }
+    fileByName.set(name, file)
+    const view = await classes.deploy(name, { code })
+    const opened = view.newMethods?.length ? `; clients can now call ${view.newMethods.join(', ')}` : ''
+    onDeployed(
+      printableLine(
+        `deployed ${file} as ${view.isWorkflow ? 'the workflow ' : ''}${name}, version ${latestVersion(view)}${opened}`
+      ),
+      file
+    )
+    if (view.queries !== undefined && !view.isWorkflow) {
+      const queries = view.queries.map((one) => one.name).join(', ') || 'none'
+      onDeployed(printableLine(`  indexes: ${indexNames(view) ?? 'none'}; query functions: ${queries}`), file)
+    }
+    for (const line of showWarnings(view.warnings)) onDeployed(line, file)
+  }
+  const follow = (file: string): Promise<void> => {
+    const first = Promise.withResolvers<void>()
+    const redeploy = async (): Promise<void> => {
+      for await (const code of savedCode(file, end.signal)) {
+        await deploy(file, code).catch((error) => onError(error, file))
+        first.resolve()
+      }
+    }
+    followed.add(file)
+    running.push(redeploy().catch(onError).finally(first.resolve))
+    return first.promise
+  }
+  const followNew = async (): Promise<void> => {
+    for (const { path, isFolder } of await placesOf(project)) if (isFolder) saves.watch(join(path, 'any'))
+    for (const file of await codeFilesOf(project)) if (!followed.has(file)) await follow(file)
+  }
+  const scan = async (): Promise<void> => {
+    for (await saves.next(); !end.signal.aborted; await saves.next()) await followNew().catch(onError)
+  }
+
+  saves.ofAnyFile = true
+  saves.watch(join(project.folder, 'package.json'))
+  await followNew()
+  running.push(scan().catch(onError))
+  return {
+    stop: async () => {
+      end.abort()
+      saves.end()
+      await Promise.all(running)
+    }
+  }
+}

@@ -1,0 +1,41 @@
+// Checks code for the mistakes that `halley try` warns about. Used by the commands that send code to nodes.
+import { dirname, join } from 'node:path'
+import { printableLine } from '@halley/cli-kit'
+import { HIGHEST_OBJECT_LIMITS } from '@halley/model'
+import { runEvent, TRIAL_SANDBOX, type Warning, warningsAbout } from '@halley/testing/trial'
+
+/** Loads the code in this process, because only that reveals all its handlers. Code that does not load is left to the node to refuse. */
+export async function check(code: string): Promise<Warning[]> {
+  const outcome = await load(code)
+  return outcome.ok ? warningsAbout(code, outcome) : []
+}
+
+/** Loads the code with the highest limits, so that it fails only if every node would refuse it. */
+export async function load(code: string) {
+  // The sandbox is loaded only here, so that the other commands start faster.
+  const { createSandbox } = await import('@halley/sandbox')
+  const sandbox = await createSandbox(TRIAL_SANDBOX)
+  try {
+    const { outcome } = await runEvent(
+      sandbox,
+      code,
+      'object.aso.js',
+      { event: 'load', deployed: true },
+      HIGHEST_OBJECT_LIMITS
+    )
+    return outcome
+  } finally {
+    await sandbox.close()
+  }
+}
+
+/** The path of a bundle's file, which errors name from the folder of the main one. */
+export function fileOf(main: string, part: unknown): string {
+  return typeof part === 'string' ? join(dirname(main), part) : main
+}
+
+/** `cart.aso.js:3:5: …` */
+export function showWarning(main: string, { message, file: part, line, column }: Warning): string {
+  const file = fileOf(main, part)
+  return printableLine(`${file}${line === undefined ? '' : `:${line}:${column}`}: ${message}`)
+}
