@@ -186,7 +186,7 @@ function inBrowser(bundler) {
   bundler.onLoad({ filter: /[\\/]web[\\/]streams-library\.ts$/ }, withStreamsLibrary)
   // The simulated network needs little of the library, whose other parts have sockets and disks.
   const library = join(ROOT, 'packages/interfaces/library/src')
-  bundler.onLoad({ filter: /[\\/]halley[\\/]src[\\/]index\.ts$/ }, () => ({
+  bundler.onLoad({ filter: /[\\/]library[\\/]src[\\/]index\.ts$/ }, () => ({
     loader: 'ts',
     resolveDir: library,
     contents: OF_LIBRARY
