@@ -8,7 +8,7 @@ import { checkFunctionLengths } from './functions.ts'
 import { checkIndexImports, checkLayers } from './layers.ts'
 import { checkLibrary, checkManual, checkTwins } from './layout.ts'
 import { checkOldestNode } from './oldest-node.ts'
-import { assertNone } from './packages.ts'
+import { assertNone, PACKAGES } from './packages.ts'
 import { checkClocks, checkPurity } from './purity.ts'
 import {
   documents,
@@ -32,6 +32,11 @@ describe('the architecture', () => {
     assert.ok(manifests.length > 10)
   })
   it('imports only from lower layers', () => assertNone(checkLayers(sources)))
+  it('has a README in each package', () =>
+    assert.deepEqual(
+      PACKAGES.map(({ folder }) => `${folder}/README.md`).filter((path) => !exists(path)),
+      []
+    ))
   it('has the files of the library in folders, which import only from lower ones', () =>
     assertNone(checkLibrary(sources)))
   it('has every page of the manual in a folder and in the index', () =>

@@ -1,15 +1,19 @@
-// Checks that imports only go down. docs/internals/architecture.md shows the layers.
+// Checks that imports only go down. packages.ts lists the layers, and packages/README.md the parts.
 //
 // 1. A package imports packages of lower layers only.
 // 2. A pure package imports pure packages only.
 // 3. Relative imports stay within the package, and only tests import tests.
 // 4. A test may also import packages of the same layer, or any interface if it tests one, and files that the tests of these packages share.
+// 5. Outside its tests, a package imports from its own part and from earlier ones only.
 import { type Complaint, isRelative, PACKAGES, type Package, resolve, type Source } from './packages.ts'
 
 const RULE = 'layers'
 
 /** The interfaces begin at this layer. Their tests use each other in any direction: the client needs a gateway, and the gateway a client. */
 const INTERFACES = 9
+
+/** The folders of `packages`, in the order in which they build on each other. */
+const PARTS = ['dht', 'ordered', 'interfaces', 'applications', 'measuring', 'tools']
 
 export function checkLayers(sources: readonly Source[]): Complaint[] {
   return sources.flatMap((source) =>
@@ -77,7 +81,19 @@ function packageImport({ home, isTest }: Source, specifier: string): Reason | un
   if (specifier !== target.name && !SUBPATHS.has(specifier)) {
     return { found: `'${specifier}' reaches into ${target.name}`, instead: `import '${target.name}'` }
   }
-  return mayImport(home, target, isTest) ? undefined : tooHigh(home, target)
+  if (!mayImport(home, target, isTest)) return tooHigh(home, target)
+  const connectsCores = home.name === '@halley/request-path' && target.name === '@halley/order'
+  if (isTest || connectsCores || partOf(target) <= partOf(home)) return undefined
+  return {
+    found: `${home.folder} imports ${target.folder}, which is in a later part`,
+    instead: 'move what both need to the earlier part'
+  }
+}
+
+/** The sandbox belongs to the first part, and the examples and benchmarks to the last. */
+function partOf({ folder }: Package): number {
+  if (folder === 'sandbox') return 0
+  return folder.startsWith('packages/') ? PARTS.indexOf(folder.split('/')[1] ?? '') : PARTS.length - 1
 }
 
 function mayImport(home: Package, target: Package, isTest: boolean): boolean {

@@ -108,6 +108,9 @@ describe('layers', () => {
     assert.equal(one('packages/measuring/simulator/src/a.ts', '@halley/request-path'), 0)
     assert.equal(one('packages/measuring/simulator/src/a.ts', '@halley/storage'), 1)
     assert.equal(one('packages/tools/cli/src/a.ts', '@halley/gateway'), 0)
+    assert.equal(one('packages/dht/request-path/src/a.ts', '@halley/order'), 0)
+    assert.equal(one('packages/dht/network/src/a.ts', '@halley/order'), 1)
+    assert.equal(one('packages/interfaces/gateway/src/a.ts', '@halley/lab'), 1)
     assert.equal(one('packages/interfaces/gateway/src/a.ts', '@halley/cli'), 1)
   })
   it('imports of types count', () => {
