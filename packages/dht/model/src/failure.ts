@@ -109,7 +109,7 @@ export const FAILURES = {
     advice: 'The message is the one that the class has given. The client does not join again by itself.'
   },
   ROOMS_UNSUPPORTED: {
-    means: 'the node has no rooms, because it runs a [version](../operate/versions.md) before 0.3.0',
+    means: 'the node has no rooms, because it runs a [version](../operate/upgrading.md) before 0.3.0',
     advice: 'Update that node. `halley peers` shows the versions.'
   },
   // ordered objects
@@ -171,7 +171,7 @@ export const FAILURES = {
   },
   INDEX_UNSUPPORTED: {
     means:
-      'a member of the cluster runs a [version](../operate/versions.md) without indexes (before 0.3.0), or without unique ones and filters (0.3.0)',
+      'a member of the cluster runs a [version](../operate/upgrading.md) without indexes (before 0.3.0), or without unique ones and filters (0.3.0)',
     advice: 'Update all nodes.'
   },
   // messages and webhooks
@@ -237,7 +237,7 @@ export const FAILURES = {
   },
   CONDITIONS_UNSUPPORTED: {
     means:
-      'the node that decides about the object runs [version](../operate/versions.md) 0.1.0, which knows neither conditions nor `set` and `deploy`, or is below protocol level 12 and was asked to keep a lifetime; nothing was written',
+      'the node that decides about the object runs [version](../operate/upgrading.md) 0.1.0, which knows neither conditions nor `set` and `deploy`, or is below protocol level 12 and was asked to keep a lifetime; nothing was written',
     advice: 'Update that node.'
   },
   SIBLINGS_FULL: {

@@ -137,7 +137,7 @@ export const CLI_ERRORS = {
   },
   DOWNGRADE_UNSAFE: {
     means:
-      '`halley downgrade` has found [runs](../operate/versions.md#the-rules-of-workflows) that version 0.3.0 may replay differently, classes that use [what it lacks](../operate/versions.md), or objects that versions below [protocol level](../operate/versions.md) 20 would remove as damaged, and nothing was changed; details: keys',
+      '`halley downgrade` has found [runs](../operate/upgrading.md#the-rules-of-workflows) that version 0.3.0 may replay differently, classes that use [what it lacks](../operate/upgrading.md), or objects that versions below [protocol level](../operate/upgrading.md) 20 would remove as damaged, and nothing was changed; details: keys',
     advice:
       'Let the runs end, or cancel them, and deploy the classes without what is listed. Version 0.3.0 keeps the objects, so add `--force` to go back to it. To go back further, first export the objects, and delete or shrink them.',
     retry: false

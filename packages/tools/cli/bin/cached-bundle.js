@@ -1,7 +1,7 @@
 // Keeps a bundle of the program in node_modules, and makes a new one (bundle.js) when a source has changed.
 //
 // The program and its dependencies are 1,500 modules. Loading them one by one takes half a second of CPU at each start, and 19 MB of memory
-// for as long as the node runs (docs/operate/operating.md). The bundle has few files:
+// for as long as the node runs (docs/operate/resources.md). The bundle has few files:
 //
 //   node_modules/.cache/halley/program/<digest of the sources>/main.mjs      the program; lazy imports are in files of their own
 //                                                              worker.mjs    a thread of the sandbox

@@ -19,7 +19,7 @@ const VERSION = {
   value: 'the state',
   code: 'with `handlers`, the names of its handlers',
   handlers:
-    'see `code`. `(deployed)` marks an operator’s code, which has [no budgets](../operate/operating.md#budgets)',
+    'see `code`. `(deployed)` marks an operator’s code, which has [no budgets](../operate/resources.md#budgets)',
   signature: 'of the code, by an operator',
   timers: 'of each: `name`, `due`, `every`, `on`',
   n: 'with `r` and `w`, if the object has its own',

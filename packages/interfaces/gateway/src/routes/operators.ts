@@ -33,7 +33,7 @@ const STATUS: RouteDescription = {
     records: 'number of records stored at this node',
     uptimeMs: 'milliseconds since the start',
     load: 'number of operations in flight, by kind: see [`halley_load`](metrics.md#halley_load)',
-    budgets: 'how much of their budgets the objects use ([operating.md](../operate/operating.md#budgets))',
+    budgets: 'how much of their budgets the objects use ([operating.md](../operate/resources.md#budgets))',
     counters: 'counters since the start: see [metrics.md](metrics.md)',
     http: 'the HTTP address: its open `connections`, how many are `allowed`, the clients that were `refused`, and whether it is `open` to everybody who reaches it, because it has no tokens and is not on loopback'
   },

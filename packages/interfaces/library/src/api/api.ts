@@ -469,11 +469,11 @@ export interface ProgramsView {
   readonly forms: number
   /** The latest form that this node and the others read. Later ones are not used. */
   readonly readByAll: number
-  /** How many other members (docs/operate/versions.md) run each version. Without a version: they have never been connected. */
+  /** How many other members (docs/operate/upgrading.md) run each version. Without a version: they have never been connected. */
   readonly others: readonly { readonly version?: string; readonly forms?: number; readonly nodes: number }[]
 }
 
-/** The use of budgets and storage at a node: see docs/operate/operating.md. */
+/** The use of budgets and storage at a node: see docs/operate/resources.md. */
 export interface BudgetsView {
   /** Objects, and owners, whose handlers are refused now. */
   readonly objectsOverBudget: number

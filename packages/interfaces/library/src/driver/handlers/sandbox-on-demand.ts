@@ -1,5 +1,5 @@
 // Lazy sandbox. It is created for the first handler, and closed when no handler has run for a while, because it would add 50 % to the
-// memory of an idle node (docs/operate/operating.md).
+// memory of an idle node (docs/operate/resources.md).
 //
 //   none ──invoke──▶ starting ──▶ ready ──idle for SANDBOX_IDLE_MS──▶ none
 //
