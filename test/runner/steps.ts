@@ -25,8 +25,6 @@ export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
     simulation('dishonest', 1, 2)
   ],
   long: [
-    // The simulator checks that every way of a request was taken only in runs of 300 seeds.
-    simulation('plain', 9, 300),
     step(
       'upgrade',
       `node test/upgrade/main.ts ${RELEASES.at(-1)} --placement xor --one-way --no-applications`,
@@ -35,15 +33,18 @@ export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
     step('package', 'node test/package.ts --tarball', 20),
     ...partsOf('interop'),
     ...partsOf('nat'),
-    simulation('ordered', 9, 300),
+    simulation('plain', 9, 100),
+    simulation('ordered', 9, 150),
     simulation('dishonest', 3, 30),
     simulation('odd', 1, 10)
   ],
   release: [
+    // The simulator checks that every way of a request was taken only in runs of 300 seeds or more.
     simulation('plain', FRESH, 1_000),
     simulation('plain', FRESH + 1_000, 1_000),
     simulation('ordered', FRESH, 1_000),
     simulation('dishonest', FRESH, 100),
+    simulation('odd', FRESH, 100),
     step('faults', 'node packages/measuring/simulator/test/mutations/main.ts', 90),
     ...RELEASES.toReversed().map((commit) =>
       step(`upgrade ${commit}`, `node test/upgrade/main.ts ${commit}`, 60)

@@ -20,7 +20,8 @@ const SMOKE: readonly string[] = ['packages/tools/cli/test/demo.test.ts']
 
 /** Files that are long although their sources do not show it: they compute for seconds, or let the product open sockets. */
 const SLOW: readonly string[] = [
-  'examples/!(access-log|counter|password|pub-sub|recursive-get|self-destruct|time-release)/simulated.test.ts',
+  'benchmarks/test/{bittorrent,compare}.test.ts',
+  'examples/!(counter|password|pub-sub|recursive-get|self-destruct|time-release)/simulated.test.ts',
   'examples/{shopping-cart/cart,test/money,test/readmes,test/strangers,trackerless/trackerless}.test.ts',
   'packages/dht/aso/test/{meaning,packages}.test.ts',
   'packages/applications/bittorrent/test/{feed,items/items,policy,swarm/{keeper,swarm-object}}.test.ts',
@@ -32,11 +33,11 @@ const SLOW: readonly string[] = [
   'packages/applications/servers/test/{archive,topics,web-cache}/simulated.test.ts',
   'packages/measuring/simulator/test/{checkers,determinism,groups,kept,long-absence,long-turns,mutations,seeds,shrink,visitors}.test.ts',
   'packages/dht/storage/test/{log,logged}.test.ts',
-  'packages/measuring/testing/test/{answered-deploys,asking-all,busy-object,caches,call-order,classes,consistency,deploy,deployed-limits}.test.ts',
+  'packages/measuring/testing/test/{absence,answered-deploys,asking-all,busy-object,caches,call-order,classes,consistency,deploy,deployed-limits}.test.ts',
   'packages/measuring/testing/test/{failed-sends,failing-timers,full-objects,indexes,large-events,largest-inputs,migrations,network}.test.ts',
   'packages/measuring/testing/test/{outbox,outbox-exports,reads/*,released/programs,requests,rooms,rooms-faults,rows,sdks,select}.test.ts',
   'packages/measuring/testing/test/{steps,timers,upgrades,value-types,workflows,workflow-{cancel,endings,faults,marks,races,rentals,replay,rules}}.test.ts',
-  'sandbox/test/{attacks/sweep,attempts,batch-lost,caches,chains,faithfulness,fuzz/fuzz,hot,isolation}.test.ts',
+  'sandbox/test/{attacks/sweep,attempts,batch-lost,caches,chains,collections,faithfulness,fuzz/fuzz,hot,isolation}.test.ts',
   'sandbox/test/{large-states,long-runs,pool-lost,thread-choice}.test.ts',
   'test/comet/{merge-answers,select-replicas}.test.ts',
   'test/{differential,open}/**/*.test.ts',
@@ -45,17 +46,20 @@ const SLOW: readonly string[] = [
   'test/released/journals/*.test.ts'
 ]
 
-/** Files that take so long that only a release waits for them. */
+/** Files that take so long that only a release waits for them. A cheaper test or a foreign client covers each subject with every change. */
 const SLOWEST: readonly string[] = [
   'examples/{agent/killed,shared-document/browsers,test/pages}.test.ts',
   'packages/applications/bittorrent/test/swarm/largest-swarm.test.ts',
   'packages/tools/cli/test/{dev-app,launcher,long-commands,outbox,undo-books}.test.ts',
   'packages/interfaces/client/test/rooms/yjs-size.test.ts',
-  'packages/interfaces/library/test/large-classes.test.ts',
+  'packages/interfaces/library/test/{large-classes,ordered-disks,sweeps}.test.ts',
   'packages/measuring/lab/test/{local,overlay}.test.ts',
-  'packages/applications/servers/test/{telephone,web-cache}/serve.test.ts',
+  'packages/measuring/simulator/test/main.test.ts',
+  'packages/applications/servers/test/*/serve.test.ts',
+  'test/force/{clusters,full-disk,ring}.test.ts',
   'test/fuzz/fuzz.test.ts',
-  'test/pages/{react,three-nodes}.test.ts'
+  'test/pages/{react,three-nodes}.test.ts',
+  'test/released/be430ab1.test.ts'
 ]
 
 /** Shows that a file has tests for the release tier (support/release.ts), which it runs besides those of its own tier. */
