@@ -58,6 +58,15 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     heading: 'Beside other systems',
     load: () => import('./suites/peers.ts')
   },
+  joins: {
+    what: 'what joins, visitors, lookups and connections cost as a network grows, beside hyperdht and kad-dht',
+    takes: '20 min',
+    input:
+      'numbers of nodes, by default 20,50,200, systems, and rows, of rest,visitors,burst; with names the result is not kept',
+    isPart: (input = '') => /[a-z]/i.test(input),
+    heading: 'As a network grows',
+    load: () => import('./suites/joins.ts')
+  },
   load: {
     what: 'latencies and rates with more requests in flight, larger values, more puts, popular keys',
     takes: '6 min',

@@ -6,13 +6,18 @@ import type { AddressInfo } from 'node:net'
 import type { Value } from 'halley'
 import { importPackage } from '../checkout.ts'
 import { withReadBeforeWrite } from './read-before-write.ts'
-import { absent, type Start } from './system.ts'
+import { absent, type StartInMemory } from './system.ts'
 
 type Gateway = typeof import('../../../packages/interfaces/gateway/src/index.ts')
 
-export const start: Start = async ({ bootstrap, data, quorum, checkout }) => {
+export const start: StartInMemory = async ({ bootstrap, data, quorum, checkout, isVisitor }) => {
   const { createNode } = await importPackage<typeof import('halley')>('halley', checkout)
-  const node = await createNode({ data, bootstrap, ...quorum })
+  const node = await createNode({
+    ...(data && { data }),
+    ...(isVisitor && { visitor: true }),
+    bootstrap,
+    ...quorum
+  })
   const client = withReadBeforeWrite<{ value: Uint8Array } | { code: string }, Value | undefined>({
     put: async (key, what, context) =>
       (await node.put(key, context === undefined ? what : { ...what, context })).context,
@@ -32,6 +37,7 @@ export const start: Start = async ({ bootstrap, data, quorum, checkout }) => {
       for await (const { value } of node.watch(key)) shown(value)
     },
     messagesSent: () => node.status().counters.messagesSent ?? 0,
+    connections: () => node.libp2p.getConnections().length,
     async serve() {
       const { startGateway } = await importPackage<Gateway>('@halley/gateway', checkout)
       const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })

@@ -2,12 +2,12 @@
 // network's own first node is the bootstrap node.
 import HyperDht from 'hyperdht'
 import { createPairs, createSequence } from './signer.ts'
-import { absent, type Start } from './system.ts'
+import { absent, type StartInMemory } from './system.ts'
 
-export const start: Start = async ({ bootstrap }) => {
+export const start: StartInMemory = async ({ bootstrap, isVisitor = false }) => {
   const node = new HyperDht({
     host: '127.0.0.1',
-    ephemeral: false,
+    ephemeral: isVisitor,
     firewalled: false,
     bootstrap: bootstrap.map((address) => ({ host: '127.0.0.1', port: Number(address) }))
   })

@@ -7,9 +7,9 @@ import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
-import type { Start } from './system.ts'
+import type { StartInMemory } from './system.ts'
 
-export const start: Start = async ({ bootstrap }) => {
+export const start: StartInMemory = async ({ bootstrap, isVisitor = false }) => {
   const node = await createLibp2p({
     addresses: { listen: ['/ip4/127.0.0.1/tcp/0'] },
     transports: [tcp()],
@@ -21,7 +21,7 @@ export const start: Start = async ({ bootstrap }) => {
       ping: ping(),
       dht: kadDHT({
         protocol: '/bench/kad/1.0.0',
-        clientMode: false,
+        clientMode: isVisitor,
         peerInfoMapper: passthroughMapper,
         validators: { bench: async () => {} },
         selectors: { bench: () => 0 }
@@ -34,6 +34,7 @@ export const start: Start = async ({ bootstrap }) => {
     addresses: node.getMultiaddrs().map(String),
     put: (key, value) => node.contentRouting.put(encoder.encode(`/bench/${key}`), value),
     get: (key) => node.contentRouting.get(encoder.encode(`/bench/${key}`)),
+    connections: () => node.getConnections().length,
     stop: async () => node.stop()
   }
 }

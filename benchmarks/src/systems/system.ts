@@ -9,6 +9,8 @@ export interface StartOptions {
   readonly quorum?: { readonly n: number; readonly r: number; readonly w: number }
   /** The folder of the checkout whose code runs, for Halley. Default: this one. */
   readonly checkout?: string
+  /** Whether the node only asks, and stores nothing. */
+  readonly isVisitor?: boolean
 }
 
 export interface System {
@@ -29,10 +31,15 @@ export interface System {
   serveNothing?(): Promise<string>
   /** Messages sent to other nodes since the start. */
   messagesSent?(): number
+  /** The open connections, if the system has any. */
+  connections?(): number
   stop(): Promise<void>
 }
 
 export type Start = (options: StartOptions) => Promise<System>
+
+/** Starts a system that can do without a folder. */
+export type StartInMemory = (options: Omit<StartOptions, 'data'> & { data?: string }) => Promise<System>
 
 /** The error of a get that finds nothing. */
 export function absent(key: string): Error {

@@ -1,0 +1,123 @@
+// A child process that hosts many nodes of one system, for the suite `joins`. The parent calls the functions of `swarm` by name over IPC,
+// one at a time.
+import { setTimeout as pause } from 'node:timers/promises'
+import { noise } from '@chainsafe/libp2p-noise'
+import { tcp } from '@libp2p/tcp'
+import { yamux } from '@libp2p/yamux'
+import { createLibp2p } from 'libp2p'
+import { sum } from '../figures.ts'
+import type { StartInMemory, System } from '../systems/system.ts'
+
+const { start } = (await import(`../systems/${process.argv[2]}.ts`)) as { start: StartInMemory }
+const nodes: System[] = []
+const VALUE = new Uint8Array(128)
+
+const keyOf = (at: number): string => `key-${at}`
+const connectionsOf = (node: System): number => node.connections?.() ?? Number.NaN
+
+function cpuMs(): number {
+  const { user, system } = process.cpuUsage()
+  return (user + system) / 1_000
+}
+
+async function timed(act: () => Promise<unknown>): Promise<{ ms: number; cpuMs: number }> {
+  const [begun, before] = [performance.now(), cpuMs()]
+  await act()
+  return { ms: performance.now() - begun, cpuMs: cpuMs() - before }
+}
+
+const succeeds = (request: Promise<unknown>): Promise<boolean> =>
+  request.then(
+    () => true,
+    () => false
+  )
+
+const swarm = {
+  /** Starts the first node of a network. Resolves to its addresses. */
+  async found() {
+    nodes.push(await start({ bootstrap: [] }))
+    return nodes[0]!.addresses
+  },
+
+  /** Starts nodes one after the other, for at most `limitMs`. */
+  async grow(bootstrap: readonly string[], size: number, limitMs: number) {
+    const endMs = performance.now() + limitMs
+    const cost = await timed(async () => {
+      while (nodes.length < size && performance.now() < endMs) nodes.push(await start({ bootstrap }))
+    })
+    return { ...cost, nodes: nodes.length }
+  },
+
+  /** Starts nodes within one second, without waiting for each. */
+  burst: (bootstrap: readonly string[], count: number) =>
+    timed(() =>
+      Promise.all(
+        Array.from({ length: count }, async (_, at) => {
+          await pause((1_000 * at) / count)
+          nodes.push(await start({ bootstrap }))
+        })
+      )
+    ),
+
+  wait: (ms: number) => timed(() => pause(ms)),
+
+  /** Puts or gets the keys with these numbers, each through another node. Resolves to the number of failures. */
+  async request(op: 'put' | 'get', from: number, count: number) {
+    let failures = 0
+    for (let at = from; at < from + count; at++) {
+      const node = nodes[(op === 'put' ? at : at + 7) % nodes.length]!
+      if (!(await succeeds(node[op](keyOf(at), VALUE)))) failures++
+    }
+    return failures
+  },
+
+  /** A new visitor starts and makes one get. Its CPU time is that of the get alone, with the lookup and its connections. */
+  async visit(bootstrap: readonly string[], key: number) {
+    const begun = performance.now()
+    const visitor = await start({ bootstrap, isVisitor: true })
+    let isFound = false
+    const { cpuMs } = await timed(async () => {
+      isFound = await succeeds(visitor.get(keyOf(key)))
+    })
+    const visit = { ms: performance.now() - begun, cpuMs, connections: connectionsOf(visitor), isFound }
+    await visitor.stop()
+    return visit
+  },
+
+  async memory() {
+    globalThis.gc?.()
+    const { heapUsed, arrayBuffers, rss } = process.memoryUsage()
+    const connections = sum(nodes.map(connectionsOf))
+    return { heapBytes: heapUsed + arrayBuffers, residentBytes: rss, connections }
+  },
+
+  /** The CPU time of both ends for a connection with one stream in bare libp2p, by which figures from two machines can be compared. */
+  async bareConnection(times: number) {
+    const bare = () =>
+      createLibp2p({
+        addresses: { listen: ['/ip4/127.0.0.1/tcp/0'] },
+        transports: [tcp()],
+        connectionEncrypters: [noise()],
+        streamMuxers: [yamux()],
+        connectionManager: { inboundConnectionThreshold: 1_000 }
+      })
+    const [dialler, listener] = [await bare(), await bare()]
+    await listener.handle('/bench/1.0.0', (stream) => stream.close())
+    const connect = async (): Promise<void> => {
+      for (let left = times; left > 0; left--) {
+        const connection = await dialler.dial(listener.getMultiaddrs(), { force: true })
+        await (await connection.newStream('/bench/1.0.0')).close()
+      }
+    }
+    await connect()
+    return (await timed(connect)).cpuMs / times
+  }
+}
+
+export type Swarm = typeof swarm
+
+process.on('message', async ([name, ...args]: [keyof Swarm, ...unknown[]]) => {
+  process.send?.(await (swarm[name] as (...args: unknown[]) => Promise<object>)(...args))
+})
+process.on('disconnect', () => process.exit(0))
+process.send?.('ready')
