@@ -78,6 +78,51 @@ export async function run(typed: readonly string[], terminal: Terminal): Promise
 
 const HELP = new Set(['commander.helpDisplayed', 'commander.version'])
 
+/** The commands, under the headings of `halley --help`. */
+const COMMANDS = {
+  Develop: [addDemo, addInit, addTry, addDev],
+  Objects: [
+    addGet,
+    addPut,
+    addSet,
+    addDelete,
+    addWatch,
+    addInspect,
+    addLogs,
+    addSource,
+    addKeys,
+    addKeygen,
+    addSign
+  ],
+  'Classes and workflows': [
+    addDeploy,
+    addRollback,
+    addCall,
+    addQuery,
+    addClass,
+    addIndex,
+    addRows,
+    addRun,
+    addCancel,
+    addFailed
+  ],
+  'Run nodes': [addCluster, addStart, addServe, addLeave, addDowngrade],
+  'Monitor and repair': [
+    addStatus,
+    addHealth,
+    addPeers,
+    addLookup,
+    addHints,
+    addRing,
+    addGroups,
+    addRepair,
+    addRecover,
+    addCompact
+  ],
+  'Back up': [addExport, addImport, addBackup, addRestore, addUndo],
+  Other: [addTracker, addLab]
+}
+
 /** @param args the arguments as typed, for the message about wrong usage */
 export function createProgram(terminal: Terminal, args: readonly string[]): Command {
   const program = new Command('halley')
@@ -98,53 +143,12 @@ export function createProgram(terminal: Terminal, args: readonly string[]): Comm
       if (command.opts().json) return
       for (const warning of clientVariableWarnings(command, process.env)) terminal.err(`halley: ${warning}`)
     })
-  addDemo(program, terminal)
-  addInit(program, terminal)
-  addTry(program, terminal)
-  addDev(program, terminal)
-  addCluster(program, terminal)
-  addStart(program, terminal)
-  addServe(program, terminal)
-  addSet(program, terminal)
-  addPut(program, terminal)
-  addDeploy(program, terminal)
-  addRollback(program, terminal)
-  addCall(program, terminal)
-  addQuery(program, terminal)
-  addClass(program, terminal)
-  addIndex(program, terminal)
-  addRun(program, terminal)
-  addGet(program, terminal)
-  addWatch(program, terminal)
-  addDelete(program, terminal)
-  addInspect(program, terminal)
-  addLogs(program, terminal)
-  addSource(program, terminal)
-  addKeys(program, terminal)
-  addRows(program, terminal)
-  addCancel(program, terminal)
-  addFailed(program, terminal)
-  addKeygen(program, terminal)
-  addSign(program, terminal)
-  addLookup(program, terminal)
-  addPeers(program, terminal)
-  addStatus(program, terminal)
-  addHealth(program, terminal)
-  addHints(program, terminal)
-  addRing(program, terminal)
-  addLeave(program, terminal)
-  addGroups(program, terminal)
-  addRecover(program, terminal)
-  addRepair(program, terminal)
-  addCompact(program, terminal)
-  addDowngrade(program, terminal)
-  addExport(program, terminal)
-  addImport(program, terminal)
-  addBackup(program, terminal)
-  addRestore(program, terminal)
-  addUndo(program, terminal)
-  addTracker(program, terminal)
-  addLab(program, terminal)
+  for (const [heading, adders] of Object.entries(COMMANDS)) {
+    program.commandsGroup(`${heading}:`)
+    for (const add of adders) add(program, terminal)
+  }
+  // Otherwise commander lists `help` under a heading of its own.
+  program.helpCommand(true)
   for (const { options, commands } of program.commands)
     for (const option of [...options, ...commands.flatMap((inner) => inner.options)]) chooseInAnyCase(option)
   return program

@@ -74,7 +74,7 @@ test('a shell script may have Windows line ends', async () => {
 test('without a command, the program shows its help and exits with 2', async () => {
   const { code, err } = await captured()
   assert.equal(code, 2)
-  assert.match(err, /Commands:/)
+  assert.match(err, /^Usage: halley/)
 })
 
 const COMMANDS = [
@@ -106,6 +106,21 @@ test('every command has help with an example, and --json', async () => {
     assert.match(out, /--json/)
   }
   assert.equal((await captured('--help')).code, 0)
+})
+
+test('the help lists all commands, and all flags of start, in groups', async () => {
+  const groupsOf = async (...args: string[]) => {
+    const { out } = await captured(...args, '--help')
+    const groups = [...out.matchAll(/^(\w.*):\n((?: .*\n?)+)/gm)]
+    return new Map(groups.map(([, heading, text = '']) => [heading, text.match(/(?<=^ {2})[\w-]+/gm) ?? []]))
+  }
+  const [commands, flags] = [await groupsOf(), await groupsOf('start')]
+  assert.ok(commands.get('Back up')?.includes('restore'))
+  assert.ok(flags.get('Network')?.includes('--announce'))
+  assert.ok(flags.get('BitTorrent')?.includes('--announce-rate'))
+  // Commander has these headings for whatever is in no group.
+  assert.equal(commands.get('Commands'), undefined)
+  assert.deepEqual(flags.get('Options'), ['-h'], 'FLAG_GROUPS in start.ts lacks a flag')
 })
 
 const FAILING: readonly (readonly [args: string[], code: string])[] = [

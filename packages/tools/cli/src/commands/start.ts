@@ -79,12 +79,35 @@ interface Keep {
 
 const HTTP: HostPort = { host: '127.0.0.1', port: 7070 }
 
+/** The headings of `halley start --help`, each with the flags that it lists. A name also stands for the flags that begin with it and a hyphen. */
+const FLAG_GROUPS = {
+  Node: 'config data workers log json drain',
+  Network: 'listen announce bootstrap cluster mdns upnp relay visitor leave-on-stop',
+  Replication: 'n r w groups placement weight zone strict rejoin repair-percent',
+  HTTP: 'http tls allow-origin page-options webhooks',
+  Security: 'secret tokens jwt operator-key revoke allow-export',
+  'Storage and backups': 'storage backup check-every compact moved refill',
+  'Limits and budgets': 'max min-interval handler-percent object owner',
+  BitTorrent: 'bittorrent tracker pkarr announce-rate'
+}
+
+/** Puts each flag under the heading of the longest name that matches it. */
+function groupFlags(command: Command): void {
+  const names = Object.entries(FLAG_GROUPS)
+    .flatMap(([heading, names]) => names.split(' ').map((name) => ({ heading, name })))
+    .sort((a, b) => b.name.length - a.name.length)
+  for (const option of command.options) {
+    const found = names.find(({ name }) => `${option.name()}-`.startsWith(`${name}-`))
+    if (found !== undefined) option.helpGroup(`${found.heading}:`)
+  }
+}
+
 export function addStart(program: Command, terminal: Terminal): void {
   const command = program
     .command('start')
     .description('Start a node with its HTTP interface; Ctrl-C stops it.')
     .action((options: StartCommand) => start(command, options, terminal))
-  withStartFlags(command)
+  groupFlags(withStartFlags(command))
   example(
     command,
     'halley start',
