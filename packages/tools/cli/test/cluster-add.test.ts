@@ -1,6 +1,6 @@
 // `halley cluster add`: its files, and a real node that joins with them.
 import assert from 'node:assert/strict'
-import { appendFileSync, existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { appendFileSync, existsSync, globSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { parseSettings } from '@halley/cli-kit'
@@ -43,6 +43,21 @@ test('a further node gets the present settings, and the other files keep their c
   assert.deepEqual([read('client.json').node, JSON.parse(text('halley.json')).nodes], [urls, urls])
 })
 
+test('init chooses the groups for the size that it is told, and a further node gets the same', async (t) => {
+  const groupsAfter = async (...args: string[]) => {
+    const folder = join(temporaryFolder(t), 'cluster')
+    await captured('cluster', 'init', ...args, '--no-tls', '--out', folder)
+    await captured('cluster', 'add', 'added.example', '--folder', folder)
+    const files = globSync(join(folder, 'node-*/node.json'))
+    return files.map((file) => JSON.parse(readFileSync(file, 'utf8')).groups)
+  }
+  const ten = Array.from({ length: 10 }, (_, at) => `n${at}.example`)
+  assert.deepEqual(await groupsAfter('a.example'), [16, 16])
+  assert.deepEqual(await groupsAfter(...ten, '--grow-to', '2'), Array(11).fill(50))
+  assert.deepEqual(await groupsAfter('a.example', '--grow-to', '40'), [200, 200])
+  assert.deepEqual(await groupsAfter('a.example', '--grow-to', '5000'), [1_024, 1_024])
+})
+
 test('the node joins a running cluster, and commands use it once the first node is gone', async (t) => {
   const folder = join(temporaryFolder(t), 'cluster')
   const port = await freePorts(4)
@@ -52,6 +67,8 @@ test('the node joins a running cluster, and commands use it once the first node 
     'localhost',
     '--out',
     folder,
+    '--grow-to',
+    '4',
     '--port',
     `${port}`,
     '--peer-port',
@@ -61,9 +78,11 @@ test('the node joins a running cluster, and commands use it once the first node 
   const start = (name: string) => running(t, ['start', '--config', join(folder, name, 'node.json')])
   const first = start('node-1')
   await first.says('https://')
+  await first.complains('orderedGroups=20')
   assert.equal((await captured('cluster', 'add', '--folder', folder)).code, 0)
   await start('node-2').says('https://')
   await eventually(async () => assert.match((await halley('peers')).out, /connected/))
   await first.stop('SIGKILL')
-  assert.match((await halley('status')).out, new RegExp(`HTTP +https://127.0.0.1:${port + 1}`))
+  const status = await halley('status')
+  assert.match(status.out, new RegExp(`HTTP +https://127.0.0.1:${port + 1}`), status.err)
 })

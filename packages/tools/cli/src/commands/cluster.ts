@@ -15,7 +15,7 @@ import {
   withFlags
 } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
-import { NODE_OPTIONS } from '@halley/model'
+import { NODE_OPTIONS, TUNING_OPTIONS } from '@halley/model'
 import { codeFilesOf, settingsOf } from '@halley/project'
 import { Command } from 'commander'
 import { clusterFiles, hostArgument, LOOPBACK, PORTS } from '../cluster/files.ts'
@@ -28,6 +28,7 @@ interface InitCommand {
   readonly port?: number
   readonly peerPort?: number
   readonly pagePort?: number
+  readonly growTo?: number
   readonly tls: boolean
   readonly allowOrigin?: readonly string[]
   readonly jwtKeys?: string
@@ -68,6 +69,14 @@ export function addCluster(program: Command, terminal: Terminal): void {
     .addOption(
       integerOption('--page-port <port>', 'the same for the page, if the project has one', PORTS, 7080)
     )
+    .addOption(
+      integerOption(
+        '--grow-to <nodes>',
+        'nodes that the cluster may grow to; this decides its number of Raft groups, which cannot change later',
+        [1, 100_000],
+        'the number of hosts'
+      )
+    )
     .option('--no-tls', 'serve HTTP on loopback, for a proxy that has TLS')
     .action((hosts: readonly string[], options: InitCommand) => {
       const provider = [options.jwtKeys, options.jwtIssuer, options.jwtAudience]
@@ -89,13 +98,22 @@ function hostsArgument(text: string, before: readonly string[] = []): string[] {
   return [...before, ...collectValues(text, undefined).map(hostArgument)]
 }
 
+/** Only leaders run code, and five groups for each node spread them evenly (docs/operate/groups.md). */
+function groupsFor(nodes: number): number {
+  const { default: fewest, range } = TUNING_OPTIONS.orderedGroups
+  return Math.min(Math.max(5 * nodes, fewest), range[1])
+}
+
 async function init(hosts: readonly string[], options: InitCommand, terminal: Terminal): Promise<void> {
   const { out, port = 7070, peerPort = 4001, tls, jwtKeys } = options
   const classes = (await codeFilesOf({ folder: '.', files: [] })).flatMap((file) => nameOfFile(file) ?? [])
   const pagePort = (await settingsOf('.')).page === undefined ? undefined : (options.pagePort ?? 7080)
   const hasKeysFile = jwtKeys !== undefined && !/^\w+:\/\//.test(jwtKeys)
+  const size = Math.max(hosts.length, options.growTo ?? 0)
+  const groups = groupsFor(size)
   const settings = {
     placement: options.placement,
+    groups,
     ...(!tls && { 'http-proxy': [LOOPBACK] }),
     'jwt-keys': hasKeysFile ? 'jwks.json' : jwtKeys,
     'jwt-issuer': options.jwtIssuer,
@@ -130,6 +148,7 @@ async function init(hosts: readonly string[], options: InitCommand, terminal: Te
   terminal.out(
     [
       `wrote the files of ${plural(hosts.length, 'node')} to ${out}. They hold secrets, so keep them private.`,
+      `The cluster has ${groups} Raft groups, chosen for ${plural(size, 'node')}. That cannot change later; --grow-to chooses for more.`,
       "Copy each node's folder to its machine, start the nodes in any order, and deploy:",
       columns([...starts, ['  here', `npx halley deploy --config ${path('client.json')}`]]),
       `${path('halley.json')} has the addresses and the token of your page, ${page}.`,
