@@ -23,7 +23,7 @@ export const SANDBOX_ERRORS = {
   INSTRUCTIONS_EXCEEDED: {
     means: 'a handler executed more bytecode instructions than it may; details: limit, used, allowed',
     advice:
-      'Do less in one event: the message names the handler and the counts. An operator can raise `--max-instructions`.'
+      'Measure the event with `halley try`, and split its work. Deployed code already has the highest [limit](limits.md#calls-and-handlers), unless `static limits` or a flag lowers it. For other code, an operator can raise `--max-instructions`.'
   },
   STEPS_EXCEEDED: {
     means: 'built-in functions did more work for a handler than they may; details: limit, used, allowed',
@@ -32,7 +32,7 @@ export const SANDBOX_ERRORS = {
   MEMORY_EXCEEDED: {
     means: 'a handler needed more memory than it may; details: limit, used, allowed (bytes)',
     advice:
-      'Hold less at a time. The state and the arguments do not count. An operator can raise `--max-memory`.'
+      'Hold less at a time; the state and the arguments do not count. Deployed code already has the highest [limit](limits.md#calls-and-handlers), unless `static limits` or a flag lowers it. For other code, an operator can raise `--max-memory`.'
   },
   STACK_EXCEEDED: {
     means: 'functions of the object called each other too deeply; details: limit, used, allowed (bytes)',
@@ -40,7 +40,8 @@ export const SANDBOX_ERRORS = {
   },
   STATE_TOO_LARGE: {
     means: 'the state, `local` or the reply is larger than the limit; details: limit, used, allowed (bytes)',
-    advice: 'Keep less, or spread it over several objects. An operator can raise `--max-state`.'
+    advice:
+      'Move what grows into [rows](../build/rows.md), or spread it over several objects. Deployed code already has the highest [limit](limits.md#calls-and-handlers), unless `static limits` or a flag lowers it. For other code, an operator can raise `--max-state`.'
   },
   HANDLER_THREW: {
     means:
