@@ -18,6 +18,7 @@ import {
   SymbolFlags,
   type Type
 } from 'typescript/sync'
+import { describeExport, type Export } from './exports.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 
@@ -30,14 +31,15 @@ const FIRST_NAMES: Readonly<Record<string, string>> = {
   './sandbox': '@halley/sandbox'
 }
 
-/** Every module in the `exports` of package.json: its name in the report, and the declarations that programs get for it. */
-function entryPoints(): (readonly [name: string, path: string])[] {
+/** Every module in the `exports` of package.json: its name in the report, the declarations that programs get for it, and its specifier. */
+function entryPoints(): (readonly [name: string, path: string, specifier: string])[] {
   const { name, exports } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
   return [...new Set([...Object.keys(FIRST_NAMES), ...Object.keys(exports)])]
     .filter((entry) => entry !== './package.json')
     .map((entry) => {
       if (!(entry in exports)) throw new Error(`package.json no longer exports ${entry}`)
-      return [FIRST_NAMES[entry] ?? posix.join(name, entry), exports[entry].replace(/\.js$/, '.d.ts')]
+      const specifier = posix.join(name, entry)
+      return [FIRST_NAMES[entry] ?? specifier, exports[entry].replace(/\.js$/, '.d.ts'), specifier]
     })
 }
 
@@ -48,6 +50,7 @@ export interface Declared {
   readonly libraries: readonly string[]
   readonly errorCodes: readonly string[]
   readonly options: readonly DeclaredOption[]
+  readonly exports: readonly Export[]
 }
 
 /** A member of an exported type of options. */
@@ -66,14 +69,18 @@ export function declared(): Declared {
     const project = api.createSnapshot({ openProjects: [config] }).getConfiguredProject(config)
     if (project === undefined) throw new Error(`${config} is no project`)
     const { checker, program } = project
-    const exported = entryPoints().flatMap(([name, path]) => {
+    const exported = entryPoints().flatMap(([name, path, specifier]) => {
       const file = program.getSourceFile(join(ROOT, path))
       const module = file && checker.getSymbolAtLocation(file)
       if (module === undefined)
         throw new Error(`${path} is missing or exports nothing: \`node build.js\` writes it`)
       return checker.getExportsOfModule(module).map((one) => {
         const target = one.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(one) : one
-        return { name: `${name} ${one.name}`, target }
+        return {
+          name: `${name} ${one.name}`,
+          target,
+          described: describeExport(checker, specifier, one.name, target)
+        }
       })
     })
     const errorCodes = program.getSourceFileNames().flatMap((path) => {
@@ -92,7 +99,8 @@ export function declared(): Declared {
     const options = exported
       .filter(({ name }) => /(?:Options|Limits)$/.test(name))
       .flatMap(({ name, target }) => optionsIn(checker, name, checker.getDeclaredTypeOfSymbol(target)))
-    return { libraries: new Walk(checker, exported).lines(), errorCodes, options }
+    const exports = exported.map(({ described }) => described)
+    return { libraries: new Walk(checker, exported).lines(), errorCodes, options, exports }
   } finally {
     api.close()
   }

@@ -8,6 +8,7 @@ import { DECLARATIONS } from './declarations.ts'
 import { errorsPage } from './errors.ts'
 import { httpApiPage } from './http-api.ts'
 import { labPage } from './lab.ts'
+import { libraryPages } from './library.ts'
 import { metricsPage } from './metrics.ts'
 import { optionsPage } from './options.ts'
 
@@ -31,6 +32,10 @@ export function makePages(report: string, { declared, gateway }: Survey): Refere
     { path: join(DOCS, 'reference/errors.md'), text: errorsPage(errorCodes) },
     { path: join(DOCS, 'reference/http-api.md'), text: httpApiPage(routes, lines) },
     { path: join(DOCS, 'reference/lab.md'), text: labPage(join(DOCS, 'reference/lab.md')) },
+    ...libraryPages(declared.exports).map(({ name, text }) => ({
+      path: join(DOCS, 'reference', name),
+      text
+    })),
     { path: join(DOCS, 'reference/metrics.md'), text: metricsPage(metrics) },
     { path: join(DOCS, 'reference/options.md'), text: optionsPage(declared.options) }
   ]

@@ -186,7 +186,7 @@ export class Peer {
   /** Fills the table of one of the first nodes. @param _all the nodes that may be listed, usually including this one */
   fill(_all: Ids): void {}
 
-  /** The contacts through which it routes towards a key, in no order. */
+  /** The contacts through which the node routes towards a key, in no order. */
   closest(key: number, count: number): number[] {
     return this.contacts.nearest(key, count)
   }
@@ -196,7 +196,7 @@ export class Peer {
     return 0
   }
 
-  /** It has heard from a node. @param _ms the round trip, if that node has answered a request */
+  /** The node has heard from a node. @param _ms the round trip, if that node has answered a request */
   onContact(_id: number, _ms?: number): void {}
 
   /** A node has not answered. */
@@ -204,23 +204,23 @@ export class Peer {
     this.contacts.delete(id)
   }
 
-  /** How long it waits for an answer. @param usual by `overlay.timeout` */
+  /** How long the node waits for an answer. @param usual by `overlay.timeout` */
   timeoutFor(_id: number, usual: number): number {
     return usual
   }
 
   // Rules of lookups
 
-  /** It is about to start a lookup. */
+  /** The node is about to start a lookup. */
   onLookupStart(_lookup: Lookup): void {}
 
-  /** Carries out a lookup that it has started. */
+  /** Carries out a lookup that the node has started. */
   route(lookup: Lookup): void {
     if (lookup.isRecursive) lookup.forward()
     else lookup.iterate(this.closest(lookup.key, Math.max(lookup.width, this.settings.overlay.k)))
   }
 
-  /** Iterative: which node it asks next. @param candidates those that may be asked, the nearest first */
+  /** Iterative: whom the node asks next. @param candidates those that may be asked, the nearest first */
   prefer(_lookup: Lookup, candidates: readonly number[]): number {
     return candidates[0] as number
   }
@@ -228,7 +228,7 @@ export class Peer {
   /** A request of `iterate` or `forward` has arrived here. */
   onRequest(_lookup: Lookup, _from: number): void {}
 
-  /** Iterative: the nodes that it names when it is asked. */
+  /** Iterative: the contacts that the node names when it is asked. */
   answer({ key, returned }: Lookup): readonly number[] {
     return this.isAdversary ? this.network.adversaries.nearest(key, returned) : this.closest(key, returned)
   }
@@ -245,26 +245,26 @@ export class Peer {
     return greedyHop(this, lookup, silent, k, prefersNearRoutes(this) ? digits : undefined)
   }
 
-  /** A lookup that it has started has ended, and the result has arrived. */
+  /** A lookup that the node has started has ended, and the result has arrived. */
   onLookupEnd(_lookup: Lookup): void {}
 
-  /** How many milliseconds it takes to react to a message. Infinity: it is silent. */
+  /** How many milliseconds the node takes to react to a message. Infinity: it is silent. */
   delay(_from: number, _lookup: Lookup | undefined): number {
     return this.isAdversary && this.settings.adversaries.answer === 'nothing' ? Number.POSITIVE_INFINITY : 0
   }
 
   // Rules of membership
 
-  /** It has come online, and has to call `joined`. By default it fills its table at no cost. @param _via a member, if there is one */
+  /** The node has come online, and has to call `joined`. By default it fills its table at no cost. @param _via a member, if there is one */
   join(_via: number | undefined): void {
     this.fill(this.network.members)
     this.joined()
   }
 
-  /** It is a member from now on: the place to start timers. @param _isFirst whether `fill` has given it its table, with all first nodes */
+  /** The node is a member from now on: the place to start timers. @param _isFirst whether `fill` has given it its table, with all first nodes */
   start(_isFirst: boolean): void {}
 
-  /** It leaves gracefully, and can still send messages. By default it tells its contacts, and hands its objects over. */
+  /** The node leaves gracefully, and can still send messages. By default it tells its contacts, and hands its objects over. */
   leave(): void {
     for (const id of this.contacts) this.send(id, { run: (other) => other.onGoodbye(this.id) })
     const { replicas } = this.settings.overlay
@@ -276,7 +276,7 @@ export class Peer {
     this.contacts.delete(id)
   }
 
-  /** It has gone offline, gracefully or not. */
+  /** The node has gone offline, gracefully or not. */
   onLeft(): void {}
 
   // What a node can know and do
@@ -291,12 +291,12 @@ export class Peer {
     return this.network.random
   }
 
-  /** Whether others may add it to their tables, given NAT. */
+  /** Whether others may add the node to their tables, given NAT. */
   get isListed(): boolean {
     return this.settings.nat.listed || !this.#handle.isBehindNat
   }
 
-  /** Requests that it has answered since the measurement began. */
+  /** Requests that the node has answered since the measurement began. */
   get served(): number {
     return this.#handle.served
   }
@@ -305,7 +305,7 @@ export class Peer {
     return this.#handle.distance(key, id)
   }
 
-  /** The round trip that it expects: the true one, or with `overlay.coordinates` an estimate, which is at first Infinity. */
+  /** The round trip that the node expects: the true one, or with `overlay.coordinates` an estimate, which is at first Infinity. */
   roundTrip(id: number): number {
     return this.#handle.roundTrip(id)
   }

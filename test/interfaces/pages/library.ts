@@ -1,0 +1,146 @@
+// Generates the reference of the library from its types and doc comments: docs/reference/library.md, and a page for each entry point.
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Described, Export, Member } from '../exports.ts'
+import { anchor, MADE, sentence, table } from './markdown.ts'
+
+/** What each entry point has, in the order of the index. A type that several export is described under the first. */
+const MODULES: Readonly<Record<string, string>> = {
+  'halley-dht': 'a node for your own program',
+  'halley-dht/client': 'the [client](../build/client.md), for web pages and programs',
+  'halley-dht/object': '[`comet`](../build/objects/host.md), and all else that a class or an object imports',
+  'halley-dht/testing': 'the [test network](../build/testing.md)',
+  'halley-dht/react': '[hooks](../build/react.md#hooks) for React',
+  'halley-dht/vite': 'the [plugin](../build/react.md) that starts nodes with Vite',
+  'halley-dht/yjs': 'the provider of a [Yjs document](../build/yjs.md)',
+  'halley-dht/yjs/object': 'the class that stores a Yjs document',
+  'halley-dht/steps': "a workflow's side of [steps in your own process](../build/steps.md)",
+  'halley-dht/steps/server': 'the server of [steps in your own process](../build/steps.md)',
+  'halley-dht/lab': 'the API for your own [protocols and experiments](../more/lab-protocols.md)',
+  'halley-dht/sandbox': 'the [sandbox alone](../../sandbox/README.md)'
+}
+
+const INDEX = join(import.meta.dirname, '../../../packages/interfaces/library/src/index.ts')
+
+/** Where each export and method is described, by its declaration. Any other place that has it links there. */
+type Anchors = Map<string, { readonly id: string; readonly of: Export }>
+
+/** @throws Error if an entry point is missing from MODULES */
+export function libraryPages(all: readonly Export[]): { readonly name: string; readonly text: string }[] {
+  const unknown = all.find(({ module }) => !(module in MODULES))
+  if (unknown !== undefined) throw new Error(`${unknown.module} is missing from MODULES`)
+  const internal = new Set(
+    readFileSync(INDEX, 'utf8')
+      .split('── internal ──')[1]
+      ?.match(/\w+(?=,| \})/g)
+  )
+  const shown = Object.keys(MODULES).flatMap((module) =>
+    all
+      .filter((one) => one.module === module && !(module === 'halley-dht' && internal.has(one.name)))
+      .toSorted((a, b) => rankOf(a) - rankOf(b) || (a.name < b.name ? -1 : 1))
+  )
+  const anchors = anchorsOf(shown)
+  const pages = Object.entries(MODULES).map(([module, purpose]) => {
+    const exports = shown.filter((one) => one.module === module)
+    const own = exports.filter((one) => anchors.get(one.declaration)?.of === one)
+    const parts = [
+      `# ${module}`,
+      MADE,
+      `This part of the [library](library.md) has ${purpose}. It exports:`,
+      exports.map((one) => linkTo(one, anchors)).join(', '),
+      ...own.flatMap((one) => exportSection(one, anchors))
+    ]
+    return { name: pageOf(module), text: `${parts.filter((part) => part !== '').join('\n\n')}\n` }
+  })
+  const rows = Object.entries(MODULES).map(([module, purpose]) => [
+    `[\`${module}\`](${pageOf(module)})`,
+    purpose
+  ])
+  return [
+    { name: 'library.md', text: `# Library\n\n${MADE}\n\n${table(['import', 'has'], rows)}\n` },
+    ...pages
+  ]
+}
+
+function pageOf(module: string): string {
+  return `library-${module.split('/').slice(1).join('-') || 'node'}.md`
+}
+
+/** Functions come first, then the types that have methods, then data. */
+function rankOf({ isType, signatures, members }: Export): number {
+  if (!isType && signatures.length > 0) return 0
+  return members.some(isMethod) ? 1 : 2
+}
+
+/** An optional function, such as a callback among options, is shown as a property. */
+function isMethod({ signatures, isOptional }: Member): boolean {
+  return signatures.length > 0 && !isOptional
+}
+
+/** An anchor is a name, such as `Client` or `Client.room`. */
+function anchorsOf(exports: readonly Export[]): Anchors {
+  const anchors: Anchors = new Map()
+  for (const of of exports) if (!anchors.has(of.declaration)) anchors.set(of.declaration, { id: of.name, of })
+  const methods = [...anchors.values()].flatMap((owner) =>
+    owner.of.members.filter(isMethod).map((method) => ({ ...owner, method }))
+  )
+  // A method is described under the type that declares it, if that is exported.
+  for (const { id, of, method } of methods.toSorted((a, b) => +b.method.isOwn - +a.method.isOwn))
+    if (!anchors.has(method.declaration))
+      anchors.set(method.declaration, { id: `${id}.${method.name.replace('static ', '')}`, of })
+  return anchors
+}
+
+function exportSection(one: Export, anchors: Anchors): string[] {
+  const { name, isType, signatures, members, type } = one
+  const methods = members.filter(isMethod)
+  const own = methods.filter(({ declaration }) => anchors.get(declaration)?.of === one)
+  const inherited = methods.filter((method) => !own.includes(method))
+  const properties = members.filter((member) => !isMethod(member))
+  const definition = isType ? `type ${name} = ${type}` : `const ${name}: ${type}`
+  return [
+    heading('##', one, rankOf(one) === 0 ? `${name}()` : name, anchors),
+    code(signatures.length + members.length > 0 ? signatures : [definition]),
+    prose(one).join('\n\n'),
+    properties.length === 0
+      ? ''
+      : table(
+          ['property', 'type', 'meaning'],
+          properties.map((property) => [
+            `\`${property.name}${property.isOptional ? '?' : ''}\``,
+            `\`${property.type.replaceAll('`', "'")}\``,
+            prose(property).join(' ')
+          ])
+        ),
+    inherited.length === 0
+      ? ''
+      : `It also has ${inherited.map((method) => linkTo(method, anchors)).join(', ')}.`,
+    ...own.flatMap((method) => [
+      heading('###', method, `${name}.${method.name.replace('static ', '')}()`, anchors),
+      code(method.signatures),
+      ...prose(method)
+    ])
+  ]
+}
+
+function heading(level: string, { declaration }: Described, title: string, anchors: Anchors): string {
+  return `${anchor(anchors.get(declaration)!.id)}\n\n${level} ${title}`
+}
+
+function linkTo({ name, declaration }: Described, anchors: Anchors): string {
+  const { id, of } = anchors.get(declaration)!
+  return `[\`${name}\`](${pageOf(of.module)}#${id})`
+}
+
+function code(lines: readonly string[]): string {
+  return lines.length === 0 ? '' : `\`\`\`typescript\n${lines.join('\n')}\n\`\`\``
+}
+
+/** The paragraphs of a doc comment. */
+function prose({ text, tags }: Described): string[] {
+  const notes = tags.flatMap(({ name, text = '' }) => {
+    if (name === 'param') return sentence(text.replace(/^_?(\w+)\s+/, '`$1`: '))
+    return ['returns', 'throws', 'deprecated'].includes(name) ? sentence(`${name} ${text}`) : []
+  })
+  return [text, ...new Set(notes)].filter((part) => part !== '')
+}
