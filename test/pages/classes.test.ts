@@ -78,17 +78,25 @@ test('the auction of the page on timers closes ten minutes after the last bid', 
   assert.deepEqual((await classes.call('auction', 'vase', 'status', [])).value, { highest: 3, closed: true })
 })
 
-test('the tags of the page on consistency are added on both sides of a partition', async () => {
-  await using network = await createTestNetwork({ nodes: 3, r: 1, w: 1, story: false })
-  const [here, there] = [network.nodes[0]!, network.nodes[1]!]
-  await here.classes.deploy('tags', { code: await classOn('docs/start/consistency.md') })
+test('the tags of the page on consistency are added on each side that has a quorum of nodes', async () => {
+  await using network = await createTestNetwork({ nodes: 5, story: false })
+  const { nodes } = network
+  await nodes[0]!.classes.deploy('tags', { code: await classOn('docs/start/consistency.md') })
+  await nodes[0]!.classes.call('tags', 'a', 'add', ['tag 0'])
   await network.advance('5s')
-  network.partition([here])
-  await Promise.all([here, there].map(({ classes }, at) => classes.call('tags', 'a', 'add', [`tag ${at}`])))
+  const holders = network.replicas('tags/a').map(({ node }) => node)
+  const [here, there, alone] = nodes.filter(({ id }) => holders.includes(id))
+  network.partition([here!, nodes.find(({ id }) => !holders.includes(id))!])
+  network.partition([alone!])
+  await network.advance('30s')
+  await Promise.all(
+    [here!, there!].map(({ classes }, at) => classes.call('tags', 'a', 'add', [`tag ${at + 1}`]))
+  )
+  await assert.rejects(alone!.classes.call('tags', 'a', 'add', ['lost']), { code: 'READ_QUORUM_UNMET' })
   network.heal()
   await network.advance('2m')
   const states = network.replicas('tags/a').flatMap(({ versions }) => versions.map(({ state }) => state))
-  assert.deepEqual(states, Array(3).fill({ tags: ['tag 0', 'tag 1'] }))
+  assert.deepEqual(states, Array(3).fill({ tags: ['tag 0', 'tag 1', 'tag 2'] }))
 })
 
 test('the profile of the page on new versions keeps its name through two upgrades', async () => {
