@@ -69,7 +69,10 @@ export interface Sandbox {
   close(): Promise<void>
 }
 
-/** @throws RewriteError when the installed interpreter is not the pinned one; RangeError for invalid limits */
+/**
+ * Creates a sandbox, which runs handlers under exact limits.
+ * @throws RewriteError when the installed interpreter is not the pinned one; RangeError for invalid limits
+ */
 export async function createSandbox(options: SandboxOptions = {}): Promise<Sandbox> {
   const limits = new LimitSets(options.limits, options.deployedLimits)
   const workers = options.workers ?? Math.max(1, availableParallelism() - 1)

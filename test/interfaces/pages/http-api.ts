@@ -31,8 +31,8 @@ export function httpApiPage(routes: readonly Route[], lines: readonly string[]):
 ${MADE}
 
 A node serves HTTP/1.1 at the address that \`halley start --http\` names, \`127.0.0.1:7070\` by default. If it has
-[tokens](../operate/security.md#tokens), send one as \`Authorization: Bearer TOKEN\`. It has to give the right of the route, or a later one in
-the order ${RIGHTS.map((right) => `\`${right}\``).join(', ')}. The right \`call:CLASS\` allows only the routes that name it.
+[tokens](../operate/security.md#tokens), send one as \`Authorization: Bearer TOKEN\`. It has to give the scope of the route, or a later one in
+the order ${RIGHTS.map((right) => `\`${right}\``).join(', ')}. The scope \`call:CLASS\` allows only the routes that name it.
 
 - Each route under \`/v1/objects/{key}\` also exists under \`/v1/ordered/{key}\`, for ordered objects. There, answers have a
   \`revision\`, there are no concurrent versions, and the errors of [an ordered object](#${groupId('an ordered object')}) may occur.
@@ -43,7 +43,7 @@ the order ${RIGHTS.map((right) => `\`${right}\``).join(', ')}. The right \`call:
 - An error is \`{ "error": { "code": …, "message": … } }\`: see [Errors](#errors).
 
 ${table(
-  ['route', 'right', 'what it does'],
+  ['route', 'scope', 'what it does'],
   described.map((route) => [
     `[\`${titleOf(route)}\`](#${idOf(route)})`,
     route.about.right +

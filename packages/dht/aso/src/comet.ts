@@ -42,6 +42,7 @@ export interface Comet {
   deleteSelf(): void
   /** Sets a timer, which runs `onTimer`. It replaces the timer of the same name. An object has at most 16 timers. */
   setTimer(name: string, options: TimerOptions): void
+  /** Removes the timer, if there is one. */
   clearTimer(name: string): void
   /**
    * Sends a message from one ordered object to another: `comet.send<Account>('account/bob').deposit(5)`. It commits with this event, and

@@ -2,9 +2,11 @@
 
 /** Changes commit with the event, or not at all. Values are copied: after changing one, put it again. */
 export interface Rows<T = unknown> {
+  /** A copy of the value of the row. */
   get(key: string): T | undefined
   /** A key has at most 1,024 bytes, and a value 64 KiB. */
   put(key: string, value: T): void
+  /** Removes the row, if there is one. */
   delete(key: string): void
   /** One page of rows, in the order of their keys. */
   list(page?: RowPage): Row<T>[]

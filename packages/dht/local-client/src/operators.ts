@@ -24,6 +24,7 @@ export interface OperatorKey {
   readonly publicKey: string
 }
 
+/** A new key pair with which an operator signs code, as `halley keygen` makes it. */
 export function createOperatorKey(): OperatorKey {
   const { privateKey, publicKey } = generateKeyPairSync('ed25519')
   return {

@@ -88,8 +88,8 @@ export const FAILURES = {
     advice: 'Try again. The message names the instance, and `halley health` the nodes that are down.'
   },
   TOO_MANY_INSTANCES: {
-    means: 'a client with the right `call` creates instances too fast; details: retryAfterMs',
-    advice: 'Wait, or create the instances with a token that has the right `write`.'
+    means: 'a client with the scope `call` creates instances too fast; details: retryAfterMs',
+    advice: 'Wait, or create the instances with a token that has the scope `write`.'
   },
   // rooms
   NOT_A_ROOM: {

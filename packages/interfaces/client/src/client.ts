@@ -53,7 +53,10 @@ const OPTION_NAMES: OptionNames<ClientOptions> = {
   timeoutMs: true
 }
 
-/** @throws HalleyError REQUEST_INVALID if an entry of `nodes` is not an address */
+/**
+ * Creates a [client](../build/client.md) of the nodes in `nodes`.
+ * @throws HalleyError REQUEST_INVALID if an entry of `nodes` is not an address
+ */
 export function createClient(options: ClientOptions = {}): Client {
   warnOfUnknown('createClient', options, OPTION_NAMES)
   return new Client(options)

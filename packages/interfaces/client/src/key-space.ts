@@ -118,7 +118,7 @@ export class KeySpace {
     return this.#store(key, { ...options, value }, 'set')
   }
 
-  /** Gives an object new code, and keeps its state. If there is no object, it is created. The token needs the right `operate`. */
+  /** Gives an object new code, and keeps its state. If there is no object, it is created. The token needs the scope `operate`. */
   deploy(key: string, { dryRun, ...options }: DeployOptions): Promise<WriteResult> {
     return this.#store(key, options, dryRun ? 'rehearse' : 'deploy')
   }

@@ -128,7 +128,10 @@ async function load(name: string): Promise<{ readonly file: string; readonly tex
   return { file, text }
 }
 
-/** @throws LabError RESULTS_INVALID */
+/**
+ * Reads the folder that an experiment has written.
+ * @throws LabError RESULTS_INVALID
+ */
 export async function readResults(path: string): Promise<Results> {
   const folder = resolve(path)
   const { title, variants, warnings = [] } = await readManifest(path)

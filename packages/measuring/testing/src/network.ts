@@ -157,6 +157,7 @@ export interface TestNetwork extends AsyncDisposable {
 }
 
 /**
+ * Starts a [simulated cluster](../build/testing.md) in this process.
  * @throws ModelError QUORUM_INVALID; HalleyError OPERATOR_KEY_INVALID; RangeError for invalid limits, an unknown name, or `strict` without
  * a ring
  */

@@ -30,7 +30,7 @@ export const GATEWAY_ERRORS = {
   },
   RIGHT_MISSING: {
     means: 'the token does not allow this request; details: right, needed',
-    advice: 'Use a token with the right in `needed`.'
+    advice: 'Use a token with the scope in `needed`.'
   },
   ADMIN_ONLY: {
     means: 'the node was started with `--http-admin`, and serves this request only there',
@@ -90,8 +90,8 @@ export const GATEWAY_ERRORS = {
     advice: 'Choose another address with `--http`; port 0 picks a free one.'
   },
   TOKENS_INVALID: {
-    means: 'the file of `--tokens` cannot be read, or has a line without a right and a token; details: file',
-    advice: 'Write a right and a token on each line, such as `read 2c26b46b68ffc68f`.'
+    means: 'the file of `--tokens` cannot be read, or has a line without a scope and a token; details: file',
+    advice: 'Write a scope and a token on each line, such as `read 2c26b46b68ffc68f`.'
   },
   PAGE_OPTIONS_INVALID: {
     means:

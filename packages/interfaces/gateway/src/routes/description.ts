@@ -49,7 +49,7 @@ export const OWNER_HEADER = {
   'Halley-Owner': 'a proof that the client holds the key of an [owner](../build/deploying.md#owners)'
 }
 export const ACTING_QUERY = {
-  user: '[act as](../build/sign-in.md#acting-as-a-user) this `caller.user`, which needs the right `operate`',
+  user: '[act as](../build/sign-in.md#acting-as-a-user) this `caller.user`, which needs the scope `operate`',
   claims: 'with `user`: JSON for `caller.claims`'
 }
 

@@ -1,4 +1,4 @@
-// The routes that call and watch the methods of a class. They are open to visitors: clients with the right `call`, who may all
+// The routes that call and watch the methods of a class. They are open to visitors: clients with the scope `call`, who may all
 // have the same token because it is part of a web page.
 import {
   boxedFromJson,
@@ -47,7 +47,7 @@ const CALL: RouteDescription = {
     ...JWT_HEADER,
     ...TYPES_HEADER,
     ...RETRY_HEADERS,
-    'Idempotency-Key': `${RETRY_HEADERS['Idempotency-Key']}. With the right \`call\` and no user, it has to be a UUID or 32 hex digits`,
+    'Idempotency-Key': `${RETRY_HEADERS['Idempotency-Key']}. With the scope \`call\` and no user, it has to be a UUID or 32 hex digits`,
     'Halley-After':
       'with `Idempotency-Key`: that of an earlier call. This call [runs after it](../build/client.md#the-order-of-calls), or fails with `PRECONDITION_FAILED`',
     'Halley-Connection':

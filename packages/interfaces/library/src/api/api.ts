@@ -183,12 +183,14 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
    * @throws HalleyError PRECONDITION_FAILED with `ifAbsent`, if there is an object
    */
   import(key: string, versions: readonly ExportedVersion[], options?: ImportOptions): Promise<WriteResult>
+  /** The nodes that this one knows, as `halley peers` shows them. */
   peers(): PeerView[]
   /**
    * This node's network coordinate, learned from measured round trips. The distance between two coordinates estimates the round trip time
    * between their nodes (see `distance`). Absent until the first round trip is measured.
    */
   coordinates(): Coordinate | undefined
+  /** This node's state and counters, as `halley status` shows them. */
   status(): Status
   /** Latency histograms since the start: disk commits, answers of other nodes, and runs of handlers. */
   timings(): readonly Timing[]

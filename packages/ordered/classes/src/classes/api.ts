@@ -37,6 +37,7 @@ export interface Classes extends IndexReader, RoomCommands {
   resume(name: string, ownership?: Ownership): Promise<ClassView>
   /** Refuses all further calls, and deletes the class and its instances in the background, without asking their onDelete. */
   remove(name: string, ownership?: Ownership): Promise<void>
+  /** All deployed classes. */
   list(): Promise<readonly ClassView[]>
   /** Counts the instances of the whole cluster by version. For an always-writable class, that reads all always-writable objects. */
   status(name: string): Promise<ClassStatus>

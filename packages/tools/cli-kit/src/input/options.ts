@@ -91,7 +91,7 @@ export function withSignIn(command: Command): Command {
     '--jwt <jwt>',
     'sign in with this JWT of the identity provider; @FILE reads it from a file'
   )
-  return withUser(command, '; needs the right operate').addOption(
+  return withUser(command, '; needs the scope operate').addOption(
     jwt.argParser(tokenArgument).conflicts('user')
   )
 }

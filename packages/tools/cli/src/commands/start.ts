@@ -148,7 +148,7 @@ export function withStartFlags(command: Command): Command {
     .addOption(
       new Option(
         '--tokens <file>',
-        'file of the tokens that HTTP clients need: each line has a right (monitor, read, write, operate, or for web pages owned or call:CLASS) and a token (default: none, and clients need no token)'
+        'file of the tokens that HTTP clients need: each line has a scope (monitor, read, write, operate, or for web pages owned or call:CLASS) and a token (default: none, and clients need no token)'
       ).env('HALLEY_TOKENS')
     )
     .option(

@@ -23,6 +23,7 @@ export interface HalleyOptions {
 /** Where Vite's server passes requests on to the first node. */
 const PREFIX = '/.halley'
 
+/** The plugin: it starts three nodes with Vite's development server, and deploys each save. */
 export default function halley({ project = '.', flags = [], ...named }: HalleyOptions = {}): Plugin {
   const words = Object.entries(named).flatMap(([name, value]) =>
     value === undefined ? [] : [`--${name}`, value]
