@@ -4,14 +4,15 @@
 //     libp2p/    the host: libp2p with Halley's settings, encryption, limits on inbound connections, and what a program adds
 //     links/     sends frames, through one long-lived stream for each pair of nodes
 //     reach/     whether others can dial this node; relays for nodes that nobody can dial, and between IPv4 and IPv6
-//     peers/     presence: who is connected, and redials lost peers · roster: which nodes are known · directory: their addresses
+//     peers/     presence: who is connected, and redials lost peers · directory: their addresses
 //     overlay/   finds the nodes nearest to a key
+
+import { ALWAYS_HOME, type ClosestOptions, OwnRole, type RoleOptions, Roster } from '@halley/membership'
 import type { Connection } from '@libp2p/interface'
 import { CODE_P2P } from '@multiformats/multiaddr'
 import { parseAddress, peerOf, requireDialable, requireListenable, webSocketOf } from './addresses.ts'
 import { Gate, type GateEvents } from './cluster/gate.ts'
 import type { ClusterOptions } from './cluster/greeting.ts'
-import { ALWAYS_HOME, OwnRole, type RoleOptions } from './cluster/roles.ts'
 import { watchStreams } from './faults.ts'
 import { parsePrivateKey } from './identity.ts'
 import { createHost, type Host, startHost } from './libp2p/host.ts'
@@ -28,12 +29,12 @@ import {
   excludeFromRoutingTable,
   routingTableOf
 } from './overlay/kad-dht.ts'
+import { nodePosition } from './overlay/nearest.ts'
 import { Overlay } from './overlay/overlay.ts'
 import { Directory } from './peers/directory.ts'
 import { machineOf } from './peers/machine.ts'
 import { Presence } from './peers/presence.ts'
 import { Probe } from './peers/probe.ts'
-import { Roster } from './peers/roster.ts'
 import { Silence } from './peers/silence.ts'
 import type { ClusterView, Network, NetworkEvents, NodeId, PeerView, ReachView } from './port.ts'
 import {
@@ -193,7 +194,13 @@ class Libp2pNetwork implements Network {
     this.#host = host
     this.#services = services
     this.#tuning = tuning
-    this.#roster = new Roster(this.self, tuning.forgetAfterMs)
+    this.#roster = new Roster({
+      self: this.self,
+      forgetAfterMs: tuning.forgetAfterMs,
+      positionOf: nodePosition,
+      machineOf,
+      onEvicted: ({ id }) => this.#overlay.onEvicted(id)
+    })
     watchStreams(host, (fault) => {
       if (this.#stopped === undefined) events.onFault?.(fault)
     })
@@ -289,7 +296,14 @@ class Libp2pNetwork implements Network {
       (peer) => this.#presence.expect(peer),
       () => reachability.relayConnections
     )
-    this.#overlay = new Overlay(host, dht, this.#roster, this.#presence, askNearestBy(dht), tuning)
+    this.#overlay = new Overlay({
+      roster: this.#roster,
+      stores: role.stores,
+      table: routingTableOf(dht),
+      contact: this.#presence,
+      ask: askNearestBy(dht),
+      tuning
+    })
   }
 
   get libp2p(): NodeLibp2p {
@@ -305,7 +319,7 @@ class Libp2pNetwork implements Network {
   }
 
   explore(): void {
-    void this.#overlay.lookAround()
+    this.#overlay.lookAround()
   }
 
   #roleChanged(events: NetworkEvents): void {
@@ -386,8 +400,8 @@ class Libp2pNetwork implements Network {
     return true
   }
 
-  closest(key: string, count: number, isFull?: boolean): Promise<NodeId[]> {
-    return this.#overlay.closest(key, count, isFull)
+  closest(key: string, count: number, options?: ClosestOptions): Promise<NodeId[]> {
+    return this.#overlay.closest(key, count, options)
   }
 
   learn(peer: NodeId, addresses: readonly string[]): void {

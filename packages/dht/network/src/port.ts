@@ -7,6 +7,7 @@
 //     const network = await createLibp2pNetwork({ privateKey, listen: ['/ip4/0.0.0.0/tcp/0'], events })
 //     const [nearest] = await network.closest('greeting', 3)
 //     network.send(nearest, frame)          // returns at once; the answer arrives in events.onFrame
+import type { ClosestOptions } from '@halley/membership'
 import type { QuorumSettings } from '@halley/model'
 import type { MismatchKind, MismatchText } from './cluster/greeting.ts'
 import type { NetworkError } from './errors.ts'
@@ -37,10 +38,8 @@ export interface Network {
    *
    * This takes microseconds if the nodes around the key are known, and otherwise a lookup, which ends after `lookupTimeoutMs`. Never
    * rejects: if a lookup fails, the answer consists of the nodes that are known.
-   *
-   * @param isFull makes a lookup in any case
    */
-  closest(key: string, count: number, isFull?: boolean): Promise<NodeId[]>
+  closest(key: string, count: number, options?: ClosestOptions): Promise<NodeId[]>
 
   /** Another node says that the peer can be dialled at these multiaddrs. They are tried when there is a frame for the peer. */
   learn(peer: NodeId, addresses: readonly string[]): void

@@ -14,8 +14,7 @@ export const HANDSHAKE_PROTOCOL = '/halley/meeting/1.0.0'
 /** The protocol of the overlay. Its name keeps it apart from the public network of IPFS. */
 export const KAD_PROTOCOL = '/halley/kad/1.0.0'
 
-/** Kademlia's k: the size of a bucket in the routing table, and the number of nodes that a lookup finds. */
-export const BUCKET_SIZE = 20
+export { BUCKET_SIZE } from '@halley/membership'
 
 /**
  * The routing table has a bucket for each prefix of this many bits. kad-dht's default of 6 bits is too coarse: with more than about 1,000

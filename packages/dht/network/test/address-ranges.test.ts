@@ -1,8 +1,9 @@
 // The bound on nodes from one address range in the routing table.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import { sharedPrefixBits } from '@halley/membership'
 import { RangeBound } from '../src/overlay/address-ranges.ts'
-import { nodePosition, sharedPrefixBits } from '../src/overlay/nearest.ts'
+import { nodePosition } from '../src/overlay/nearest.ts'
 
 /** Nodes that share exactly this many bits with the node `self`. */
 function nodesAt(bits: number): string[] {

@@ -3,11 +3,12 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createConnection, type Socket } from 'node:net'
 import { after, describe, it, type TestContext } from 'node:test'
+import { Roster } from '@halley/membership'
 import type { Connection, Stream } from '@libp2p/interface'
 import { until } from '../../../../test/support/wait.ts'
 import { tuned } from '../src/options.ts'
+import { nodePosition } from '../src/overlay/nearest.ts'
 import { Redialer } from '../src/peers/redialer.ts'
-import { Roster } from '../src/peers/roster.ts'
 import { HANDSHAKE_PROTOCOL, RELAY_PROTOCOL, RELAYED_PROTOCOL, streamLimit } from '../src/protocol.ts'
 import { JsonChannel } from '../src/reach/json-channel.ts'
 import { readRefusal, readSignal } from '../src/reach/messages.ts'
@@ -150,7 +151,12 @@ describe('inbound connections', () => {
 
 describe('peers of one address that come and go', () => {
   it('do not push others out of the roster', () => {
-    const roster = new Roster('self', LONG_MS, 10)
+    const roster = new Roster({
+      self: 'self',
+      forgetAfterMs: LONG_MS,
+      positionOf: nodePosition,
+      capacity: 10
+    })
     const visit = (id: string, source: Holder, nowMs: number): void => {
       roster.reached(id, ['somewhere'], nowMs, source)
       roster.lost(id, nowMs)

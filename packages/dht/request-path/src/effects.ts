@@ -1,7 +1,7 @@
 // The effects of a node. A node is a state machine without I/O: it takes inputs (inputs.ts), and returns effects, which ask its driver to
 // send, store or run something. The order of effects carries no meaning: an effect that must follow a durable write is emitted only after
 // the input `storage.written`.
-import type { MembershipEffect, StandingEffect } from '@halley/membership'
+import type { ClosestOptions, MembershipEffect, StandingEffect } from '@halley/membership'
 import type { ClientResponse, Failure, Key } from '@halley/model'
 import type { Debt, ObjectsEffect } from '@halley/objects'
 import type { AnswerTo, GroupView, OrderEffect, Question } from '@halley/order'
@@ -33,6 +33,6 @@ export type Effect =
   /** Answers `client.watch`, once. */
   | { readonly type: 'client.changed'; readonly id: number; readonly seen: WatchCursor }
   /** Answered by `placement.found`. */
-  | { readonly type: 'placement.find'; readonly key: Key; readonly isFull?: true }
+  | ({ readonly type: 'placement.find'; readonly key: Key } & ClosestOptions)
   /** The overdrafts of objects and owners have changed (dht/objects/src/budgets/debts.ts). Best effort. The next start gets them back by `storage.owed`. */
   | { readonly type: 'storage.owe'; readonly debts: readonly Debt[] }

@@ -57,7 +57,7 @@ import { countsOf, INVARIANT_COUNTS, type NodeCount } from './counts.ts'
 import type { Effect } from './effects.ts'
 import type { Input } from './inputs.ts'
 import type { NodeOptions } from './options.ts'
-import { NO_DISK, Ordered } from './ordered.ts'
+import { isGroupName, NO_DISK, Ordered } from './ordered.ts'
 import { Coordinator } from './request/coordinator.ts'
 import { digestOfLimits } from './request/declining.ts'
 import { Intake } from './request/intake.ts'
@@ -133,6 +133,7 @@ export class Node {
   readonly #watchers: Watchers
   readonly #ordered: Ordered
   readonly #sources: SourceExchange
+  readonly #options: NodeOptions
   /** The cores that have deadlines, in the order in which they get `time.reached`. */
   readonly #coresWithDeadlines: readonly { deadline(): Deadline | undefined; tick(now: Millis): void }[]
   /** Why this node does not fit into its cluster. */
@@ -160,6 +161,7 @@ export class Node {
     classOf,
     indexes
   }: NodeInit) {
+    this.#options = options
     const wall = (): Millis => this.#wall
     const agreedWall = (): Millis => wall() + this.clockAhead(this.#now, wall())
     const clockAhead = (): Millis => this.peers.clocks.suspectedAheadBy(this.#now, wall())
@@ -600,8 +602,12 @@ export class Node {
 
   #locate(effect: ReplicationEffect & { type: 'locate' }): void {
     const { key } = effect
-    if (this.membership === undefined) this.#emit({ ...effect, type: 'placement.find' })
-    else this.#replication.located(key, this.membership.ring.list(key), this.#now)
+    if (this.membership !== undefined)
+      return this.#replication.located(key, this.membership.ring.list(key), this.#now)
+    const { isVisitor, guardsCopies, quorum } = this.#options
+    // A visitor of an open network may read no copies, and so needs only a coordinator (request/plan.ts).
+    const onlyForwards = isVisitor && guardsCopies && !isOwned(key) && !isGroupName(key)
+    this.#emit({ ...effect, type: 'placement.find', ...(onlyForwards && { exact: quorum.n }) })
   }
 
   #onReplication(effect: ReplicationEffect): void {

@@ -251,5 +251,11 @@ export class Ordered {
 
 /** The key whose homes should be the members of a group. */
 export function groupName(group: number): Key {
-  return `ordered group ${group}`
+  return `${GROUP_NAME}${group}`
 }
+
+export function isGroupName(key: Key): boolean {
+  return key.startsWith(GROUP_NAME)
+}
+
+const GROUP_NAME = 'ordered group '

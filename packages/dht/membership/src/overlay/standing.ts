@@ -10,7 +10,7 @@
 //   leaving     A visitor again, while it hands over what it holds.
 //   visitor     Its operator has said so.
 //
-// Placement follows only the roles that nodes declare (packages/dht/network/src/cluster/roles.ts), because all nodes have to agree on it. How
+// Placement follows only the roles that nodes declare (roles.ts), because all nodes have to agree on it. How
 // long this node has known another decides only what it may decide alone: when to drop an old copy, when to move a group that it leads,
 // and how many nodes to ask before it says that an object does not exist.
 import {
@@ -303,7 +303,9 @@ export class Standing {
     if (this.#isWaiting && now >= this.#exploreAt) {
       const isUrgent = now < (this.#shortSince ?? Number.NEGATIVE_INFINITY) + SHORTAGE_MS.most
       this.#exploreAt = now + (isUrgent ? EXPLORE_MS.short : EXPLORE_MS.usual)
-      emit({ type: 'placement.explore' })
+      // A visitor starts with one home. Its first request finds others, and should not share the machine with this search.
+      const isStarting = this.#role === 'visitor' && now < (this.#metHomesAt ?? now) + EXPLORE_MS.short
+      if (!isStarting) emit({ type: 'placement.explore' })
     }
     if (this.#handover === undefined || now < this.#handover.checkAt) return
     this.#handover.checkAt = now + HANDOVER_MS.every

@@ -22,6 +22,7 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
+import { isVisitorBy, type OwnRole } from '@halley/membership'
 import { type QuorumSettings, QuorumVote, quorumsDiffer, type Vote } from '@halley/model'
 import type { Connection, PeerId, Stream } from '@libp2p/interface'
 import { hangUp } from '../faults.ts'
@@ -53,7 +54,6 @@ import {
   type StoredCluster,
   showQuorum
 } from './greeting.ts'
-import { isVisitorBy, type OwnRole } from './roles.ts'
 import { isProven, keyOf, prove, readProofs, type Transcript } from './secret.ts'
 
 export interface GateEvents extends Required<Pick<NetworkEvents, 'onMismatch' | 'onExcluded'>> {

@@ -4,12 +4,14 @@
 //
 // A range is a /24 of IPv4 or a /48 of IPv6. It gets two places at each distance from this node, so the nodes of an honest range can still
 // be found. A node without a place is only left out of lookups: it can still store objects like any other.
+
+import { sharedPrefixBits } from '@halley/membership'
 import { isPrivateIp } from '@libp2p/utils'
 import type { NodeId } from '../port.ts'
 import { ipOf } from '../reach/own-networks.ts'
 import { isRelayed } from '../reach/relayed-transport.ts'
 import { sourceOf } from '../shares.ts'
-import { nodePosition, sharedPrefixBits } from './nearest.ts'
+import { nodePosition } from './nearest.ts'
 
 const PLACES = 2
 

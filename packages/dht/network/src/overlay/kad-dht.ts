@@ -49,6 +49,7 @@ interface Internals {
   readonly routingTable: {
     add(peer: PeerId, options?: unknown): Promise<void>
     addEventListener(name: 'peer:remove', listener: (event: { readonly detail: PeerId }) => void): void
+    closestPeers(position: Uint8Array): PeerId[]
     find(peer: PeerId): Promise<PeerId | undefined>
     remove(peer: PeerId): Promise<void>
   }
@@ -92,6 +93,8 @@ export interface RoutingTable {
   /** Rejects if the peer is not in the table afterwards. */
   add(peer: PeerId): Promise<void>
   remove(peer: PeerId): Promise<void>
+  /** The k peers nearest to a position. */
+  nearest(position: Uint8Array): NodeId[]
 }
 
 /**
@@ -106,7 +109,8 @@ export function routingTableOf(dht: KadDHT): RoutingTable {
       await routingTable.add(peer)
       if ((await routingTable.find(peer)) === undefined) throw new Error('the peer did not answer')
     },
-    remove: (peer) => routingTable.remove(peer)
+    remove: (peer) => routingTable.remove(peer),
+    nearest: (position) => routingTable.closestPeers(position).map(String)
   }
 }
 

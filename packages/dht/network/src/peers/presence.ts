@@ -3,12 +3,13 @@
 // A new peer counts as connected when it has reported its protocols and addresses (libp2p's identify protocol), belongs to the same cluster
 // (cluster/gate.ts), and has answered a test read (probe.ts). A peer without addresses can send and receive frames, but it does not enter
 // the roster (roster.ts), the list of nodes that may store objects, because nobody could dial it. Nor does a visitor
-// (cluster/roles.ts).
+// (membership/src/overlay/roles.ts).
 //
 // A lost peer is redialled by both nodes: at once by the node with the smaller id, and a moment later by the other one. So a short
 // interruption does not lead to two connections.
 import { setTimeout as pause } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
+import type { Roster } from '@halley/membership'
 import { showDuration } from '@halley/model'
 import type { AbortOptions, Connection, IdentifyResult, PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
@@ -23,7 +24,6 @@ import type { NetworkEvents, NodeId } from '../port.ts'
 import { HALLEY_PROTOCOL } from '../protocol.ts'
 import { NO_SOURCE, sourceOf } from '../shares.ts'
 import { Redialer } from './redialer.ts'
-import type { Roster } from './roster.ts'
 
 export interface PresenceOwner {
   readonly events: NetworkEvents

@@ -16,7 +16,6 @@ import {
   FORMS,
   type GetRequest,
   isOrdered,
-  type Key,
   LruMap,
   type Message,
   type MessageId,
@@ -408,7 +407,7 @@ export class Driver {
       case 'client.changed':
         return this.#watchers.get(effect.id)?.(effect.seen)
       case 'placement.find':
-        return this.#feedWhenDone(closest(network, effect.key, effect.isFull), request)
+        return this.#feedWhenDone(closest(network, effect), request)
       case 'storage.store':
         if (effect.store.forgotten) this.#init.classes?.().stragglers.dropped(effect.store.key)
         else if (effect.store.record !== undefined)
@@ -570,6 +569,9 @@ async function runWhenResolved(
     : job.run(effect, found)
 }
 
-async function closest(network: Network, key: Key, isFull?: boolean): Promise<Input> {
-  return { type: 'placement.found', key, list: await network.closest(key, REPLICAS, isFull) }
+async function closest(
+  network: Network,
+  { key, ...options }: Effect & { type: 'placement.find' }
+): Promise<Input> {
+  return { type: 'placement.found', key, list: await network.closest(key, REPLICAS, options) }
 }

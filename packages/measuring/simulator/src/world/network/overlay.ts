@@ -5,6 +5,7 @@
 // As in the real overlay, a lost connection does not remove a node from a table. It is removed once attempts to reach it have failed for
 // `forgetAfterMs`. So a replica that restarts keeps its keys, and one that has died is replaced.
 import { createHash } from 'node:crypto'
+import { BUCKET_SIZE } from '@halley/membership'
 import type { Key, Millis, NodeId } from '@halley/model'
 
 export interface OverlayOptions {
@@ -17,7 +18,7 @@ export interface OverlayOptions {
   /** How long attempts to reach a node have to fail until it is removed from a table. */
   readonly forgetAfterMs: number
   /**
-   * How long a node trusts the result of a lookup for that region (packages/dht/network/src/overlay/regions.ts). In the meantime, and
+   * How long a node trusts the result of a lookup for that region (packages/dht/membership/src/overlay/regions.ts). In the meantime, and
    * ten times as long while it asks again, it answers at once. Absent: it makes a lookup each time, which finds more faults.
    */
   readonly refreshMs?: number
@@ -28,7 +29,12 @@ const DROP_AFTER = 10
 /** The longest prefix of a region. */
 const REGION_BITS = 24
 
-export const OVERLAY_DEFAULTS: OverlayOptions = { k: 20, alpha: 3, timeoutMs: 500, forgetAfterMs: 30_000 }
+export const OVERLAY_DEFAULTS: OverlayOptions = {
+  k: BUCKET_SIZE,
+  alpha: 3,
+  timeoutMs: 500,
+  forgetAfterMs: 30_000
+}
 
 /** The round trip time, or undefined if the messages do not arrive. */
 export type RoundTrip = (from: NodeId, to: NodeId) => Millis | undefined

@@ -1,4 +1,4 @@
-// Models how nodes declare that they are homes or visitors (packages/dht/network/src/cluster/roles.ts). Each node decides for itself when its
+// Models how nodes declare that they are homes or visitors (packages/dht/membership/src/overlay/roles.ts). Each node decides for itself when its
 // probation ends; the world only carries the news to the nodes that it is connected to.
 import type { NodeId } from '@halley/model'
 import { membersOn } from '@halley/request-path'

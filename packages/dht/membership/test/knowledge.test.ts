@@ -1,17 +1,19 @@
-// What a node knows of others: the roster, the known regions, and how a lookup makes a region known.
+// What a node knows of others: the roster, and the known regions.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { keyPosition, nearest, nodePosition } from '../src/overlay/nearest.ts'
-import { knownBits } from '../src/overlay/overlay.ts'
+import { BUCKET_SIZE, targetOf } from '../src/overlay/distance.ts'
 import { Regions } from '../src/overlay/regions.ts'
-import { Roster } from '../src/peers/roster.ts'
-import { BUCKET_SIZE } from '../src/protocol.ts'
+import { Roster } from '../src/overlay/roster.ts'
+
+const nodePosition = (id: string): Uint8Array => targetOf(id).position
+const rosterOf = (capacity = 100): Roster =>
+  new Roster({ self: 'self', forgetAfterMs: 1000, positionOf: nodePosition, capacity })
 
 const AT = ['/ip4/127.0.0.1/tcp/1']
 
 describe('roster', () => {
   it('keeps a lost node until its dials have failed for long enough', () => {
-    const roster = new Roster('self', 1000)
+    const roster = rosterOf()
     roster.reached('b', AT, 0)
     roster.lost('b', 100)
     assert.deepEqual(new Set(roster.nearest(nodePosition('x'), 2)), new Set(['self', 'b']))
@@ -23,7 +25,7 @@ describe('roster', () => {
   })
 
   it('starts to count again when a lost node comes back', () => {
-    const roster = new Roster('self', 1000)
+    const roster = rosterOf()
     roster.reached('b', AT, 0)
     roster.lost('b', 0)
     roster.dialFailed('b', 0)
@@ -35,8 +37,29 @@ describe('roster', () => {
     assert.equal(roster.dialFailed('b', 2_500), true)
   })
 
+  it('forgets a node at the first failure if it has not been seen for long', () => {
+    const roster = rosterOf()
+    roster.reached('b', AT, 0)
+    roster.lost('b', 0)
+    assert.equal(roster.dialFailed('b', 10_000), true)
+  })
+
+  it('when full, keeps the nodes of small buckets, however old they are', () => {
+    const roster = rosterOf(200)
+    const ids = Array.from({ length: 2_000 }, (_, at) => `node ${at}`)
+    const everybody = rosterOf(4_000)
+    for (const [at, id] of ids.entries())
+      for (const one of [roster, everybody]) {
+        one.reached(id, AT, at)
+        one.lost(id, at)
+      }
+    assert.ok(roster.size <= 200)
+    const own = nodePosition('self')
+    assert.deepEqual(roster.nearest(own, BUCKET_SIZE), everybody.nearest(own, BUCKET_SIZE))
+  })
+
   it('when full, replaces the node that has been disconnected for longest, never a connected one', () => {
-    const roster = new Roster('self', 1000, 2)
+    const roster = rosterOf(2)
     roster.reached('a', AT, 0)
     roster.reached('b', AT, 0)
     assert.equal(roster.reached('c', AT, 1), false)
@@ -94,33 +117,5 @@ describe('regions', () => {
       regions.freshness(position(7), 3, () => 3, 99_999),
       'none'
     )
-  })
-})
-
-describe('a lookup', () => {
-  const ids = Array.from({ length: 400 }, (_, index) => `node ${index}`)
-
-  it('makes a region known in which every answer without a lookup is right', () => {
-    for (const key of ['a', 'b', 'c', 'd']) {
-      const found = nearest(ids, key, BUCKET_SIZE)
-      const bits = knownBits(keyPosition(key), found)
-      assert.ok(bits > 0)
-      const regions = new Regions(1000)
-      regions.add(keyPosition(key), bits, 0)
-      const roster = new Roster(found[0]!, 1000)
-      for (const id of found.slice(1)) roster.reached(id, AT, 0)
-      let covered = 0
-      for (const other of Array.from({ length: 2000 }, (_, index) => `key ${index}`)) {
-        const at = keyPosition(other)
-        if (regions.freshness(at, 3, (length) => roster.countWithin(at, length), 0) === 'none') continue
-        covered++
-        assert.deepEqual(roster.nearest(at, 3), nearest(ids, other, 3))
-      }
-      assert.ok(covered > 0)
-    }
-  })
-
-  it('that finds fewer nodes than a bucket holds has found all nodes', () => {
-    assert.equal(knownBits(keyPosition('a'), ids.slice(0, BUCKET_SIZE - 1)), 0)
   })
 })

@@ -1,11 +1,11 @@
 // Remembers in which regions of the key space this node knows every other node. Within them it can find the nodes nearest to a key without
 // a Kademlia lookup.
 //
-// A region is the set of all positions that begin with the same bits. A lookup for a position finds the k nodes nearest to it. If the
-// farthest of them shares b bits with the position, then the lookup has found every node that shares more than b bits: the region with a
-// prefix of b + 1 bits is known.
+// A region is the set of all positions that begin with the same bits. A lookup for a position finds all nodes up to some distance. If the
+// first node beyond that shares b bits with the position, then the lookup has found every node that shares more than b bits: the region
+// with a prefix of b + 1 bits is known.
 //
-//     lookup at 0110…, the k-th nearest node is 0101…   shared: 2 bits   →   known: the region 011…
+//     lookup at 0110…, the first node beyond is 0101…   shared: 2 bits   →   known: the region 011…
 //
 // For a key in a known region, every node inside is nearer than every node outside. So if at least `count` nodes are inside, the `count`
 // nearest are among them, and the answer is exact.
@@ -19,15 +19,14 @@
 //
 // Age. New nodes join, so a region is fresh for `refreshMs` only. A stale region still gives answers, while it is renewed in the
 // background. After ten times `refreshMs` it is dropped. The current time is an argument of each method.
-import { hash } from 'node:crypto'
-import { BUCKET_SIZE } from '../protocol.ts'
+import { BUCKET_SIZE, type Target, targetOf } from './distance.ts'
 
 /** The longest prefix of a region. Prefixes are stored as numbers of 32 bits. */
 const MAX_BITS = 32
 /** Each region takes two numbers of memory. About half of the regions are the union of two smaller ones. */
 const MAX_REGIONS = 8192
 /** A region is dropped after this many refresh intervals. */
-const DROP_AFTER = 10
+export const DROP_AFTER = 10
 /**
  * To look up something in a gap, we need bytes whose hash lies there. They are found by trying: 2^bits times on average, a microsecond
  * each. Gaps with longer prefixes than this are therefore left as they are.
@@ -38,14 +37,9 @@ const TRIES = 8
 
 export type Freshness = 'fresh' | 'stale' | 'none'
 
-/** A lookup target: arbitrary bytes, and their position. */
-export interface Target {
-  readonly bytes: Uint8Array
-  readonly position: Uint8Array
-}
-
 export class Regions {
   readonly #refreshMs: number
+  readonly #bucketSize: number
   /** For each length of a prefix: the known regions, by prefix, and when they became known, in milliseconds. */
   readonly #knownAt: Map<number, number>[] = []
   #size = 0
@@ -54,7 +48,8 @@ export class Regions {
   /** When both halves of the whole space were known. */
   #allKnownAt = Number.NEGATIVE_INFINITY
 
-  constructor(refreshMs: number) {
+  constructor(refreshMs: number, bucketSize = BUCKET_SIZE) {
+    this.#bucketSize = bucketSize
     this.#refreshMs = refreshMs
   }
 
@@ -89,7 +84,7 @@ export class Regions {
     countWithin: (bits: number) => number,
     nowMs: number
   ): Freshness {
-    const isSmallNetwork = countWithin(0) <= BUCKET_SIZE
+    const isSmallNetwork = countWithin(0) <= this.#bucketSize
     const allKnownAgeMs =
       nowMs - Math.max(this.#allKnownAt, isSmallNetwork ? this.#smallNetworkAt : this.#allKnownAt)
     if (allKnownAgeMs <= this.#refreshMs) return 'fresh'
@@ -120,9 +115,9 @@ export class Regions {
    */
   gap(position: Uint8Array, nowMs: number): Target | undefined {
     const length = this.#largestFresh(position, nowMs)
-    return length === undefined
-      ? undefined
-      : targetWithin(this.#firstGap(length, otherHalf(prefixOf(position, length)), nowMs))
+    if (length === undefined) return undefined
+    const gap = this.#firstGap(length, otherHalf(prefixOf(position, length)), nowMs)
+    return gap.length > MAX_GAP_BITS ? undefined : targetWithin(gap, '')
   }
 
   /** There may be new nodes near `position`: the regions around it become stale. */
@@ -135,6 +130,14 @@ export class Regions {
       const at = known?.get(prefix)
       if (at !== undefined) known!.set(prefix, Math.min(at, stale))
     }
+  }
+
+  /** A node at `position` was dropped from the roster, so the regions around it are unknown again. */
+  drop(position: Uint8Array): void {
+    this.#smallNetworkAt = Number.NEGATIVE_INFINITY
+    this.#allKnownAt = Number.NEGATIVE_INFINITY
+    for (const [length, known] of this.#knownAt.entries())
+      if (known?.delete(prefixOf(position, length))) this.#size--
   }
 
   clear(): void {
@@ -198,14 +201,16 @@ function sizeOf(length: number): number {
   return 2 ** (MAX_BITS - length)
 }
 
+/** Something in a Kademlia bucket of the node at `position`. Each `salt` gives another target. */
+export function targetInBucket(position: Uint8Array, bucket: number, salt: string): Target | undefined {
+  return targetWithin({ length: bucket + 1, prefix: otherHalf(prefixOf(position, bucket + 1)) }, salt)
+}
+
 // The same region always gives the same target, so that two callers with the same gap share one lookup.
-function targetWithin({ length, prefix }: Region): Target | undefined {
-  if (length > MAX_GAP_BITS) return undefined
+function targetWithin({ length, prefix }: Region, salt: string): Target | undefined {
   for (let tries = 0; tries < TRIES << length; tries++) {
-    const bytes = Buffer.alloc(4)
-    bytes.writeUInt32BE(tries)
-    const position = hash('sha256', bytes, 'buffer')
-    if (prefixOf(position, length) === prefix) return { bytes, position }
+    const target = targetOf(`${salt} ${tries}`)
+    if (prefixOf(target.position, length) === prefix) return target
   }
   return undefined
 }

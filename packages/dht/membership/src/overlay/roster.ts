@@ -3,30 +3,43 @@
 // A node that restarts must stay in the roster, otherwise its objects would move to other nodes and back. A node that is gone for good must
 // be forgotten. These are the rules:
 //
-//   1. A node enters when it is connected, has answered a test read (probe.ts), and has reported where it can be dialled. A visitor
-//      (cluster/roles.ts) does not enter, and a node that becomes one is forgotten at once.
+//   1. A node enters when it is connected, has answered a test read (network/src/peers/probe.ts), and has reported where it can be dialled. A visitor
+//      (roles.ts) does not enter, and a node that becomes one is forgotten at once.
 //   2. A lost connection alone changes nothing: libp2p also closes connections because there are too many.
 //   3. A node is forgotten when its dials have failed for `forgetAfterMs`, counted from the first failure. A dial that succeeds resets
-//      this.
-//   4. If the roster is full, a new node replaces the one that has been disconnected for longest. If its address has used up its share
-//      (shares.ts), it replaces only a node of that address.
+//      this. A node that has not been seen for ten times as long is forgotten at the first failure.
+//   4. If the roster is full, a new node replaces the one that has been disconnected for longest, from a bucket of more than k nodes if
+//      there is one. If its address has used up its share (../peers/shares.ts), it replaces only a node of that address.
 //
 // The current time is an argument of each method, so that tests need no clock.
-import { nearestTo, nodePosition, sharedPrefixBits } from '../overlay/nearest.ts'
-import type { NodeId } from '../port.ts'
-import { type Holder, NO_SOURCE, Shares } from '../shares.ts'
-import { machineOf } from './machine.ts'
+import type { NodeId } from '@halley/model'
+import { type Holder, NO_SOURCE, Shares } from '../peers/shares.ts'
+import { BUCKET_SIZE, nearestTo, sharedPrefixBits } from './distance.ts'
+
+export interface RosterInit {
+  readonly self: NodeId
+  readonly forgetAfterMs: number
+  readonly positionOf: (id: NodeId) => Uint8Array
+  /** A name that is the same for the nodes of one machine. */
+  readonly machineOf?: (addresses: readonly string[]) => string
+  readonly capacity?: number
+  /** A node was dropped to make room, although it may still be a home. */
+  readonly onEvicted?: (peer: KnownPeer) => void
+}
 
 export interface KnownPeer {
   readonly id: NodeId
-  /** Where the node is in the key space; see overlay/nearest.ts. */
   readonly position: Uint8Array
+  /** Its Kademlia bucket: how many leading bits it shares with this node. */
+  readonly bucket: number
   /** The address that the node was first connected from, and the function that frees its slot. */
   readonly source: Holder
   readonly release: () => void
   addresses: readonly string[]
   machine: string
   connected: boolean
+  /** Whether it has ever answered a lookup of this node. */
+  hasAnswered: boolean
   /** When the node was connected last, in milliseconds. */
   lastSeenMs: number
   /** When the first dial since then failed, in milliseconds. */
@@ -36,20 +49,23 @@ export interface KnownPeer {
 /** This many nodes take about 4 MB, and finding the nearest among them takes less than 100 µs. */
 const MAX_KNOWN_PEERS = 4096
 
+/** A node that has been unseen for this multiple of `forgetAfterMs` is not merely restarting if a dial fails. */
+const LONG_UNSEEN = 10
+
 export class Roster {
   readonly self: NodeId
   /** False while this node is a visitor. */
   hasSelf = true
   readonly #selfPosition: Uint8Array
-  readonly #forgetAfterMs: number
+  readonly #init: RosterInit
   readonly #shares: Shares
   readonly #peers = new Map<NodeId, KnownPeer>()
 
-  constructor(self: NodeId, forgetAfterMs: number, capacity: number = MAX_KNOWN_PEERS) {
-    this.self = self
-    this.#selfPosition = nodePosition(self)
-    this.#forgetAfterMs = forgetAfterMs
-    this.#shares = new Shares(capacity)
+  constructor(init: RosterInit) {
+    this.self = init.self
+    this.#selfPosition = init.positionOf(init.self)
+    this.#init = init
+    this.#shares = new Shares(init.capacity ?? MAX_KNOWN_PEERS)
   }
 
   get size(): number {
@@ -71,23 +87,27 @@ export class Roster {
   /** The node is connected, speaks Halley and can be dialled at `addresses`. Returns whether it is new. */
   reached(id: NodeId, addresses: readonly string[], nowMs: number, source: Holder = NO_SOURCE): boolean {
     const known = this.#peers.get(id)
+    const machine = this.#init.machineOf?.(addresses) ?? id
     if (known !== undefined) {
       known.addresses = addresses
-      known.machine = machineOf(addresses)
+      known.machine = machine
       known.connected = true
       known.lastSeenMs = nowMs
       known.failingSinceMs = undefined
       return false
     }
     if (!this.#shares.hasRoomFor([source]) && !this.#makeRoom(source)) return false
+    const position = this.#init.positionOf(id)
     const peer = {
       id,
-      position: nodePosition(id),
+      position,
+      bucket: sharedPrefixBits(position, this.#selfPosition),
       source,
       release: this.#shares.take([source]),
       addresses,
-      machine: machineOf(addresses),
+      machine,
       connected: true,
+      hasAnswered: false,
       lastSeenMs: nowMs,
       failingSinceMs: undefined
     }
@@ -107,9 +127,11 @@ export class Roster {
   dialFailed(id: NodeId, nowMs: number): boolean {
     const known = this.#peers.get(id)
     if (known === undefined || known.connected) return false
+    const { forgetAfterMs } = this.#init
     known.failingSinceMs ??= nowMs
-    if (nowMs - known.failingSinceMs < this.#forgetAfterMs) return false
-    return this.#forget(known)
+    const isGone =
+      nowMs - known.failingSinceMs >= forgetAfterMs || nowMs - known.lastSeenMs >= LONG_UNSEEN * forgetAfterMs
+    return isGone && this.#forget(known)
   }
 
   remove(id: NodeId): void {
@@ -138,11 +160,17 @@ export class Roster {
   #makeRoom(source: Holder): boolean {
     const all = [...this.#peers.values()]
     const own = all.filter((peer) => peer.source === source)
+    const sizes: number[] = []
+    for (const { bucket } of all) sizes[bucket] = (sizes[bucket] ?? 0) + 1
+    const idle = (own.length > 0 ? own : all).filter((peer) => !peer.connected)
+    const spare = idle.filter((peer) => sizes[peer.bucket]! > BUCKET_SIZE)
     let oldest: KnownPeer | undefined
-    for (const peer of own.length > 0 ? own : all) {
-      if (!peer.connected && (oldest === undefined || peer.lastSeenMs < oldest.lastSeenMs)) oldest = peer
-    }
-    return oldest !== undefined && this.#forget(oldest)
+    for (const peer of spare.length > 0 ? spare : idle)
+      if (oldest === undefined || peer.lastSeenMs < oldest.lastSeenMs) oldest = peer
+    if (oldest === undefined) return false
+    this.#forget(oldest)
+    this.#init.onEvicted?.(oldest)
+    return true
   }
 
   #forget({ id, release }: KnownPeer): boolean {

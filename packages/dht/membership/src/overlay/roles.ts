@@ -4,10 +4,8 @@
 // A node that holds nothing greets as a newcomer, until the first answer decides: it is a visitor if the network is established or has
 // agreed on another quorum, and otherwise a home. Both ends read that from the same two greetings, so a visitor is never a home for a moment.
 //
-// Version 0.3.0 ignores roles. But it makes no node without an address a home, so a visitor tells it none (libp2p/identify.ts).
-import { quorumsDiffer } from '@halley/model'
-import type { NodeId } from '../port.ts'
-import type { Greeting } from './greeting.ts'
+// Version 0.3.0 ignores roles. But it makes no node without an address a home, so a visitor tells it none (network/src/libp2p/identify.ts).
+import { type NodeId, type QuorumSettings, quorumsDiffer } from '@halley/model'
 
 export interface RoleOptions {
   /** False: this node is a visitor from the start. */
@@ -19,7 +17,15 @@ export interface RoleOptions {
 }
 
 /** The parts of a greeting that concern roles. */
-export type RoleClaim = Pick<Greeting, 'role' | 'isEstablished' | 'quorum' | 'agreed'>
+export interface RoleClaim {
+  /** Absent: the node is a home. */
+  readonly role?: 'visitor' | 'newcomer'
+  /** Whether the peer has to wait before it becomes a home, if it is a newcomer. */
+  readonly isEstablished?: true
+  readonly quorum?: QuorumSettings
+  /** In an open network: the quorum that the homes have agreed on, if any. */
+  readonly agreed?: QuorumSettings
+}
 
 export const ALWAYS_HOME: RoleOptions = { stores: true, isNewcomer: () => false, isEstablished: () => false }
 

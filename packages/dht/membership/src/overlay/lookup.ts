@@ -1,0 +1,191 @@
+// One Kademlia lookup: decides which nodes to ask for the nodes that they know near a target, and when to stop. Its owner sends the
+// requests: the overlay (overlay.ts), or the lab.
+//
+//   1. The lookup follows disjoint paths, as in S/Kademlia. A path learns only from its own answers, and no node is asked by two paths. So
+//      a liar misleads one path, and one honest path is enough.
+//   2. A path asks its nearest candidate, until that names nobody nearer. For each node that is late or fails, it asks one more at a time.
+//   3. The path then asks the `width` nearest nodes that it has heard of, except those that are known or that another path has asked.
+//
+// A lookup that finds nothing new therefore costs one request for each path.
+
+/** The number of disjoint paths. */
+export const PATHS = 4
+
+/** A request is late after this part of its timeout. */
+export const LATE_AFTER = 1 / 2
+
+/** Kademlia's α: the most requests that a path sends at a time on its way. */
+const ALPHA = 4
+
+/** A path asks at most this multiple of k nodes, however many nearer ones a liar invents. */
+const REQUESTS_PER_PATH = 2
+
+/**
+ * What the owner knows of a node.
+ *
+ *   home     It has answered before, and is probably still there.
+ *   other    It has answered lately, but stores nothing, like a plain kad-dht node.
+ *   silent   It has failed lately, and is not asked again.
+ */
+export type Acquaintance = 'home' | 'other' | 'silent' | undefined
+
+export interface LookupInit<Id> {
+  /** The nodes with which the paths begin. */
+  readonly seeds: readonly Id[]
+  readonly self: Id
+  /** A node's distance from the target. */
+  readonly distanceOf: (id: Id) => number
+  readonly acquaintanceOf: (id: Id) => Acquaintance
+  /** How many of the nearest homes are sought. */
+  readonly width: number
+  readonly paths: number
+  /** The size of an honest answer. */
+  readonly k: number
+}
+
+interface Path {
+  readonly bit: number
+  requests: number
+  /** How many of its requests were late or have failed. */
+  setbacks: number
+}
+
+interface Candidate<Id> {
+  readonly id: Id
+  readonly distance: number
+  state: 'new' | 'asked' | 'late' | 'answered' | 'failed'
+  acquaintance: Acquaintance
+  /** The bits of the paths that have heard of it. */
+  heardBy: number
+  askedBy?: Path
+}
+
+export class Lookup<Id> {
+  isOver = false
+  readonly #init: LookupInit<Id>
+  readonly #paths: Path[]
+  /** The nearest first. */
+  readonly #candidates: Candidate<Id>[] = []
+  readonly #byId = new Map<Id, Candidate<Id>>()
+
+  constructor(init: LookupInit<Id>) {
+    this.#init = init
+    this.#paths = Array.from({ length: init.paths }, (_, at) => ({ bit: 1 << at, requests: 0, setbacks: 0 }))
+    for (const id of init.seeds) this.#hear(id, 0)
+    for (const [at, seed] of this.#candidates.entries()) seed.heardBy = 1 << (at % init.paths)
+  }
+
+  /** The nodes to ask now. To be called at the start and after each input, until `isOver`. */
+  next(): Id[] {
+    const toAsk: Id[] = []
+    const pursue = (path: Path, candidates: readonly Candidate<Id>[]): void => {
+      for (const candidate of candidates) {
+        if (candidate.state === 'new' && path.requests < REQUESTS_PER_PATH * this.#init.k) {
+          candidate.state = 'asked'
+          candidate.askedBy = path
+          path.requests++
+          toAsk.push(candidate.id)
+        }
+        if (candidate.state === 'asked' || candidate.state === 'late') this.isOver = false
+      }
+    }
+    this.isOver = true
+    const arrived: Path[] = []
+    for (const path of this.#paths) {
+      const heads = this.#headsOf(path)
+      if (heads.length === 0) arrived.push(path)
+      pursue(path, heads)
+    }
+    for (const path of arrived) pursue(path, this.#soughtBy(path))
+    return toAsk
+  }
+
+  /** @param isHome whether the node stores objects */
+  answered(id: Id, named: readonly Id[], isHome: boolean): void {
+    const candidate = this.#byId.get(id)!
+    candidate.state = 'answered'
+    candidate.acquaintance = isHome ? 'home' : 'other'
+    // A path that has nobody to ask branches off here, as when a node joins through a single contact.
+    let heardBy = candidate.askedBy!.bit
+    for (const path of this.#paths) if (!this.#candidates.some((one) => isOn(path, one))) heardBy |= path.bit
+    // kad-dht may add the node whose id is the key.
+    for (const other of named.slice(0, this.#init.k + 1)) this.#hear(other, heardBy)
+  }
+
+  /** The node may still answer, but others are asked meanwhile. */
+  late(id: Id): void {
+    this.#setBack(id, 'late')
+  }
+
+  failed(id: Id): void {
+    this.#setBack(id, 'failed')
+  }
+
+  /** The nodes that have answered, the nearest first. */
+  get respondents(): Id[] {
+    return this.#candidates.filter(({ state }) => state === 'answered').map(({ id }) => id)
+  }
+
+  /** The k nearest nodes that the lookup has heard of, the nearest first, whether they have answered or not. */
+  get heard(): Id[] {
+    return this.#candidates.slice(0, this.#init.k).map(({ id }) => id)
+  }
+
+  #setBack(id: Id, state: 'late' | 'failed'): void {
+    const candidate = this.#byId.get(id)!
+    if (candidate.state === 'asked') candidate.askedBy!.setbacks++
+    if (candidate.state === 'asked' || candidate.state === 'late') candidate.state = state
+  }
+
+  /** The candidates whose answers the path needs next. None: it has arrived. */
+  #headsOf(path: Path): Candidate<Id>[] {
+    const heads: Candidate<Id>[] = []
+    for (const candidate of this.#candidates) {
+      if (!isOn(path, candidate)) continue
+      if (candidate.state === 'answered' || heads.push(candidate) === Math.min(1 + path.setbacks, ALPHA))
+        break
+    }
+    return heads
+  }
+
+  /** The candidates that a path which has arrived still needs. Nodes that store nothing count only towards k. */
+  #soughtBy({ bit }: Path): Candidate<Id>[] {
+    const sought: Candidate<Id>[] = []
+    let { width, k } = this.#init
+    for (const candidate of this.#candidates) {
+      const { state, acquaintance, heardBy } = candidate
+      if (width === 0 || k === 0) break
+      if (state === 'failed' || (heardBy & bit) === 0) continue
+      if (state !== 'new' || acquaintance === undefined) sought.push(candidate)
+      if (state === 'late') continue
+      k--
+      if (acquaintance !== 'other') width--
+    }
+    return sought
+  }
+
+  #hear(id: Id, heardBy: number): void {
+    const { self, distanceOf, acquaintanceOf } = this.#init
+    if (id === self) return
+    const known = this.#byId.get(id)
+    if (known !== undefined) {
+      known.heardBy |= heardBy
+      return
+    }
+    const [distance, acquaintance] = [distanceOf(id), acquaintanceOf(id)]
+    const state = acquaintance === 'silent' ? 'failed' : 'new'
+    const candidate: Candidate<Id> = { id, distance, state, acquaintance, heardBy }
+    this.#candidates.splice(
+      this.#candidates.findLastIndex((one) => one.distance <= distance) + 1,
+      0,
+      candidate
+    )
+    this.#byId.set(id, candidate)
+  }
+}
+
+/** Whether the path may ask the candidate, waits for it, or has its answer. */
+function isOn(path: Path, { state, heardBy, askedBy }: Candidate<unknown>): boolean {
+  if (state === 'new') return (heardBy & path.bit) !== 0
+  return askedBy === path && (state === 'asked' || state === 'answered')
+}

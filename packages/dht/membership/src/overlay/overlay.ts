@@ -1,0 +1,357 @@
+// The overlay: finds the nodes that are nearest to a key by Kademlia's XOR distance, and decides when that takes a lookup (lookup.ts). Real
+// nodes and simulated ones run this file; their drivers send the requests and keep the time.
+//
+// Usually no message is needed. The answer comes from the roster, the list of known nodes (roster.ts). It is exact if this node knows every
+// node in a region of the key space around the key (regions.ts):
+//
+//     closest('greeting', 3) → position 6a…; region 6 (4 bits), known for 20 s, 9 nodes inside → answer from the roster
+//
+//   - Unknown region: the caller waits for a lookup. The nodes that answer it enter the roster, and the region becomes known.
+//   - Stale region: the roster answers at once, and a lookup renews the region in the background.
+//
+// A node joins by one lookup of its own position, which makes it known to its k nearest neighbours. It then finds two contacts in each
+// farther bucket, through which it can route to any key. Nodes that join at the same moment may miss each other, so it checks its own
+// position again after growing pauses. A node that never stores (roles.ts) is asked by nobody, and skips all this.
+import { LruMap, type Millis, type NodeId } from '@halley/model'
+import { roughDistance, sharedPrefixBits, type Target, targetOf } from './distance.ts'
+import { type Acquaintance, LATE_AFTER, Lookup } from './lookup.ts'
+import { DROP_AFTER, type Freshness, Regions, targetInBucket } from './regions.ts'
+import type { KnownPeer, Roster } from './roster.ts'
+
+export interface OverlayOptions {
+  /** The size of a bucket. */
+  readonly k: number
+  /** The number of disjoint paths of a lookup. */
+  readonly paths: number
+  readonly askTimeoutMs: Millis
+  readonly lookupTimeoutMs: Millis
+  /** How long a region stays fresh. */
+  readonly refreshMs: Millis
+  /** The limit on concurrent lookups. Others wait in a queue. */
+  readonly lookupsAtOnce: number
+}
+
+export interface OverlayInit {
+  readonly roster: Roster
+  /** The bytes whose hash is the position of this node. */
+  readonly ownKey: Uint8Array
+  /** False: this node is a visitor for good. */
+  readonly stores: boolean
+  readonly options: OverlayOptions
+  readonly positionOf: (id: NodeId) => Uint8Array
+  /** The k nodes of the routing table that are nearest to a position. */
+  readonly table: (position: Uint8Array) => readonly NodeId[]
+  /** The connected nodes, including visitors. */
+  readonly connected: () => readonly NodeId[]
+  /**
+   * Sends FIND_NODE, and lets the node enter the roster if it is a home. Calls `done` after that, and never at once: with the nodes that it
+   * has named, or with undefined if it has not answered within `askTimeoutMs`.
+   */
+  readonly ask: (id: NodeId, key: Uint8Array, done: (named: readonly NodeId[] | undefined) => void) => void
+  readonly after: (ms: Millis, run: () => void) => void
+  readonly now: () => Millis
+}
+
+export interface ClosestOptions {
+  /** Makes a lookup in any case, which takes no node for granted. */
+  readonly isFull?: true
+  /** How many of the nearest nodes must be exact, if fewer than usual will do. */
+  readonly exact?: number
+}
+
+/** This part of the k nearest nodes is exact. The rest are the nearest that are known. */
+export const EXACT = 1 / 2
+
+/** Each bucket needs this many contacts that were seen within `CONTACT_MS`, which is the refresh interval of the Kademlia paper. */
+export const BUCKET_CONTACTS = 2
+const CONTACT_MS = 3_600_000
+/** Finding a key in bucket b takes 2^(b + 1) hashes. With a million nodes, the k nearest fill all further buckets. */
+const FILLED_BUCKETS = 16
+
+/** Lookups that renew regions start only while fewer than this many run, so that they do not delay those that a caller waits for. */
+const BACKGROUND_LOOKUPS = 2
+/** The limit on lookups that run or wait. Beyond that a caller gets an answer from the roster at once. */
+const MAX_WAITING = 1_000
+
+/** Nodes that were asked, but have not entered the roster: how many are remembered, and for how many refresh intervals. */
+const OUTSIDERS = 1_000
+const OUTSIDER_REFRESHES = 2
+/** The pauses before further dials of a node that has failed its first. They are few, because a hostile peer can name any address. */
+const REACH_AGAIN_MS = [1_000, 4_000, 16_000]
+
+/** The pause before a node checks its own position. It grows by `factor` each time that the check finds no new neighbour. */
+const CHECK_MS = { first: 1_000, factor: 4, most: 600_000 }
+
+interface Search {
+  readonly target: Target
+  readonly width: number
+  readonly isFull?: boolean
+  /** Checked when the search leaves the queue, because an earlier one may have made it unnecessary. */
+  readonly isNeeded?: () => boolean
+  /** Makes it a walk: a single path that proves nothing about a region, and ends as soon as this is true. */
+  readonly until?: () => boolean
+}
+
+/** @param bits the length of the prefix of the region that has become known, if any has */
+type OnSearched = (bits?: number) => void
+
+export class Overlay {
+  readonly #init: OverlayInit
+  readonly #own: Target
+  readonly #regions: Regions
+  /** The callers of each search that runs or waits. */
+  readonly #searches = new Map<string, OnSearched[]>()
+  readonly #queue: (() => void)[] = []
+  #running = 0
+  #isDequeuing = false
+  /** How many requests to each node are in flight. */
+  readonly #asking = new Map<NodeId, number>()
+  readonly #outsiders = new LruMap<NodeId, { readonly at: Millis; readonly is: 'other' | 'silent' }>(
+    OUTSIDERS
+  )
+  readonly #bucketTargets = new Map<number, Target | undefined>()
+  /** Each join ends the checks of the one before. */
+  #joins = 0
+  #isStopped = false
+
+  constructor(init: OverlayInit) {
+    this.#init = init
+    this.#own = targetOf(init.ownKey)
+    this.#regions = new Regions(init.options.refreshMs, init.options.k)
+  }
+
+  /** Calls `found` with the `count` homes nearest to the key, the nearest first. If a lookup fails, these are the nearest that are known. */
+  closest(key: string, count: number, options: ClosestOptions, found: (list: NodeId[]) => void): void {
+    const { roster, now } = this.#init
+    const { k } = this.#init.options
+    const target = targetOf(key)
+    const { position } = target
+    const exact = Math.min(options.exact ?? count, Math.ceil(EXACT * k))
+    const answer = (): void => found(roster.nearest(position, count))
+    const freshness = (): Freshness =>
+      this.#regions.freshness(position, exact, (bits) => roster.countWithin(position, bits), now())
+    const known = options.isFull ? 'none' : freshness()
+    if (known === 'fresh') return answer()
+    // A possible home of the key needs its whole list: for objects with many copies, and to find their former homes.
+    const width = roster.hasSelf && this.#isNear(position) ? k : exact
+    if (options.isFull) return this.#search({ target, width, isFull: true }, answer)
+    // One lookup renews a region for all its keys. If the region is fresh but has too few nodes, the part next to it is looked up.
+    const renew = (): void => {
+      if (this.#searches.size < BACKGROUND_LOOKUPS && freshness() !== 'fresh')
+        this.#search({ target: this.#regions.gap(position, now()) ?? target, width })
+    }
+    if (known === 'stale') {
+      renew()
+      return answer()
+    }
+    const wasHere = this.#regions.isFresh(position, now())
+    this.#search({ target, width, isNeeded: () => freshness() !== 'fresh' }, () => {
+      answer()
+      if (wasHere) renew()
+    })
+  }
+
+  /** A node entered the roster. Unless a lookup found it, other new nodes may have joined with it, so its regions become stale. */
+  onNewNode(id: NodeId): void {
+    if (!this.#asking.has(id)) this.#regions.markStale(this.#init.positionOf(id), this.#init.now())
+  }
+
+  /** The roster has dropped a node to make room. */
+  onEvicted(id: NodeId): void {
+    this.#regions.drop(this.#init.positionOf(id))
+  }
+
+  /** Makes this node and its neighbours known to each other, and calls `done` after that. */
+  join(done: () => void = () => {}): void {
+    const join = ++this.#joins
+    const checkAfter = (ms: Millis): void =>
+      this.#init.after(ms, () => {
+        if (join !== this.#joins || this.#isStopped) return
+        const before = this.#neighbours
+        this.#lookUpSelf(false, () =>
+          checkAfter(this.#neighbours === before ? Math.min(ms * CHECK_MS.factor, CHECK_MS.most) : ms)
+        )
+      })
+    this.#regions.clear()
+    if (!this.#init.stores) return done()
+    checkAfter(CHECK_MS.first)
+    this.#lookUpSelf(true, done)
+  }
+
+  /** Finds the nodes that have joined near this one without telling it. */
+  lookAround(): void {
+    if (this.#init.stores) this.#lookUpSelf(false, () => {})
+    else this.#search({ target: this.#own, width: this.#init.options.paths })
+  }
+
+  /** Answers all callers that wait, and asks nobody any more. */
+  stop(): void {
+    this.#isStopped = true
+    for (const name of [...this.#searches.keys()]) this.#report(name)
+  }
+
+  get #neighbours(): string {
+    return this.#init.roster.nearest(this.#own.position, this.#init.options.k).join()
+  }
+
+  /** Whether the position lies among the k nearest neighbours. */
+  #isNear(position: Uint8Array): boolean {
+    const { roster, options } = this.#init
+    const last = roster.nearest(this.#own.position, options.k + 1)[options.k]
+    return last === undefined || sharedPrefixBits(position, this.#own.position) >= roster.get(last)!.bucket
+  }
+
+  #lookUpSelf(isFull: boolean, done: () => void): void {
+    this.#search({ target: this.#own, width: this.#init.options.k, isFull }, (bits = 0) => {
+      for (let bucket = 0; bucket < Math.min(bits, FILLED_BUCKETS); bucket++) this.#fill(bucket)
+      done()
+    })
+  }
+
+  #fill(bucket: number): void {
+    const { roster } = this.#init
+    const isContact = (peer: KnownPeer): boolean => peer.bucket === bucket && this.#wasSeen(peer, CONTACT_MS)
+    const until = (): boolean => [...roster.all()].filter(isContact).length >= BUCKET_CONTACTS
+    if (until()) return
+    if (!this.#bucketTargets.has(bucket))
+      this.#bucketTargets.set(bucket, targetInBucket(this.#own.position, bucket, roster.self))
+    const target = this.#bucketTargets.get(bucket)
+    if (target !== undefined) this.#search({ target, width: BUCKET_CONTACTS, isFull: true, until })
+  }
+
+  /** Queues a search, or joins the same one of another caller. */
+  #search(search: Search, done: OnSearched = () => {}): void {
+    const name = `${search.width} ${search.isFull === true} ${search.target.position.subarray(0, 16).join()}`
+    const callers = this.#searches.get(name)
+    if (callers !== undefined) return void callers.push(done)
+    if (this.#isStopped || this.#searches.size >= MAX_WAITING) return done()
+    this.#searches.set(name, [done])
+    const end: OnSearched = (bits) => {
+      this.#running--
+      this.#report(name, bits)
+      this.#dequeue()
+    }
+    this.#queue.push(() => (search.isNeeded?.() === false ? end() : this.#run(search, end)))
+    this.#dequeue()
+  }
+
+  // A search may end at once. The flag keeps a long queue of those from becoming a deep recursion.
+  #dequeue(): void {
+    if (this.#isDequeuing) return
+    this.#isDequeuing = true
+    while (this.#queue.length > 0 && this.#running < this.#init.options.lookupsAtOnce && !this.#isStopped) {
+      this.#running++
+      this.#queue.shift()!()
+    }
+    this.#isDequeuing = false
+  }
+
+  #report(name: string, bits?: number): void {
+    const callers = this.#searches.get(name) ?? []
+    this.#searches.delete(name)
+    for (const done of callers) done(bits)
+  }
+
+  #run({ target, width, isFull, until }: Search, done: OnSearched): void {
+    const { roster, options, positionOf, after } = this.#init
+    const lookup = new Lookup<NodeId>({
+      seeds: this.#seedsFor(target.position),
+      self: roster.self,
+      distanceOf: (id) => roughDistance(target.position, positionOf(id)),
+      acquaintanceOf: (id) => (isFull ? undefined : this.#acquaintanceOf(id)),
+      width,
+      paths: until === undefined ? options.paths : 1,
+      k: options.k
+    })
+    let isEnded = false
+    const end: OnSearched = (bits) => {
+      if (isEnded) return
+      isEnded = true
+      done(bits)
+    }
+    const advance = (): void => {
+      if (isEnded || this.#isStopped || until?.()) return end()
+      const toAsk = lookup.next()
+      if (lookup.isOver) return end(until === undefined ? this.#learn(target, lookup) : undefined)
+      if (toAsk.length === 0) return
+      for (const id of toAsk)
+        this.#ask(id, target, (named) => {
+          if (named === undefined) lookup.failed(id)
+          else lookup.answered(id, named, roster.has(id))
+          advance()
+        })
+      after(LATE_AFTER * options.askTimeoutMs, () => {
+        for (const id of toAsk) lookup.late(id)
+        advance()
+      })
+    }
+    after(options.lookupTimeoutMs, () => end())
+    advance()
+  }
+
+  // Visitors are in no routing table, and a new peer enters it only after a moment. A node with few contacts asks those too.
+  #seedsFor(position: Uint8Array): readonly NodeId[] {
+    const { table, connected, options } = this.#init
+    const contacts = table(position)
+    return contacts.length >= options.paths ? contacts : [...contacts, ...connected().slice(0, options.k)]
+  }
+
+  /** @param retries the pauses before further requests, if this one fails and the node is not in the roster */
+  #ask(
+    id: NodeId,
+    target: Target,
+    done: (named: readonly NodeId[] | undefined) => void,
+    retries = this.#outsiderOf(id) === 'silent' || this.#asking.has(id) ? [] : REACH_AGAIN_MS
+  ): void {
+    const { roster, ask, after, now } = this.#init
+    this.#asking.set(id, (this.#asking.get(id) ?? 0) + 1)
+    ask(id, target.bytes, (named) => {
+      const others = this.#asking.get(id)! - 1
+      if (others > 0) this.#asking.set(id, others)
+      else this.#asking.delete(id)
+      const peer = roster.get(id)
+      if (peer === undefined)
+        this.#outsiders.set(id, { at: now(), is: named === undefined ? 'silent' : 'other' })
+      else peer.hasAnswered ||= named !== undefined
+      // A first dial may fail because a machine is busy, or a relay is not ready. Without the node, this one would take other nodes for
+      // the homes of some keys than everybody else does, and miss their writes. Nodes of the roster are redialled anyway.
+      const [pauseMs, ...later] = retries
+      if (peer === undefined && named === undefined && pauseMs !== undefined)
+        after(pauseMs, () => this.#isStopped || roster.has(id) || this.#ask(id, target, () => {}, later))
+      done(named)
+    })
+  }
+
+  /**
+   * Records the region that a lookup has made known, and returns the length of its prefix. The region ends before the first node that was
+   * named but is unknown, or before the k-th, beyond which no answer reaches. Without either, all nodes of a small network are known.
+   */
+  #learn({ position }: Target, { heard, respondents }: Lookup<NodeId>): number | undefined {
+    const { roster, positionOf, options, now } = this.#init
+    if (respondents.length === 0) return undefined
+    const unknown = heard.filter((id) => !roster.has(id) && this.#outsiderOf(id) === undefined)
+    for (const id of unknown) this.#regions.markStale(positionOf(id), now())
+    const beyond = unknown[0] ?? heard[options.k - 1]
+    const bits = beyond === undefined ? 0 : sharedPrefixBits(position, positionOf(beyond)) + 1
+    this.#regions.add(position, bits, now())
+    return bits
+  }
+
+  #acquaintanceOf(id: NodeId): Acquaintance {
+    const peer = this.#init.roster.get(id)
+    if (peer === undefined) return this.#outsiderOf(id)
+    return peer.hasAnswered && this.#wasSeen(peer, DROP_AFTER * this.#init.options.refreshMs)
+      ? 'home'
+      : undefined
+  }
+
+  #outsiderOf(id: NodeId): 'other' | 'silent' | undefined {
+    const { now, options } = this.#init
+    const outsider = this.#outsiders.peek(id)
+    return outsider && now() - outsider.at < OUTSIDER_REFRESHES * options.refreshMs ? outsider.is : undefined
+  }
+
+  #wasSeen({ connected, lastSeenMs, failingSinceMs }: KnownPeer, withinMs: Millis): boolean {
+    return connected || (failingSinceMs === undefined && this.#init.now() - lastSeenMs < withinMs)
+  }
+}

@@ -1,0 +1,281 @@
+// Lookups, joins and regions, in networks of overlay cores whose messages take 10 ms.
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { createPrng, Deadlines, memoize } from '@halley/model'
+import { BUCKET_SIZE as K, nearestTo, targetOf } from '../src/overlay/distance.ts'
+import { PATHS } from '../src/overlay/lookup.ts'
+import { type ClosestOptions, Overlay } from '../src/overlay/overlay.ts'
+import { Roster } from '../src/overlay/roster.ts'
+
+const OPTIONS = {
+  k: K,
+  paths: PATHS,
+  askTimeoutMs: 2_000,
+  lookupTimeoutMs: 5_000,
+  refreshMs: 60_000,
+  lookupsAtOnce: 16
+}
+
+const positionOf = memoize(100_000, (id: string) => targetOf(id).position)
+
+class Network {
+  now = 0
+  readonly nodes = new Map<string, { roster: Roster; overlay: Overlay; asked: string[] }>()
+  /** Nodes that give other answers than the truth. Undefined is no answer. */
+  readonly odd = new Map<string, (position: Uint8Array) => string[] | undefined>()
+  /** Nodes that answer lookups, but are no homes. */
+  readonly plain = new Set<string>()
+  readonly #timers = new Deadlines<() => void>()
+
+  /** The nodes join through the first, one after the other unless `gapMs` is short. */
+  constructor(size: number, gapMs = 200) {
+    for (let at = 0; at < size; at++) {
+      this.add(`node ${at}`)
+      this.pass(gapMs)
+    }
+  }
+
+  add(self: string, { stores = true, capacity = 4_096, via = 'node 0' } = {}) {
+    const onEvicted = ({ id }: { id: string }) => overlay.onEvicted(id)
+    const roster = new Roster({ self, forgetAfterMs: 60_000, positionOf, capacity, onEvicted })
+    roster.hasSelf = stores
+    const asked: string[] = []
+    const overlay: Overlay = new Overlay({
+      roster,
+      ownKey: Buffer.from(self),
+      stores,
+      options: OPTIONS,
+      positionOf,
+      table: (position) => this.#nearest(self, position, self),
+      connected: () => [],
+      ask: (id, key, done) => {
+        asked.push(id)
+        this.#after(10, () => {
+          const { position } = targetOf(key)
+          const named = this.odd.has(id) ? this.odd.get(id)!(position) : this.#nearest(id, position, self)
+          if (named === undefined || !this.nodes.has(id))
+            return this.#after(OPTIONS.askTimeoutMs - 10, () => done(undefined))
+          this.#meet(self, id)
+          this.#meet(id, self)
+          done(named)
+        })
+      },
+      after: (ms, run) => this.#after(ms, run),
+      now: () => this.now
+    })
+    const node = { roster, overlay, asked }
+    this.nodes.set(self, node)
+    this.#meet(self, via)
+    overlay.join()
+    return node
+  }
+
+  pass(ms: number, isDone = () => false): void {
+    const end = this.now + ms
+    for (let next = this.#timers.next(); next && next.at <= end; next = this.#timers.next()) {
+      this.now = next.at
+      for (const run of this.#timers.due(this.now)) run()
+      if (isDone()) return
+    }
+    this.now = end
+  }
+
+  closest(node: string, key: string, count = 10, options: ClosestOptions = {}) {
+    const { overlay, asked } = this.nodes.get(node)!
+    const [before, began] = [asked.length, this.now]
+    let list: string[] | undefined
+    overlay.closest(key, count, options, (found) => {
+      list = found
+    })
+    if (list === undefined) this.pass(OPTIONS.lookupTimeoutMs, () => list !== undefined)
+    assert.ok(list, 'no answer within the timeout')
+    return { list: list as string[], asked: asked.slice(before), ms: this.now - began }
+  }
+
+  truth(key: string, count = 10): string[] {
+    const homes = this.nodes.keys().filter((id) => this.#isHome(id))
+    return nearestTo(positionOf(key), homes, positionOf, count)
+  }
+
+  #isHome(id: string): boolean {
+    return this.nodes.get(id)?.roster.hasSelf === true && !this.plain.has(id)
+  }
+
+  #nearest(node: string, position: Uint8Array, asker: string): string[] {
+    const known = this.nodes.get(node)?.roster.nearest(position, K + 2) ?? []
+    const others = [...known, ...this.plain].filter((id) => id !== node && id !== asker)
+    return nearestTo(position, new Set(others), positionOf, K)
+  }
+
+  /** Connections are closed at once, as if they were idle, so that a full roster can make room. */
+  #meet(node: string, peer: string): void {
+    const { roster, overlay } = this.nodes.get(node)!
+    if (node === peer || !this.#isHome(peer)) return
+    if (roster.reached(peer, [], this.now)) overlay.onNewNode(peer)
+    roster.lost(peer, this.now)
+  }
+
+  #after(ms: number, run: () => void): void {
+    this.#timers.set(this.now + ms, 'a timer', run)
+  }
+}
+
+const keys = (count: number, name = 'key'): string[] =>
+  Array.from({ length: count }, (_, at) => `${name} ${at}`)
+
+describe('among 400 nodes', () => {
+  const network = new Network(400)
+  network.pass(30_000)
+
+  it('a lookup finds the ten nearest nodes, and asks few others', () => {
+    let asked = 0
+    for (const [at, key] of keys(100).entries()) {
+      const found = network.closest(`node ${300 + at}`, key)
+      assert.deepEqual(found.list, network.truth(key))
+      asked += found.asked.length
+    }
+    assert.ok(asked / 100 < K, `${asked / 100} nodes for each lookup`)
+  })
+
+  it('a join meets the k nearest nodes, and a few in each farther bucket; its checks ask one node on each path', () => {
+    const { roster, asked } = network.add('newcomer')
+    network.pass(900)
+    assert.deepEqual(roster.nearest(positionOf('newcomer'), K + 1), network.truth('newcomer', K + 1))
+    for (const bucket of [0, 1, 2, 3])
+      assert.ok([...roster.all()].filter((peer) => peer.bucket === bucket).length >= 2)
+    assert.ok(roster.size <= K + 12, `${roster.size} nodes`)
+    asked.length = 0
+    network.pass(30_000)
+    assert.equal(asked.length, 3 * PATHS)
+  })
+
+  it('a visitor asks nobody when it starts, and a handful for its first key', () => {
+    const { asked } = network.add('visitor', { stores: false })
+    network.pass(5_000)
+    assert.deepEqual(asked, [])
+    const found = network.closest('visitor', 'a key', K, { exact: 3 })
+    assert.deepEqual(found.list.slice(0, 3), network.truth('a key', 3))
+    assert.ok(found.asked.length <= 1 + PATHS, found.asked.join())
+  })
+
+  it('known regions need no lookup, and stale ones are renewed in the background', () => {
+    for (const key of keys(600)) network.closest('node 200', key)
+    network.pass(1_000)
+    for (const key of keys(100, 'other'))
+      assert.deepEqual(network.closest('node 200', key), { list: network.truth(key), asked: [], ms: 0 })
+    network.pass(1.5 * OPTIONS.refreshMs)
+    const { ms, asked } = network.closest('node 200', 'other 0')
+    assert.deepEqual([ms, asked.length], [0, PATHS])
+  })
+
+  it('a renewal finds the nodes that have joined far away', () => {
+    for (const key of keys(600)) network.closest('node 201', key)
+    for (const id of keys(10, 'latecomer')) network.add(id)
+    network.pass(1.5 * OPTIONS.refreshMs)
+    for (const id of keys(10, 'latecomer')) {
+      network.closest('node 201', id)
+      network.pass(1_000)
+      assert.deepEqual(network.closest('node 201', id).list, network.truth(id))
+    }
+  })
+
+  it('a node whose roster is too small for all its keys stays exact', () => {
+    const { roster } = network.add('small', { capacity: 200 })
+    network.pass(1_000)
+    for (const key of keys(500))
+      assert.deepEqual(network.closest('small', key, 3).list, network.truth(key, 3))
+    assert.ok(roster.size <= 200)
+  })
+})
+
+it('a hundred nodes that join in one second all find their neighbours', () => {
+  const network = new Network(100, 1)
+  network.pass(10_000)
+  for (const [id, { roster }] of network.nodes)
+    assert.deepEqual(roster.nearest(positionOf(id), 10), network.truth(id))
+  assert.ok(Math.max(...[...network.nodes.values()].slice(1).map(({ asked }) => asked.length)) < 100)
+})
+
+it('in a network smaller than a bucket every node knows all others, and needs no lookup', () => {
+  const network = new Network(K - 1)
+  network.pass(2_000)
+  network.nodes.get('node 3')!.overlay.lookAround()
+  network.pass(100)
+  assert.deepEqual(network.closest('node 3', 'a key', K), {
+    list: network.truth('a key', K),
+    asked: [],
+    ms: 0
+  })
+})
+
+it('many keys at once share their lookups', () => {
+  const network = new Network(50)
+  const { overlay, asked } = network.add('visitor', { stores: false })
+  let answers = 0
+  for (const key of keys(2_000)) overlay.closest(key, K, {}, () => answers++)
+  network.pass(5_000)
+  assert.equal(answers, 2_000)
+  assert.ok(asked.length < 400, `${asked.length} requests`)
+})
+
+describe('bad peers', () => {
+  const network = new Network(150)
+  network.pass(30_000)
+  let visitors = 0
+  /** A lookup by a new visitor, while the nodes nearest to the key behave oddly. */
+  const lookUp = (count: number, answer: (position: Uint8Array) => string[] | undefined) => {
+    const self = `visitor ${visitors++}`
+    const odd = network.truth(self, count)
+    network.add(self, { stores: false })
+    for (const id of odd) network.odd.set(id, answer)
+    const found = network.closest(self, self)
+    network.odd.clear()
+    return { ...found, odd, self }
+  }
+
+  it('that never answer are waited for once, and dialled again a few times', () => {
+    const { list, ms, odd, self } = lookUp(4, () => undefined)
+    assert.deepEqual(list, network.truth(self, 14).slice(4))
+    assert.ok(ms < OPTIONS.askTimeoutMs + 100, `${ms} ms`)
+    network.pass(2_000)
+    assert.deepEqual(network.closest(self, self, 4).list, odd)
+  })
+
+  it('that name nobody cannot hide the others', () => {
+    const { list, self } = lookUp(PATHS - 1, () => [])
+    assert.deepEqual(list, network.truth(self))
+  })
+
+  it('that name thousands of dead nodes next to the key cost a bounded number of requests', () => {
+    const dead = keys(4_000, 'dead')
+    const { list, asked, self } = lookUp(1, (position) => [
+      ...nearestTo(position, dead, positionOf, K),
+      ...dead
+    ])
+    assert.deepEqual(list, network.truth(self))
+    assert.ok(asked.length <= 2 * K, `${asked.length} requests`)
+    network.pass(60_000)
+    assert.ok(network.nodes.get(self)!.asked.length <= K + 4 * (K + 1))
+  })
+
+  it('that keep naming nearer accomplices exhaust their path, but not the lookup', () => {
+    const self = 'pursuer'
+    const accomplices = nearestTo(positionOf(self), keys(15_000, 'accomplice'), positionOf, 100)
+    const [first] = network.truth(self, 1)
+    network.add(self, { stores: false })
+    for (const id of accomplices) network.add(id, { stores: false })
+    const chain = [first!, ...accomplices.toReversed()]
+    for (const [at, id] of chain.entries()) network.odd.set(id, () => chain.slice(at + 1, at + 2))
+    const { list, asked } = network.closest(self, self)
+    network.odd.clear()
+    assert.deepEqual(list, network.truth(self))
+    assert.ok(asked.length > K && asked.length <= PATHS * 2 * K, `${asked.length} requests`)
+  })
+
+  it('that store nothing, like plain kad-dht nodes, take no place among the nearest', () => {
+    const prng = createPrng('plain')
+    for (const id of keys(150, 'node').slice(1)) if (prng.chance(0.3)) network.plain.add(id)
+    network.add('guest', { stores: false })
+    for (const key of keys(5)) assert.deepEqual(network.closest('guest', key, 5).list, network.truth(key, 5))
+  })
+})
