@@ -16,6 +16,7 @@ const SOURCES = {
   handling: classWith('onMessage() {}'),
   naming: classWith(`go(id: string) { comet.send(\`plain/\${id}\`).take() }`),
   choosing: classWith('go(key: string) { comet.send(key).take() }'),
+  reading: classWith(`async go() { await comet.object('plain', 'a').take() }`),
   starting: classWith(`go() { comet.workflow('calling', 'a').start() }`),
   calling: flowWith(`await comet.object('plain', name).take()`),
   querying: flowWith(`await comet.queries('plain').all()`),
@@ -40,4 +41,12 @@ test('partners are found by senders, sends and calls of workflows, and through e
     const deployed = all.filter(({ name }) => names.split(' ').includes(name))
     assert.equal(partnersOf(names.split(' ', 1), deployed).join(' '), partners, names)
   }
+})
+
+test('a class that only reads another is not its partner', async () => {
+  const names = ['plain', 'reading'] as const
+  const versions = await Promise.all(
+    names.map(async (name) => ({ name, code: await classCode(SOURCES[name]) }))
+  )
+  assert.deepEqual(partnersOf(['reading'], versions), [])
 })

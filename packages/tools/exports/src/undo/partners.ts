@@ -44,9 +44,11 @@ function mailOf({ code, ...version }: ClassCode): Mail {
   const isUnclear = (list: string | undefined) => list === undefined || /"\*"|[:,[] ?[\w.]+[,\]}]/.test(list)
   // Every bundle has one onMessage of Halley's own.
   const hasOnMessage = (code.match(/\bonMessage\(/g)?.length ?? 0) > 1
+  const calls = Array.from(code.matchAll(SEND), ([, call, to]) => ({ call, to }))
   return {
     ...version,
-    sends: Array.from(code.matchAll(SEND), ([, call, to]) => ({ call, to })),
+    // In a class, comet.object only reads.
+    sends: calls.filter(({ call }) => version.isWorkflow || call !== 'object'),
     senders: lists.join(),
     takesAnySender: hasOnMessage || lists.some(isUnclear)
   }
