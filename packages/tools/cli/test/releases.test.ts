@@ -120,3 +120,30 @@ test('the page of a project', async (t) => {
     assert.deepEqual(await small.node.classes.list(), [])
   })
 })
+
+test('a rollback takes back a share, and spares one that an earlier deploy began', async (t) => {
+  const folder = temporaryFolder(t)
+  const { node, halley, add } = await cluster(t)
+  const deploy = (name: string, code: string, ...flags: string[]) => {
+    writeFileSync(join(folder, `${name}.ts`), code)
+    return halley('deploy', name === 'other' ? join(folder, 'other.ts') : folder, ...flags)
+  }
+  const share = async () => (await node.classes.status('counter')).percent
+  writeFileSync(join(folder, 'other.ts'), counter(1))
+  await deploy('counter', counter(1))
+  await deploy('counter', counter(2))
+  assert.match(
+    await deploy('counter', counter(3, 'more() {}'), '--percent', '10'),
+    /outside the share lack more/
+  )
+  await deploy('other', counter(2))
+  await halley('rollback')
+  assert.deepEqual([await node.object('other', 'a').add!(), await share()], [[1, 1], 10])
+  await halley('rollback')
+  assert.deepEqual([await add(), await share()], [[2, 1], 100])
+
+  await deploy('counter', counter(4), '--percent', '10')
+  await deploy('counter', counter(5))
+  await halley('class', 'rollback', 'counter')
+  assert.deepEqual(await add(), [2, 2])
+})

@@ -78,6 +78,18 @@ export async function changesOf(
   return { newMethods, warnings }
 }
 
+/** Query functions switch for everybody at once, and an instance in the share may read or send to one outside it. */
+export function shareWarnings(
+  newMethods: readonly string[] = [],
+  { percent, methods, isWorkflow }: Pick<ClassView, 'percent' | 'methods' | 'isWorkflow'>
+): string[] {
+  const added = newMethods.filter((name) => methods.some((method) => method.name === name))
+  if (percent === 100 || isWorkflow || added.length === 0) return []
+  return [
+    `instances outside the share lack ${added.join(', ')}, so query functions, reads and messages that use that fail for them; deploy new methods to all instances before the code that uses them`
+  ]
+}
+
 /** The warnings in the code that the author has not had with the former version. */
 function bundlerWarnings(former: string | undefined, code: string): string[] {
   const isFromEarlierRelease = former?.includes(TRIAL_PAYLOAD) === false

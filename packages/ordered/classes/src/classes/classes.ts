@@ -44,7 +44,7 @@ import type {
 } from './api.ts'
 import { Arrivals } from './arrivals.ts'
 import { Catalog, type Records } from './catalog.ts'
-import { changesOf, type Version } from './changes.ts'
+import { changesOf, shareWarnings, type Version } from './changes.ts'
 import { withDuplicates } from './duplicates.ts'
 import { FailingTimers } from './failing-timers.ts'
 import { Indexes } from './indexes.ts'
@@ -196,6 +196,7 @@ export class NodeClasses {
       ...(changes.warnings ?? []),
       ...aboutRules,
       ...aboutQueries,
+      ...shareWarnings(changes.newMethods, record),
       ...openWarnings(this.#parts, next, former === undefined, record.owner)
     ]
     // A node that does not know a class reads the catalog at each call.

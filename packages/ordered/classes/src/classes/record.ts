@@ -216,8 +216,10 @@ export function resumed(record: ClassRecord): ClassRecord {
 export function rollbackTarget(record: ClassRecord): number | undefined {
   const { versions, percent, stable, isPaused } = record
   if (percent < 100 || isPaused) return stable
-  return versions.findLast(({ hash, isRolledBack }) => hash !== latestOf(record).hash && !isRolledBack)
-    ?.version
+  // A version that only a share had must not reach all instances this way.
+  return versions.findLast(
+    (one) => one.hash !== latestOf(record).hash && !one.isRolledBack && one.percent === undefined
+  )?.version
 }
 
 /** The record with the latest code marked as rolled back. A rollback to that very code asks for it, and so ends a pause. */

@@ -139,11 +139,15 @@ export function releasesOf(parts: ClassParts, classes: Classes): Releases {
   async function rollback(ownership?: Ownership): ReturnType<Releases['rollback']> {
     const all = await list()
     checkOwner(parts, WHAT, ownedRelease(all), ownership)
-    const [current, release] = all.filter(isInForce).reverse()
+    const [current, previous] = all.filter(isInForce).reverse()
+    const deployed = current === undefined ? [] : await classes.list()
+    const later = current === undefined ? [] : deployedSince(current, deployed)
+    const release = later.length > 0 ? current : previous
     if (current === undefined || release === undefined)
       throw new HalleyError('RELEASE_UNKNOWN', 'there is no earlier release to return to')
-    const deployed = await classes.list()
-    const steps = release.classes.flatMap(({ name, hash }) => {
+    const isChanged = ({ name, hash }: Release['classes'][number]): boolean =>
+      later.includes(name) || !current.classes.some((one) => one.name === name && one.hash === hash)
+    const steps = release.classes.filter(isChanged).flatMap(({ name, hash }) => {
       const view = deployed.find((one) => one.name === name)
       const { versions = [], state } = view ?? {}
       const version = versions.findLast((one) => one.hash === hash)
@@ -155,9 +159,10 @@ export function releasesOf(parts: ClassParts, classes: Classes): Releases {
     })
     const views: ClassView[] = []
     for (const { name, version } of steps) views.push(await classes.rollback(name, version, ownership))
-    await update((releases) =>
-      releases.map((one) => (one.number === current.number ? { ...one, isRolledBack: true } : one))
-    )
+    if (release !== current)
+      await update((releases) =>
+        releases.map((one) => (one.number === current.number ? { ...one, isRolledBack: true } : one))
+      )
     return { release, classes: views }
   }
 
@@ -199,6 +204,16 @@ function appended(releases: readonly Release[], release: Release): Release[] {
     ...retired.filter(({ hash, at }) => hash !== leaving && release.at - at < RETIRED_MS)
   ].slice(0, MOST_RETIRED)
   return [...staying, { ...release, ...(retiredPages.length > 0 && { retiredPages }) }]
+}
+
+/** The classes of a release that have got new code without a further release: for a share, or through the library. */
+function deployedSince({ classes, at }: Release, deployed: readonly ClassView[]): string[] {
+  return classes.flatMap(({ name, hash }) => {
+    const { versions = [] } = deployed.find((view) => view.name === name) ?? {}
+    const [released, latest] = [versions.findLast((one) => one.hash === hash), versions.at(-1)]
+    // A rollback of the class is no deploy to take back.
+    return latest && latest !== released && latest.deployedAt >= at && !released?.isRolledBack ? name : []
+  })
 }
 
 function isInForce({ isRolledBack }: Release): boolean {
