@@ -128,13 +128,14 @@ export function isUsable(address: Multiaddr): boolean {
   }
 }
 
-/**
- * The usable addresses of a peer, capped at PEER_ADDRESSES. The end of the list is kept too, because relay addresses come last and may be
- * the only route.
- */
+/** The usable addresses of a peer. */
 export function usable(addresses: readonly Multiaddr[]): Multiaddr[] {
-  const all = addresses.filter(isUsable)
-  return all.toSpliced(PEER_ADDRESSES / 2, Math.max(0, all.length - PEER_ADDRESSES))
+  return withinLimit(addresses.filter(isUsable))
+}
+
+/** At most PEER_ADDRESSES. The end of the list is kept too, because relay addresses come last and may be the only route. */
+export function withinLimit<Address>(addresses: readonly Address[]): Address[] {
+  return addresses.toSpliced(PEER_ADDRESSES / 2, Math.max(0, addresses.length - PEER_ADDRESSES))
 }
 
 function namesIn(address: Multiaddr): string[] {

@@ -23,12 +23,7 @@ import { Lanes } from './links/lanes.ts'
 import type { LinkEvents } from './links/links.ts'
 import { type NetworkOptionName, type NetworkTuning, tuned } from './options.ts'
 import { RangeBound } from './overlay/address-ranges.ts'
-import {
-  askNearestBy,
-  boundRoutingTable,
-  excludeFromRoutingTable,
-  routingTableOf
-} from './overlay/kad-dht.ts'
+import { askNearestBy, routingTableOf } from './overlay/kad-dht.ts'
 import { nodePosition } from './overlay/nearest.ts'
 import { Overlay } from './overlay/overlay.ts'
 import { Directory } from './peers/directory.ts'
@@ -206,11 +201,8 @@ class Libp2pNetwork implements Network {
     })
     const { dht } = host.services
     // Nodes that have proved the secret are trusted, however many of them share an address range.
-    if ((cluster?.secrets ?? []).length === 0 || cluster?.secretOptional === true) {
-      const bound = new RangeBound(this.self, () => reachability.addresses)
-      boundRoutingTable(dht, bound, (peer) => host.getConnections(peer)[0]?.remoteAddr.toString())
-    }
-    excludeFromRoutingTable(dht, (peer) => this.#gate.isVisitor(peer))
+    if ((cluster?.secrets ?? []).length === 0 || cluster?.secretOptional === true)
+      routingTableOf(dht).bound = new RangeBound(this.self, () => reachability.addresses)
     this.#role = new OwnRole(
       role,
       (peer) => this.#roster.has(peer),

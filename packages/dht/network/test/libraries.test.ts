@@ -15,7 +15,7 @@ import type { Host } from '../src/libp2p/host.ts'
 import { askNearestBy, routingTableOf } from '../src/overlay/kad-dht.ts'
 import { HALLEY_PROTOCOL, KAD_PROTOCOL, streamLimit } from '../src/protocol.ts'
 import { bytes } from './recorder.ts'
-import { startHost } from './world.ts'
+import { addTo, startHost } from './world.ts'
 
 const PROTOCOL = '/test/1.0.0'
 
@@ -85,7 +85,8 @@ it('the handler of kad-dht can be replaced, to limit what a peer sends', async (
   // This begins a message of a megabyte.
   stream.send(Buffer.concat([Uint8Array.of(0x80, 0x80, 0x40), Buffer.alloc(20_000)]))
   await until(() => stream.status === 'reset', 'the end of the stream')
-  assert.deepEqual([errors, faults, inward.status], [['more than 16384 bytes'], [], 'open'])
+  assert.deepEqual([faults, inward.status], [[], 'open'])
+  assert.match(errors.join(), /too long/)
 })
 
 describe('kad-dht', () => {
@@ -96,7 +97,7 @@ describe('kad-dht', () => {
   }
 
   /** Asks a peer that names this many others, each at these addresses. */
-  async function ask(t: TestContext, count: number, addresses: readonly string[]) {
+  async function ask(t: TestContext, by: 'Halley' | 'kad-dht', count: number, addresses: readonly string[]) {
     const { host, peer, faults } = await pair(t)
     const named = Array.from({ length: count }, () => peerIdFromPublicKey(publicKeyFromRaw(randomBytes(32))))
     const closer = named.map((id) =>
@@ -117,27 +118,35 @@ describe('kad-dht', () => {
     dht.addEventListener('peer', (event) =>
       discovered.push((event as CustomEvent).detail.multiaddrs.map(String))
     )
-    const nearest = await askNearestBy(host.services.dht)(peer.peerId.toString(), bytes('key'), t.signal)
-    return { nearest, discovered, faults }
+    if (by === 'Halley') {
+      const nearest = await askNearestBy(host.services.dht)(peer.peerId.toString(), bytes('key'), t.signal)
+      return { nearest, discovered, faults }
+    }
+    await addTo(host, peer)
+    for await (const { name } of host.services.dht.getClosestPeers(bytes('key')))
+      if (name === 'PEER_RESPONSE' || name === 'QUERY_ERROR') break
+    return { nearest: undefined, discovered, faults }
   }
 
   it('learns nothing from an answer that names too many peers', async (t) => {
-    const { nearest, discovered, faults } = await ask(t, 100, ['/ip4/127.0.0.1/udp/1'])
-    assert.deepEqual([nearest, discovered], [undefined, []])
-    assert.deepEqual(faults, ['the answer names 100 peers and 0 providers'])
+    for (const by of ['Halley', 'kad-dht'] as const) {
+      const { nearest, discovered, faults } = await ask(t, by, 100, ['/ip4/127.0.0.1/udp/1'])
+      assert.deepEqual([nearest, discovered], [undefined, []])
+      await until(() => faults.length > 0, 'the fault')
+      assert.deepEqual(faults, ['the answer names 100 peers and 0 providers'])
+    }
   })
 
   it('learns no Unix socket from an answer', async (t) => {
-    const { nearest, discovered } = await ask(t, 1, ['/unix/socket'])
-    assert.equal(nearest?.length, 1)
-    assert.deepEqual(discovered[0], [])
+    assert.deepEqual((await ask(t, 'Halley', 1, ['/unix/socket'])).nearest, [])
+    assert.deepEqual((await ask(t, 'kad-dht', 1, ['/unix/socket'])).discovered[0], [])
   })
 
   it('lets Halley add peers to its routing table, and remove them', async (t) => {
     const { host, peer } = await pair(t)
     const table = routingTableOf(host.services.dht)
     const { routingTable } = host.services.dht as unknown as { routingTable: { size: number } }
-    await table.add(peer.peerId)
+    await addTo(host, peer)
     assert.equal(routingTable.size, 1)
     await peer.stop()
     await table.remove(peer.peerId)

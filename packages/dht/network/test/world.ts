@@ -5,6 +5,7 @@ import { createIdentity, parsePrivateKey } from '../src/identity.ts'
 import { createHost, type Host, type HostSettings } from '../src/libp2p/host.ts'
 import { createLibp2pNetwork, type Libp2pNetworkOptions } from '../src/network.ts'
 import { tuned } from '../src/options.ts'
+import { routingTableOf } from '../src/overlay/kad-dht.ts'
 import type { Network, NetworkEvents } from '../src/port.ts'
 import { startEcho } from './child.ts'
 import type { World } from './conformance.ts'
@@ -52,6 +53,12 @@ export async function startHost(t: TestContext, settings: Partial<HostSettings> 
   t.after(() => host.stop())
   await host.start()
   return host
+}
+
+/** Adds a peer to the routing table of a plain host. */
+export function addTo(host: Host, peer: Host): Promise<void> {
+  const addresses = peer.getMultiaddrs().map(String)
+  return routingTableOf(host.services.dht).add(peer.peerId, addresses, addresses[0]!)
 }
 
 export function addressOf(network: Network): Multiaddr {

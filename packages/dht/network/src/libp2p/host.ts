@@ -8,15 +8,13 @@ import type { Identify, IdentifyPush } from '@libp2p/identify'
 import type {
   AbortOptions,
   Address,
-  Connection,
   ConnectionGater,
   Libp2p,
-  PeerId,
   PrivateKey,
   StreamHandler,
   Upgrader
 } from '@libp2p/interface'
-import { type KadDHT, kadDHT, passthroughMapper } from '@libp2p/kad-dht'
+import type { KadDHT } from '@libp2p/kad-dht'
 import { type Ping, ping } from '@libp2p/ping'
 import { tcp } from '@libp2p/tcp'
 import { loopbackAddressLast, publicAddressesFirst } from '@libp2p/utils'
@@ -26,16 +24,9 @@ import { isUsable } from '../addresses.ts'
 import { messageOf, NetworkError } from '../errors.ts'
 import { limitBytes } from '../faults.ts'
 import type { NetworkTuning } from '../options.ts'
-import { checkMessages, peerRoutingOnly, refuseRecords } from '../overlay/kad-dht.ts'
-import {
-  BUCKET_BITS,
-  BUCKET_SIZE,
-  KAD_PROTOCOL,
-  LOOKUP_CONCURRENCY,
-  peerTimeoutMs,
-  STREAMS_PER_CONNECTION,
-  streamLimit
-} from '../protocol.ts'
+import { KAD_STREAMS, overlayDht } from '../overlay/kad-dht.ts'
+import { NamedNodes } from '../overlay/named-nodes.ts'
+import { STREAMS_PER_CONNECTION, streamLimit } from '../protocol.ts'
 import { isRelayed, relayedTransport } from '../reach/relayed-transport.ts'
 import { withHandler } from './components.ts'
 import { encrypter } from './encrypter.ts'
@@ -93,8 +84,6 @@ const ADDRESSES = 8
 const WINDOW_BYTES = 2 ** 21
 const PUSH_MS = 50
 
-/** Concurrent Kademlia RPCs to one peer. By default kad-dht sends up to 64, but drops incoming ones beyond 32. */
-const KAD_STREAMS = 64
 /** Streams of a connection besides the relayed ones, of which there may be one for each connection of the node. */
 const OTHER_STREAMS = 2 * KAD_STREAMS
 /** libp2p tries only 100 dials at a time. The redialer alone may have 256 that hang, at addresses that a hostile peer has named. */
@@ -116,9 +105,7 @@ function compareAddresses(first: Address, second: Address): -1 | 0 | 1 {
 /** Creates a host without starting it. */
 export async function createHost(settings: HostSettings): Promise<Host> {
   const { tuning, hooks, services = new ProgramServices() } = settings
-  // libp2p would adapt these timeouts to durations that it measures by the wall clock. If that clock is set back, the timeouts become NaN,
-  // and every ping and query fails from then on. With an infinite interval the measurements have no influence.
-  const fixed = (ms: number) => ({ interval: Number.POSITIVE_INFINITY, minTimeout: ms, maxTimeout: ms })
+  const named = new NamedNodes()
   const streams = tuning.maxConnections + OTHER_STREAMS
   const few = streamLimit(STREAMS_PER_CONNECTION)
   const discovery = []
@@ -134,7 +121,11 @@ export async function createHost(settings: HostSettings): Promise<Host> {
       announce: [...settings.announce],
       ...(settings.announced === undefined ? {} : { announceFilter: settings.announced })
     },
-    ...(settings.gater === undefined ? {} : { connectionGater: settings.gater }),
+    connectionGater: {
+      ...settings.gater,
+      // libp2p asks this before it reads the addresses of a peer.
+      denyDialPeer: (peer): Promise<boolean> => named.store(peer, host.peerStore).then(() => false)
+    },
     // libp2p dials with the first transport that accepts an address, and only Halley's own understands its relays.
     transports: [
       relayedTransport(tuning.maxConnections),
@@ -184,7 +175,7 @@ export async function createHost(settings: HostSettings): Promise<Host> {
         { ...few, runOnSelfUpdate: false, debounce: PUSH_MS },
         settings.isVisitor ?? (() => false)
       ),
-      // kad-dht pings, and so do the heartbeats of other libp2p programs. If one found the only stream in use, its node would close the connection.
+      // Other libp2p programs ping in their heartbeats and in kad-dht. If one found the only stream in use, its node would close the connection.
       ping: withHandler(ping(few), limited),
       // Exposes libp2p's upgrader, which turns a hole-punched stream into a connection (reach/punch.ts).
       upgrader: ({ upgrader }: { readonly upgrader: Upgrader }) => upgrader,
@@ -192,31 +183,12 @@ export async function createHost(settings: HostSettings): Promise<Host> {
       connectionManager: ({ connectionManager }: Components) => connectionManager,
       transportManager: ({ transportManager }: Components) => transportManager,
       datastore: ({ datastore }: { readonly datastore: Datastore }) => copyValues(datastore),
-      dht: peerRoutingOnly(
-        kadDHT({
-          protocol: KAD_PROTOCOL,
-          // A program's own DHT keeps its records under the default prefix.
-          datastorePrefix: '/halley',
-          ...streamLimit(KAD_STREAMS),
-          clientMode: false,
-          peerInfoMapper: passthroughMapper,
-          kBucketSize: BUCKET_SIZE,
-          prefixLength: BUCKET_BITS,
-          alpha: LOOKUP_CONCURRENCY,
-          // Searches for the address of a peer wait until the first self-query has run.
-          initialQuerySelfInterval: 100,
-          networkDialTimeout: fixed(peerTimeoutMs(tuning.lookupTimeoutMs)),
-          pingNewContactTimeout: fixed(tuning.dialTimeoutMs),
-          pingOldContactTimeout: fixed(tuning.dialTimeoutMs)
-        })
-      )
+      dht: overlayDht(tuning, named)
     }),
     // The default would tell anybody the versions of libp2p and Node.
     nodeInfo: { userAgent: settings.agent }
   })
   sendHeartbeats(host, tuning)
-  checkMessages(host.services.dht)
-  refuseRecords(host.services.dht)
   pushProtocols(host)
   return host
 }
@@ -237,20 +209,6 @@ export async function startHost(host: Host, listen: readonly string[]): Promise<
     const address = listen.join(', ')
     throw new NetworkError('LISTEN_FAILED', `cannot listen on ${address}: ${refusal}`, { address }, error)
   }
-}
-
-/**
- * Connects to a peer. libp2p tries the peer's addresses one at a time, and the first ones may be dead: internal or old addresses. Therefore
- * the dial continues after `options.signal` aborts, and the next call joins it.
- */
-export function dialPeer(
-  libp2p: Pick<Libp2p, 'dial'>,
-  peer: PeerId,
-  options: AbortOptions
-): Promise<Connection> {
-  // libp2p merges these two dials. The first keeps it running after an abort, and the second reports its result.
-  libp2p.dial(peer).catch(() => {})
-  return libp2p.dial(peer, options)
 }
 
 /** Tells the peers when the program has added or removed a handler. Their topologies would not learn of it otherwise. */

@@ -7,8 +7,9 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import type { NetworkTuning } from '../options.ts'
 import type { NodeId } from '../port.ts'
 import { peerTimeoutMs } from '../protocol.ts'
-import type { AskNearest, RoutingTable } from './kad-dht.ts'
+import type { AskNearest } from './find-node.ts'
 import { nodePosition } from './nearest.ts'
+import type { RoutingTable } from './routing-table.ts'
 
 /** Most of a lookup's time is spent waiting for other nodes. */
 const LOOKUPS_AT_ONCE = 16
@@ -51,7 +52,7 @@ export class Overlay {
         lookupsAtOnce: LOOKUPS_AT_ONCE
       },
       positionOf: nodePosition,
-      table: (position) => table.nearest(position),
+      table: (position) => table.nearest(position, BUCKET_SIZE),
       connected: () => contact.connected(),
       ask: (id, key, done) => void this.#ask(id, key).then(done),
       after: (ms, run) => {

@@ -17,11 +17,12 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { usable } from '../addresses.ts'
 import type { Gate } from '../cluster/gate.ts'
 import { isUnsupportedProtocol, messageOf } from '../errors.ts'
-import { dialPeer, type Host } from '../libp2p/host.ts'
+import { dialPeer } from '../libp2p/dial.ts'
+import type { Host } from '../libp2p/host.ts'
 import type { NetworkTuning } from '../options.ts'
-import type { RoutingTable } from '../overlay/kad-dht.ts'
+import type { RoutingTable } from '../overlay/routing-table.ts'
 import type { NetworkEvents, NodeId } from '../port.ts'
-import { HALLEY_PROTOCOL } from '../protocol.ts'
+import { HALLEY_PROTOCOL, KAD_PROTOCOL } from '../protocol.ts'
 import { NO_SOURCE, sourceOf } from '../shares.ts'
 import { Redialer } from './redialer.ts'
 
@@ -56,6 +57,8 @@ export class Presence {
   readonly #identified = new Map<NodeId, string | undefined>()
   /** The addresses that the peer of each connection last reported. */
   readonly #addresses = new WeakMap<Connection, readonly string[]>()
+  /** The connections of plain kad-dht nodes. They take part in lookups, but not in the roster. */
+  readonly #plainRouters = new WeakSet<Connection>()
   readonly #awaitingIdentify = new Map<NodeId, Set<() => void>>()
   /** Peers that are probably still there if their connection ends: it goes through a relay, or this machine has moved. */
   readonly #expected = new Set<NodeId>()
@@ -190,6 +193,8 @@ export class Presence {
     const isNode =
       protocols.includes(HALLEY_PROTOCOL) &&
       (await this.#retry(connection, () => this.#requireProbe(connection)))
+    if (protocols.includes(KAD_PROTOCOL) && !protocols.includes(HALLEY_PROTOCOL))
+      this.#plainRouters.add(connection)
     this.#onIdentified(connection, isNode === true ? agent : undefined)
     await this.#addToRoutingTable(connection)
   }
@@ -257,6 +262,8 @@ export class Presence {
     const id = peerId.toString()
     if (this.#identified.get(id) !== undefined && this.#enterOverlay(connection))
       this.#owner.events.onRole?.(id, true)
+    else if (this.#routingTable.has(id) || this.#plainRouters.has(connection))
+      void this.#addToRoutingTable(connection)
   }
 
   /** Returns whether the node is new in the roster. It is then added to the routing table too. */
@@ -267,9 +274,14 @@ export class Presence {
   }
 
   async #addToRoutingTable(connection: Connection): Promise<void> {
-    const { remotePeer } = connection
+    const { remotePeer, remoteAddr } = connection
     await this.#retry(connection, async () => {
-      if (this.#roster.has(remotePeer.toString())) await this.#routingTable.add(remotePeer)
+      const addresses = this.#addresses.get(connection) ?? []
+      if (
+        addresses.length > 0 &&
+        (this.#roster.has(remotePeer.toString()) || this.#plainRouters.has(connection))
+      )
+        await this.#routingTable.add(remotePeer, addresses, remoteAddr.toString())
     })
   }
 
@@ -317,7 +329,7 @@ export class Presence {
     // Near the limit libp2p closes connections on purpose. Redialling these peers would only make it close others.
     const isNearLimit = this.#identified.size > this.#tuning.maxConnections * 0.8
     const known = this.#roster.get(id)
-    // kad-dht adds plain kad-dht nodes to the routing table. Nothing redials those, and lookups would keep waiting for them.
+    // Nothing redials a plain kad-dht node, and lookups would keep waiting for them.
     if (known === undefined) void this.#routingTable.remove(peerIdFromString(id))
     else if (!isNearLimit) this.#redialer.redial(id, false, delayMs, known.source)
   }

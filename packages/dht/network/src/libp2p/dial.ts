@@ -1,0 +1,16 @@
+// Dials a peer by its id.
+import type { AbortOptions, Connection, Libp2p, PeerId } from '@libp2p/interface'
+
+/**
+ * Connects to a peer. libp2p tries the peer's addresses one at a time, and the first ones may be dead: internal or old addresses. Therefore
+ * the dial continues after `options.signal` aborts, and the next call joins it.
+ */
+export function dialPeer(
+  libp2p: Pick<Libp2p, 'dial'>,
+  peer: PeerId,
+  options: AbortOptions
+): Promise<Connection> {
+  // libp2p merges these two dials. The first keeps it running after an abort, and the second reports its result.
+  libp2p.dial(peer).catch(() => {})
+  return libp2p.dial(peer, options)
+}

@@ -1,0 +1,91 @@
+// The messages of libp2p's Kademlia (https://github.com/libp2p/specs/tree/master/kad-dht), as far as a lookup needs them. kad-dht does not
+// export its own codec. They are protobuf:
+//
+//     Message { 1: type, 2: key, 8: nearer peers, 9: providers }        Peer { 1: multihash of the id, 2: addresses }
+import { violation } from '../faults.ts'
+import { BUCKET_SIZE } from '../protocol.ts'
+
+export const TYPES = { putValue: 0, getValue: 1, addProvider: 2, getProviders: 3, findNode: 4, ping: 5 }
+
+const FIELDS = { type: 1, key: 2, nearer: 8, providers: 9, id: 1, address: 2 }
+const WIRE = { number: 0, bytes: 2 }
+
+/** An honest response names k peers, and perhaps the one whose id is the key. */
+const RESPONSE_PEERS = 2 * BUCKET_SIZE
+
+export interface NamedPeer {
+  readonly id: Buffer
+  readonly addresses: readonly Buffer[]
+}
+
+/** @param peers results of `encodePeer` */
+export function encodeMessage(type: number, key?: Uint8Array, peers: readonly Uint8Array[] = []): Buffer {
+  const head = Uint8Array.of(FIELDS.type * 8 + WIRE.number, type)
+  return Buffer.concat([head, ...(key === undefined ? [] : field(FIELDS.key, key)), ...peers])
+}
+
+/** The result has memory of its own, so that keeping it does not keep Node's buffer pool alive. */
+export function encodePeer(id: Uint8Array, addresses: readonly Uint8Array[]): Uint8Array {
+  const parts = [...field(FIELDS.id, id), ...addresses.flatMap((address) => field(FIELDS.address, address))]
+  return new Uint8Array(Buffer.concat(field(FIELDS.nearer, Buffer.concat(parts))))
+}
+
+/** @throws NetworkError PROTOCOL_VIOLATED */
+export function decodeRequest(message: Uint8Array): { type: number; key: Buffer | undefined } {
+  const { numbers, bytes } = fieldsOf(message)
+  return { type: numbers.get(FIELDS.type) ?? TYPES.putValue, key: bytes(FIELDS.key).at(-1) }
+}
+
+/** @throws NetworkError PROTOCOL_VIOLATED */
+export function decodeResponse(message: Uint8Array): NamedPeer[] {
+  const { bytes } = fieldsOf(message)
+  const nearer = bytes(FIELDS.nearer)
+  requireFew(nearer.length, bytes(FIELDS.providers).length)
+  return nearer.map((peer) => {
+    const { bytes } = fieldsOf(peer)
+    return { id: bytes(FIELDS.id).at(-1) ?? Buffer.alloc(0), addresses: bytes(FIELDS.address) }
+  })
+}
+
+/** @throws NetworkError PROTOCOL_VIOLATED if no honest response to FIND_NODE names as many */
+export function requireFew(peers: number, providers: number): void {
+  if (peers > RESPONSE_PEERS || providers > 0)
+    throw violation(`the answer names ${peers} peers and ${providers} providers`)
+}
+
+function field(number: number, value: Uint8Array): Uint8Array[] {
+  const head = [number * 8 + WIRE.bytes]
+  let rest = value.length
+  for (; rest >= 128; rest >>>= 7) head.push((rest & 127) | 128)
+  return [Uint8Array.of(...head, rest), value]
+}
+
+function fieldsOf({ buffer, byteOffset, byteLength }: Uint8Array) {
+  const message = Buffer.from(buffer, byteOffset, byteLength)
+  const numbers = new Map<number, number>()
+  const values: [number, Buffer][] = []
+  const damaged = () => violation('a message of the overlay is damaged')
+  let at = 0
+  const readNumber = (): number => {
+    for (let value = 0, factor = 1; at < message.length && factor <= 2 ** 63; factor *= 128) {
+      const byte = message[at++]!
+      value += (byte & 127) * factor
+      if (byte < 128) return value
+    }
+    throw damaged()
+  }
+  while (at < message.length) {
+    const [tag, value] = [readNumber(), readNumber()]
+    const number = Math.floor(tag / 8)
+    if (tag % 8 === WIRE.number) numbers.set(number, value)
+    else if (tag % 8 !== WIRE.bytes || at + value > message.length) throw damaged()
+    else {
+      values.push([number, message.subarray(at, at + value)])
+      at += value
+    }
+  }
+  return {
+    numbers,
+    bytes: (wanted: number) => values.flatMap(([number, value]) => (number === wanted ? [value] : []))
+  }
+}
