@@ -122,7 +122,7 @@ type Method = (...args: any[]) => unknown
 type Data<Own extends object> = { [Name in keyof Own as Own[Name] extends Method ? never : Name]: Own[Name] }
 
 /**
- * A type that no object satisfies if a part of the state cannot be stored, such as a Date; otherwise `unknown`, which changes nothing. The
+ * A type that no object satisfies if a part of the state cannot be stored, such as a RegExp; otherwise `unknown`, which changes nothing. The
  * check also covers optional properties. If the object has the property, the compiler reports the error there.
  */
 type Faults<Own extends object> =
