@@ -89,6 +89,16 @@ test('Math.random follows the seed, because an outcome must be reproducible', as
   assert.equal(await promised(kind), await shipped(kind))
 })
 
+test('a chain of iterator helpers can stop early on a source without return, as in Node.js', async () => {
+  const body = `const sources = [() => [1, 2, 3].values(), () => new Set([1, 2, 3]).keys(), () => new Map([[1, 1], [2, 2], [3, 3]]).values()]
+    const links = [(it) => it.filter((x) => x > 1), (it) => it.map((x) => 2 * x), (it) => it.drop(1), (it) => it.take(3), (it) => it.flatMap((x) => [x, x])]
+    const ends = [(it) => it.find((x) => x > 1), (it) => it.some((x) => x > 1), (it) => it.every((x) => x < 2), (it) => it.take(1).toArray(),
+      ([first]) => first, (it) => [it.next(), it.return(), it.next()]]
+    return sources.map((source) => JSON.stringify(links.map((link) => ends.map((end) => end(link(link(source())))))))`
+  assert.deepEqual(await promised(body), new Function(body)())
+  assert.match(JSON.stringify(await shipped(body)), /not a function/)
+})
+
 test('the clock shows the time of the event, and stands still', async () => {
   const clocks = `const first = Date.now(); for (let i = 0; i < 5000; i++); 
     return [first, Date.now(), new Date().getTime(), Date(), new Date().toISOString(), comet.getSystemTime()]`

@@ -28,7 +28,7 @@ interface Comet {
   readonly queries: Reads['queries'] | undefined
   progress(): never
   restart(): never
-  webhook(to: unknown, options: unknown): void
+  webhook(to: unknown, options?: { body?: unknown; contentType?: unknown }): void
   hash(data: unknown): string
   verify(publicKey: unknown, data: unknown, signature: unknown): boolean
   get(key: unknown, nodes: unknown, payload: unknown): Promise<unknown>

@@ -20,7 +20,7 @@ export const BOOTSTRAP = {
   requested: 7,
   /** ([{ id, ok, value } or { id, ok, code, message }…]) → nothing; settles the promises of host calls */
   answer: 8,
-  /** (value) → [value] */
+  /** (state) → [state], ready to be serialised */
   wrap: 9,
   /** (default export) → nothing; from now on that object itself is `this`, unless it is frozen or sealed */
   bind: 10,

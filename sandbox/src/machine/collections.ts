@@ -31,8 +31,13 @@ import type { Instance } from './instance.ts'
  * Serialises the value at an address, and charges steps for it. Returns undefined if it holds what cannot be serialised. Like the
  * interpreter's serialiser, it writes much that is not a value, such as NaN or a cycle, and leaves the check to the reader.
  */
-export function serialiseCollections(instance: Instance, heap: Heap, at: number): Uint8Array | undefined {
-  const writer = new Writer(instance, heap)
+export function serialiseCollections(
+  instance: Instance,
+  heap: Heap,
+  at: number,
+  texts?: Texts
+): Uint8Array | undefined {
+  const writer = new Writer(instance, heap, texts)
   try {
     return writer.message(at)
   } catch (error) {
@@ -42,6 +47,9 @@ export function serialiseCollections(instance: Instance, heap: Heap, at: number)
     instance.meters.steps.value = writer.steps
   }
 }
+
+/** The objects that are written as text, by their addresses. */
+type Texts = ReadonlyMap<number, string>
 
 class Unsupported extends Error {}
 
@@ -72,6 +80,7 @@ class Writer {
   /** The steps that are left. */
   steps: number
   readonly #heap: Heap
+  readonly #texts: Texts | undefined
   readonly #view: DataView
   readonly #memory: Uint8Array
   /** The message may be as large as the memory that the interpreter's serialiser would have had for it. */
@@ -84,8 +93,9 @@ class Writer {
   readonly #objects = new Map<number, number>()
   #objectCount = 0
 
-  constructor({ view, memory, meters }: Instance, heap: Heap) {
+  constructor({ view, memory, meters }: Instance, heap: Heap, texts: Texts | undefined) {
     this.steps = meters.steps.value
+    this.#texts = texts
     this.#heap = heap
     this.#view = view
     this.#memory = memory
@@ -196,6 +206,13 @@ class Writer {
 
   #object(object: number, depth: number): void {
     const body = this.#body
+    const text = this.#texts?.get(object)
+    if (text !== undefined) {
+      this.#spend(0, 2 * text.length)
+      body.byte(TAG.text)
+      body.text(text)
+      return
+    }
     const known = this.#objects.get(object)
     if (known !== undefined) {
       body.byte(TAG.reference)

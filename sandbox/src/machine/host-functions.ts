@@ -140,7 +140,7 @@ export function copyOperands(interpreter: Interpreter, operands: Pointer): Uint8
   }
 }
 
-function readOperands(interpreter: Interpreter, operands: Pointer): readonly Value[] | undefined {
+export function readOperands(interpreter: Interpreter, operands: Pointer): readonly Value[] | undefined {
   const bytes = copyOperands(interpreter, operands)
   if (bytes === undefined) return undefined
   spend(interpreter, BYTE_STEPS * bytes.length)

@@ -12,7 +12,7 @@ import { invalidValue, valueFailure } from './failures.ts'
 import { copyOperands, FREE_COPY_STEPS } from './host-functions.ts'
 import { AttemptEnded } from './instance.ts'
 import type { Interpreter, Pointer } from './interpreter.ts'
-import { lossIn, type Strictness } from './losses.ts'
+import { checkedBytes, type Strictness } from './losses.ts'
 import type { InvocationMeter } from './meter.ts'
 import { InvocationFailure } from './outcome.ts'
 import { refuseOversize } from './oversize.ts'
@@ -70,12 +70,12 @@ export class Journal {
     if (used > allowed) throw valueFailure(new SizeError('the data that the handler sends', allowed, allowed))
     const found = bytes && outline(bytes)
     if (found !== undefined) refuseOversize(found, [name], limits, interpreter.instance)
-    const problem =
+    const checked =
       found === undefined
         ? examined(interpreter, meter, operands, [name]) || problemIn(bytes, [name])
-        : lossIn(interpreter, operands, [{ name, isStored: false }], strictness)
-    if (problem !== undefined) throw new InvocationFailure(invalidValue(problem))
-    return copies.push(bytes!) - 1
+        : checkedBytes(interpreter, operands, found.bytes, [{ name, isStored: false }], strictness)
+    if (typeof checked === 'string') throw new InvocationFailure(invalidValue(checked))
+    return copies.push(checked) - 1
   }
 
   /**

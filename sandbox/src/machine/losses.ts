@@ -1,5 +1,5 @@
 // Finds the instances of classes that would lose something when they leave the heap. The interpreter's serialiser writes an instance as a
-// plain object with its public fields, so a URL would become `{}`, and a stored amount of money would come back without its methods.
+// plain object with its public fields, so a stored amount of money comes back without its methods. A URL would be `{}`, and so becomes its text.
 //
 //   the instance                                  in an object   in a class, copied   in a class, stored
 //   has only private fields                       loses          loses                loses
@@ -9,8 +9,10 @@
 // A loss is a warning, because programs rely on the conversion. It fails the event only where no release has converted: in a workflow, and
 // for the kinds in NEVER_CONVERTED and subclasses of Date, Map and Set. The walk reads the heap directly, so it runs none of the object's code.
 import { stepToItem, VALUE_DEPTH } from '../values/value.ts'
+import { isPair, URL_STEPS } from '../web/operations.ts'
+import { serialiseCollections } from './collections.ts'
 import { CLASS, type Heap, type Property } from './heap.ts'
-import { spend } from './host-functions.ts'
+import { readOperands, spend } from './host-functions.ts'
 import type { Interpreter, Pointer } from './interpreter.ts'
 
 export interface Strictness {
@@ -30,18 +32,21 @@ export interface Item {
 }
 
 /**
- * Describes the first such instance that fails the event, with its place. Adds a warning of another one, if the event has none yet.
+ * The bytes with each URL as text, or the description of the first instance that fails the event, with its place. Adds a warning of another
+ * instance, if the event has none yet.
  *
- * @param array an array in the heap that the serialiser has accepted
+ * @param array an array in the heap
+ * @param bytes what the serialiser has made of it
  * @param items what its first items are
  */
-export function lossIn(
+export function checkedBytes(
   interpreter: Interpreter,
   array: Pointer,
+  bytes: Uint8Array,
   items: readonly Item[],
   strictness: Strictness
-): string | undefined {
-  const { heap } = interpreter
+): Uint8Array | string {
+  const { heap, instance } = interpreter
   let walk: Walk | undefined
   for (let index = 0; index < items.length; index++) {
     const { name, isStored } = items[index]!
@@ -51,12 +56,12 @@ export function lossIn(
     let loss = walk.lossOf(object, isStored, 0)
     if (loss?.isFatal === false) {
       strictness.warnings.push(`${describe(name, loss)}; use a plain object instead`)
-      walk = new Walk(interpreter, strictness)
+      walk = new Walk(interpreter, strictness, walk.urls)
       loss = walk.lossOf(object, isStored, 0)
     }
     if (loss !== undefined) return describe(name, loss)
   }
-  return undefined
+  return (walk?.urls && serialiseCollections(instance, heap, array, walk.urls)) ?? bytes
 }
 
 /** Most states and replies are plain, and have no objects inside. That is seen without a walk. */
@@ -89,6 +94,8 @@ type Members = readonly Property[]
 export const PROPERTY_STEPS = 25
 
 class Walk {
+  /** The text of each URL and URLSearchParams that the walk has met. */
+  urls: Map<number, string> | undefined
   readonly #interpreter: Interpreter
   readonly #heap: Heap
   readonly #ordinary: readonly number[]
@@ -98,8 +105,9 @@ class Walk {
   #members: Map<number, Members> | undefined
   #kinds: Map<number, string> | undefined
 
-  constructor(interpreter: Interpreter, strictness: Strictness) {
+  constructor(interpreter: Interpreter, strictness: Strictness, urls?: Walk['urls']) {
     const { heap, ordinaryPrototypes } = interpreter
+    this.urls = urls
     this.#interpreter = interpreter
     this.#heap = heap
     this.#ordinary = ordinaryPrototypes
@@ -147,6 +155,14 @@ class Walk {
     const { isRun, warnings } = this.#strictness
     const isFatal = isRun || isSubclass
     const kind = this.#kindOf(this.#heap.prototypeOf(object))
+    const text =
+      !isFatal && /^an instance of URL(?:SearchParams)?$/.test(kind) ? this.#textOf(object) : undefined
+    if (text !== undefined) {
+      this.urls ??= new Map()
+      this.urls.set(object, text)
+      const why = `is ${kind}, which becomes text`
+      return isStored && warnings.length === 0 ? { path: '', why, isFatal } : undefined
+    }
     const isBuiltIn = NEVER_CONVERTED.test(kind)
     if (!isFatal && !isBuiltIn && warnings.length > 0) return undefined
     const own = this.#propertiesOf(object)
@@ -156,6 +172,32 @@ class Walk {
     const fails = isFatal || (isBuiltIn && !hasData)
     if (lost === undefined || (!fails && warnings.length > 0)) return undefined
     return { path: '', why: `is ${kind}, which ${fails ? 'would lose' : 'loses'} ${lost}`, isFatal: fails }
+  }
+
+  /** Reads the private fields of ../guest/web/url.js. Undefined for an author's class of the same name. */
+  #textOf(object: number, isNested = false): string | undefined {
+    const heap = this.#heap
+    const [first, params] = this.#propertiesOf(object).filter(
+      (one) => one.isPrivate && heap.objectAt(one.value)
+    )
+    if (first === undefined) return undefined
+    const held = heap.objectAt(first.value)
+    if (heap.isArray(held)) {
+      const pairs = readOperands(this.#interpreter, first.value)
+      return pairs && this.#paid(new URLSearchParams(pairs.filter(isPair)).toString())
+    }
+    const href = heap.textAt(this.#propertiesOf(held).find(({ name }) => name === 'href')?.value ?? 0)
+    if (href === undefined || isNested) return undefined
+    // Changes of `searchParams` reach `href` only when that is read.
+    const query = params && this.#textOf(heap.objectAt(params.value), true)
+    const [, start, written, hash] = /^([^?#]*)([^#]*)(.*)$/s.exec(this.#paid(href)) as string[]
+    const isCurrent = query === undefined || query === new URLSearchParams(written).toString()
+    return isCurrent ? href : `${start}${query && `?${query}`}${hash}`
+  }
+
+  #paid(text: string): string {
+    spend(this.#interpreter, URL_STEPS * text.length)
+    return text
   }
 
   #lostOf(object: number, own: readonly Property[], hasData: boolean, isStored: boolean): string | undefined {

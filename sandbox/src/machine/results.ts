@@ -15,7 +15,7 @@ import { invalidValue, notPlain, valueFailure } from './failures.ts'
 import { joinMessages } from './frame.ts'
 import { CREATING_EVENTS, type HandlerResult } from './handlers.ts'
 import { call, callOwn, type Interpreter, type Pointer, release, serialise } from './interpreter.ts'
-import { type Item, lossIn, type Strictness } from './losses.ts'
+import { checkedBytes, type Item, type Strictness } from './losses.ts'
 import type { InvocationMeter } from './meter.ts'
 import { InvocationFailure, type MachineReply } from './outcome.ts'
 import { refuseOversize } from './oversize.ts'
@@ -124,10 +124,9 @@ class Writer {
 
   /** The encoded state, or empty if it is unchanged. A put or an upgrade always returns a state, if only the code's initial data. */
   state(state: Pointer, object: Uint8Array, ofAnyKind: boolean): Uint8Array {
-    const bytes = this.#serialised(state, STATE_NAMES)
+    // An instance may have the same bytes as the plain object that it has replaced, so losses are checked first.
+    const bytes = this.#withoutLosses(state, this.#serialised(state, STATE_NAMES), STATE)
     const created = CREATING_EVENTS.has(this.#running.request.type)
-    // An instance may have the same bytes as the plain object that it has replaced.
-    this.#refuseLosses(state, STATE)
     if (hasSameFirstItem(object, bytes)) return created ? bytes : NOTHING
     const { isStored, limits } = this.#running.request
     const translated = isStored ? toCbor(bytes, limits.stateBytes) : undefined
@@ -148,8 +147,8 @@ class Writer {
 
   rest(rest: Pointer): Outline {
     const found = this.#checked(rest, this.#serialised(rest, REST_NAMES), REST_NAMES)
-    this.#refuseLosses(rest, REST)
-    return found
+    const bytes = this.#withoutLosses(rest, found.bytes, REST)
+    return bytes === found.bytes ? found : this.#checked(rest, bytes, REST_NAMES)
   }
 
   calls(calls: Pointer): Uint8Array {
@@ -174,9 +173,10 @@ class Writer {
     throw new InvocationFailure(invalidValue(problem))
   }
 
-  #refuseLosses(array: Pointer, items: readonly Item[]): void {
-    const loss = lossIn(this.#interpreter, array, items, this.#strictness)
-    if (loss !== undefined) throw new InvocationFailure(invalidValue(loss))
+  #withoutLosses(array: Pointer, bytes: Uint8Array, items: readonly Item[]): Uint8Array {
+    const checked = checkedBytes(this.#interpreter, array, bytes, items, this.#strictness)
+    if (typeof checked === 'string') throw new InvocationFailure(invalidValue(checked))
+    return checked
   }
 }
 

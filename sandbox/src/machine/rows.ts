@@ -9,7 +9,7 @@ import { formatNumber } from './exhaustion.ts'
 import { copyOperands, FREE_COPY_STEPS, spend } from './host-functions.ts'
 import { AttemptEnded } from './instance.ts'
 import { deserialise, type Interpreter, type Pointer } from './interpreter.ts'
-import { lossIn, type Strictness } from './losses.ts'
+import { checkedBytes, type Strictness } from './losses.ts'
 import type { InvocationMeter } from './meter.ts'
 import { InvocationFailure } from './outcome.ts'
 
@@ -80,9 +80,9 @@ export class RowAccess {
     if (bytes === undefined) return 0
     let found: readonly (Value | undefined)[]
     try {
-      const loss = lossIn(interpreter, operands, OPERANDS, strictness)
-      if (loss !== undefined) throw new RowError(loss, 'VALUE_INVALID')
-      found = [this.#run(interpreter, new ValueReader(openMessage(bytes), this.#boxesKeys), bytes.length)]
+      const checked = checkedBytes(interpreter, operands, bytes, OPERANDS, strictness)
+      if (typeof checked === 'string') throw new RowError(checked, 'VALUE_INVALID')
+      found = [this.#run(interpreter, new ValueReader(openMessage(checked), this.#boxesKeys), checked.length)]
     } catch (error) {
       if (!(error instanceof RowError || error instanceof ValueError)) throw error
       found = [error instanceof RowError ? error.code : 'VALUE_INVALID', error.message]

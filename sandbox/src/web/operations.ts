@@ -11,7 +11,7 @@ import { FAILURE_STEPS, type Services, settled } from './services.ts'
 import { subtle } from './subtle.ts'
 
 /** Per character of a URL or query. Escaping may make nine of one, and the result holds each part up to three times. */
-const URL_STEPS = 60
+export const URL_STEPS = 60
 /** Per pair of a query. */
 const PAIR_STEPS = 200
 /** Per byte of other conversions, on top of the price of reading the operands. */
@@ -112,7 +112,7 @@ function pairsOf(query: string, { spend }: Services): [string, string][] {
   return [...new URLSearchParams(query)]
 }
 
-function isPair(pair: unknown): pair is [string, string] {
+export function isPair(pair: unknown): pair is [string, string] {
   return Array.isArray(pair) && pair.length === 2 && pair.every((part) => typeof part === 'string')
 }
 

@@ -92,7 +92,7 @@ export interface WebhookOptions extends SendOptions {
   readonly method?: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
   /** Is appended to the destination's URL, and may have a query. */
   readonly path?: string
-  /** A string or bytes are sent as they are, and any other value as JSON. */
+  /** A string or bytes are sent as they are, `URLSearchParams` as a form, and any other value as JSON. */
   readonly body?: unknown
   /** Default: by the type of the body. */
   readonly contentType?: string

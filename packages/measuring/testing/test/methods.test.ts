@@ -12,6 +12,13 @@ class Secret { #key = 1 }
 class Point { x = 1 }
 const VALUES = {
   money: () => new Money(), secret: () => new Secret(), point: () => new Point(), url: () => new URL('http://a/'),
+  form: () => new URLSearchParams({ amount: '12 50' }),
+  links() {
+    const [link, form] = [new URL('http://a/?b=%20#c'), VALUES.form()]
+    const changed = new URL(link)
+    changed.searchParams.append('d', 'é')
+    return [link, link, changed, new Map([[1, form]]), link.searchParams]
+  },
   list: () => new Intl.ListFormat(), map: () => new WeakMap(), keys: () => new Map().keys(), nan: () => 0 / 0
 }
 export default class Shop {
@@ -48,6 +55,7 @@ export default class Shop {
   keep(name) { this.items.push(VALUES[name]()) }
   both() { this.keep('money'); this.keep('list') }
   row(name) { comet.rows.put('a', { it: VALUES[name]() }) }
+  rowOf() { return comet.rows.get('a') }
   pass(name) { comet.send('shop/nobody').take(1, VALUES[name]()) }
   post(name) { comet.webhook('out', { body: VALUES[name]() }) }
 
@@ -143,13 +151,12 @@ test('an instance of a class becomes a plain object, and the log says once what 
   assert.deepEqual(warnings('h'), [])
   for (const id of ['h', 'h', 'i']) await call(id, 'keep', 'money')
   await call('h', 'row', 'secret')
-  await call('h', 'give', 'url')
+  assert.deepEqual(await call('h', 'give', 'url'), { it: 'http://a/' })
   await call('h', 'post', 'secret')
   assert.deepEqual((await stateOf('h')).items, [{ x: 1 }, { cents: 1 }, { cents: 1 }])
   assert.deepEqual(warnings('h'), [
     'halley warning: the state.items[1] is an instance of Money, which loses its methods and all else that it inherits',
     'halley warning: the row.it is an instance of Secret, which loses its private fields',
-    'halley warning: the reply.it is an instance of URL, which loses its private fields',
     'halley warning: the webhook out: options.body is an instance of Secret, which loses its private fields'
   ])
   assert.deepEqual(warnings('i'), [])
@@ -157,6 +164,25 @@ test('an instance of a class becomes a plain object, and the log says once what 
   await call('i', 'keep', 'money')
   assert.equal(warnings('i').length, 1)
   await assert.rejects(call('i', 'both'), { message: /items\[3\] is an instance of ListFormat/ })
+})
+
+test('a URL and URLSearchParams keep their text, and are posted as a form', async () => {
+  const texts = [
+    'http://a/?b=%20#c',
+    'http://a/?b=%20#c',
+    'http://a/?b=+&d=%C3%A9#c',
+    new Map([[1, 'amount=12+50']]),
+    'b=+'
+  ]
+  for (const method of ['keep', 'row']) await call('j', method, 'links')
+  assert.deepEqual((await stateOf('j')).items, [texts])
+  for (const given of [await call('j', 'rowOf'), await call('j', 'give', 'links')])
+    assert.deepEqual(given, { it: texts })
+  await network.advance('5s')
+  webhooks.length = 0
+  for (const name of ['form', 'url']) await call('j', 'post', name)
+  await network.advance('5s')
+  assert.deepEqual(webhooks.sort(), ['amount=12+50', 'http://a/'])
 })
 
 test('the log keeps the lines of a call that fails, and it names the method like the error', async () => {

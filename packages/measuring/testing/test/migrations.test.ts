@@ -211,6 +211,33 @@ test('no handler makes a migration run again, or not at all, whenever it replace
   }
 })
 
+test('the progress is in no list of fields, and a call that reads writes nothing', async (t) => {
+  const withLog = (declared?: string) =>
+    classCode(`import { comet, migrations } from 'halley-dht/object'
+    export default class Prices {
+      ${declared === undefined ? '' : `static migrations = migrations({ ${declared} })`}
+      seen = []
+      onPut() { this.seen.push(Object.keys(this)) }
+      onUpgrade(previous) { this.seen.push(Object.keys(this), Object.keys(previous)) }
+      add(key, price) { comet.rows.put(key, price) }
+      prices() { return comet.rows.list().map(({ value }) => value) }
+      show() { return [...new Set(this.seen.flat()), ...Object.keys(this), ...Object.keys({ ...this })] }
+      nested() { return { it: this } }
+    }`)
+  const noting =
+    'cents: { batch: 1, each({ key, value }, it) { it.seen.push(Object.keys(it)); comet.rows.put(key, value * 100) } }'
+  const { node, deploy, settled } = await priced(t, await withLog('first: { each() {} }'))
+  for (const declared of [noting, undefined, noting]) {
+    await deploy(await withLog(declared))
+    assert.deepEqual(await settled(), [100, 200, 300])
+    const shown = await node.classes.call('prices', 'a', 'show', [])
+    const nested = await node.classes.call('prices', 'a', 'nested', [])
+    assert.deepEqual(shown.value, ['seen', 'seen', 'seen'])
+    assert.doesNotMatch(JSON.stringify(nested.value), /halley/)
+    assert.equal(nested.revision, shown.revision)
+  }
+})
+
 // The class has the migration `cents`, and an onPut that returns a state, which loses the progress.
 const RELEASED = readFileSync(new URL('prices-be430ab1.txt', import.meta.url), 'utf8')
 

@@ -3,7 +3,7 @@
 export const world = globalThis
 export const { assign, create, defineProperty, freeze, hasOwn, isExtensible } = Object
 export const { getOwnPropertyDescriptor, getPrototypeOf, setPrototypeOf } = Object
-export const { apply, deleteProperty, ownKeys } = Reflect
+export const { apply, defineProperty: tryToDefine, deleteProperty, ownKeys } = Reflect
 export const { isArray } = Array
 export const { indexOf, slice, startsWith, toWellFormed } = String.prototype
 export const objectPrototype = Object.prototype
@@ -22,6 +22,23 @@ const NativeTypeError = TypeError
  */
 export const define = (object, name, value, enumerable, writable) =>
   defineProperty(object, name, { __proto__: null, value, enumerable, writable, configurable: writable })
+
+// A helper of QuickJS throws when it is closed, unless its source has a `return`. The iterators of arrays, maps and sets have none.
+const bindFunction = Function.prototype.bind
+for (const name of /** @type {const} */ (['drop', 'filter', 'flatMap', 'map', 'take'])) {
+  const native = Iterator.prototype[name]
+  const { [name]: helper } = {
+    /** @this {Iterator<unknown>} @param {unknown} argument */
+    [name](argument) {
+      const close = () => {
+        this.return?.()
+        return { value: undefined, done: true }
+      }
+      return apply(native, { next: apply(bindFunction, this.next, [this]), return: close }, [argument])
+    }
+  }
+  define(Iterator.prototype, name, helper, false, true)
+}
 
 /** A TypeError with a code. */
 export const Failure = /** @type {new (message: string, code?: string) => TypeError} */ (

@@ -14,20 +14,24 @@ import { describe, stackAtTrap } from './errors.js'
 import { callerPrototype, forgetEvent, noLocal, prepare } from './event.js'
 import { forgetDraws, provide } from './globals.js'
 import { guardComparison, guardFormats } from './locales.js'
-import { adopt, bind, forgetState, inherited, receive, strict } from './object.js'
+import { adopt, bind, forgetState, hasProgress, inherited, receive, showProgress, strict } from './object.js'
 import { answered, forgetAnswer } from './replies.js'
 import { examine } from './values.js'
 
 /** @param {unknown} reply */
 const collect = (reply) => {
+  if (hasProgress) showProgress(false)
   const local = world.local === noLocal ? {} : world.local
   return reply === undefined && answered !== undefined
     ? [local, reply, actions, answered]
     : [local, reply, actions]
 }
 
-/** @param {unknown} value */
-const wrap = (value) => [value]
+/** @param {unknown} state */
+const wrap = (state) => {
+  if (hasProgress) showProgress(true)
+  return [state]
+}
 
 const endEvent = () => {
   forgetEvent()

@@ -13,7 +13,8 @@ import {
   objectPrototype,
   ownKeys,
   setPrototypeOf,
-  startsWith
+  startsWith,
+  tryToDefine
 } from './built-ins.js'
 import { hasReadLocales } from './locales.js'
 
@@ -94,10 +95,21 @@ export const bind = (object) => {
   bound = setPrototypeOf(object, null)
 }
 
+/** The progress of a class's migrations (MIGRATIONS_FIELD in the model). It is enumerable only while the state is serialised. */
+const PROGRESS = '#halley:migrations'
+export let hasProgress = false
+
+/** The field keeps its position, so a call that only reads leaves the same bytes. @param {boolean} enumerable */
+export const showProgress = (enumerable) => {
+  if (hasOwn(self, PROGRESS)) tryToDefine(self, PROGRESS, { __proto__: null, enumerable })
+}
+
 /** @param {[state: Fields, nodeID: string, nodeIP: string]} object */
 export const receive = (object) => {
   self = bound === undefined ? object[0] : assign(bound, object[0])
   setPrototypeOf(self, typeof inherited === 'object' ? inherited : methods)
+  hasProgress = inherited !== undefined && hasOwn(self, PROGRESS)
+  if (hasProgress) showProgress(false)
   nodeID = object[1]
   nodeIP = object[2]
   return self

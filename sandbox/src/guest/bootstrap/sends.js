@@ -55,12 +55,17 @@ export const messageMethods = {
   }
 }
 
+const FORM = 'application/x-www-form-urlencoded;charset=UTF-8'
+
 /** @type {Pick<Comet, 'webhook' | '@halley.request' | '@halley.abort'>} */
 export const httpMethods = {
   webhook(to, options) {
     if (pure) impure('comet.webhook()')
     if (typeof to !== 'string')
       throw new Failure('comet.webhook() needs the name of a destination, which is text')
+    // As in fetch, this body is a form.
+    if (world.URLSearchParams !== undefined && options?.body instanceof world.URLSearchParams)
+      options = { ...options, contentType: options.contentType ?? FORM, body: `${options.body}` }
     act({
       __proto__: null,
       type: 'webhook',

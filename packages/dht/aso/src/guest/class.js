@@ -5,10 +5,12 @@
 //   another object         sends messages to the methods whose `senders` list its class
 //   the run of a workflow  calls through onGet, like a client, and may also call the methods whose `senders` list its workflow
 /** @import { AuthorClass, DeclaredFields, Handlers, Signatures, State } from './types.js' */
+import { MIGRATIONS_FIELD } from './host.js'
 import {
   afterHook,
   checkedResult,
   constructFields,
+  hideProgress,
   isRecord,
   migrationHooksOf,
   replaceFields
@@ -70,10 +72,11 @@ function stateHandlersOf(Class, declared) {
       const fields = Object.keys(this)
       migrating.created(this)
       if (!own.onPut) return
+      if (migrating.adapt) hideProgress(this, this[MIGRATIONS_FIELD])
       return afterHook(own.onPut.call(this, caller), (result) => {
         const returned = checkedResult(Class, 'onPut', result, this, { fields, optional })
         if (returned === null || !migrating.adapt) return returned
-        // The hook may have replaced the state, and with it the progress of the migrations.
+        // The progress of the migrations is hidden, or gone if the hook has replaced the state.
         const state = { ...(returned ?? this) }
         migrating.created(state)
         return state
@@ -89,6 +92,32 @@ function stateHandlersOf(Class, declared) {
     },
     onUpgrade: upgradeHandlerOf(Class, declared)
   }
+}
+
+/**
+ * Names the argument that has failed its check, and for an object the field: the last one that the check reads.
+ * @param {Signature} signature @param {unknown[]} args @param {number} index
+ */
+function wrongPart(signature, args, index) {
+  const [argument, parameter] = [args[index], signature[0][index]]
+  /** @type {string | undefined} */
+  let last
+  let hasListed = false
+  /** @type {ProxyHandler<State>} */
+  const traps = {
+    get(target, field) {
+      last = String(field)
+      return target[last]
+    },
+    // The check of a Record reads all fields before it tests any.
+    ownKeys(target) {
+      hasListed = true
+      return Reflect.ownKeys(target)
+    }
+  }
+  if (isRecord(argument) && argument.constructor === Object && !parameter.startsWith('...'))
+    signature[3]?.(args.with(index, new Proxy(argument, traps)))
+  return last === undefined || hasListed ? parameter : `the field ${last} of ${parameter}`
 }
 
 /** The default of an always-writable class. @param {{ state: State, writtenAt: number }[]} siblings */
@@ -110,7 +139,7 @@ export function adapt(Class, name, methods, fields) {
     const wrong = args.length < signature[1] || args.length > signature[2] ? -1 : signature[3]?.(args)
     if (wrong !== undefined) {
       const count = `${args.length} argument${args.length === 1 ? '' : 's'}`
-      const given = wrong < 0 ? count : `a wrong value for ${signature[0][wrong]}`
+      const given = wrong < 0 ? count : `a wrong value for ${wrongPart(signature, args, wrong)}`
       refuse('ARGUMENTS_INVALID', `${method}(${signature[0].join(', ')}) was called with ${given}`)
     }
     const result = own[method].apply(state, args)

@@ -3,6 +3,7 @@
 // other handlers (dht/objects/src/events/migrations.ts).
 /** @import { MigrationHooks, State } from './types.js' */
 import { MIGRATION_TIMER, MIGRATIONS_FIELD } from './host.js'
+import { defineField, hideProgress } from './state.js'
 
 /** @typedef {{ prefix?: string, start?: string, end?: string, batch?: number, each(row: object, state: State): unknown }} Migration */
 /** @typedef {Record<string, true | string>} Progress for each migration: true if it is finished, or else the last key that it has taken, if any */
@@ -78,7 +79,7 @@ export function migrations(declared) {
       }
       if (progress[name] !== true) break
     }
-    state[MIGRATIONS_FIELD] = { ...progress }
+    defineField(state, MIGRATIONS_FIELD, { ...progress })
     if (pending(state).length > 0) comet.setTimer(MIGRATION_TIMER, { after: 1 })
     else comet.clearTimer(MIGRATION_TIMER)
   }
@@ -86,10 +87,10 @@ export function migrations(declared) {
   /** @type {MigrationHooks} */
   const hooks = {
     created(state) {
-      state[MIGRATIONS_FIELD] = Object.fromEntries(names.map((name) => [name, true]))
+      defineField(state, MIGRATIONS_FIELD, Object.fromEntries(names.map((name) => [name, true])))
     },
     upgraded(state, previous) {
-      state[MIGRATIONS_FIELD] = previous?.[MIGRATIONS_FIELD] ?? {}
+      hideProgress(state, previous?.[MIGRATIONS_FIELD] ?? {})
       step(state)
     },
     adapt(object, own, ordered) {

@@ -12,6 +12,15 @@ export const invalidState = (message) => Object.assign(new Error(message), { cod
 export const defineField = (state, field, value) =>
   Object.defineProperty(state, field, { value, enumerable: true, writable: true, configurable: true })
 
+/** Keeps the progress of migrations out of `Object.keys` and `{ ...this }`, as the sandbox does in other events. @param {State} state @param {unknown} value */
+export const hideProgress = (state, value) =>
+  Object.defineProperty(state, MIGRATIONS_FIELD, {
+    value,
+    enumerable: false,
+    writable: true,
+    configurable: true
+  })
+
 /** @param {State} state @param {State} fields */
 export const replaceFields = (state, fields) => {
   for (const field of Object.keys(state)) delete state[field]
@@ -97,7 +106,7 @@ export const migrationHooksOf = (Class) =>
     // A migration stops while it is not declared, and continues if it returns.
     upgraded(state, previous) {
       if (previous?.[MIGRATIONS_FIELD] === undefined) return
-      state[MIGRATIONS_FIELD] = previous[MIGRATIONS_FIELD]
+      defineField(state, MIGRATIONS_FIELD, previous[MIGRATIONS_FIELD])
       globalThis.comet.clearTimer(MIGRATION_TIMER)
     }
   }

@@ -9,13 +9,14 @@
 //
 // This module is also linked into the bundles of earlier releases (../classes/construction.ts), so it follows the rules of dht/model/src/link.ts.
 /** @import { AuthorClass, DeclaredFields, State } from './types.js' */
-import { TRIAL_PAYLOAD } from './host.js'
+import { MIGRATIONS_FIELD, TRIAL_PAYLOAD } from './host.js'
 import {
   afterHook,
   checkedResult,
   classMentions,
   constructFields,
   defineField,
+  hideProgress,
   invalidState,
   isRecord,
   logWarning,
@@ -144,6 +145,8 @@ export const upgradeHandlerOf = (Class, declared) => {
   /** @param {State} state @param {State} initial @param {State} previous @param {UpgradePlan} plan @param {Caller} [caller] */
   const upgrade = (state, initial, previous, plan, caller) => {
     const { fields, added, renamed } = plan
+    const progress = previous?.[MIGRATIONS_FIELD]
+    if (progress) hideProgress(previous, progress)
     // onUpgrade must see the previous state unchanged while it changes its own, unless it relies on sharing. Copying here costs instructions,
     // so nodes supply the copy.
     const kept = isRecord(previous) ? { ...previous } : {}
@@ -151,6 +154,7 @@ export const upgradeHandlerOf = (Class, declared) => {
       for (const field of Object.keys(kept))
         kept[field] = Object.hasOwn(state, field) ? state[field] : copyOfValue(kept[field])
     replaceFields(state, kept)
+    if (progress) hideProgress(state, progress)
     for (const field of added) if (Object.hasOwn(initial, field)) defineField(state, field, initial[field])
     for (const [from, to] of renamed)
       if (Object.hasOwn(state, from)) defineField(state, to, state[from])

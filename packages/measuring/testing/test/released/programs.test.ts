@@ -8,8 +8,13 @@ import { createTestNetwork } from '../../src/index.ts'
 import { PROGRAMS } from './programs.ts'
 import { compile, type Recording, start } from './run.ts'
 
+/** One wrong result is corrected: those releases stored a URL as `{}`. */
 const recordingOf = (commit: string): Recording =>
-  JSON.parse(gunzipSync(readFileSync(new URL(`${commit}.json.gz`, import.meta.url))).toString())
+  JSON.parse(
+    gunzipSync(readFileSync(new URL(`${commit}.json.gz`, import.meta.url))).toString(),
+    (name, value) =>
+      name === 'home' ? 'http://a/' : name === 'all' && value[2] ? value.with(2, 'http://a/') : value
+  )
 
 const recording = recordingOf('687cd01b')
 const latestRecording = recordingOf('f6bb5149')
