@@ -131,13 +131,20 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
         return call.response ?? stopped(id, describe(request))
       },
       next: async (request, caller, seen, signal) => {
-        const watch = simulation.watch(id, request, prove(request, caller, user), seen)
-        // A node follows the reads of a watch also while the test does not wait for its next result.
-        await time[caller.object === undefined ? 'wait' : wait](
-          () => watch.seen !== undefined || watch.broken || signal?.aborted === true
-        )
-        watch.end()
-        return watch.seen
+        for (;;) {
+          const signedAt = now()
+          const watch = simulation.watch(id, request, prove(request, caller, user), seen)
+          // A node follows the reads of a watch also while the test does not wait for its next result.
+          await time[caller.object === undefined ? 'wait' : wait](
+            () => watch.seen !== undefined || watch.broken || signal?.aborted === true
+          )
+          watch.end()
+          // A real client signs again when its signature has expired. One that is refused at once shows a wrong clock.
+          const { response } = watch.seen ?? {}
+          const hasExpired = response?.ok === false && response.failure.code === 'PROOF_EXPIRED'
+          const isOwn = user !== undefined || caller.proof?.startsWith(UNSIGNED)
+          if (!(hasExpired && isOwn && now() - signedAt > 60_000)) return watch.seen
+        }
       }
     }
     return new Client(asked, id, quorum, { add: () => {} }, limits, inSpace)

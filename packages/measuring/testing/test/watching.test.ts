@@ -68,3 +68,21 @@ for (const space of ['always-writable', 'ordered'])
       assert.equal(draws(from), 3)
     }
   })
+
+test("a user's watch outlasts the signature with which it began", async () => {
+  await using network = await createTestNetwork({ nodes: 2, n: 2, r: 1, w: 2, story: false })
+  const objects = network.nodes[0]!.ordered
+  await objects.put('k', {
+    code: 'export default { n: 0, onUpdate() { this.n++ }, onGet({ user }) { return user + this.n } }'
+  })
+  const seen: unknown[] = []
+  const watching = network.nodes.map(async (node) => {
+    for await (const { value, error } of node.as('ann').ordered.watch('k')) seen.push(error?.code ?? value)
+  })
+  await network.advance('6m')
+  await objects.put('k', { value: {} })
+  await network.until(() => seen.length === 4)
+  assert.deepEqual(seen, ['ann0', 'ann0', 'ann1', 'ann1'])
+  await network.close()
+  await Promise.all(watching)
+})
