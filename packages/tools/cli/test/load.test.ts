@@ -35,7 +35,7 @@ async function setUp(t: TestContext) {
   const halley = (...args: string[]) => captured(...args, '--node', gateway.url)
   assert.equal((await halley('deploy', file('account.ts', ACCOUNT), '--no-save')).code, 0)
   const amountsOf = async (id: string) => (await node.classes.call('account', id, 'read', [])).value
-  return { url: gateway.url, file, halley, amountsOf }
+  return { node, url: gateway.url, file, halley, amountsOf }
 }
 
 test('a load reports refused records, and a second one makes only their calls', async (t) => {
@@ -43,7 +43,7 @@ test('a load reports refused records, and a second one makes only their calls', 
   const load = (text: string, types = ['--types', 'amount=number']) =>
     halley('call', 'account', '{id}', 'book', '--each', file('a.csv', `id,amount\n${text}`), ...types)
   assert.match((await load('a,1\nb,x')).err, /a\.csv, line 3: "x" in the column amount is no number/)
-  assert.match((await load('a,1', [])).err, /line 2 \(a\): .*--types/)
+  assert.match((await load('a,1', [])).err, /line 2 \(a\): .*the field amount .*--types/)
   assert.deepEqual(await amountsOf('a'), [])
 
   const refused = await load('a,1\nb,-2\na,3')
@@ -61,6 +61,34 @@ test('a load reports refused records, and a second one makes only their calls', 
     (await halley('call', 'account', '{n}', 'book', '--each', json, '--progress', json)).err,
     /is not the progress of a load/
   )
+})
+
+test('a load starts again for a class that was removed, and warns if it loads nothing', async (t) => {
+  const { node, file, halley, amountsOf } = await setUp(t)
+  const load = (text: string) => halley('call', 'account', '{id}', 'book', '--each', file('a.json', text))
+  const deploy = async (more: string) =>
+    (await halley('deploy', file('account.ts', ACCOUNT + more), '--no-save')).code
+  const record = '{"id": "a", "amount": 1}'
+  assert.match((await load('[]')).err, /a\.json has no records/)
+  await load(record)
+  await node.classes.remove('account')
+  await until(async () => (await node.classes.list()).length === 0)
+  assert.equal(await deploy(''), 0)
+  assert.equal((await load(record)).out, 'made 1 call')
+  assert.equal(await deploy('Account.edition = 2'), 0)
+  assert.match((await load(record)).err, /nothing was loaded/)
+  assert.deepEqual(await amountsOf('a'), [1])
+  const misspelt = await halley(
+    'call',
+    'account',
+    '{id}',
+    'add',
+    '{amuont}',
+    '1',
+    '--each',
+    file('b.json', record)
+  )
+  assert.match(misspelt.err, /no value for \{amuont\}.*\n.*the arguments are \{amuont\}, a constant/)
 })
 
 test('a load that is killed while answers are missing is continued, and no call runs twice', async (t) => {

@@ -17,6 +17,7 @@ const VIEW = {
   name: 'name of the class',
   ordered: 'whether its instances are ordered objects',
   owner: 'the public key of its [owner](../build/deploying.md#owners), if it has one',
+  firstVersion: 'the number of its first version, if an earlier class of this name was removed',
   versions:
     'of each, the latest last: `version`, `hash` (SHA-256 of the code), `deployedAt` (milliseconds since 1970), and any `indexes`',
   percent: 'the share of the instances that get the latest version',

@@ -214,6 +214,8 @@ export interface ClassView {
   readonly isWorkflow?: true
   /** The public key of its [owner](../build/deploying.md#owners), if it has one. */
   readonly owner?: string
+  /** The number of its first version, if an earlier class of this name was removed. */
+  readonly firstVersion?: number
   /** The last ten, and earlier ones that may have instances. The latest comes last. */
   readonly versions: readonly VersionView[]
   /** The share of the instances that get the latest version. */

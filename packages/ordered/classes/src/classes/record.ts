@@ -70,6 +70,7 @@ export function isClassRecord(value: unknown): value is ClassRecord {
     migrating,
     owner = '',
     cursorSecret = '',
+    firstVersion = 1,
     round = 1
   } = {
     ...(value as Partial<ClassRecord>)
@@ -82,7 +83,7 @@ export function isClassRecord(value: unknown): value is ClassRecord {
     typeof ordered === 'boolean' &&
     typeof owner === 'string' &&
     typeof cursorSecret === 'string' &&
-    [percent, stable, round, versions?.length].every(isNumber) &&
+    [percent, stable, firstVersion, round, versions?.length].every(isNumber) &&
     (!stall || typeof stall.reason === 'string') &&
     (!migrating || [migrating.instances, migrating.failing].every(Number.isInteger)) &&
     ['current', 'upgrading', 'removing', 'removed'].some((known) => known === state) &&
@@ -153,6 +154,7 @@ export function deployed(
   if (before === undefined || before.state === 'removed')
     return {
       ...described,
+      ...(before && { firstVersion: version }),
       versions: [added],
       percent: 100,
       stable: version,
@@ -176,11 +178,12 @@ export function deployed(
   const replaced = { ...latestOf(before), ...(before.percent < 100 && { percent: before.percent }) }
   const versions = isKnownVersion ? before.versions : [...before.versions.slice(0, -1), replaced, added]
   const stable = percent === 100 ? latestOf({ versions }).version : before.stable
-  const { owner, cursorSecret } = before
+  const { owner, cursorSecret, firstVersion } = before
   return {
     ...described,
     ...(owner && { owner }),
     ...(cursorSecret && { cursorSecret }),
+    ...(firstVersion && { firstVersion }),
     versions,
     percent,
     stable,
@@ -347,6 +350,7 @@ export function viewOf(name: string, record: ClassRecord, own?: Stall): ClassVie
     ...{ name, ordered, methods, versions, percent, stable },
     ...(record.isWorkflow && { isWorkflow: true }),
     ...(record.owner && { owner: record.owner }),
+    ...(record.firstVersion && { firstVersion: record.firstVersion }),
     ...(record.isPaused && { isPaused: true }),
     ...(queries && { queries }),
     state: state === 'removed' ? 'removing' : state,

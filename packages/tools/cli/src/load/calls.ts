@@ -33,20 +33,23 @@ export function fieldOf(argument: string): string | undefined {
   return match?.[0] === argument ? match[1] : undefined
 }
 
-/** @throws CliError FILE_UNREADABLE, FILE_INVALID */
+/** @param warn is told at the end what the whole file lacks. @throws CliError FILE_UNREADABLE, FILE_INVALID */
 export async function* readCalls(
   file: string,
   pattern: CallPattern,
-  types: ColumnTypes
+  types: ColumnTypes,
+  warn?: (lack: string) => void
 ): AsyncGenerator<RecordCall> {
   const args = pattern.args.length === 0 ? [{ field: WHOLE_RECORD }] : pattern.args
   const named = [
     ...pattern.id.matchAll(FIELD).map(([, field]) => field as string),
     ...args.flatMap((one) => ('field' in one && one.field !== WHOLE_RECORD ? one.field : []))
   ]
+  const absent = new Set(named)
   let number = 0
   for await (const record of readRecords(file, named, types)) {
     const { line, fields } = record
+    for (const field of absent) if (Object.hasOwn(fields, field)) absent.delete(field)
     const values = args.map((one) => {
       if ('value' in one) return one.value
       return one.field === WHOLE_RECORD ? fields : (valueIn(record, one.field) ?? null)
@@ -63,6 +66,8 @@ export async function* readCalls(
       throw inFile(file, error instanceof ModelError ? atLine(line, error.message) : error)
     }
   }
+  if (number === 0) warn?.('has no records')
+  else for (const field of absent) warn?.(`has no value for {${field}}, so every call gets null for it`)
 }
 
 function valueIn({ fields }: FileRecord, field: string): Value | undefined {

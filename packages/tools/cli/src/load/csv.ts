@@ -4,9 +4,18 @@
 import { pipeline } from 'node:stream'
 import { plural } from '@halley/cli-kit'
 import type { Value } from '@halley/model'
+import { dateIn } from './dates.ts'
 import { atLine, type FileRecord, jsonAt, RECORD_CHARACTERS } from './record.ts'
 
-export const COLUMN_TYPES = ['number', 'comma-number', 'boolean', 'json'] as const
+export const COLUMN_TYPES = [
+  'number',
+  'comma-number',
+  'boolean',
+  'date',
+  'dmy-date',
+  'mdy-date',
+  'json'
+] as const
 
 type ColumnType = (typeof COLUMN_TYPES)[number]
 
@@ -142,6 +151,10 @@ function typed(
     return /^(?:true|yes|1|false|no|0)$/i.test(cell)
       ? /^[ty1]/i.test(cell)
       : refuse('is none of true, false, yes, no, 1 and 0')
+  if (type !== 'number' && type !== 'comma-number') {
+    const date = dateIn(cell, ({ date: undefined, 'dmy-date': 'day', 'mdy-date': 'month' } as const)[type])
+    return typeof date === 'string' ? refuse(date) : date
+  }
   // Spreadsheets write semicolons where the comma is the decimal mark.
   const isAmbiguous =
     /^[-+]?[1-9]\d{0,2},\d{3}$/.test(cell) || (delimiter === ';' && /^[-+]?[1-9]\d{0,2}\.\d{3}$/.test(cell))

@@ -24,6 +24,7 @@ import {
 } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
 import { causeOf, effectOf, isRemembered } from '@halley/model/retries'
+import type { ClassView } from 'halley'
 import { type CallPattern, type RecordCall, readCalls } from './calls.ts'
 import type { ColumnTypes } from './csv.ts'
 import { digestOf, Progress } from './progress.ts'
@@ -50,24 +51,39 @@ type Outcome = 'called' | 'skipped' | 'refused' | 'unknown'
 /** @throws CliError LOAD_INCOMPLETE, INTERRUPTED, FILE_INVALID, and those of the node */
 export async function load(plan: LoadPlan, options: LoadOptions, terminal: Terminal): Promise<void> {
   const retries = new Retries(options, terminal)
-  // Another cluster, class or method has its own progress. The first part of an audience is the cluster's id.
-  const { audience } = (await retries.ask({ method: 'GET', path: '/v1/hello' })).body as {
-    audience?: string[]
-  }
-  const purpose = digestOf([audience?.[0]?.split('.')[0], plan.name, plan.method]).slice(0, 8)
-  const calls = () => readCalls(options.each, plan, options.types ?? new Map())
+  const purpose = await purposeOf(plan, retries)
+  const warn = (lack: string) => terminal.err(`warning: ${inputName(options.each)} ${lack}`)
+  const calls = (isFirst = false) =>
+    readCalls(options.each, plan, options.types ?? new Map(), isFirst && !options.json ? warn : undefined)
   let total: number | undefined
   if (!(await isStream(options.each))) {
     total = 0
-    for await (const { number } of calls()) total = number
+    for await (const { number } of calls(true)) total = number
   }
   const progress = await Progress.open(options.progress ?? `${options.each}.${purpose}.progress`)
   try {
-    await new Load({ plan, options, terminal, retries, progress, purpose, total }).run(calls)
+    await new Load({ plan, options, terminal, retries, progress, purpose, total }).run(() =>
+      calls(total === undefined)
+    )
   } finally {
     terminal.status?.('')
     await progress.close()
   }
+}
+
+/** Another cluster, class or method has its own progress, and so has a class that was removed and deployed again. */
+async function purposeOf({ name, method }: LoadPlan, retries: Retries): Promise<string> {
+  const get = async (path: string) => (await retries.ask({ method: 'GET', path })).body
+  // The first part of an audience is the cluster's id.
+  const cluster = ((await get('/v1/hello')).audience as string[] | undefined)?.[0]?.split('.')[0]
+  const { classes } = await get('/v1/classes').catch((error: unknown) => {
+    // A token for visitors may call methods, and not list classes.
+    if (error instanceof CliError && /^(?:RIGHT_MISSING|ROUTE_UNKNOWN)$/.test(error.code))
+      return { classes: [] }
+    throw error
+  })
+  const since = (classes as ClassView[]).find((one) => one.name === name)?.firstVersion
+  return digestOf([cluster, name, method, ...(since ? [since] : [])]).slice(0, 8)
 }
 
 interface LoadParts {
@@ -134,7 +150,7 @@ class Load {
     const { progress, options } = this.#parts
     const { state, digest } = progress.read(call.number)
     if (state === 'new' || digest === this.#digestOf(call)) return
-    const why = `an earlier load has made another call for record ${call.number}. Correct refused records in place, and add new ones at the end; or remove ${progress.file} to make all calls again`
+    const why = `an earlier load has made another call for record ${call.number}, or the class was removed since. Correct refused records in place, and add new ones at the end; or remove ${progress.file} to make all calls again`
     throw inFile(options.each, atLine(call.line, why))
   }
 
@@ -181,18 +197,23 @@ class Load {
     const isRefusal = causeOf(error) === undefined
     if (isOfAllRecords(error) || !(isRefusal || isRemembered(error))) throw error
     // Arguments that do not fit from the start are a mistake in the command.
-    if (error.code === 'ARGUMENTS_INVALID' && call.number === 1)
-      throw resumable(error, 'the cells of a CSV file are text, unless --types names their column')
+    if (error.code === 'ARGUMENTS_INVALID' && call.number === 1) throw error
     terminal.err(explain(this.#located(error, call), options.json === true))
     return isRefusal ? 'refused' : 'unknown'
   }
 
   #located(error: CliError, { line, id }: RecordCall): CliError {
-    const { each } = this.#parts.options
+    const { options, plan } = this.#parts
+    const { each } = options
+    const written = plan.args.map((one) => ('field' in one ? `{${one.field}}` : 'a constant')).join(', ')
+    const advice =
+      error.code === 'ARGUMENTS_INVALID'
+        ? `${written && `; the arguments are ${written}`}; a cell of a CSV file is text, also an empty one, unless --types names its column`
+        : ''
     const details = { ...error.details, record: { file: each, line, id } }
     return new CliError(
       error.code,
-      `${inputName(each)}, line ${line} (${id}): ${error.message}`,
+      `${inputName(each)}, line ${line} (${id}): ${error.message}${advice}`,
       details,
       error
     )
@@ -207,6 +228,10 @@ class Load {
       throw resumable(this.#failure, `${made}; the same command continues`, counts)
     const before = skipped === 0 ? '' : `; skipped ${grouped(skipped)} that ${progress.file} lists as made`
     terminal.out(options.json ? JSON.stringify({ ...counts, progress: progress.file }) : made + before)
+    if (called === 0 && skipped > 0 && !options.json)
+      terminal.err(
+        `warning: nothing was loaded; if the instances are gone, remove ${progress.file} and repeat the command`
+      )
     const left = [
       refused > 0 &&
         `${plural(refused, 'call was', 'calls were')} refused: correct them, and repeat the command`,
