@@ -110,7 +110,7 @@ test('a project that is only a page', async (t) => {
       '200.html': 'routes',
       ...named(['assets/a.js', 'about/index.html'])
     })
-    assert.match(said, /served at \/shop\/.*index\.html loads \/shop\/gone\.js, which the page lacks/s)
+    assert.match(said, /served at \/shop\/.*index\.html links to \/shop\/gone\.js, which the page lacks/s)
     for (const base of ['shop/', '']) {
       const paths = ['', 'assets/a.js', 'about/', 'lots/7', 'halley.json'].map((path) => base + path)
       const options = JSON.stringify({ nodes: [gateway.url] })

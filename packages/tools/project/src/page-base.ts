@@ -1,6 +1,7 @@
 // Finds the base path that a page was built for. A bundler puts it into the links, but not into the output folder:
 //
 //   index.html loads /game/assets/index.js, and the folder has assets/index.js   ──►   the base is game/
+//   it loads nothing, links to /game/rules/, and the folder has rules/index.html  ──►   the same
 import { unescape as percentDecode } from 'node:querystring'
 
 /** Whether the page has a file, by its path without the first slash. */
@@ -12,7 +13,7 @@ const ORIGIN = 'http://page.invalid'
 /** No file of a page has an empty or hidden segment, a backslash or a control character. */
 const ODD_PATH = /(?:^|\/)[./]|[\\\p{Cc}]/u
 
-/** The base under which the page has the most of the files that its HTML loads, such as `game/`. Empty for the root. */
+/** The base under which the page has the most of the files that its HTML names, such as `game/`. Empty for the root. */
 export function baseOf(html: string, has: HasFile): string {
   // SvelteKit's links are relative, and its start script names the base.
   const [, named] = /__sveltekit_\w+\s*=\s*\{[^}]{0,200}\bassets:\s*"\/([\w~-][\w.~/-]*)"/.exec(html) ?? []
@@ -28,19 +29,34 @@ export function baseOf(html: string, has: HasFile): string {
 /** The shortest beginning of a link without which it names a file of the page. */
 function prefixOf(path: string, has: HasFile): string | undefined {
   const starts = [0, ...Array.from(path.matchAll(/\//g), ({ index }) => index + 1)]
-  const start = starts.find((at) => has(path.slice(at)))
+  // Any folder would pass for the base of the page's own index.html.
+  const start = starts.find((at) => !/^(?:index\.html)?$/.test(path.slice(at)) && serves(path.slice(at), has))
   return start === undefined ? undefined : path.slice(0, start)
 }
 
-/** The scripts and styles that the HTML loads, and that the page lacks if it is served at `base`. */
-export function missingCode(html: string, base: string, has: HasFile): string[] {
-  const tags = html.replace(/<!--.*?(?:-->|$)/gs, '').match(/<(?:base|link|script)\b[^<>]*>/gi) ?? []
-  return linksIn(tags.join(''), base).filter(
-    (path) => isCode(path) && !has(path) && !(path.startsWith(base) && has(path.slice(base.length)))
+function serves(path: string, has: HasFile): boolean {
+  return [path, `${path}.html`, path.replace(/([^/])$/, '$1/').concat('index.html')].some(has)
+}
+
+/** The scripts and styles that the HTML loads, and that the page lacks if it is served at `base`. Without routes, all its links count. */
+export function missingLinks(html: string, base: string, has: HasFile): string[] {
+  const tags = has('404.html') ? /<(?:a|base|link|script)\b[^<>]*>/gi : /<(?:base|link|script)\b[^<>]*>/gi
+  const links = linksIn(
+    html
+      .replace(/<!--.*?(?:-->|$)/gs, '')
+      .match(tags)
+      ?.join('') ?? '',
+    base
+  )
+  return links.filter(
+    (path) =>
+      (isCode(path) || has('404.html')) &&
+      !serves(path, has) &&
+      !(`${path}/`.startsWith(base) && serves(path.slice(base.length), has))
   )
 }
 
-/** The paths of the page's own files, other than documents, in the attributes and scripts of the HTML. */
+/** The paths of the page's own files in the attributes and scripts of the HTML. */
 function linksIn(html: string, folder = ''): string[] {
   const [, href = ''] = /<base\s[^<>]*?\bhref\s*=\s*["']?([^\s"'<>]*)/i.exec(html) ?? []
   const documentUrl = URL.parse(href, `${ORIGIN}/${folder}`)?.href
@@ -50,7 +66,7 @@ function linksIn(html: string, folder = ''): string[] {
   const paths = Array.from(links, ([, link = '']) => URL.parse(link, documentUrl))
     .filter((url) => url?.origin === ORIGIN)
     .map((url) => percentDecode(url?.pathname.slice(1) ?? '').normalize())
-  return [...new Set(paths)].filter((path) => /\.(?!html?$)\w+$/i.test(path) && !ODD_PATH.test(path))
+  return [...new Set(paths)].filter((path) => !ODD_PATH.test(path))
 }
 
 function isCode(path: string): boolean {

@@ -3,9 +3,18 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { layOut } from '../src/deploy/page-layout.ts'
-import { baseOf, missingCode } from '../src/page-base.ts'
+import { baseOf, missingLinks } from '../src/page-base.ts'
 
-const FILES = ['index.html', 'assets/a.js', 'a.js', 'logo.svg', 'favicon.svg', 'menu café.css']
+const FILES = [
+  'index.html',
+  'assets/a.js',
+  'a.js',
+  'logo.svg',
+  'favicon.svg',
+  'menu café.css',
+  'about/index.html',
+  'faq.html'
+]
 const has = (path: string) => FILES.includes(path)
 
 test('the base is found in the links', () => {
@@ -28,6 +37,12 @@ test('the base is found in the links', () => {
     ],
     ['Angular', '<base href="/game/"><script src="a.js"></script>', 'game/'],
     ['minified', '<LINK HREF=/caf%C3%A9/menu%20caf%C3%A9.css?v=1>', 'café/'],
+    [
+      'Astro with inline styles',
+      '<link href="/favicon.svg"><a href="/docs/about/"><a href="/docs/faq"><a href="/docs/">',
+      'docs/'
+    ],
+    ['links to routes', '<a href="/login/"><a href="/about">', ''],
     ['a link to a route', '<a href="/docs/index.html">', '']
   ] as const)
     assert.equal(baseOf(html, has), base, tool)
@@ -36,7 +51,27 @@ test('the base is found in the links', () => {
 test('scripts and styles that the page lacks are named', () => {
   const html = `<script src="/game/a.js"></script><script src="assets/a.js"></script><link href="/game/b.css">
     <!-- <script src="/old.js"></script> --><script src="//cdn.example/c.js"></script><a href="/source.ts">`
-  assert.deepEqual(missingCode(html, 'game/', has), ['game/b.css'])
+  assert.deepEqual(missingLinks(html, 'game/', has), ['game/b.css'])
+})
+
+test('the deploy names what will not work as its author expects', () => {
+  const notesOf = (files: Record<string, string>, hashed: string[] = []) => {
+    const built = Object.entries({ 'index.html': '', ...files }).map(
+      ([path, text]) => [path, Buffer.from(text)] as const
+    )
+    return layOut(new Map(built), undefined, hashed).notes.join('\n')
+  }
+  const home = { 'index.html': '<a href="/docs/"><a href="/"><a href="#top">' }
+  assert.match(notesOf({ ...home, '404.html': '' }), /^index.html links to \/docs\/, which .*halley\.base"$/)
+  assert.match(notesOf({ _redirects: '/old /new 301' }), /^_redirects has no effect/)
+  const script = { 'assets/index-D8x_3kQa.js': '' }
+  assert.match(notesOf(script), /index-D8x_3kQa\.js .*_headers/)
+  for (const notes of [
+    notesOf({ ...home, 'assets/main-template.js': '' }),
+    notesOf(script, Object.keys(script)),
+    notesOf({ ...script, _headers: '/assets/*\n  Cache-Control: max-age=60' })
+  ])
+    assert.equal(notes, '')
 })
 
 test('any HTML gives a base that is a plain path', () => {

@@ -1,10 +1,20 @@
 // Arranges the files of a built page as the nodes store them: below the page's base path, and with its settings in one more file. A node of
 // 0.3.0 knows no settings, and still finds each file at its address.
 import { decodeText, HEADERS_FILE, HeaderRules, PAGE_SETTINGS_FILE, type PageSettings } from '@halley/model'
-import { baseOf, missingCode } from '../page-base.ts'
+import { baseOf, missingLinks } from '../page-base.ts'
 
 /** The bytes of each file, by its path. */
 export type Contents = ReadonlyMap<string, Buffer>
+
+/** As bundlers name their output. Only the bundler or the author knows whether that is a hash, so this only decides about a note. */
+const LOOKS_HASHED =
+  /(?:^|\/)(?:assets|static|_astro|immutable)\/.*[.-](?=[\w-]*[A-Z\d])(?:[\w-]{8}|[\da-f]{9,64})\.[\w.]{1,12}$/
+
+/** Files with which other hosts configure redirects, routes and functions. */
+const OF_OTHER_HOSTS = [
+  ...['_redirects', '_routes.json', '_worker.js', '_worker.js/index.js'],
+  ...['netlify.toml', 'vercel.json', 'staticwebapp.config.json']
+]
 
 /**
  * @param chosenBase of the package.json. Default: the one that the page's links have
@@ -40,15 +50,23 @@ export function layOut(
   if (Object.values(settings).some(({ length }) => length > 0))
     contents.set(PAGE_SETTINGS_FILE, Buffer.from(JSON.stringify(settings)))
 
+  const missing = missingLinks(decodeLoosely(index), base, has)
+  const uncached = [...files.keys()].find(
+    (path) =>
+      hashed.length === 0 && LOOKS_HASHED.test(path) && !('cache-control' in rules.headersFor([path], base))
+  )
   const notes = [
-    ...(chosenBase === undefined && base !== ''
-      ? [`the page is served at /${base}, which its links name`]
-      : []),
-    ...missingCode(decodeLoosely(index), base, has).map(
-      (path) => `index.html loads /${path}, which the page lacks`
+    chosenBase === undefined && base !== '' && `the page is served at /${base}, which its links name`,
+    missing.length > 0 &&
+      `index.html links to /${missing.slice(0, 5).join(', /')}, which the page lacks; if it was built for another base than /${base}, set "halley.base"`,
+    uncached !== undefined &&
+      `browsers will revalidate files such as ${uncached} at each visit; if their names have a hash, let _headers cache them (docs/build/pages.md#caching)`,
+    ...OF_OTHER_HOSTS.filter(has).map(
+      (path) =>
+        `${path} has no effect, and is published like any file; nodes neither redirect nor run server code`
     ),
     ...rules.problems
-  ]
+  ].filter((note) => note !== false)
   return { contents, notes }
 }
 
