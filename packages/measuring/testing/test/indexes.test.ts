@@ -171,13 +171,16 @@ test('a query that does not fit is refused', async () => {
     })
 })
 
-test('a cursor belongs to its query, and those of 0.3.0 still work', async () => {
+test('a cursor serves any query in its order, and that of a live page only its own', async () => {
   await using world = await start(`${INDEXES}, closed: { where: { open: false }, key: ['seller', 'price'] }`)
   await world.fill(3)
   const page = (query: IndexQuery, index = 'price') =>
     world.b.classes.query('lot', index, { limit: 1, ...query })
   const where = { seller: '', price: { gte: 0 } }
-  const { next: after } = await page({ where })
+  const { next: plain } = await page({ where, limit: 2 })
+  assert.equal((await page({ where, after: plain, reverse: true })).items[0]?.id, 'l0')
+  assert.equal((await page({ after: plain })).items[0]?.id, 'l2')
+  const { next: after } = await page({ where, after: '.' })
   assert.equal((await page({ where: { ...where, price: { gte: 0.5 } }, after, limit: 5 })).items[0]?.id, 'l1')
   for (const other of [
     () => page({ where, after }, 'closed'),

@@ -1,7 +1,7 @@
-// The cursors of an index's pages. A cursor is the position of the last entry that a page has covered, and says to which query it belongs.
+// The cursors of an index's pages. A cursor is the position of the last entry that a page has covered.
 //
-//   q, 8 hex digits, position   a hash of the query: its index, its direction, and the values and prefixes in its `where`
-//   8 hex digits, position      a hash of the class and the key. Release 0.3.0 writes and reads only this form
+//   8 hex digits, position      a hash of the class and the key, so it serves any query in that order, also in reverse
+//   q, 8 hex digits, position   of a live page. A hash of the query: its index, its direction, and the values and prefixes in its `where`
 //   s, tag, encrypted position  of a query with a filter. The tag covers the position and the hash of the query
 //
 // Bounds such as `gt`, lists and filters are not in the hash, because one like `{ gt: new Date() }` moves from page to page. That is safe,
@@ -61,9 +61,9 @@ export function bordersOf(paging: Paging, secret: string | undefined): Borders {
   return { after: positionIn(after), until: positionIn(until) }
 }
 
-/** @param isLegacy whether a node of release 0.3.0 may be asked for the next page */
-export function plainCursor(position: string, paging: Paging, isLegacy: boolean): string {
-  return (isLegacy ? keyMark : queryMark)(paging) + Buffer.from(position, 'latin1').toString('base64url')
+/** @param isBound whether other queries refuse it. A list of live pages begins again if a deploy changes its query. Release 0.3.0 cannot read that */
+export function plainCursor(position: string, paging: Paging, isBound: boolean): string {
+  return (isBound ? queryMark : keyMark)(paging) + Buffer.from(position, 'latin1').toString('base64url')
 }
 
 function plainPosition(cursor: string, paging: Paging): string {

@@ -79,7 +79,7 @@ export async function readPage(source: IndexSource, query: IndexQuery): Promise<
   const [position, paging] = [positions[last] as string, { className, index, definition, query }]
   const next = isSealed
     ? sealedCursor(position, paging, await source.secret(), end === 'limit')
-    : plainCursor(position, paging, isLegacy)
+    : plainCursor(position, paging, isLive && !isLegacy)
   return { ...pageOf(last + 1), next, ...(end === 'limit' && { isPartial: true }) }
 }
 
