@@ -6,7 +6,12 @@ import type { AddressInfo } from 'node:net'
 import { type TestContext, test } from 'node:test'
 import { type ResponseHead, route } from '@halley/model'
 import type { HttpRequest } from '@halley/request-path'
-import { type DestinationOptions, destinationsOf, settingsOf } from '../src/driver/webhooks/destinations.ts'
+import {
+  closedPaths,
+  type DestinationOptions,
+  destinationsOf,
+  settingsOf
+} from '../src/driver/webhooks/destinations.ts'
 import { Poster } from '../src/driver/webhooks/poster.ts'
 
 const TOKEN = 'sk_0123456789abcdef'
@@ -123,6 +128,16 @@ test('a narrower destination is closed in every spelling, of the code and of the
     ])
       assert.equal(routed(api, closed, api + path), `wide ${path}`, closed)
   }
+})
+
+test('a class is warned of the destinations that close a part of its own', () => {
+  const all = destinationsOf({
+    crm: { url: 'https://a.test/api/', classes: ['order', 'audit'] },
+    billing: { url: 'https://a.test/api/invoices', alias: 'https://b.test', classes: ['audit'] },
+    other: { url: 'https://a.test/other', classes: ['audit'] }
+  })
+  assert.match(closedPaths(all, 'order').join('|'), /^webhooks of order to crm [^|]* billing;[^|]*$/)
+  assert.deepEqual([closedPaths(all, 'audit'), closedPaths(all, 'stranger')], [[], []])
 })
 
 test('only an equivalent URL gets the credentials of a destination', () => {

@@ -49,7 +49,7 @@ import { withWarnings } from '../driver/handlers/large-states.ts'
 import { publishPrice, publishRun } from '../driver/handlers/method-runs.ts'
 import { SandboxOnDemand } from '../driver/handlers/sandbox-on-demand.ts'
 import { OperatorRequests } from '../driver/operator-requests.ts'
-import type { Destinations } from '../driver/webhooks/destinations.ts'
+import { closedPaths, type Destinations } from '../driver/webhooks/destinations.ts'
 import type { Poster } from '../driver/webhooks/poster.ts'
 import { Copies } from '../health/copies.ts'
 import { handlerLog } from '../health/peer-faults.ts'
@@ -221,7 +221,7 @@ async function createCores(opened: Opened, classes: () => NodeClasses, closers: 
 
 /** The clients for both kinds of object, and what classes need of the node. */
 function createClients(
-  { settings, identity, counters, health, provider, storage }: Opened,
+  { settings, destinations, identity, counters, health, provider, storage }: Opened,
   { node, driver, feed, sandbox, classes, requests, logs, activity, address, trust, verifier }: Cores,
   assembled: Promise<HalleyNode>,
   stopping: AbortSignal
@@ -263,6 +263,7 @@ function createClients(
     }),
     ...scans,
     eventRules: settings,
+    closedPaths: (name) => closedPaths(destinations, name),
     askIndex: (question) => ask({ kind: 'index', question }),
     readByAll: () => node.peers.versions.readByAll(),
     self: identity.id,

@@ -18,7 +18,7 @@ import { ElectorateFile, markForgetful } from '../driver/disk/electorate-file.ts
 import { MembershipFile } from '../driver/disk/membership-file.ts'
 import { dropMembers, orderDisk } from '../driver/disk/order-disk.ts'
 import { VersionsFile } from '../driver/disk/versions-file.ts'
-import { destinationsOf, settingsOf } from '../driver/webhooks/destinations.ts'
+import { closedPaths, destinationsOf, settingsOf } from '../driver/webhooks/destinations.ts'
 import { DiskHealth } from '../health/disk-health.ts'
 import { Health } from '../health/health.ts'
 import { type CreateNodeOptions, nodeOptions } from './options.ts'
@@ -55,6 +55,9 @@ export async function openNode(options: CreateNodeOptions, closers: Closers) {
   for (const address of options.announce ?? [])
     if (UNDIALABLE.test(address))
       health.log({ ...ANNOUNCE_UNDIALABLE, message: `no peer can dial the announced address ${address}` })
+  for (const sender of new Set([...destinations.values()].flatMap(({ classes }) => classes)))
+    for (const message of closedPaths(destinations, sender))
+      health.log({ level: 'warn', event: 'destination-closed', message })
   closers.push(() => storage.close())
   if (isWiped) await markForgetful(storage)
   const membership = new MembershipFile(storage, () => counters.add('corruptMemberships'))

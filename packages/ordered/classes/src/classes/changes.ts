@@ -43,7 +43,7 @@ interface Tried {
   upgrade(given: Partial<Invocation>): Promise<Succeeded | undefined>
 }
 
-type Parts = Pick<ClassParts, 'self' | 'wall' | 'evaluate' | 'isPrivate' | 'readByAll'>
+type Parts = Pick<ClassParts, 'self' | 'wall' | 'evaluate' | 'isPrivate' | 'readByAll' | 'closedPaths'>
 
 /** @param former undefined for a new class */
 export async function changesOf(
@@ -57,6 +57,8 @@ export async function changesOf(
   const newMethods = without(methodsOf(next), methodsOf(former ?? next))
   const closed = without(methodsOf(former ?? next), methodsOf(next))
   const warnings = bundlerWarnings(former?.code, next.code)
+  if (next.code.includes('.webhook(') && !former?.code?.includes('.webhook('))
+    warnings.push(...(parts.closedPaths?.(name) ?? []))
   // A run keeps the rules that it began with, but an instance gets those of the node that runs it.
   const hasOlderMember = declaredRules(next.code) > rulesOfLevel(parts.readByAll?.() ?? OWN_FORMS)
   if (hasOlderMember && !next.isWorkflow && USES_STANDARDS.test(next.code)) warnings.push(MIXED_STREAMS)

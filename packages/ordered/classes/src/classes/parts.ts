@@ -17,6 +17,8 @@ export interface ClassParts {
   readonly listRows?: (key: string, options?: RowsOptions) => Promise<ListedRows>
   /** What the node allows the timers and sends of an event, for a dry run. */
   readonly eventRules?: Partial<Pick<ObjectsOptions, 'timerLeastMs' | 'destinations'>>
+  /** Warnings about the paths that the webhooks of a class cannot reach. */
+  readonly closedPaths?: (name: string) => string[]
   /** Lists only the always-writable copies on this node's disk. */
   readonly scanOwn?: Scan
   /** Asks all groups about an index. */

@@ -10,7 +10,9 @@ import {
   isClassName,
   isPlainObject,
   type Millis,
-  ModelError
+  ModelError,
+  mayUse,
+  route
 } from '@halley/model'
 import type { NodeOptions } from '@halley/request-path'
 import { credentialsIn, type Header } from './credentials.ts'
@@ -105,6 +107,18 @@ export function settingsOf(
     destinationTimeouts: new Map([...all].map(([name, { timeoutMs }]) => [name, timeoutMs])),
     destinationUrls: new Map([...all].map(([name, { base }]) => [name, base]))
   }
+}
+
+/** Warns of each destination that closes a part of one which the sender may use. Release 0.3.0 delivered webhooks to such paths. */
+export function closedPaths(all: Destinations, sender: string): string[] {
+  const { destinations: users } = settingsOf(all)
+  const urls = [...all].map(([name, { url }]) => [name, baseOf(url)] as const)
+  const open = new Map(urls.filter(([name]) => mayUse(users, name, sender)))
+  return urls.flatMap(([name, url]) => {
+    const wider = route(url, open, users, sender)?.destination
+    if (wider === undefined || route(url, new Map(urls), users, sender)) return []
+    return `webhooks of ${sender} to ${wider} fail if their path lies below the destination ${name}; to allow them, add ${sender} to its "classes"`
+  })
 }
 
 function destinationOf(options: unknown): Destination {
