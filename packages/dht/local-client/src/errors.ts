@@ -27,7 +27,8 @@ export const LIBRARY_ERRORS = {
     advice: 'Start it with `--rejoin`, or with an empty folder.'
   },
   OPTION_UNKNOWN: {
-    means: 'an option does not exist, and the node would run without the protection that it asks for',
+    means:
+      'an option does not exist, and asks for a protection. Only release 0.4.0 fails with it; later ones warn',
     advice: 'The message names the option to use.'
   },
   CLUSTER_INVALID: {

@@ -1,6 +1,6 @@
 // Catches mistakes in guards: the options that restrict a request, such as `ifMatch`. An untyped program may misspell one, or pass it to a
 // method that lacks it. If that were ignored, the request would run unrestricted. Other unknown options are harmless, and stay allowed.
-import { conditionLike } from '@halley/model/spelling'
+import { warnOfCondition } from '@halley/model/spelling'
 import { HalleyError } from './errors.ts'
 
 const GUARDS = [
@@ -36,11 +36,13 @@ const BY_LOWER_CASE = new Map(GUARDS.map((guard) => [guard.toLowerCase(), guard]
 export function checkGuards(options: object, ...lacking: string[]): void {
   for (const name in options) {
     if (HARMLESS.has(name) || !Object.hasOwn(options, name)) continue
-    const guard = BY_LOWER_CASE.get(name.toLowerCase().replace(/[-_]/g, '')) ?? conditionLike(name)
+    const guard = BY_LOWER_CASE.get(name.toLowerCase().replace(/[-_]/g, ''))
     const value = (options as Record<string, unknown>)[name]
-    if (guard === undefined || value === undefined || value === false) continue
-    if (guard === 'user' || lacking.includes(guard))
+    if (value === undefined || value === false) continue
+    if (guard === undefined) warnOfCondition(name)
+    else if (guard === 'user' || lacking.includes(guard))
       throw new HalleyError('REQUEST_INVALID', `this method has no option "${guard}"`)
-    if (name !== guard) throw new HalleyError('REQUEST_INVALID', `the option "${name}" is spelt "${guard}"`)
+    else if (name !== guard)
+      throw new HalleyError('REQUEST_INVALID', `the option "${name}" is spelt "${guard}"`)
   }
 }

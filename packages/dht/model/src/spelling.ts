@@ -1,4 +1,4 @@
-// Finds unknown options, and the name that was meant. An option that would leave a node open is refused; any other gets a warning.
+// Finds unknown options, and the name that was meant. They get warnings, because earlier releases accepted them.
 //
 // This file imports nothing, because the client for browsers uses it.
 
@@ -27,9 +27,11 @@ export function isNearMiss(typed: string, name: string): boolean {
 /** The options without which a write would happen although it should not. None of them is near an ordinary word. */
 const CONDITIONS = ['ifAbsent', 'ifMatch', 'ifNoneMatch', 'dryRun', 'idempotencyKey']
 
-/** The condition of a write that `name` is a near miss of. Every request passes here, so the first letters rule out most names. */
-export function conditionLike(name: string): string | undefined {
-  return /^(if|dr|id)/i.test(name) ? CONDITIONS.find((condition) => isNearMiss(name, condition)) : undefined
+/** Warns if `name` is a near miss of a write's condition. Every request passes here, so the first letters rule out most names. */
+export function warnOfCondition(name: string): void {
+  const meant = /^(if|dr|id)/i.test(name) && CONDITIONS.find((condition) => isNearMiss(name, condition))
+  if (meant && meant !== name)
+    warnOnConsole([`there is no option ${quoted(name)}, so the request runs without it; write "${meant}"`])
 }
 
 /** An option that keeps strangers out, and that is not set. */
@@ -41,40 +43,26 @@ export interface Protection {
 }
 
 /**
- * Why the options have to be refused: an unknown one asks for a protection that would be missing. The message quotes no value, because that
- * may be a secret.
+ * A warning for each unknown option. It quotes no value, because that may be a secret.
+ * @param missing the protections that are not set. An option that asks for one, also a level too deep as in { network: { secret } }, is told the danger
  */
-export function unsafeOption(
+export function optionWarnings(
   owner: string,
   options: object,
   known: object,
-  missing: readonly Protection[]
-): string | undefined {
-  // A protection may also be one level too deep, as in { network: { secret } }.
-  const paths = unknownOptions(options, known).flatMap(([name, value]) => [
-    { path: name, name, value },
-    ...Object.entries(value?.constructor === Object ? value : {}).map(([inner, held]) => ({
-      path: `${name}.${inner}`,
-      name: inner,
-      value: held
-    }))
-  ])
-  for (const { path, name, value } of paths) {
-    if (value === undefined || value === null || value === false) continue
-    const protection = missing.find(({ names }) => names.some((other) => isNearMiss(name, other)))
-    if (protection !== undefined) return `${owner} has no option ${quoted(path)}, so ${protection.danger}`
-  }
-  return undefined
-}
-
-/** A warning for each unknown option. These are not refused, because earlier releases accepted them. */
-export function optionWarnings(owner: string, options: object, known: object): string[] {
+  missing: readonly Protection[] = []
+): string[] {
   if (typeof options !== 'object')
     return [`${owner} takes an object with options, and ignores a ${typeof options}`]
-  return unknownOptions(options, known).map(
-    ([name]) =>
-      `${owner} has no option ${quoted(name)}, and ignores it; the nearest one is "${nearestName(name, Object.keys(known))}"`
-  )
+  return unknownOptions(options, known).map(([name, value]) => {
+    const asked = Object.entries({ [name]: value, ...(value?.constructor === Object && value) })
+    const protection = missing.find(({ names }) =>
+      asked.some(([own, held]) => (held ?? false) !== false && names.some((other) => isNearMiss(own, other)))
+    )
+    return protection === undefined
+      ? `${owner} has no option ${quoted(name)}, and ignores it; the nearest one is "${nearestName(name, Object.keys(known))}"`
+      : `${owner} has no option ${quoted(name)}, so ${protection.danger}`
+  })
 }
 
 /** An option that is undefined counts as absent. */
@@ -89,15 +77,14 @@ function quoted(name: string): string {
 /** A program that makes up names must fill neither the console nor the memory. */
 const MAX_WARNINGS = 100
 
-/** A function that prints warnings for the author of a program, except those that it has printed before. */
-export function warnOnce(print: (line: string) => void): (warnings: readonly string[]) => void {
-  const printed = new Set<string>()
-  return (warnings) => {
-    for (const warning of warnings) {
-      if (printed.has(warning) || printed.size >= MAX_WARNINGS) continue
-      printed.add(warning)
-      print(`halley: ${warning}`)
-    }
+const printed = new Set<string>()
+
+/** Prints warnings for the author of a program, except those that were printed before. */
+export function warnOnConsole(warnings: readonly string[]): void {
+  for (const warning of warnings) {
+    if (printed.has(warning) || printed.size >= MAX_WARNINGS) continue
+    printed.add(warning)
+    console.warn(`halley: ${warning}`)
   }
 }
 

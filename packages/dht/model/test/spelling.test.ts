@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
-import { conditionLike, isNearMiss, nearestName, optionWarnings } from '../src/spelling.ts'
+import { isNearMiss, nearestName, optionWarnings, warnOfCondition } from '../src/spelling.ts'
 
 test('a name with one letter dropped, doubled or swapped is a near miss, and is nearest to the original', () => {
   const names = ['secrets', 'bootstrap', 'placement', 'tokens', 'revokedKeys', 'listen']
@@ -17,10 +17,14 @@ test('a name with one letter dropped, doubled or swapped is a near miss, and is 
   fc.assert(slips, { seed: 1 })
 })
 
-test('ordinary words are not taken for the conditions of a write', () => {
-  assert.deepEqual(['ifMach', 'dry_run', 'ifAbsnet'].map(conditionLike), ['ifMatch', 'dryRun', 'ifAbsent'])
-  for (const name of ['id', 'drain', 'draft', 'identity', 'iframe'])
-    assert.equal(conditionLike(name), undefined)
+test('a misspelt condition of a write gets one warning, and an ordinary word none', (t) => {
+  const warn = t.mock.method(console, 'warn', () => {})
+  for (const name of ['ifMach', 'dryRn', 'ifMach', 'ifMatch', 'id', 'drain', 'draft', 'identity', 'iframe'])
+    warnOfCondition(name)
+  assert.deepEqual(
+    warn.mock.calls.map(({ arguments: [line] }) => /write "(\w+)"/.exec(line)?.[1]),
+    ['ifMatch', 'dryRun']
+  )
 })
 
 test('an option that is undefined gets no warning, and a huge name a short one', () => {

@@ -71,7 +71,8 @@ export function requireListenable(address: Multiaddr, transports: readonly Trans
 
 /**
  * The addresses that a transport can dial. Others are left out if they belong to a peer with such an address, because a node's list of
- * addresses may include those of transports that only it has.
+ * addresses may include those of transports that only it has. Release 0.3.0 took any address with a /tcp port, so beside a usable address
+ * such a one stays, and its dial fails.
  * @throws NetworkError BAD_MULTIADDR for any other address
  */
 export function requireDialable(
@@ -83,7 +84,8 @@ export function requireDialable(
     // libp2p replaces a /dnsaddr by the addresses that DNS has for it.
     return namesIn(first)[0] === 'dnsaddr' || transports.some((one) => one.dialFilter([first]).length > 0)
   }
-  const dialable = addresses.filter(canDial)
+  const hasUsable = addresses.some(canDial)
+  const dialable = addresses.filter((one) => canDial(one) || (hasUsable && namesIn(one)[1] === 'tcp'))
   for (const address of addresses) {
     const peer = peerOf(address)
     if (!dialable.some((one) => one === address || peer?.equals(peerOf(one))))

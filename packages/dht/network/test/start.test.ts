@@ -66,12 +66,17 @@ describe('a node that cannot start says why', () => {
     ['listen', '/ip4/127.0.0.1/tcp/0/wss', 'the node has no certificate']
   ] as const)
     it(`no transport for ${address} in ${option}`, async () => {
-      const options = { [option]: ['/ip4/127.0.0.1/tcp/0', address] }
+      const options = { [option]: option === 'listen' ? ['/ip4/127.0.0.1/tcp/0', address] : [address] }
       await assert.rejects(
         startNode(new Recorder(), options),
         refused('BAD_MULTIADDR', new RegExp(`"${address}": ${reason}`))
       )
     })
+
+  it('but an odd address with a TCP port is accepted beside a usable one', async () => {
+    const addresses = ['/ip4/127.0.0.1/tcp/1', '/ip4/127.0.0.1/tcp/1/http']
+    await assert.doesNotReject(startNode(new Recorder(), { announce: addresses, bootstrap: addresses }))
+  })
 
   it('the port of a WebSocket is in use', async () => {
     const first = await startNode(new Recorder(), { listen: ['/ip4/127.0.0.1/tcp/0/ws'] })

@@ -1,6 +1,6 @@
 // Refuses keys, values and options that no node accepts, before they are sent. A message that is far too large would end the connection, and with it
 // all other requests. Nodes check the exact limits (packages/dht/model/src/limits.ts).
-import { conditionLike, optionWarnings, warnOnce } from '@halley/model/spelling'
+import { optionWarnings, warnOfCondition, warnOnConsole } from '@halley/model/spelling'
 import { HalleyError } from './errors.ts'
 
 const KiB = 1024
@@ -62,19 +62,13 @@ const GUARDS = {
 export function checkGuards(options: object, op: keyof typeof GUARDS): void {
   const { like, own } = GUARDS[op]
   for (const [name, value] of Object.entries(options)) {
-    if (
-      value !== undefined &&
-      value !== false &&
-      like.test(conditionLike(name) ?? name) &&
-      !own.includes(name)
-    )
-      throw new HalleyError('REQUEST_INVALID', `a ${op} has no option "${name}"`)
+    if (value === undefined || value === false || own.includes(name)) continue
+    if (like.test(name)) throw new HalleyError('REQUEST_INVALID', `a ${op} has no option "${name}"`)
+    warnOfCondition(name)
   }
 }
 
-const warn = warnOnce((line) => console.warn(line))
-
 /** Other unknown options are not refused, because earlier releases accepted them. */
 export function warnOfUnknown(owner: string, options: object, known: object): void {
-  warn(optionWarnings(owner, options, known))
+  warnOnConsole(optionWarnings(owner, options, known))
 }

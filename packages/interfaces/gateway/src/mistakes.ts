@@ -1,8 +1,6 @@
-// Finds mistakes in the options of startGateway that no type checker has caught. Those that would leave the gateway open are refused.
+// Finds mistakes in the options of startGateway that no type checker has caught. They are warnings, because earlier releases started in spite of them.
 import { HTTP_OPTIONS, optionFault } from '@halley/model'
-import { optionWarnings, type Protection, unsafeOption } from '@halley/model/spelling'
-import { HalleyError } from 'halley'
-import { GatewayError } from './errors/errors.ts'
+import { optionWarnings, type Protection } from '@halley/model/spelling'
 
 const PROTECTIONS: Readonly<Record<string, Protection>> = {
   tokens: {
@@ -17,15 +15,15 @@ const PROTECTIONS: Readonly<Record<string, Protection>> = {
       'password',
       'allowlist'
     ],
-    danger: 'every client could do everything; give "tokens" the name of a file'
+    danger: 'every client can do everything; give "tokens" the name of a file'
   },
   tls: {
     names: ['tls', 'tsl', 'ssl', 'https', 'tlsCert', 'tlsKey', 'cert', 'certificate', 'key'],
-    danger: 'it would serve plain HTTP; give "tls" the files { cert, key }'
+    danger: 'it serves plain HTTP; give "tls" the files { cert, key }'
   },
   admin: {
     names: ['admin', 'httpAdmin', 'adminAddress', 'adminHost', 'adminPort'],
-    danger: 'the main address would serve the operators too; give "admin" a { host, port }'
+    danger: 'the main address serves the operators too; give "admin" a { host, port }'
   }
 }
 
@@ -35,20 +33,17 @@ interface Options {
   readonly connections?: number
 }
 
-/**
- * @returns a warning for each unknown option that is harmless
- * @throws HalleyError OPTION_UNKNOWN; GatewayError LISTEN_FAILED
- */
+/** A warning for each mistake. */
 export function checkOptions(options: Options, known: object): string[] {
   const missing = Object.entries(PROTECTIONS).flatMap(([name, protection]) =>
     Reflect.get(options, name) === undefined ? protection : []
   )
-  const refusal = unsafeOption('startGateway', options, known, missing)
-  if (refusal !== undefined) throw new HalleyError('OPTION_UNKNOWN', refusal)
   const { host, admin, connections = HTTP_OPTIONS.connections.default } = options
-  const fault = [host, admin?.host].includes('')
-    ? 'the host is empty, which would mean all addresses; for that, write 0.0.0.0 or ::'
-    : optionFault('connections', HTTP_OPTIONS.connections, connections)
-  if (fault !== undefined) throw new GatewayError('LISTEN_FAILED', `cannot serve HTTP: ${fault}`)
-  return optionWarnings('startGateway', options, known)
+  return [
+    ...optionWarnings('startGateway', options, known, missing),
+    [host, admin?.host].includes('')
+      ? 'the host is empty, which means all addresses; for that, write 0.0.0.0 or ::'
+      : undefined,
+    optionFault('connections', HTTP_OPTIONS.connections, connections)
+  ].filter((warning) => warning !== undefined)
 }

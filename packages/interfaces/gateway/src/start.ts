@@ -93,7 +93,7 @@ export interface Gateway {
   stop(): Promise<void>
 }
 
-/** @throws GatewayError PORT_IN_USE, LISTEN_FAILED, TOKENS_INVALID, CERTIFICATE_INVALID, PAGE_OPTIONS_INVALID; HalleyError OPTION_UNKNOWN */
+/** @throws GatewayError PORT_IN_USE, LISTEN_FAILED, TOKENS_INVALID, CERTIFICATE_INVALID, PAGE_OPTIONS_INVALID */
 export async function startGateway(node: HalleyNode, options: GatewayOptions): Promise<Gateway> {
   const { admin, page, names = [], connections: allowed = GATEWAY_LIMITS.connections } = options
   const {

@@ -3,11 +3,17 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { served } from './served.ts'
 
-test('a mistake that would leave the gateway open is refused', async (t) => {
-  for (const name of ['token', 'tokensFile', 'TLS', 'tlsCert', 'httpAdmin'])
-    await assert.rejects(served(t, {}, { [name]: 'file' }), { code: 'OPTION_UNKNOWN' })
-  await assert.rejects(served(t, {}, { connections: Number.NaN }), { code: 'LISTEN_FAILED' })
-  await assert.rejects(served(t, {}, { host: '', port: -1 }), { message: /host is empty/ })
+test('a mistake that leaves the gateway open is a notice with the danger', async (t) => {
+  const { notices } = await served(t, {}, {
+    token: 'file',
+    TLS: 'file',
+    httpAdmin: 'file',
+    connections: 2e6
+  } as never)
+  assert.match(
+    notices.join(),
+    /"token", so every client.*"TLS", so it serves plain.*"httpAdmin", so the main.*connections/
+  )
   await assert.rejects(served(t, {}, { tokens: '' }), { code: 'TOKENS_INVALID' })
 })
 

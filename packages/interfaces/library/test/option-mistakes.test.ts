@@ -13,21 +13,16 @@ async function start(t: TestContext, options: object) {
   return { node, warnings }
 }
 
-test('an unknown option that would leave the node open is refused, without quoting its value', async (t) => {
+test('an unknown option that leaves the node open is logged with the danger, without quoting its value', async (t) => {
   const { publicKey } = createOperatorKey()
-  for (const options of [
-    ...['secret', 'Secrets', 'secerts', 'secretFile', 'secret_file', 'tokens', 'tls', 'allowList'].map(
-      (name) => ({ [name]: SECRET })
-    ),
-    { secret: '' },
-    { secret: SECRET, secrets: [] },
-    { network: { secrets: [SECRET] } },
-    { operatorKeys: [publicKey], revokeKeys: [publicKey] }
-  ])
-    await assert.rejects(start(t, options), {
-      code: 'OPTION_UNKNOWN',
-      message: /^createNode has no option (?!.*a{64})/
-    })
+  const names = ['secret', 'Secrets', 'secerts', 'secretFile', 'secret_file', 'tokens', 'tls', 'allowList']
+  const { warnings } = await start(t, {
+    ...Object.fromEntries(names.map((name) => [name, SECRET])),
+    ...{ secrets: [], network: { secrets: [SECRET] }, operatorKeys: [publicKey], revokeKeys: [publicKey] }
+  })
+  assert.equal(warnings.length, names.length + 2)
+  for (const warning of warnings)
+    assert.match(warning, /^createNode has no option "\w+", so the node (?!.*a{64})/)
   for (const secrets of [[undefined], [7], ''])
     await assert.rejects(start(t, { secrets }), { code: 'CLUSTER_INVALID' })
 })

@@ -1,6 +1,6 @@
 // The options of a node that joins a test network, which may differ from the others in the ways that a stranger's node does.
 import { checkDuration, type ObjectLimits, parseQuorum, type Quorum } from '@halley/model'
-import { type OptionNames, optionWarnings, warnOnce } from '@halley/model/spelling'
+import { type OptionNames, optionWarnings, warnOnConsole } from '@halley/model/spelling'
 import type { Limits } from '@halley/sandbox'
 import type { TestNode } from './node.ts'
 
@@ -37,8 +37,6 @@ const OPTION_NAMES: OptionNames<JoinOptions> = {
   ...{ clockAheadMs: true, delayMs: true, address: true, behindNat: true }
 }
 
-const warn = warnOnce((line) => console.warn(line))
-
 /** Checks the options, and translates them for the simulation. The limits are left to the caller, who has the sandboxes. */
 export function newcomerOf(
   wanted: JoinOptions,
@@ -46,7 +44,7 @@ export function newcomerOf(
   quorum: Quorum,
   placement: string
 ) {
-  warn(optionWarnings('join', wanted, OPTION_NAMES))
+  warnOnConsole(optionWarnings('join', wanted, OPTION_NAMES))
   const { bootstrap, visitor = false, storageBytes, clockAheadMs = 0, delayMs = 0, address } = wanted
   const via = nodes.find(({ id, isReachable }) =>
     bootstrap === undefined ? isReachable : id === bootstrap.id

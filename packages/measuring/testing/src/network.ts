@@ -30,7 +30,7 @@ import {
   sandboxLimits,
   type Value
 } from '@halley/model'
-import { isNearMiss, type OptionNames, optionWarnings, warnOnce } from '@halley/model/spelling'
+import { isNearMiss, type OptionNames, optionWarnings, warnOnConsole } from '@halley/model/spelling'
 import { createSandbox, type Limits, type Sandbox } from '@halley/sandbox'
 import { createSimulation, type Handle } from '@halley/simulator'
 import { evaluate, evaluateJob, type LogLine, Logs, Operators, type RoomHandle } from 'halley'
@@ -162,7 +162,7 @@ export interface TestNetwork extends AsyncDisposable {
  * a ring
  */
 export async function createTestNetwork(options: TestNetworkOptions = {}): Promise<TestNetwork> {
-  warn(mistakesIn(options))
+  warnOnConsole(mistakesIn(options))
   const { nodes: count = 5, seed = 'test', placement = 'xor', limits = {} } = options
   const { latencyMs = 1, coordinates = typeof latencyMs === 'function', behindNat = [], loss = 0 } = options
   const { story = true, strict = false, time: begin, webhooks = {} } = options
@@ -335,8 +335,6 @@ const OPTION_NAMES: OptionNames<TestNetworkOptions> = {
   ...{ limits: true, operatorKeys: true, webhooks: true, servers: true, open: true, allowExport: true },
   probationMs: true
 }
-
-const warn = warnOnce((line) => console.warn(line))
 
 /** With such a mistake, a test may pass without the faults or the restrictions that its author has asked for. */
 function mistakesIn(options: TestNetworkOptions): string[] {

@@ -26,18 +26,17 @@ test('a test network and a client start in spite of a mistake, and name it', asy
   )
 })
 
-test('a write with a misspelt condition is refused, and changes nothing', async (t) => {
+test('a write with a misspelt condition warns that it runs without it', async (t) => {
+  const warn = t.mock.method(console, 'warn', () => {})
   await using network = await createTestNetwork({ nodes: 3 })
-  const node = network.nodes[0]!
-  await node.set('colour', 'blue')
-  const refused = { code: 'REQUEST_INVALID' }
-  await assert.rejects(node.set('colour', 'red', { ifAbsnet: true } as never), refused)
-  await assert.rejects(node.delete('colour', { ifMach: 'old' } as never), refused)
-  assert.equal((await node.get('colour')).value, 'blue')
+  await network.nodes[0]!.set('colour', 'red', { ifAbsnet: true } as never)
   const client = createClient()
   t.after(() => client.close())
-  await assert.rejects(
-    client.delete('colour', { ifMach: 'old', signal: AbortSignal.abort() } as never),
-    refused
+  await assert.rejects(client.delete('colour', { ifMtch: 'old', signal: AbortSignal.abort() } as never), {
+    name: 'AbortError'
+  })
+  assert.match(
+    warn.mock.calls.map((call) => call.arguments).join(),
+    /"ifAbsnet".*"ifAbsent".*"ifMtch".*"ifMatch"/
   )
 })

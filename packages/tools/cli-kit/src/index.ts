@@ -96,5 +96,5 @@ export {
 export { outputDrained, processTerminal, type Terminal } from './output/terminal.ts'
 export { parseSettings } from './settings/parse.ts'
 export { nodeSettingsOption, settingsSchema, withSettings } from './settings/settings.ts'
-export { clientVariableWarnings, ENVIRONMENT, variableFault, variableWarnings } from './settings/variables.ts'
+export { clientVariableWarnings, ENVIRONMENT, variableWarnings } from './settings/variables.ts'
 export { type StopRequest, stopRequest } from './stop-request.ts'

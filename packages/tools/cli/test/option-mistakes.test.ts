@@ -1,5 +1,6 @@
 // Flags and environment variables that would silently lower the safety of a node.
 import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
@@ -16,27 +17,30 @@ function start(t: TestContext, flags: readonly string[], env: NodeJS.ProcessEnv 
   return halley(t, ['start', '--data', data, '--http', '127.0.0.1:0', '--n', '1', ...flags], env)
 }
 
-test('a node refuses to start open, or with a schedule that would delete all its backups', async (t) => {
-  for (const [flags, env, why] of [
-    [[], { HALLEY_SECRET: 'hidden' }, 'no variable HALLEY_SECRET, so'],
-    [[], { HALLEY_TOKENS_FILE: 'hidden' }, 'use HALLEY_TOKENS or --tokens'],
-    [[], { HALLEY_TLS_CERT: 'hidden' }, 'use --tls-cert'],
-    [['--config', ''], {}, 'HALLEY_CONFIG is empty'],
-    [['--cluster', '--secret-file=hidden'], {}, '--cluster has no value'],
-    [['--backup-every', '6h', '--backup-keep', '3m'], {}, 'm means minutes'],
-    [['--backup-keep', '12h'], {}, 'shorter than the interval of 1d']
-  ] as const) {
-    const node = start(t, flags, env)
-    await node.complains(why)
-    const { code, err } = await node.result()
-    assert.equal(code, 2)
-    assert.doesNotMatch(err, /hidden/)
-  }
+test('a node starts in spite of mistakes that earlier releases accepted, and warns of each', async (t) => {
+  const env = { HALLEY_SECRET: 'hidden', HALLEY_TOKENS_FILE: 'hidden', HALLEY_TLS_CERT: 'hidden' }
+  const node = start(t, ['--config', '', '--cluster', '--secret-file=x', '--backup-keep', '3m'], env)
+  await node.says('is up')
+  assert.equal(await node.stop(), 0)
+  const { err } = await node.result()
+  for (const why of [
+    'no variable HALLEY_SECRET, so',
+    'use HALLEY_TOKENS or --tokens',
+    'use --tls-cert',
+    'HALLEY_CONFIG is empty',
+    '--cluster has no value',
+    'm means minutes',
+    'shorter than the interval of 1d'
+  ])
+    assert.ok(err.includes(why), why)
+  assert.doesNotMatch(err, /hidden/)
 })
 
-test('a variable that resembles another flag is a warning, and one of a script is none', async (t) => {
+test('a variable that resembles another flag is a warning, and one of a script or a webhook is none', async (t) => {
   const env = { HALLEY_BOOTSTRAP: 'x', HALLEY_TOKEN: 'x', HALLEY_DATA: 'x', HALLEY_STRIPE_SECRET: 'x' }
-  const node = start(t, [], env)
+  const webhooks = join(temporaryFolder(t), 'webhooks.json')
+  writeFileSync(webhooks, JSON.stringify({ out: { url: { env: 'HALLEY_SECRET' }, classes: ['a'] } }))
+  const node = start(t, ['--webhooks', webhooks], { ...env, HALLEY_SECRET: 'http://127.0.0.1:1/' })
   await node.says('is up')
   assert.equal(await node.stop(), 0)
   const { err } = await node.result()

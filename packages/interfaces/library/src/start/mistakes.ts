@@ -1,17 +1,8 @@
 // Finds mistakes in the options of createNode that no type checker has caught: unknown names, and values of the wrong type.
-//
-// An unknown option is refused if the node would run without the protection that it asks for. Every other mistake is a warning, because
-// earlier releases started in spite of it.
+// They are warnings, because earlier releases started in spite of them.
 import { wallMs } from '@halley/clock'
-import { HalleyError } from '@halley/local-client'
 import { NODE_OPTIONS, type OptionTable } from '@halley/model'
-import {
-  type OptionNames,
-  optionWarnings,
-  type Protection,
-  unsafeOption,
-  warnOnce
-} from '@halley/model/spelling'
+import { type OptionNames, optionWarnings, type Protection, warnOnConsole } from '@halley/model/spelling'
 import type { DeclaredOptions } from './declared-options.ts'
 import type { CreateNodeOptions } from './options.ts'
 
@@ -46,8 +37,7 @@ const SECRETS: Protection = {
     ...['password', 'passphrase', 'allow', 'allowPeers', 'allowedPeers', 'allowlist', 'whitelist'],
     ...['denylist', 'blocklist', 'connectionGater', 'connectionProtector']
   ],
-  danger:
-    'the node would admit every other node; give "secrets" a list of the secrets themselves, not of files'
+  danger: 'the node admits every other node; give "secrets" a list of the secrets themselves, not of files'
 }
 
 const HTTP: Protection = {
@@ -56,24 +46,17 @@ const HTTP: Protection = {
     ...['tls', 'ssl', 'tlsCert', 'tlsKey']
   ],
   danger:
-    'the node would admit every other node; "secrets" keeps them out. Tokens and TLS protect HTTP, which only "halley start" serves'
+    'the node admits every other node; "secrets" keeps them out. Tokens and TLS protect HTTP, which only "halley start" serves'
 }
 
 const REVOKED: Protection = {
   names: ['revoke', 'revokedKeys', 'revokedOperatorKeys'],
-  danger: 'the node would accept the signatures of these keys; list them in "revokedKeys"'
+  danger: 'the node accepts the signatures of these keys; list them in "revokedKeys"'
 }
 
-const warn = warnOnce((line) => console.warn(line))
-
-/**
- * The options as they were meant. Each mistake goes to the log, or without one to the console.
- * @throws HalleyError OPTION_UNKNOWN
- */
+/** The options as they were meant. Each mistake goes to the log, or without one to the console. */
 export function withoutMistakes(given: CreateNodeOptions): CreateNodeOptions {
-  const refusal = unsafeOption('createNode', given, KNOWN, missingProtections(given))
-  if (refusal !== undefined) throw new HalleyError('OPTION_UNKNOWN', refusal)
-  const warnings = optionWarnings('createNode', given, KNOWN)
+  const warnings = optionWarnings('createNode', given, KNOWN, missingProtections(given))
   const options = { ...given }
   const correct = (name: string, type: string, read: (value: unknown) => boolean | number | undefined) => {
     const value: unknown = Reflect.get(options, name)
@@ -90,7 +73,7 @@ export function withoutMistakes(given: CreateNodeOptions): CreateNodeOptions {
   }
   for (const name of NUMBERS) correct(name, 'a number from 0', numberOf)
   const { log } = given
-  if (typeof log !== 'function') warn(warnings)
+  if (typeof log !== 'function') warnOnConsole(warnings)
   else for (const message of warnings) log({ at: wallMs(), level: 'warn', event: 'option-mistaken', message })
   return options
 }

@@ -1,7 +1,6 @@
 // Finds environment variables that look like Halley's, but that nothing reads. The known ones come from the flags.
 //
-// Such a variable is refused if a node would run without the protection that it asks for. One that resembles any other flag gets a warning.
-// The rest are left alone, because scripts and webhooks may have variables of their own.
+// One that resembles a flag gets a warning. The rest are left alone, because scripts and webhooks may have variables of their own.
 import { isNearMiss } from '@halley/model/spelling'
 import type { Command, Option } from 'commander'
 
@@ -31,24 +30,9 @@ interface Mistake {
   readonly flag: Option
 }
 
-/** Why a node must not start with these variables. No message quotes a value, which may be a secret. */
-export function variableFault(command: Command, env: NodeJS.ProcessEnv): string | undefined {
-  const mistake = mistakesIn(command, env, command.options).find(
-    ({ name, flag }) =>
-      Object.hasOwn(PROTECTIONS, flag.name()) &&
-      !isSet(command, flag) &&
-      !/^(false|no|off|0)$/i.test(String(env[name]))
-  )
-  return (
-    mistake &&
-    `there is no variable ${mistake.name}, so the node would start without that protection; use ${waysToSet(mistake.flag)}`
-  )
-}
-
-/** The warnings for a node. */
+/** The warnings for a node. None quotes a value, which may be a secret. */
 export function variableWarnings(command: Command, env: NodeJS.ProcessEnv): string[] {
   const warnings = mistakesIn(command, env, command.options).map(warningOf)
-  // This is not refused, because a shell that starts one node often has the token for another.
   if (env.HALLEY_TOKEN && command.getOptionValue('tokens') === undefined)
     warnings.push(
       'HALLEY_TOKEN is for commands that ask a node; this node requires no token without HALLEY_TOKENS or --tokens <file>'
@@ -83,7 +67,10 @@ function isSet(command: Command, flag: Option): boolean {
 }
 
 function warningOf({ name, flag }: Mistake): string {
-  return `there is no variable ${name}, and it is ignored; use ${waysToSet(flag)}`
+  const effect = Object.hasOwn(PROTECTIONS, flag.name())
+    ? 'so it gives the node no protection'
+    : 'and it is ignored'
+  return `there is no variable ${name}, ${effect}; use ${waysToSet(flag)}`
 }
 
 function namesOf(flag: Option): string[] {

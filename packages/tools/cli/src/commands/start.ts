@@ -18,7 +18,6 @@ import {
   readSecret,
   readWebhooks,
   stopRequest,
-  variableFault,
   variableWarnings,
   webhooksOption,
   withFlags,
@@ -198,7 +197,7 @@ export function withStartFlags(command: Command): Command {
     )
     .option(
       '--backup-keep <duration>',
-      'age at which they are deleted, at least the interval; they thin out before that (1s to 3650d; default: 30d)',
+      'age at which they are deleted; they thin out before that (1ms to 3650d; default: 30d)',
       keepArgument
     )
     .addOption(new Option('--lifeline', 'stop when standard input ends').hideHelp())
@@ -243,11 +242,7 @@ export async function start(
     tlsFault(options) ??
     pageFault(options) ??
     originFault(options) ??
-    secretFault(options) ??
-    keepFault(options) ??
-    swallowedFault(command) ??
-    configFault(options) ??
-    variableFault(command, process.env)
+    secretFault(options)
   if (fault !== undefined) command.error(`error: ${fault}`)
   const { data, http, secretFile, json = false } = options
   // This comes first, so that a Ctrl-C during the start stops the node as soon as it has started.
@@ -255,16 +250,17 @@ export async function start(
   try {
     // The code of the network is loaded only here, so that the other commands start faster.
     const { runNode } = await import('../node/process.ts')
+    const { webhooks } = await readWebhooks(options.webhooks)
     const chosen = {
       data,
       mdns: false,
       ...definedOnly({ application, listen: application?.listen }),
       ...readFlags(NODE_OPTIONS, options),
-      ...(await readWebhooks(options.webhooks)),
+      ...definedOnly({ webhooks }),
       limits: readLimits(options),
       tuning: { ...application?.tuning, ...readFlags(TUNING_OPTIONS, options) },
       gateway: { ...http, ...gatewayOptions(options) },
-      warnings: [...keepWarnings(options), ...variableWarnings(command, process.env)],
+      warnings: warningsOf(command, options, webhooks),
       json,
       logForm: options.log ?? (json ? 'json' : 'text')
     }
@@ -303,40 +299,35 @@ function keepArgument(text: string): Keep {
   return { ms, bareMinutes: /^[\d.,]+\s*m$/.test(trimPasted(text)) ? ms / 60_000 : undefined }
 }
 
-function keepFault({ backupEvery = BACKUP_EVERY_MS, backupKeep }: StartCommand): string | undefined {
-  if (backupKeep === undefined || backupKeep.ms >= backupEvery) return undefined
-  const { ms, bareMinutes } = backupKeep
-  const advice = bareMinutes === undefined ? '' : `; ${monthsAdvice(bareMinutes)}`
-  return `--backup-keep ${asTyped(ms)} is shorter than the interval of ${asTyped(backupEvery)} (--backup-every), so each backup would delete all earlier ones${advice}`
-}
-
-function keepWarnings({ backupKeep }: StartCommand): string[] {
-  const minutes = backupKeep?.bareMinutes
-  if (minutes === undefined) return []
+/** Mistakes in flags and variables with which earlier releases started. */
+function warningsOf(command: Command, options: StartCommand, webhooks: unknown = {}): string[] {
+  const { backupEvery = BACKUP_EVERY_MS, backupKeep, config } = options
+  const { ms = backupEvery, bareMinutes: minutes } = backupKeep ?? {}
+  // The variables that the destinations name are no mistakes.
+  const named = JSON.stringify(webhooks)
+  const env = Object.entries(process.env).filter(([name]) => !named.includes(`"env":"${name}"`))
   return [
-    `--backup-keep ${minutes}m: ${monthsAdvice(minutes)}. Backups that were too old at the start stay, unless you write ${minutes}min`
-  ]
-}
-
-function monthsAdvice(count: number): string {
-  return `m means minutes, and months are written in days, such as ${Math.min(3_650, Math.ceil(30 * count))}d`
+    ms < backupEvery &&
+      `--backup-keep ${asTyped(ms)} is shorter than the interval of ${asTyped(backupEvery)} (--backup-every), so only the last two backups stay`,
+    minutes !== undefined &&
+      `--backup-keep ${minutes}m: m means minutes, and months are written in days, such as ${Math.min(3_650, Math.ceil(30 * minutes))}d. Backups that were too old at the start stay, unless you write ${minutes}min`,
+    config === '' &&
+      '--config or HALLEY_CONFIG is empty, so the node has no secret and no tokens from a settings file; name the file, or leave it out',
+    ...swallowedFlags(command),
+    ...variableWarnings(command, Object.fromEntries(env))
+  ].filter((warning) => warning !== false)
 }
 
 /** In `--zone $ZONE --tokens=FILE`, a variable that is not set makes the second flag the value of the first. */
-function swallowedFault(command: Command): string | undefined {
-  for (const flag of command.options) {
+function swallowedFlags(command: Command): string[] {
+  return command.options.flatMap((flag) => {
     const values: unknown[] = [command.getOptionValue(flag.attributeName())].flat()
     const names = values.map((value) => String(value).replace(/=.*/s, ''))
     const swallowed = command.options.find(({ long = '' }) => names.includes(long))
-    if (swallowed !== undefined) return `${flag.long} has no value, and would take ${swallowed.long} as one`
-  }
-  return undefined
-}
-
-function configFault({ config, secretFile, tokens }: StartCommand): string | undefined {
-  return config === '' && (secretFile ?? tokens) === undefined
-    ? '--config or HALLEY_CONFIG is empty, so the node would start without the secret and the tokens of a settings file; name the file, or leave it out'
-    : undefined
+    return swallowed
+      ? `${flag.long} has no value and takes ${swallowed.long} as one, so that flag has no effect`
+      : []
+  })
 }
 
 function tlsFault({ tlsCert, tlsKey }: StartCommand): string | undefined {
