@@ -1,11 +1,11 @@
 // Describes the exports of each entry point as a reader needs them: with their signatures and doc comments. pages/library.ts lays them out.
 import {
   type Checker,
-  NodeBuilderFlags,
   type Symbol as Sign,
   SignatureKind,
   SymbolFlags,
-  type Type
+  type Type,
+  TypeFormatFlags
 } from 'typescript/sync'
 
 /** An export, or a member of one. */
@@ -66,7 +66,9 @@ function describe(checker: Checker, name: string, symbol: Sign, type: Type | und
   const [declared] = symbol.declarations
   const isAlias = (symbol.flags & SymbolFlags.TypeAlias) !== 0
   const isOptional = (symbol.flags & SymbolFlags.Optional) !== 0
-  const text = type && checker.typeToString(type, undefined, isAlias ? NodeBuilderFlags.InTypeAlias : 0)
+  const text =
+    type &&
+    checker.typeToString(type, undefined, isAlias ? TypeFormatFlags.InTypeAlias : TypeFormatFlags.None)
   return {
     name,
     declaration: `${declared?.path}:${declared?.index}`,

@@ -112,7 +112,9 @@ test('the help lists all commands, and all flags of start, in groups', async () 
   const groupsOf = async (...args: string[]) => {
     const { out } = await captured(...args, '--help')
     const groups = [...out.matchAll(/^(\w.*):\n((?: .*\n?)+)/gm)]
-    return new Map(groups.map(([, heading, text = '']) => [heading, text.match(/(?<=^ {2})[\w-]+/gm) ?? []]))
+    return new Map<string | undefined, string[]>(
+      groups.map(([, heading, text = '']) => [heading, text.match(/(?<=^ {2})[\w-]+/gm) ?? []])
+    )
   }
   const [commands, flags] = [await groupsOf(), await groupsOf('start')]
   assert.ok(commands.get('Back up')?.includes('restore'))
