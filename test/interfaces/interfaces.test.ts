@@ -18,6 +18,7 @@ const CORRECTED: Readonly<Record<string, string>> = {
   '@halley/aso count(3).where?': 'the same',
   '@halley/aso comet.receive(1)!': 'it takes what it took, and lists of names',
   '@halley/aso comet.receive()': 'it returns what it returned, unless it is given a list',
+  'halley-dht/yjs/object YDocument.canWrite()': 'a subclass returns what it returned, or a promise of that',
   'halley Logs.heard(3)!': 'it takes what it took, and the outcomes of a batch',
   'halley Value': 'it has gained Date, Map and Set, which only programs that store them get back',
   '@halley/client Value': 'the same',

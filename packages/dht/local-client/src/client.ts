@@ -225,7 +225,7 @@ export class Client {
   /** Calls a method of an instance. calls/calls.ts finds the class for it. */
   async call(
     key: string,
-    { payload, instance, connection }: MethodCall,
+    { payload, instance, connection, onReads }: MethodCall,
     options: CallOptions = {}
   ): Promise<CallResult> {
     this.#counters.add('methodCalls')
@@ -237,6 +237,7 @@ export class Client {
       }
     })
     const response = await this.#ask(request, options, waitMs, connection)
+    onReads?.(readsOf(response) ?? [])
     if (!response.ok) throw this.#errorOf(request, options, response)
     if (response.op !== 'get') throw wrongResponse(response)
     return resultOf(response, isOrdered(request.key), decoderOf(options))

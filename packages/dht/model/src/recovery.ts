@@ -70,6 +70,10 @@ const IN_METHODS = new Map<string, Recovery>([
   ].map((code) => [code, 'repair'] as const)
 ])
 
+/** The claims that differ with each renewal of a JWT: the standard ones, and those of Entra. */
+export const VOLATILE_CLAIMS =
+  /"(?:exp|iat|nbf|jti|nonce|at_hash|c_hash|aio|rh|uti)"\s*:\s*(?:"[^"]*"|[\d.]+)/g
+
 export interface Failed {
   readonly code?: string | undefined
   readonly details?: Readonly<Record<string, unknown>> | undefined

@@ -102,7 +102,10 @@ export class Reads {
     const result = resultOfRead(read, response)
     if ('code' in result) return this.#end(wait, result)
     const reading = wait.turn.reading as Reading
-    if (isForWatcher(wait.turn.request)) reading.seen.push(seenRead(read, response))
+    const { request, caller } = wait.turn
+    // A connection follows the reads of its join, and of the emits that check it.
+    const { event = 'call' } = caller.connection ?? {}
+    if (isForWatcher(request) || event !== 'call') reading.seen.push(seenRead(read, response))
     reading.usage = sum(reading.usage, usageOfRead(response))
     wait.results.push(result)
     wait.open.delete(id)

@@ -51,6 +51,11 @@ export const CLIENT_ERRORS = {
       'the nodes show an earlier state of an owned key than this client has seen: they lie, or have lost copies, or are cut off',
     advice: 'Try again later, or ask another node. To accept the earlier state, call `owned.forget(key)`.'
   },
+  EDIT_LOST: {
+    means:
+      "an unsaved value of a `Y.Map` came from the browser's database after the [history of its key](../build/yjs.md#storage) was dropped, and Yjs has discarded it. It was a shared type, or was loaded before the provider was created; details: key",
+    advice: 'Tell the user. Create the provider before you load the database.'
+  },
   UPDATE_TOO_LARGE: {
     means:
       'the unsaved edits of a [Yjs document](../build/yjs.md) exceed the [limit](limits.md#yjs-documents)',

@@ -1,5 +1,6 @@
 // Gets the JWTs of a client from the application, and tells its watches when the user changes. Each request carries its own JWT, so a
 // connection belongs to no user.
+import { VOLATILE_CLAIMS } from '@halley/model/recovery'
 import { HalleyError } from './errors.ts'
 import { fromBase64Url } from './values.ts'
 
@@ -21,9 +22,6 @@ export interface Login {
 
 /** An application that signs out need not make a call afterwards, so watches have to ask. */
 const POLL_MS = 1_000
-
-/** The claims that differ with each renewal: the standard ones, and those of Entra. */
-const VOLATILE = /"(?:exp|iat|nbf|jti|nonce|at_hash|c_hash|aio|rh|uti)"\s*:\s*(?:"[^"]*"|[\d.]+)/g
 
 /** Under this key a client shows its Jwts to React's hooks. Those are in another bundle, so they share no variable with it. */
 export const JWTS = Symbol.for('halley.jwts')
@@ -115,7 +113,7 @@ function subjectOf(jwt: string | undefined): string | undefined {
 export function identityOf(jwt: string | undefined): string {
   if (jwt === undefined) return ''
   try {
-    return new TextDecoder().decode(fromBase64Url(jwt.split('.')[1] ?? '?')).replace(VOLATILE, '')
+    return new TextDecoder().decode(fromBase64Url(jwt.split('.')[1] ?? '?')).replace(VOLATILE_CLAIMS, '')
   } catch {
     // The node says what is wrong with it.
     return String(jwt)

@@ -161,10 +161,11 @@ class Joins implements RoomTransport {
     this.leaving = leaving
   }
 
-  join(presence: unknown, hear: (update: RoomUpdate) => void, dropCalls: () => void): RoomLink {
+  join(presence: unknown, hear: (update: RoomUpdate) => void, dropCalls: () => void, waits?: true): RoomLink {
     const target = this.#target
     if (target.calls.isClosed) target.calls = new RoomCalls(this.#init, target.name, target.id)
     return new Joined(this.#gateways[this.#at] as Gateway, this.#init, target, presence, {
+      waits,
       sent: (jwt) => {
         if (hasSignedOut(this.#sent?.jwt, jwt)) dropCalls()
         this.#sent = { jwt, identity: identityOf(jwt) }
@@ -228,6 +229,8 @@ class Joins implements RoomTransport {
 }
 
 interface Listener {
+  /** The request only waits for a reason to join again. */
+  readonly waits: true | undefined
   /** The join has been sent with this JWT. */
   sent(jwt: string | undefined): void
   hear(update: RoomUpdate): void
@@ -289,10 +292,11 @@ class Joined implements RoomLink {
   async #run(): Promise<Left> {
     const { name, id, request, session, after } = this.#target
     const path = withQuery(`/v1/rooms/${encodeURIComponent(name)}/${encodeURIComponent(id)}`, request.query)
-    const body = { args: request.body, presence: this.#presence, session }
+    const { waits } = this.#listener
+    const body = { args: request.body, presence: this.#presence, session, waits }
     const http = { method: 'POST', path, body } as const
     if (after !== undefined) await after
-    const late = () => !this.#hasJoined && this.#end('TIMEOUT', 'the node did not answer the join')
+    const late = () => !this.#hasJoined && !waits && this.#end('TIMEOUT', 'the node did not answer the join')
     const deadline = setTimeout(late, Math.min(this.#init.timeoutMs, 2 ** 30))
     const ticking = setInterval(() => this.#tick(), TICK_MS)
     const unfollow = this.#jwts?.follow(() => this.#followUser())
@@ -318,7 +322,7 @@ class Joined implements RoomLink {
       clearInterval(ticking)
       clearTimeout(this.#presenceTimer)
       unfollow?.()
-      this.#calls.use(undefined)
+      if (this.#hasJoined) this.#calls.use(undefined)
     }
   }
 

@@ -40,6 +40,8 @@ test('a connection ends with its JWT, unless it is renewed for the same user', a
   assert.deepEqual(await node.object<Board>('board', 'b').history(), { [renewed.id]: [], [id]: ['expired'] })
   renewed.emit('ping', [1])
   await until(() => JSON.stringify(heard.at(-1)).includes('#ann","value":1'))
+  await renewed.renew(await provider.sign('ann', { role: 'guest' }))
+  await until(() => JSON.stringify(heard.at(-1)).includes('expired'))
 })
 
 test('the metrics count a room, and moves change nothing that is stored', async (t) => {

@@ -16,7 +16,7 @@ import {
 
 /** @typedef {Pick<Caller, 'user' | 'claims' | 'address'> & { id: string, info?: unknown }} Connection as the author sees it */
 /** @typedef {Connection & { gateway?: string, joinedAt: number, isListed: boolean, message?: unknown, graceMs?: number, reason?: unknown }} StoredConnection */
-/** @typedef {Caller & { connection?: { id: string, event?: 'join' | 'leave' } }} RoomCaller the node adds the connection of the event */
+/** @typedef {Caller & { connection?: { id: string, event?: 'join' | 'leave' | 'emit' } }} RoomCaller the node adds the connection of the event */
 
 /**
  * @typedef {object} RoomRows what each method of the rows returns
@@ -150,6 +150,13 @@ function awayConnectionOf(user) {
   return all.find(({ value }) => value.graceMs !== undefined && value.user === user)?.value
 }
 
+/** Equal for equal stored values. @param {unknown} info */
+function textOf(info) {
+  return JSON.stringify(info, (_, value) =>
+    value instanceof Map || value instanceof Set ? [...value] : typeof value === 'bigint' ? `${value}` : value
+  )
+}
+
 /** A call through a connection is made by the user who has joined. @param {Caller} caller @param {Connection} connection */
 function actAsConnection(caller, connection) {
   roomCallers.set(caller, connection)
@@ -245,6 +252,26 @@ export function withRoom(Class, methods, adapt) {
     return then(own.onLeave?.call(state, connection, why, successor), () => {})
   }
 
+  /**
+   * Runs the hooks of a reconnect, and throws unless the client is admitted with the same info. The node discards all changes.
+   * @param {State} state @param {Caller} caller @param {StoredConnection} stored @param {unknown[]} args
+   */
+  const check = (state, caller, { info, ...stored }, args) => {
+    // The class moves what it keeps under one id to that of the successor.
+    const next = graceMs > 0 ? { ...stored, id: [...stored.id].reverse().join('') } : stored
+    const connection = shownConnection(next)
+    Object.assign(caller, { watching: true })
+    return then(leave(state, caller, stored.id, 'lost', graceMs > 0 ? connection : undefined), () => {
+      roomRows('put', CONNECTIONS_TABLE + next.id, next)
+      roomCallers.set(caller, connection)
+      return then(admit(state, next, [connection, ...args]), () => {
+        const admitted = roomRows('get', CONNECTIONS_TABLE + next.id)
+        if (!admitted || textOf(admitted.info) !== textOf(info))
+          throw roomError('NOT_JOINED', 'a check of the connection has given other info than its join')
+      })
+    })
+  }
+
   /** Begins the grace period of a connection that has not left on purpose. Returns whether it has one. @param {string} id @param {unknown} reason */
   const beginGrace = (id, reason) => {
     const stored = graceMs > 0 && reason !== 'left' ? roomRows('get', CONNECTIONS_TABLE + id) : undefined
@@ -274,6 +301,8 @@ export function withRoom(Class, methods, adapt) {
     const stored = roomRows('get', CONNECTIONS_TABLE + terms.id)
     if (!stored || stored.gateway !== caller.id || (caller.user ?? stored.user) !== stored.user)
       throw roomError('NOT_JOINED', 'this connection has left the room, or belongs to another user')
+    if (terms.event === 'emit' && payload[0] === JOIN_METHOD)
+      return check(this, caller, stored, payload.slice(1))
     actAsConnection(caller, shownConnection(stored))
     return onGet.call(this, caller)
   }

@@ -1,6 +1,6 @@
 // A room as its users see it: `node.room` in the library and the test network, and `client.room`. It keeps the list of peers, and joins
 // again when its connection is lost. It runs in browsers, too. Each of the three supplies a RoomTransport.
-import { recoveryOf } from '@halley/model/recovery'
+import { type Failed, recoveryOf } from '@halley/model/recovery'
 import { type AnyClass, type Remote, remote } from '../remote.ts'
 import type { EventsOf, InfoOf, JoinArgumentsOf, LeaveReason, PresenceOf } from './room.ts'
 
@@ -20,7 +20,7 @@ export interface Peer<Presence = unknown, Info = unknown> {
 /** The ids of the peers that are new, that have a new value, and that are gone. */
 export type PeerChanges = Readonly<Record<'joined' | 'updated' | 'left', readonly string[]>>
 
-/** `joining`: for the first time, or again after a lost connection. `left` is final, except for `rejoin` and `keepTrying`. */
+/** `joining`: for the first time, or again after a lost connection. `left`: the room was left or has refused the client, which may return. */
 export type RoomStatus = 'joining' | 'joined' | 'left'
 
 export type RoomError = Error & { readonly code: string }
@@ -41,7 +41,7 @@ export interface RoomHandle<T = AnyClass> extends AsyncDisposable {
   /** Resolves at the first join. Rejects if the class refuses it. It is replaced when the room returns from `left`. */
   readonly ready: Promise<void>
   readonly status: RoomStatus
-  /** Why the status is `left`, unless `leave` was called. While it is `joining`: why the last attempt was refused, if it was. */
+  /** Why the status is `left`, unless `leave` was called. While it is `joining`: why the last attempt has failed, if it has. */
   readonly error: RoomError | undefined
   /** The id of the connection while the status is `joined`. Each join has another. */
   readonly id: string | undefined
@@ -126,9 +126,10 @@ export interface RoomTransport {
   /**
    * Begins a join. It must not call `hear` before it has returned.
    * @param dropCalls rejects the calls that wait for the join, because the user who has made them is gone
+   * @param waits the link does not join, but is `lost` when a read changes after which `onJoin` has refused the client
    * @throws if the presence is invalid
    */
-  join(presence: unknown, hear: (update: RoomUpdate) => void, dropCalls: () => void): RoomLink
+  join(presence: unknown, hear: (update: RoomUpdate) => void, dropCalls: () => void, waits?: true): RoomLink
   /** @throws if the value is no valid presence */
   check(presence: unknown): void
   /**
@@ -318,25 +319,35 @@ class Handle {
     this.#link = this.id = undefined
     if (this.#isLeaving) return this.#finish()
     if (!isLost && (!isRefused || recovery === 'never')) return this.#show('left', error)
-    const isPassing = isLost || this.#mayPass(error)
-    if (!isPassing && !this.#keepsTrying) return this.#show('left', error)
+    const isPassing = isLost || this.#transport.awaitsLogin?.(error) === true
+    const hasRead = (error as Failed).details?.reads !== undefined
+    // The refusal of a first join is final, so that a program with a mistake fails. Later, only a deliberate one without reads is.
+    const mayReturn = this.#ownIds.length > 0 && (hasRead || (recovery !== 'login' && recovery !== 'consent'))
+    if (!isPassing && !mayReturn && !this.#keepsTrying) return this.#show('left', error)
     // A listener may end the pause, by `leave` or `rejoin`.
     this.#pause = new AbortController()
     const { signal } = this.#pause
     // A reconnect is routine, so it shows no error.
     const isRoutine = isLost && (this.status === 'joined' || recovery === 'now')
     this.#show(isPassing && this.status !== 'left' ? 'joining' : 'left', isRoutine ? this.error : error)
-    const mayJoin = await this.#transport.backOff(this.#failures++, update, signal)
+    const paused = this.#transport.backOff(this.#failures++, update, signal)
+    const mayJoin = await (hasRead && !signal.aborted ? this.#untilReadsChange(paused, signal) : paused)
     if (signal.aborted) return
     if (mayJoin) this.#join()
     else this.#show('left', error)
   }
 
-  /** The refusal of a first join is reported, so that a program with a mistake fails. Later, only a deliberate refusal is. */
-  #mayPass(error: RoomError): boolean {
-    const recovery = recoveryOf(error)
-    if (this.#transport.awaitsLogin?.(error)) return true
-    return this.#ownIds.length > 0 && recovery !== 'login' && recovery !== 'consent'
+  /** Cuts a pause short. If the gateway cannot tell of a change, the pause runs out. */
+  #untilReadsChange(paused: Promise<boolean>, signal: AbortSignal): Promise<boolean> {
+    return new Promise((resolve) => {
+      const hear = (update: RoomUpdate) => {
+        const { reason, error = this.#notJoined() } = update as Left
+        if (reason === 'lost' && error.code === 'NOT_JOINED') resolve(true)
+      }
+      const link = this.#transport.join(null, hear, () => {}, true)
+      signal.addEventListener('abort', () => link.leave())
+      void paused.then(resolve)
+    })
   }
 
   #finish(): void {

@@ -11,7 +11,7 @@ export interface Connection<Info = unknown> extends Pick<Caller, 'user' | 'claim
 /**
  * - `left`: the client has left, or its socket has closed in a room without a grace period
  * - `lost`: its gateway has stopped, or was silent for too long, or the client has joined again
- * - `expired`: its token has ended
+ * - `expired`: its token has ended, or `onJoin` no longer admits it as it did
  * - `disconnected`: the class has ended it
  */
 export type LeaveReason = 'left' | 'lost' | 'expired' | 'disconnected'

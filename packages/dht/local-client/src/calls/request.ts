@@ -8,6 +8,7 @@ import {
   OUT_OF_TURN,
   PAYLOAD_BYTES,
   type ResultDecoder,
+  type SeenRead,
   type Value
 } from '@halley/model'
 import { HalleyError, publicError } from '../errors.ts'
@@ -20,6 +21,8 @@ export interface MethodCall {
   /** The version of the class that the instance should have, and whether the call may create it. */
   readonly instance: InstanceTerms
   readonly connection?: ConnectionTerms | undefined
+  /** Is told what a join or an emit has read of other instances. */
+  readonly onReads?: (reads: readonly SeenRead[]) => void
 }
 
 /** `[method, ...arguments]`, encoded. @throws HalleyError VALUE_INVALID, VALUE_TOO_LARGE */

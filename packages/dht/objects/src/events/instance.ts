@@ -12,10 +12,13 @@
 import {
   type ClassVersion,
   type Dot,
+  decodeBoxed,
+  type EncodedValue,
   type Failure,
   type GetOrCall,
   type InstanceTerms,
   isRead,
+  JOIN_METHOD,
   parseStub,
   type Sibling,
   sha256,
@@ -176,8 +179,11 @@ function methodStep(ctx: Context, { mode }: InstanceTerms): Step {
     const failure = isRead(request, ctx.caller) ? READ_WRITES : METHOD_WRITES
     return { do: 'fail', failure, violation: failure }
   }
-  if (ctx.caller.connection?.event === 'emit' && outcomes.some((one) => one.ok && hasSideEffects(one)))
-    return { do: 'fail', failure: EMIT_WRITES, violation: EMIT_WRITES }
+  if (ctx.caller.connection?.event === 'emit' && outcomes.some((one) => one.ok && hasSideEffects(one))) {
+    // A gateway emits a join to check a connection, and expects this failure (ordered/classes/src/rooms/access.ts).
+    const [method] = decodeBoxed(request.payload as EncodedValue) as unknown[]
+    return { do: 'fail', failure: EMIT_WRITES, ...(method !== JOIN_METHOD && { violation: EMIT_WRITES }) }
+  }
   return mode === 'upgrade' ? storeMergedStep(rest) : getStep(rest)
 }
 

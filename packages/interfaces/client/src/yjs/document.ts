@@ -20,8 +20,8 @@ export class YDocument<Events extends object = Record<never, never>> extends Roo
 > {
   #yjs: LogState = emptyLog()
 
-  /** Whether this connection may change the document. It is asked for each update, and every few seconds. Default: all who have joined may. */
-  protected canWrite(_connection: Connection): boolean {
+  /** Whether this connection may change the document. It is asked for each update, and every second. Default: all who have joined may. */
+  protected canWrite(_connection: Connection): boolean | Promise<boolean> {
     return true
   }
 
@@ -74,7 +74,8 @@ export class YDocument<Events extends object = Record<never, never>> extends Roo
     if (isChecked && !log.has(after)) return null
     const page = log.page(after)
     const hasRights = this.canWrite !== YDocument.prototype.canWrite
-    return page.isLast && hasRights ? { ...page, canWrite: this.#mayWrite(connection) } : page
+    if (!page.isLast || !hasRights) return page
+    return whenSettled(this.#mayWrite(connection), (canWrite) => ({ ...page, canWrite: canWrite === true }))
   }
 
   /** Null if its entry has been compacted. */
@@ -83,27 +84,29 @@ export class YDocument<Events extends object = Record<never, never>> extends Roo
     return new Log(this.#yjs).part(id, index) ?? null
   }
 
+  /** The provider gets the key of the last snapshot with copies, as it does from `yjsFinish`. */
   yjsWrite(update: Uint8Array): void {
-    const connection = this.#writer()
-    this.onEdit?.(bytesIn(update), connection)
-    this.#broadcast(this.#yjs.head, new Log(this.#yjs).append(bytesIn(update)))
+    return this.#asWriter((connection) => {
+      this.onEdit?.(bytesIn(update), connection)
+      return this.#broadcast(this.#yjs.head, new Log(this.#yjs).append(bytesIn(update)))
+    })
   }
 
   yjsUpload(id: string, index: number, part: Uint8Array): void {
-    this.#writer()
-    new Log(this.#yjs).upload(id, index, bytesIn(part))
+    return this.#asWriter(() => new Log(this.#yjs).upload(id, index, bytesIn(part)))
   }
 
   yjsFinish(id: string): void {
-    const connection = this.#writer()
-    const log = new Log(this.#yjs)
-    const check = this.onEdit && ((update: Uint8Array) => this.onEdit?.(update, connection))
-    this.#broadcast(this.#yjs.head, log.finish(id, check))
+    return this.#asWriter((connection) => {
+      const check = this.onEdit && ((update: Uint8Array) => this.onEdit?.(update, connection))
+      return this.#broadcast(this.#yjs.head, new Log(this.#yjs).finish(id, check))
+    })
   }
 
-  #broadcast(previous: string, entry: Entry): void {
+  #broadcast(previous: string, entry: Entry): string | undefined {
     const { room } = this as YDocument
     room.broadcast('yjs', { ...entry, previous })
+    return this.#yjs.copied
   }
 
   #reader(): Connection {
@@ -114,20 +117,27 @@ export class YDocument<Events extends object = Record<never, never>> extends Roo
   }
 
   /** A `canWrite` that throws must not keep anybody from reading. Its error reaches the client with an update. */
-  #mayWrite(connection: Connection): boolean {
+  #mayWrite(connection: Connection): boolean | Promise<boolean> {
     try {
-      return this.canWrite(connection) === true
+      const result = this.canWrite(connection)
+      return result instanceof Promise ? result.catch(() => false) : result
     } catch {
       return false
     }
   }
 
-  #writer(): Connection {
+  #asWriter(write: (connection: Connection) => void): void {
     const connection = this.#reader()
-    // A promise must not count as consent.
-    if (this.canWrite(connection) !== true) throw new Refusal('READ_ONLY', 'you may not change this document')
-    return connection
+    return whenSettled(this.canWrite(connection), (canWrite) => {
+      if (canWrite !== true) throw new Refusal('READ_ONLY', 'you may not change this document')
+      return write(connection)
+    })
   }
+}
+
+/** Unlike `await`, it keeps a method synchronous if it can, for subclasses that call it. The node awaits a promise that a method returns. */
+function whenSettled<T>(result: boolean | Promise<boolean>, next: (result: boolean) => T): T {
+  return result instanceof Promise ? (result.then(next) as T) : next(result)
 }
 
 /** The installed package is JavaScript, so a deploy does not check the arguments of its methods. */

@@ -16,6 +16,7 @@ import { type Entry, PART_BYTES, type Page, UPLOAD_PARTS } from './protocol.ts'
 import { type Built, dropRebuild, emptyRebuild, Rebuild, type RebuildState } from './rebuild.ts'
 import {
   bytesOf,
+  checkContent,
   documentOf,
   dropParts,
   EVENT_BYTES,
@@ -53,6 +54,8 @@ export interface LogState {
   start?: string
   /** The key that the last snapshot with copies got. */
   copied?: string
+  /** Absent once an earlier release may have had the document. Its providers take only a client id beyond 32 bits for a copy. */
+  hasShortIds?: true
   /** A snapshot that takes several ticks, and the value of `compacted` for which its positions hold. */
   rebuild?: RebuildState & { readonly compacted: string }
 }
@@ -88,7 +91,7 @@ const UNCHECKED: Measure = { structs: 0, deleted: 0 }
 
 export function emptyLog(): LogState {
   const sizes = { bytes: 0, structs: 0, rows: 0, snapshotBytes: 0, deleted: 0 }
-  return { head: '', ...sizes, compacted: '', fresh: 0, isDue: false }
+  return { head: '', ...sizes, compacted: '', fresh: 0, isDue: false, hasShortIds: true }
 }
 
 export class Log {
@@ -141,6 +144,7 @@ export class Log {
   }
 
   page(after: string): Page {
+    if (after === '') delete this.#state.hasShortIds
     const page: Entry[] = []
     let bytes = 0
     for (const { key, value } of this.#list(after, PAGE_ROWS)) {
@@ -184,7 +188,7 @@ export class Log {
     return entry
   }
 
-  /** A tick that exceeds a limit cannot catch that, and would be repeated forever. So the snapshot is put off until the log has changed again. */
+  /** A tick that exceeds a limit or fails `checkContent` would be repeated forever. So the snapshot is put off until the log has changed again. */
   skipSnapshot(): void {
     comet.clearTimer(COMPACT_TIMER)
     this.#endSnapshot()
@@ -266,8 +270,9 @@ export class Log {
 
   #replaceAll({ doc, shortened }: Built): Entry | undefined {
     const state = this.#state
-    const hasCopies = copyValues(doc, shortened, comet.getSystemTime())
+    const hasCopies = copyValues(doc, shortened, comet.getSystemTime(), state.hasShortIds === true)
     const snapshot = Y.encodeStateAsUpdate(doc)
+    if (hasCopies) checkContent(doc, snapshot)
     const stored = store(snapshot)
     if (hasCopies) state.head = state.copied = keyAfter(state.head)
     else dropParts(entries().get(state.head) as Stored)

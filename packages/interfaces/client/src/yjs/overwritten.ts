@@ -16,8 +16,14 @@
 // A value that is itself a shared type is never copied, because edits inside it name it as their parent.
 import * as Y from 'yjs'
 
-/** The ids of Yjs's own clients have 32 bits. */
-const FIRST_COPIER = 2 ** 32
+/** The ids of Yjs's own clients are random, and below this. Yrs reads no larger one. */
+const SHORT_IDS = 2 ** 32
+
+/** No copier has a lower id, so that ids which an application has numbered are not taken for a bridger and its copier. */
+const FIRST_COPIER = 2 ** 31
+
+/** A map whose keys are the ids of deleted values. All its entries are deleted too. */
+const MARKS = 'halley:deleted'
 
 /** Values are copied once the keys with at least `items` items have `total` of them together. Most documents never get there. */
 const LONG = { items: 8, total: 5_000 }
@@ -36,16 +42,17 @@ interface History {
  * Copies the values of keys with a long history. The document can only be encoded afterwards.
  * @param shortened keys that have to be copied, because `shortenHistories` has changed them
  * @param now makes the client id differ from those of a future that a restore has taken back
+ * @param isShort whether all providers recognize a copy whose client id has 32 bits
  * @returns whether it has copied any
  */
-export function copyValues(doc: Y.Doc, shortened: ReadonlySet<string>, now: number): boolean {
+export function copyValues(doc: Y.Doc, shortened: ReadonlySet<string>, now: number, isShort = true): boolean {
   const histories = historiesOf(doc)
   const copied = new Set([...longOnes(histories), ...histories.filter(({ name }) => shortened.has(name))])
   if (copied.size === 0) return false
-  const bridger = [...doc.store.clients.keys()].reduce(
-    (most, id) => Math.max(most, id + 1),
-    FIRST_COPIER + now
-  )
+  const free = [...doc.store.clients.keys()].reduce((most, id) => Math.max(most, id + 1), FIRST_COPIER)
+  // Each snapshot uses up a small share of the short ids that are left.
+  const choices = isShort ? Math.floor((SHORT_IDS - free) / 256) : 0
+  const bridger = choices >= 256 ? free + (now % choices) : Math.max(free, SHORT_IDS + now)
   const copier = bridger + 1
   const bridges = [...copied].map(({ current }, clock) => rootLike(current, Y.createID(bridger, clock), true))
   const replacements = new Map<Struct, Struct[]>()
@@ -56,6 +63,9 @@ export function copyValues(doc: Y.Doc, shortened: ReadonlySet<string>, now: numb
     replacements.set(current, [...earlier, rootLike(current, current.lastId, true)])
     return rootLike(current, Y.createID(copier, clock), current.deleted)
   })
+  for (const { current, items } of histories)
+    if (current.parent === doc.share.get(MARKS))
+      for (const item of items) replacements.set(item, [new Y.GC(item.id, item.length)])
   replace(doc, replacements)
   doc.store.clients.set(bridger, bridges).set(copier, copies)
   return true
@@ -109,7 +119,7 @@ export interface Displaced {
   readonly item: Y.Item
   readonly copy: Y.ID
   /** What the page has made of the key since the item that was copied. Undefined if it has left it alone. */
-  readonly edit: { readonly value: unknown } | 'deleted' | undefined
+  readonly edit: { readonly value: unknown } | 'deleted' | 'lost' | undefined
 }
 
 /** Applies an update of the log. To be called in a transaction, at whose end Yjs may join the displaced items with their neighbours. */
@@ -127,7 +137,9 @@ function displacedBy(doc: Y.Doc, update: Uint8Array): Displaced[] {
     (struct): struct is Y.Item => struct instanceof Y.Item && struct.parentSub !== null
   )
   const placeOf = ({ parent, parentSub }: Y.Item) => JSON.stringify([parent, parentSub])
-  const fresh = roots.filter(({ id }) => id.client >= FIRST_COPIER && !has(doc, id))
+  const places = new Map(roots.map((root) => [`${root.id.client} ${root.id.clock}`, placeOf(root)]))
+  const hasBridge = (root: Y.Item) => places.get(`${root.id.client - 1} ${root.id.clock}`) === placeOf(root)
+  const fresh = roots.filter((root) => root.id.client > FIRST_COPIER && hasBridge(root) && !has(doc, root.id))
   const copies = new Map(fresh.reverse().map((copy) => [placeOf(copy), copy.id]))
   return roots.flatMap((root) => {
     const copy = copies.get(placeOf(root))
@@ -154,34 +166,67 @@ function linkForUndo(doc: Y.Doc, { item, copy, edit }: Displaced): void {
 }
 
 /**
- * The values that came from elsewhere, such as y-indexeddb, and have lost against a copy at once. To be called before Yjs collects the
- * garbage of the transaction. They may be mere history, so only those count that `isUnsent` confirms.
- *
- * A deletion leaves no such trace, because the item that it names is a tombstone already. Neither does the content of a shared type.
+ * A copy deletes the item before it, so a database that holds both would not show that the user has deleted that item too. A mark shows it.
+ * To be called after a local transaction.
  */
-export function displacedIn({ doc, beforeState }: Y.Transaction): Displaced[] {
-  const copies = [...doc.store.clients].flatMap(([client, structs]) =>
-    client >= FIRST_COPIER ? structs : []
+export function markDeletions({ doc, changed }: Y.Transaction): void {
+  const items = [...changed].flatMap(([map, keys]) =>
+    [...keys].flatMap((key) => map._map.get(key as string) ?? [])
   )
-  return copies.flatMap((copy) => {
-    const item = copy instanceof Y.Item && !copy.deleted ? copy.left?.left : undefined
-    if (!item || item.lastId.clock < (beforeState.get(item.id.client) ?? 0)) return []
-    if (item.content instanceof Y.ContentDeleted || !isPlain(item)) return []
-    return { item, copy: copy.id, edit: { value: item.content.getContent().at(-1) } }
+  // A key without a history is not copied.
+  const deleted = items.filter((item) => item.deleted && item.left !== null && isPlain(item))
+  const marks = doc.share.get(MARKS)
+  if (deleted.length === 0 || (marks !== undefined && changed.has(marks))) return
+  doc.transact(() => {
+    for (const item of deleted) {
+      doc.getMap(MARKS).set(markOf(item), null)
+      doc.getMap(MARKS).delete(markOf(item))
+    }
+  }, MARKS)
+}
+
+function markOf({ lastId }: Y.Item): string {
+  return `${lastId.client} ${lastId.clock}`
+}
+
+/**
+ * The edits that came from elsewhere, such as y-indexeddb, and have lost against a copy at once. Their values are there until Yjs collects
+ * the garbage of their transaction. They may be mere history, so only those count that `isMissing` confirms.
+ * @param before the state vector before they came
+ */
+export function displacedIn({ store, share }: Y.Doc, before: ReadonlyMap<number, number>): Displaced[] {
+  const copies = [...store.clients].flatMap(([client, structs]) =>
+    client > FIRST_COPIER && store.clients.has(client - 1) ? structs : []
+  )
+  return copies.flatMap((copy): Displaced | [] => {
+    const bridge = copy instanceof Y.Item && !copy.deleted && copy.parentSub !== null ? copy.left : null
+    const item = bridge?.id.client === copy.id.client - 1 ? bridge.left : null
+    if (item === null) return []
+    const mark = share.get(MARKS)?._map.get(markOf(item))
+    const { client, clock } = (mark ?? item).lastId
+    if (clock < (before.get(client) ?? 0)) return []
+    if (mark !== undefined) return { item, copy: copy.id, edit: 'deleted' }
+    const hasValue = isPlain(item) && !(item.content instanceof Y.ContentDeleted)
+    return { item, copy: copy.id, edit: hasValue ? { value: item.content.getContent().at(-1) } : 'lost' }
   })
 }
 
-/** Whether the cluster lacks the value, and the user has not deleted its key since. @param stored the document that the cluster has */
-export function isUnsent(stored: Y.Doc, { item, copy }: Displaced): boolean {
-  return has(stored, copy) && !has(stored, item.lastId) && !currentOf(item).deleted
+/** Whether the copy hides the edit in the cluster too, and the user has not deleted its key since. @param stored the cluster's document */
+export function isMissing(stored: Y.Doc, { item, copy, edit }: Displaced): boolean {
+  if (!has(stored, copy) || currentOf(item).deleted) return false
+  if (!has(stored, item.lastId)) return true
+  // History has become garbage, and the item that was copied has become a root. Any other item has arrived after the copy.
+  const known = Y.getItem(stored.store, item.lastId)
+  return known instanceof Y.Item && (edit === 'deleted' || (edit !== 'lost' && known.origin !== null))
 }
 
 /** To be called in a local transaction, after the update. It leaves a key alone that somebody has written since the copy. */
-export function reinstate({ item, copy, edit }: Displaced): void {
+export function reinstate({ item, copy, edit }: Displaced, onLost: (key: string) => void): void {
   const current = currentOf(item)
   if (edit === undefined || !Y.compareIDs(current.id, copy)) return
   // The parent may be a root type that the page has not asked for yet, and so lacks the methods of a map.
   const [map, key] = [item.parent as Y.Map<unknown>, item.parentSub as string]
+  if (edit === 'lost') return onLost(key)
   if (edit === 'deleted') return Y.Map.prototype.delete.call(map, key)
   Y.Map.prototype.set.call(map, key, edit.value)
   current.redone = currentOf(item).id
@@ -215,7 +260,8 @@ function longOnes(histories: readonly History[]): History[] {
 }
 
 function isPlain({ content }: Y.Item): boolean {
-  return !(content instanceof Y.ContentType || content instanceof Y.ContentDoc)
+  // Yjs exports the class of a subdocument's content only from 13.6.9 on.
+  return !(content instanceof Y.ContentType || 'doc' in content)
 }
 
 /** From a root to the current item. Each origin stands somewhere to the left of its child. */

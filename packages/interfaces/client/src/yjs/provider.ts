@@ -11,11 +11,18 @@ import { Awareness } from 'y-protocols/awareness'
 import * as Y from 'yjs'
 import type { Client } from '../client.ts'
 import { pause, sleep } from '../connection.ts'
-import { retryAfterMs } from '../errors.ts'
+import { HalleyError, retryAfterMs } from '../errors.ts'
 import { presenceOf, RemoteStates } from './awareness.ts'
 import type { YDocument } from './document.ts'
-import { applyStored, type Displaced, displacedIn, isUnsent, reinstate } from './overwritten.ts'
-import { type Appended, END, type Entry, inWindows, joined, NOTHING, type Page } from './protocol.ts'
+import {
+  applyStored,
+  type Displaced,
+  displacedIn,
+  isMissing,
+  markDeletions,
+  reinstate
+} from './overwritten.ts'
+import { type Appended, END, type Entry, inWindows, joined, NOTHING, type Page, START } from './protocol.ts'
 import { Unsent } from './unsent.ts'
 
 export interface ProviderOptions {
@@ -36,7 +43,7 @@ export interface ProviderEvents {
   sync: boolean
   saved: boolean
   canWrite: boolean
-  /** A join or an update was refused, or the cluster has failed in a way that a reconnect does not explain. */
+  /** A join or an update was refused, an edit could not be kept, or the cluster has failed in a way that a reconnect does not explain. */
   error: Error & { readonly code?: string }
 }
 
@@ -47,7 +54,7 @@ type Room = RoomHandle<YDocument>
 type Loop = 'pull' | 'push'
 
 /** How often a provider asks whether it may still write, if its class decides that. */
-const RIGHTS_MS = 3_000
+const RIGHTS_MS = 800
 
 /** The longest pause before a refused update is offered again. */
 const REFUSED_MS = 5_000
@@ -70,10 +77,12 @@ export class HalleyProvider {
   #isSaved = true
   /** The document has all entries of the log up to this key. */
   #position = ''
+  /** The key of the last copies before this page's last update. They may have displaced its edits, so they are saved only from this position on. */
+  #written = ''
   #isBehind = true
   #inbox: Appended[] = []
-  /** Loaded values that have lost against a copy, the latest first. Nothing is sent until the whole log has shown which of them the cluster lacks. */
-  readonly #loaded: Displaced[] = []
+  /** Loaded edits that have lost against a copy, the latest first. Nothing is sent until the whole log has shown which of them the cluster lacks. */
+  readonly #loaded: Displaced[]
   #canWrite: boolean | undefined
   #rightsTimer: ReturnType<typeof setTimeout> | undefined
   readonly #running = new Set<Loop>()
@@ -96,6 +105,7 @@ export class HalleyProvider {
     const args = [...(options.args ?? [])]
     this.#join = () => client.room<YDocument>(name, id, { args, keepTrying: true })
     this.#isSaved = doc.store.clients.size === 0
+    this.#loaded = displacedIn(doc, new Map())
     doc.on('update', this.#onUpdate)
     doc.on('afterTransaction', this.#onTransaction)
     doc.on('destroy', this.destroy)
@@ -206,8 +216,10 @@ export class HalleyProvider {
   }
 
   readonly #onTransaction = (transaction: Y.Transaction): void => {
-    if (transaction.local || transaction.origin === this) return
-    if (this.#loaded.unshift(...displacedIn(transaction)) > 0) this.#catchUpSoon()
+    const { local, origin, doc, beforeState } = transaction
+    if (local) markDeletions(transaction)
+    else if (origin !== this && this.#loaded.unshift(...displacedIn(doc, beforeState)) > 0)
+      this.#catchUpSoon()
   }
 
   readonly #onAwareness = (changes: Record<'added' | 'updated' | 'removed', number[]>): void => {
@@ -297,11 +309,13 @@ export class HalleyProvider {
     }
     this.#running.delete(loop)
     // An entry that is still being read may be a copy that displaces the edits, which are then made again.
-    if (this.#running.size === 0 && this.#isSynced && this.#unsent.isEmpty) this.#setSaved(true)
+    const isRead = this.#running.size === 0 && this.#isSynced && this.#position >= this.#written
+    if (isRead && this.#unsent.isEmpty) this.#setSaved(true)
   }
 
   async #push(room: Room): Promise<void> {
-    await this.#unsent.send(room.call)
+    const key = await this.#unsent.send(room.call)
+    if (typeof key === 'string') this.#written = key
     this.#setCanWrite(true)
   }
 
@@ -357,6 +371,7 @@ export class HalleyProvider {
   /** If the log does not have the provider's position, it was compacted, restored or deleted. Then all of it is read and compared. */
   async #catchUp(room: Room): Promise<void> {
     this.#isBehind = false
+    this.#written = ''
     const id = room.id
     const mayContinue = this.#position !== '' && this.#loaded.length === 0
     let page = mayContinue ? await room.call.yjsRead(this.#position, true) : null
@@ -364,7 +379,7 @@ export class HalleyProvider {
     let position = isWhole ? '' : this.#position
     const updates: Uint8Array[] = []
     for (; ; page = null) {
-      page ??= (await persistently(room, () => room.call.yjsRead(position, false))) as Page
+      page ??= (await persistently(room, () => room.call.yjsRead(position || START, false))) as Page
       let isDone = page.isLast
       for (const entry of page.entries) {
         const update = await updateOf(room, entry)
@@ -387,12 +402,12 @@ export class HalleyProvider {
     this.#run('push')
   }
 
-  /** Makes what the document has beyond the whole log unsent. Returns the loaded values among that, which have to be set again. */
+  /** Makes what the document has beyond the whole log unsent. Returns the loaded edits that have to be made again. */
   #compare(updates: readonly Uint8Array[]): Displaced[] {
     if (this.doc.store.clients.size === 0) return []
     const [stored, lacked] = [new Y.Doc(), [] as Uint8Array[]]
     this.#apply(stored, updates)
-    const displaced = this.#loaded.splice(0).filter((one) => isUnsent(stored, one))
+    const displaced = this.#loaded.splice(0).filter((one) => isMissing(stored, one))
     // A difference by state vector would always have all deletions, so it is applied to a copy.
     stored.on('update', (update: Uint8Array) => lacked.push(update))
     Y.applyUpdate(stored, Y.encodeStateAsUpdate(this.doc, Y.encodeStateVector(stored)))
@@ -413,8 +428,13 @@ export class HalleyProvider {
     const applyAll = (): void => {
       for (const update of updates) guarded(() => displaced.push(...applyStored(doc, update)))
     }
+    const onLost = (key: string): void =>
+      this.#emit(
+        'error',
+        new HalleyError('EDIT_LOST', `an unsaved value of ${key} could not be kept`, { key })
+      )
     const reinstateAll = (): void => {
-      for (const one of displaced) guarded(() => reinstate(one))
+      for (const one of displaced) guarded(() => reinstate(one, onLost))
     }
     if (updates.length > 0) guarded(() => Y.transact(doc, applyAll, this, false))
     if (displaced.length > 0) guarded(() => doc.transact(reinstateAll, REINSTATED))

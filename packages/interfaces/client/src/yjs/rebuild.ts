@@ -13,6 +13,7 @@ import { shortenHistories, uncopyable } from './overwritten.ts'
 import { NOTHING, PART_BYTES } from './protocol.ts'
 import {
   bytesOf,
+  checkContent,
   documentOf,
   dropParts,
   EVENT_BYTES,
@@ -154,14 +155,15 @@ export class Rebuild {
   #keepDraft(doc: Y.Doc): void {
     const state = this.#state
     // Structs that wait for the rest of their update may name any item.
-    if (doc.store.pendingStructs === null) {
-      for (const name of shortenHistories(doc, this.#origins.itemsIn(doc), state.spared))
-        this.#shortened.add(name)
-      state.structs = structsIn(doc)
-    }
+    const isWhole = doc.store.pendingStructs === null
+    const names = isWhole ? shortenHistories(doc, this.#origins.itemsIn(doc), state.spared) : []
+    for (const name of names) this.#shortened.add(name)
+    if (isWhole) state.structs = structsIn(doc)
     // These are the deletions of later structs, and the next step applies all deletions again.
     doc.store.pendingDs = null
-    this.#keep('draft', Y.encodeStateAsUpdate(doc))
+    const draft = Y.encodeStateAsUpdate(doc)
+    if (names.length > 0) checkContent(doc, draft)
+    this.#keep('draft', draft)
   }
 
   /** Only the end shows whether the value of a key can be copied. If one cannot, all begins again. */

@@ -66,6 +66,38 @@ export function documentOf(updates: readonly Uint8Array[]): Y.Doc {
   return doc
 }
 
+/**
+ * Dropping a history rewrites the internal structures of Yjs, and leaves the shared types as they were. So these show what the encoded
+ * document has to contain. @throws Error if it does not
+ */
+export function checkContent(doc: Y.Doc, encoded: Uint8Array): void {
+  if (contentOf(documentOf([encoded]).share) !== contentOf(doc.share))
+    throw new Error(
+      'a snapshot would change the document, so its log is kept. Report this with your version of Yjs'
+    )
+}
+
+/** The same text for the same content, however Yjs has split or joined the items. */
+function contentOf(roots: Y.Doc['share']): string {
+  // Unlike JSON, it takes bigints, and spends no time on a picture.
+  const plain = (_: string, value: unknown) =>
+    typeof value === 'bigint' ? `${value}` : value instanceof Uint8Array ? value.length : value
+  const ofItem = ({ content }: Y.Item): string => {
+    if (content instanceof Y.ContentType) return `(${ofType(content.type)})`
+    if (content instanceof Y.ContentString) return content.str
+    return `${JSON.stringify(content.getContent(), plain).slice(1, -1)},`
+  }
+  const ofType = ({ _map, _start }: Pick<Y.Map<unknown>, '_map' | '_start'>): string => {
+    const entries: string[] = []
+    for (const [key, item] of _map) if (!item.deleted) entries.push(`${key}:${ofItem(item)}`)
+    let text = entries.sort().join('')
+    for (let item = _start; item !== null; item = item.right) if (!item.deleted) text += ofItem(item)
+    return text
+  }
+  const named = [...roots].map(([name, type]) => [name, ofType(type)])
+  return JSON.stringify(named.filter(([, text]) => text !== '').sort())
+}
+
 export function structsIn(doc: Y.Doc): number {
   return [...doc.store.clients.values()].reduce((sum, { length }) => sum + length, 0)
 }

@@ -80,8 +80,8 @@ export class Unsent {
     this.#updates = updates
   }
 
-  /** Sends the edits so far, or continues an upload. If it fails, they stay. */
-  async send(call: Calls): Promise<void> {
+  /** Sends the edits so far, or continues an upload. If it fails, they stay. Returns the key of the last copies, if the class names one. */
+  async send(call: Calls): Promise<unknown> {
     if (this.#upload !== undefined) return this.#continue(call, this.#upload)
     const update = Y.mergeUpdates(this.#updates.splice(0))
     this.#bytes = update.length
@@ -91,7 +91,7 @@ export class Unsent {
       return this.#continue(call, this.#upload)
     }
     try {
-      await call.yjsWrite(update)
+      return await call.yjsWrite(update)
     } catch (error) {
       this.#updates.unshift(update)
       throw error
@@ -112,7 +112,7 @@ export class Unsent {
     return isSmaller
   }
 
-  async #continue(call: Calls, upload: Upload): Promise<void> {
+  async #continue(call: Calls, upload: Upload): Promise<unknown> {
     const { id, update, sent } = upload
     const allowed = UPLOAD_PARTS * PART_BYTES
     if (update.length > allowed)
@@ -123,8 +123,9 @@ export class Unsent {
         await call.yjsUpload(id, sent + at, parts[at] as Uint8Array)
         upload.sent = Math.max(upload.sent, sent + at + 1)
       })
-      await call.yjsFinish(id)
+      const key = await call.yjsFinish(id)
       if (this.#upload === upload) this.#upload = undefined
+      return key
     } catch (error) {
       if ((error as HalleyError).code === 'UPLOAD_UNKNOWN') this.replace(this.#all)
       throw error

@@ -128,7 +128,8 @@ test('recovery', { concurrency: true }, async (t) => {
       await assert.rejects(client.room('fragile', 'new').ready, { code: 'METHOD_THREW' })
       jwt = bob
       await until(() => room.error?.code === 'METHOD_THREW')
-      assert.equal(room.status, 'joining')
+      assert.equal(room.status, 'left')
+      await assert.rejects(room.call.who!(), { code: 'METHOD_THREW' })
       await node.classes.deploy('fragile', { code })
       await until(() => room.status === 'joined')
     }),
@@ -147,6 +148,24 @@ test('recovery', { concurrency: true }, async (t) => {
       await room.leave()
       room.rejoin()
       assert.equal(room.status, 'left')
+    }),
+
+    t.test('useRoom leaves with its membership, and returns with it', async (t) => {
+      const members = `import { comet, Room } from 'halley-dht/object'
+      export default class Club extends Room {
+        isOpen = true
+        open(isOpen) { this.isOpen = isOpen }
+        admits() { return this.isOpen }
+        async onJoin() { return comet.object('club', 'office').admits() }
+      }`
+      await node.classes.deploy('club', { code: await classCode(members) })
+      const client = connect(t, { jwt: ann })
+      const { shows } = mount(t, () => useRoom(client, 'club', 'bar'), undefined)
+      await shows(({ status }) => status === 'joined')
+      await node.object('club', 'office').open!(false)
+      await shows(({ status, error }) => status === 'left' && error?.code === 'REFUSED')
+      await node.object('club', 'office').open!(true)
+      await shows(({ status }) => status === 'joined')
     }),
 
     t.test('a join does not compete with the connection that its client has just left', async (t) => {

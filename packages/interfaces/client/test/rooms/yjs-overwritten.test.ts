@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import { createPrng } from '@halley/model'
 import * as Y from 'yjs'
 import { applyStored, copyValues, reinstate, shortenHistories } from '../../src/yjs/overwritten.ts'
+import { checkContent } from '../../src/yjs/stored.ts'
 
 function docOf(...updates: Uint8Array[]): Y.Doc {
   const doc = new Y.Doc()
@@ -33,7 +34,7 @@ function snapshotOf(doc: Y.Doc, shortened = new Set<string>()): Uint8Array {
 function receive(doc: Y.Doc, update: Uint8Array): void {
   const displaced = doc.transact(() => applyStored(doc, update), 'remote')
   doc.transact(() => {
-    for (const one of displaced) reinstate(one)
+    for (const one of displaced) reinstate(one, assert.fail)
   }, 'again')
 }
 
@@ -45,6 +46,9 @@ test('a page keeps what it has set or deleted meanwhile, and one that is behind 
   page.getMap().delete('gone')
   const snapshot = snapshotOf(page)
   assert.ok(snapshot.length < 200, `${snapshot.length} bytes`)
+  assert.ok(Y.decodeUpdate(snapshot).structs.every(({ id }) => id.client < 2 ** 32))
+  checkContent(page, snapshot)
+  assert.throws(() => checkContent(behind, snapshot), /would change/)
   page.getMap().set('x', 'late')
   page.getMap().delete('y')
   // It stands for a provider that knows nothing of copies.

@@ -106,7 +106,7 @@ async function dropHistory({ network, saved }: Awaited<ReturnType<typeof start>>
     for (let x = 0; x < 5_000; x++) writer.doc.getMap('other').set(`${x % 2}`, x)
   })
   await saved(writer)
-  await network.until(() => [...clients.keys()].some((id) => id >= 2 ** 32))
+  await network.until(() => [...clients.keys()].some((id) => clients.has(id + 1)))
 }
 
 test('a move that a closed tab has left in the browser is kept, whenever it is loaded', async (t) => {
@@ -114,8 +114,9 @@ test('a move that a closed tab has left in the browser is kept, whenever it is l
   const { network, board, open, saved } = started
   const [ann, closed] = [open(), open()]
   const shapes = ann.doc.getMap('shapes')
-  for (let x = 0; x < 10; x++) for (const key of ['late', 'shared', 'newer', 'gone']) shapes.set(key, x)
-  await network.until(() => closed.doc.getMap('shapes').size === 4)
+  for (let x = 0; x < 10; x++)
+    for (const key of ['late', 'shared', 'newer', 'gone', 'deleted', 'type']) shapes.set(key, x)
+  await network.until(() => closed.doc.getMap('shapes').size === 6)
   closed.disconnect()
   const before = Y.encodeStateAsUpdate(closed.doc)
   const moved = (key: string) => {
@@ -124,6 +125,8 @@ test('a move that a closed tab has left in the browser is kept, whenever it is l
     tab.getMap('shapes').set(key, 'moved')
     return Y.encodeStateAsUpdate(tab)
   }
+  closed.doc.getMap('shapes').delete('deleted')
+  closed.doc.getMap('shapes').set('type', new Y.Text('lost'))
   await dropHistory(started, ann)
   // As y-indexeddb does it.
   const load = ({ doc }: HalleyProvider, ...updates: Uint8Array[]) =>
@@ -133,7 +136,15 @@ test('a move that a closed tab has left in the browser is kept, whenever it is l
 
   // Another tab has put the copies into the same database.
   const early = open()
-  load(early, moved('shared'), moved('gone'), Y.encodeStateAsUpdate(ann.doc))
+  const errors: unknown[] = []
+  early.on('error', ({ code }) => errors.push(code))
+  load(
+    early,
+    moved('shared'),
+    moved('gone'),
+    Y.encodeStateAsUpdate(closed.doc),
+    Y.encodeStateAsUpdate(ann.doc)
+  )
   early.doc.getMap('shapes').delete('gone')
   shapes.set('newer', 'stays')
   const late = open()
@@ -142,8 +153,9 @@ test('a move that a closed tab has left in the browser is kept, whenever it is l
   await saved(late)
   assert.deepEqual(await board.content(), {
     text: '',
-    shapes: { late: 'moved', shared: 'moved', newer: 'stays' }
+    shapes: { late: 'moved', shared: 'moved', newer: 'stays', type: 9 }
   })
+  assert.deepEqual(errors, ['EDIT_LOST'])
 })
 
 test('a move does not count as saved while the copy that displaces it is being read', async (t) => {

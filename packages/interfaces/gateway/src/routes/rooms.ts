@@ -29,7 +29,9 @@ const JOIN: RouteDescription = {
     args: 'an array of the arguments of `onJoin`, after the connection. Default: none',
     presence: 'the first value of this client. Default: `null`',
     session:
-      'random text that the client keeps secret, and repeats when it joins again. Its earlier connection then leaves first. Default: none'
+      'random text that the client keeps secret, and repeats when it joins again. Its earlier connection then leaves first. Default: none',
+    waits:
+      'with `true`, the client does not join. After a refusal with `details.reads` in this session, the request fails with `NOT_JOINED` when one of those reads changes. Default: `false`'
   },
   assumedType: 'application/json',
   statuses: { 200: 'the class has admitted the client', 400: 'the request is not on a WebSocket, as here' },
@@ -83,7 +85,8 @@ function join(classes: Classes, call: Call): Promise<Answer> {
   const {
     args = [],
     presence = null,
-    session
+    session,
+    waits
   } = call.body === undefined ? {} : checkProperties(call, call.body)
   if (session !== undefined && (typeof session !== 'string' || session.length < SECRET_CHARACTERS))
     throw invalid(`session is random text of at least ${SECRET_CHARACTERS} characters`)
@@ -94,6 +97,7 @@ function join(classes: Classes, call: Call): Promise<Answer> {
     presence: boxedFromJson(presence),
     // All peers see the ids of the session's connections, and must not learn its secret from them.
     replaces: session && createHash('sha256').update(session).digest('base64url'),
+    waits: waits === true,
     meter: call.meter,
     [DECODER]: decodeBoxedResult
   }

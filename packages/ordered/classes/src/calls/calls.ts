@@ -19,7 +19,6 @@ import {
 import {
   type ClassVersion,
   CodedError,
-  type ConnectionTerms,
   DECODER,
   decodeBoxed,
   decoderOf,
@@ -70,14 +69,14 @@ export class Calls {
     this.reads = new InstanceReads(parts, catalog, (key) => receiverOf(catalog, key))
   }
 
-  /** @param connection only ../rooms passes it */
+  /** @param room only ../rooms passes it */
   readonly call = async (
     name: string,
     id: string,
     method: string,
     args: readonly (Value | undefined)[] = [],
     options: CallOptions = {},
-    connection?: ConnectionTerms
+    room?: Pick<MethodCall, 'connection' | 'onReads'>
   ): Promise<CallResult> => {
     const { steady, tally, clients } = this.#parts
     const since = steady()
@@ -93,7 +92,7 @@ export class Calls {
       record = usable(name, found instanceof Promise ? await found : found, this.#catalog.records)
       const { version, hash } = targetOf(record, key)
       const mode = options.isVisitor ? 'call-existing' : 'call'
-      const call: MethodCall = { payload, instance: { version, hash, mode }, connection }
+      const call: MethodCall = { payload, instance: { version, hash, mode }, ...room }
       const result = await (options.isVisitor
         ? this.#visit(record, key, call, options)
         : clientOf(this.#parts, record).call(key, call, options))

@@ -13,6 +13,7 @@ import {
   type SeenRead,
   seenRead
 } from '@halley/model'
+import { retryOf } from '@halley/model/retries'
 import { READ_STEPS } from '@halley/objects'
 import type { Catalog } from '../classes/catalog.ts'
 import type { ClassParts } from '../classes/parts.ts'
@@ -60,8 +61,8 @@ export class InstanceReads {
     this.#parts.queries?.onPrice?.({ node: this.#parts.self, address, path, isWatch: true, ms })
   }
 
-  /** Resolves when the read gives another result, when it cannot be followed any further, or when `stop` aborts. */
-  async untilChanged(seen: SeenRead, reader: Reader, stop: AbortSignal): Promise<void> {
+  /** Resolves with true when the read gives another result, and with false when it cannot be followed any further or `stop` aborts. */
+  async untilChanged(seen: SeenRead, reader: Reader, stop: AbortSignal): Promise<boolean> {
     for (let isFirst = true; !stop.aborted; ) {
       // A deploy may change the result without changing the instance.
       const deployed = new AbortController()
@@ -75,14 +76,16 @@ export class InstanceReads {
           const { digest, revision } = seenRead(seen, response)
           // A method that reads the clock gives another result each time.
           const isSame = digest === seen.digest || (isFirst && response.ok && revision === seen.revision)
-          if (!isSame) return isFirst ? await this.#parts.sleep(REPEAT_MS) : undefined
+          if (!isSame && isFirst) await this.#parts.sleep(REPEAT_MS)
+          if (!isSame) return response.ok || retryOf(response.failure) === 'no'
           isFirst = false
         }
       } finally {
         unfollow()
       }
-      if (!deployed.signal.aborted) return
+      if (!deployed.signal.aborted) break
     }
+    return false
   }
 
   async *#responses(read: InstanceRead, reader: Reader, signal: AbortSignal): AsyncGenerator<ClientResponse> {
@@ -142,7 +145,7 @@ export class FollowedReads {
   }
 }
 
-function nameOf({ key, payload, digest }: SeenRead): string {
+export function nameOf({ key, payload, digest }: SeenRead): string {
   return `${digest} ${Buffer.from(payload).toString('base64')} ${key}`
 }
 

@@ -104,7 +104,9 @@ export class NodeClasses {
     this.#shapes = new ShapeChecks(parts, this.sources)
     this.indexes = new Indexes(parts, this.catalog, this.#shapes)
     const { call, watch, reads } = new Calls(parts, this.catalog)
-    this.rooms = new NodeRooms(roomPartsOf(parts, call), this.catalog)
+    this.rooms = new NodeRooms(
+      roomPartsOf(parts, { call, reads, catalog: this.catalog, sources: this.sources })
+    )
     this.#queries = new Queries(parts, this.catalog, this.sources, this.indexes, reads)
     this.api = {
       ...this.indexes.api,

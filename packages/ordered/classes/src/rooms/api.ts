@@ -13,6 +13,8 @@ export interface JoinOptions
   readonly presence?: Value
   /** The id of this client's earlier connection, which leaves first. Ids are no secret, so never take this from a remote client. */
   readonly replaces?: string | undefined
+  /** Does not join, but ends as `lost` when a read changes after which `onJoin` has refused the connection `replaces`. Default: false. */
+  readonly waits?: boolean | undefined
   /** Runs each emit of the connection, and may drop it by not calling `send`. Default: it is sent. */
   readonly meter?: ((method: string, send: () => Promise<CallResult>) => Promise<unknown>) | undefined
 }
@@ -44,7 +46,7 @@ export interface RoomConnection {
   /** The listener hears all peers, and `missed` if an event was dropped meanwhile. */
   resume(): void
   /**
-   * A connection ends with the reason `expired` when its JWT does. This replaces the JWT.
+   * A connection ends with the reason `expired` when its JWT does. This replaces the JWT, or ends the connection if the claims differ.
    * @throws HalleyError JWT_INVALID, also if it names another user; JWT_EXPIRED
    */
   renew(jwt: string): Promise<void>

@@ -15,6 +15,7 @@ import {
   TokenBucket,
   type Value
 } from '@halley/model'
+import { VOLATILE_CLAIMS } from '@halley/model/recovery'
 import type { CallOptions, CallResult } from '../classes/api.ts'
 import type { JoinOptions, RoomConnection, RoomListener } from './api.ts'
 import type { RoomParts } from './parts.ts'
@@ -67,6 +68,8 @@ export class Connection implements RoomConnection {
   admittedAt: number | undefined
   /** Run when it ends. */
   readonly cleanups: (() => void)[] = []
+  /** Is called when it begins to leave, and when it ends. */
+  onLeaving: (() => void) | undefined
   readonly #init: ConnectionInit
   #jwt: { readonly text: string; readonly following: AbortController } | undefined
   /** The user of the first JWT, if that is valid. */
@@ -114,7 +117,7 @@ export class Connection implements RoomConnection {
       ...options
     }
     // A call after the end still goes to the instance, because it may be the retry of one that has run.
-    return parts.call(name, instance, method, args, all, { id: this.id, event: 'call' })
+    return parts.call(name, instance, method, args, all, { connection: { id: this.id, event: 'call' } })
   }
 
   emit(method: string, args: readonly (Value | undefined)[] = []): boolean {
@@ -144,7 +147,8 @@ export class Connection implements RoomConnection {
     }
     const caller = options.address === undefined ? {} : { address: options.address }
     this.#emitsInFlight++
-    const send = () => parts.call(name, instance, method, args, caller, { id: this.id, event: 'emit' })
+    const send = () =>
+      parts.call(name, instance, method, args, caller, { connection: { id: this.id, event: 'emit' } })
     // The instance's log has the failure of a method, and nobody waits for any other.
     ;(options.meter?.(method, send) ?? send()).then(ended, ended)
   }
@@ -165,7 +169,9 @@ export class Connection implements RoomConnection {
     const verified = await this.#init.parts.signIn?.verify(jwt)
     if (verified === undefined || verified.login.user !== (await this.#user))
       throw new HalleyError('JWT_INVALID', 'this JWT names another user than the one who has joined')
-    if (this.state !== 'ended') this.#follow(jwt)
+    // `onJoin` has admitted the former claims, so other ones need another join.
+    if (lastingClaimsOf(jwt) !== lastingClaimsOf(this.#jwt?.text)) this.leave('expired')
+    else if (this.state !== 'ended') this.#follow(jwt)
   }
 
   leave(reason: OwnReason = 'left'): void {
@@ -173,6 +179,7 @@ export class Connection implements RoomConnection {
     const hasJoined = this.state === 'joined'
     this.state = 'leaving'
     this.reason = reason
+    this.onLeaving?.()
     // Otherwise the leave follows the join or the emits that are in flight.
     if (hasJoined && this.#emitsInFlight === 0) this.upstream?.announce(this)
   }
@@ -194,6 +201,7 @@ export class Connection implements RoomConnection {
   end(reason: Ending['reason'], error?: RoomError): void {
     if (this.state === 'ended') return
     this.state = 'ended'
+    this.onLeaving?.()
     this.#queued.length = 0
     this.#jwt?.following.abort()
     for (const cleanup of this.cleanups.splice(0)) cleanup()
@@ -212,6 +220,11 @@ export class Connection implements RoomConnection {
       this.leave('expired')
     })
   }
+}
+
+function lastingClaimsOf(jwt = ''): string {
+  const [, claims = ''] = jwt.split('.')
+  return Buffer.from(claims, 'base64url').toString().replace(VOLATILE_CLAIMS, '')
 }
 
 export const MISSED: RoomUpdate = { type: 'missed' }

@@ -24,8 +24,8 @@ export function roomOf<T>(
     HalleyError,
     ...(during && { during }),
     check: (value) => void encodePresence(value as Value),
-    join: (value, hear) => {
-      const options = { ...caller, args: args as Value[], presence: value as Value, replaces: latest }
+    join: (value, hear, _dropCalls, waits) => {
+      const options = { ...caller, args: args as Value[], presence: value as Value, replaces: latest, waits }
       const connection = join(name, id, options, hear)
       latest = connection.id
       const call: Classes['call'] = (_name, _id, ...rest) => connection.call(...rest)
@@ -38,10 +38,12 @@ export function roomOf<T>(
         leave: () => connection.leave()
       }
     },
-    backOff: async (failures, { reason, error = {} }) => {
+    backOff: async (failures, { reason, error }) => {
       // The program has no other JWT to join with.
-      if (reason === 'expired') return false
-      await sleep(reason === 'lost' ? Math.min(100 * 2 ** failures, 2_000) : recoveryPauseMs(error, failures))
+      if (reason === 'expired' && error !== undefined) return false
+      await sleep(
+        reason === 'refused' ? recoveryPauseMs(error ?? {}, failures) : Math.min(100 * 2 ** failures, 2_000)
+      )
       return !stopping.aborted
     }
   }

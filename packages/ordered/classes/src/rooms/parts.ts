@@ -1,15 +1,17 @@
 // What rooms need from their node and its classes.
 import { HalleyError } from '@halley/local-client'
 import type { Calls } from '../calls/calls.ts'
+import type { Catalog } from '../classes/catalog.ts'
 import type { ClassParts, RoomServices } from '../classes/parts.ts'
+import type { Sources } from '../classes/sources.ts'
 
-export interface RoomParts extends RoomServices, Pick<ClassParts, 'self' | 'steady' | 'sleep' | 'stopping'> {
-  readonly call: Calls['call']
-}
+type OfClasses = Pick<Calls, 'call' | 'reads'> & { readonly catalog: Catalog; readonly sources: Sources }
 
-export function roomPartsOf(parts: ClassParts, call: RoomParts['call']): RoomParts {
+export type RoomParts = RoomServices & OfClasses & Pick<ClassParts, 'self' | 'steady' | 'sleep' | 'stopping'>
+
+export function roomPartsOf(parts: ClassParts, classes: OfClasses): RoomParts {
   const { rooms = { ask: refuse, groups: refuse, random: refuse, count: refuse } } = parts
-  return { ...parts, ...rooms, call }
+  return { ...parts, ...rooms, ...classes }
 }
 
 function refuse(): never {

@@ -1,8 +1,14 @@
 // Rooms at a gateway, which is any node whose clients join one (docs/build/rooms.md). This file admits joins. A join is a call of the
 // instance, and the connection counts as joined when the stream from the leader names it (subscription.ts).
-import type { RoomError, RoomHandle } from '@halley/aso/room'
-import type { CallResult } from '@halley/local-client'
-import { checked, encodeCall, errorOf, HalleyError } from '@halley/local-client'
+import type { RoomHandle } from '@halley/aso/room'
+import {
+  type CallOptions,
+  type CallResult,
+  checked,
+  encodeCall,
+  errorOf,
+  HalleyError
+} from '@halley/local-client'
 import {
   CONNECTION_ID_CHARACTERS,
   instanceKey,
@@ -12,6 +18,7 @@ import {
   orderedKey,
   type Rate,
   ROOM_LIMITS,
+  type SeenRead,
   type Source,
   sessionOf,
   sourceOf,
@@ -19,8 +26,9 @@ import {
 } from '@halley/model'
 import { groupOf } from '@halley/request-path'
 import { usable } from '../calls/calls.ts'
-import type { Catalog } from '../classes/catalog.ts'
-import type { ConnectionsPage, JoinOptions, NodeRoomOptions, RoomCommands } from './api.ts'
+import { afterReads } from '../calls/reads.ts'
+import { Access } from './access.ts'
+import type { ConnectionsPage, NodeRoomOptions, RoomCommands } from './api.ts'
 import { Connection } from './connection.ts'
 import { roomOf } from './handle.ts'
 import type { RoomParts } from './parts.ts'
@@ -33,7 +41,7 @@ const CONNECTIONS = 50_000
 /** The visitors at one address: their connections at a node, and how fast they may join. */
 const VISITORS = { connections: 1_000, joins: { size: 1_000, gain: 50, everyMs: 1_000 } satisfies Rate }
 
-/** Joins of one node that are in flight for a group. Others wait here, so that the calls of those who have joined find room. */
+/** Joins and checks of one node that are in flight for a group. Others wait here, so that the calls of those who have joined find room. */
 const JOINS_IN_FLIGHT = 64
 
 /** Failures of a join that another attempt may not meet. */
@@ -51,19 +59,19 @@ export class NodeRooms implements RoomCommands {
   /** Connections at this node. */
   size = 0
   readonly #parts: RoomParts
-  readonly #catalog: Catalog
   readonly #groups = new Map<number, Group>()
   readonly #visitors = new Map<Source, number>()
   readonly #visitorJoins = new LruMap<Source, TokenBucket>(10_000)
+  /** What `onJoin` has read before it refused a client, by session. */
+  readonly #refusals = new LruMap<string, readonly SeenRead[]>(1_000)
 
-  constructor(parts: RoomParts, catalog: Catalog) {
+  constructor(parts: RoomParts) {
     this.#parts = parts
-    this.#catalog = catalog
   }
 
   readonly join: RoomCommands['join'] = (name, instance, options, listener) => {
     const parts = this.#parts
-    const { presence: _, meter: __, replaces = '', args = [], ...caller } = options
+    const { presence: _, meter: __, waits, replaces = '', args = [], ...caller } = options
     if (!Array.isArray(args))
       throw new HalleyError('ARGUMENTS_INVALID', 'the arguments of a join are an array')
     encodeCall(
@@ -74,13 +82,39 @@ export class NodeRooms implements RoomCommands {
     const session = sessionOf(replaces)
     const id = session + random.slice(session.length)
     const connection = new Connection({ parts, id, name, instance, options, listener })
-    const send = () => parts.call(name, instance, JOIN_METHOD, args, caller, { id, event: 'join' })
-    this.#join(connection, name, instance, options, send).catch((error: unknown) => {
+    const { address } = options
+    const access = new Access(parts, connection, name, {
+      object: `${name}/${instance}`,
+      ...(address && { address })
+    })
+    const onReads = (reads: readonly SeenRead[]) => {
+      access.reads = reads
+    }
+    const send = (event: 'join' | 'emit', as: CallOptions) =>
+      parts.call(name, instance, JOIN_METHOD, args, as, { connection: { id, event }, onReads })
+    const run = async (): Promise<void> => {
+      this.#admit(connection, options.isVisitor ? sourceOf(address) : undefined)
+      if (waits) {
+        await access.untilChanged(this.#refusals.get(session) ?? [])
+        return connection.end('lost')
+      }
+      const { key, group } = await this.#locate(name, instance)
+      const inTurn = (task: () => Promise<unknown>) => takeTurn(this.#groupOf(group), sourceOf(address), task)
+      let { code } = access
+      try {
+        await inTurn(() => this.#join(connection, key, group, () => send('join', caller)))
+      } catch (error) {
+        // The stream may have named the join although its response was lost.
+        if (connection.state !== 'joined') throw error
+        code = undefined
+      }
+      void access.follow(code, () => inTurn(() => send('emit', {})))
+    }
+    run().catch((error: unknown) => {
       if (!(error instanceof HalleyError)) throw error
-      // The stream may have named the join although its answer was lost.
-      if (connection.state === 'joined') return
       const isPassing = error.details.method === undefined && PASSING.test(error.code)
-      connection.end(isPassing ? 'lost' : 'refused', joinError(error, name))
+      if (access.reads.length > 0) this.#refusals.set(sessionOf(id), access.reads)
+      connection.end(isPassing ? 'lost' : 'refused', afterReads(joinError(error, name), access.reads.length))
     })
     return connection
   }
@@ -111,37 +145,28 @@ export class NodeRooms implements RoomCommands {
 
   async #join(
     connection: Connection,
-    name: string,
-    id: string,
-    options: JoinOptions,
+    key: Key,
+    group: number,
     send: () => Promise<CallResult>
   ): Promise<void> {
-    const source = sourceOf(options.address)
-    this.#admit(connection, options.isVisitor ? source : undefined)
-    const { key, group: index } = await this.#locate(name, id)
+    if (connection.state !== 'joining') return connection.end('left')
+    connection.key = key
+    this.#groupOf(group).subscription.add(connection)
+    const { value } = await send()
+    if (value === false)
+      throw new HalleyError('BUSY', 'the earlier connection of this client is yet to leave')
+    connection.hasGrace = value === true
+    connection.admittedAt = this.#parts.steady()
+  }
+
+  #groupOf(index: number): Group {
     const group = this.#groups.get(index) ?? {
       subscription: new Subscription(this.#parts, index),
       joinsInFlight: 0,
       waiting: new Map()
     }
     this.#groups.set(index, group)
-    if (group.joinsInFlight < JOINS_IN_FLIGHT) group.joinsInFlight++
-    else
-      await new Promise<void>(
-        (resolve) => group.waiting.get(source)?.push(resolve) ?? group.waiting.set(source, [resolve])
-      )
-    try {
-      if (connection.state !== 'joining') return connection.end('left')
-      connection.key = key
-      group.subscription.add(connection)
-      const { value } = await send()
-      if (value === false)
-        throw new HalleyError('BUSY', 'the earlier connection of this client is yet to leave')
-      connection.hasGrace = value === true
-      connection.admittedAt = this.#parts.steady()
-    } finally {
-      passTurn(group)
-    }
+    return group
   }
 
   /** @throws HalleyError BUSY */
@@ -176,13 +201,22 @@ export class NodeRooms implements RoomCommands {
   }
 
   async #locate(name: string, id: string): Promise<{ readonly key: Key; readonly group: number }> {
-    const { groups } = this.#parts
+    const { groups, catalog } = this.#parts
     const key = orderedKey(checked(() => instanceKey(name, id)))
-    if (!usable(name, await this.#catalog.find(name), this.#catalog.records).ordered) throw notARoom(name)
+    if (!usable(name, await catalog.find(name), catalog.records).ordered) throw notARoom(name)
     // The catalog may have come from this node's cache.
-    if (groups() === undefined) await this.#catalog.read()
+    if (groups() === undefined) await catalog.read()
     return { key, group: groupOf(key, groups() ?? 1) }
   }
+}
+
+async function takeTurn(group: Group, source: Source, task: () => Promise<unknown>): Promise<void> {
+  if (group.joinsInFlight < JOINS_IN_FLIGHT) group.joinsInFlight++
+  else
+    await new Promise<void>(
+      (resolve) => group.waiting.get(source)?.push(resolve) ?? group.waiting.set(source, [resolve])
+    )
+  await task().finally(() => passTurn(group))
 }
 
 function passTurn(group: Group): void {
@@ -193,7 +227,7 @@ function passTurn(group: Group): void {
   if (queue.length > 0) group.waiting.set(source, queue)
 }
 
-function joinError(error: HalleyError, name: string): RoomError {
+function joinError(error: HalleyError, name: string): HalleyError {
   if (error.details.method === undefined) return error
   const isUnknown = error.code === 'METHOD_UNKNOWN' && error.message.includes(JOIN_METHOD)
   return isUnknown

@@ -1,0 +1,99 @@
+// Connections follow what `onJoin` and `canWrite` read of other instances. In the test network.
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { createTestNetwork } from '@halley/testing'
+import * as Y from 'yjs'
+import { classCode, codeWithPackages } from '../../../../../test/support/class-code.ts'
+import { until } from '../../../../../test/support/wait.ts'
+import { HalleyProvider } from '../../src/yjs/provider.ts'
+
+const ORG = `export default class Org {
+  roles = { ann: 'editor', ben: 'editor' }
+  set(user, role) { this.roles[user] = role }
+  all() { return this.roles }
+}`
+
+const hall = (role: string) =>
+  classCode(`import { comet, Refusal, Room } from 'halley-dht/object'
+  export default class Hall extends Room {
+    seats = []
+    joins = 0
+    async onJoin({ user }) {
+      const role = ${role}
+      if (!role) throw new Refusal('FORBIDDEN')
+      if (this.seats.includes(user)) throw new Refusal('SEATED')
+      this.seats.push(user)
+      this.joins++
+      return role
+    }
+    onLeave({ user }) { this.seats = this.seats.filter((one) => one !== user) }
+    count() { return this.joins }
+  }`)
+
+const NOTES = `import { comet } from 'halley-dht/object'
+  import { YDocument } from ${JSON.stringify(join(import.meta.dirname, '../../src/yjs/document.ts'))}
+  export default class Notes extends YDocument {
+    async canWrite({ user }) { return (await comet.object('org', 'o').all())[user] === 'editor' }
+  }`
+
+test('access follows reads', async (t) => {
+  await using network = await createTestNetwork({ nodes: 3 })
+  const a = network.nodes[0]!
+  await a.classes.deploy('org', { code: await classCode(ORG) })
+  await a.classes.deploy('hall', { code: await hall("'editor'") })
+  const org = a.object('org', 'o')
+  const [ann, ben] = [a.as('ann').room('hall', 'h'), a.as('ben').room('hall', 'h')]
+  await Promise.all([ann.ready, ben.ready])
+  const { id } = ann
+  const isRefused = () => ben.status === 'left' && ben.error?.code === 'FORBIDDEN'
+
+  await t.test('from the deploy that adds them, and the others stay', async () => {
+    await org.set!('ben', null)
+    await a.classes.deploy('hall', { code: await hall("(await comet.object('org', 'o').all())[user]") })
+    await network.until(isRefused, '1s')
+    await assert.rejects(ben.call.count!(), { code: 'FORBIDDEN' })
+  })
+
+  await t.test('back into the room, to another role, and out, each within a second', async () => {
+    await network.advance('1m')
+    for (const role of ['editor', 'viewer']) {
+      await org.set!('ben', role)
+      await network.until(() => ben.status === 'joined' && ann.peers[0]?.info === role, '1s')
+    }
+    await org.set!('ben', null)
+    await network.until(isRefused, '1s')
+    assert.deepEqual([ann.id, await ann.call.count!()], [id, 4])
+    await org.set!('ben', 'editor')
+    await network.until(() => ben.status === 'joined', '1s')
+  })
+
+  await t.test('through the crash of another node', async () => {
+    for (const node of network.nodes.slice(1)) {
+      await org.set!('ben', null)
+      node.crash()
+      await network.until(isRefused, '10s')
+      node.restart()
+      await org.set!('ben', 'editor')
+      await network.until(() => ben.status === 'joined' && ann.status === 'joined', '20s')
+      await network.advance('5s')
+    }
+  })
+
+  await t.test('in canWrite', async (t) => {
+    await a.classes.deploy('notes', { code: await codeWithPackages(NOTES) })
+    const provider = new HalleyProvider(a.as('ben'), 'notes', 'n', new Y.Doc())
+    t.after(provider.destroy)
+    const errors: unknown[] = []
+    provider.on('error', ({ code }) => errors.push(code))
+    const wait = (condition: () => unknown) => until(() => network.advance(20).then(condition))
+    await wait(() => provider.canWrite)
+    await org.set!('ben', 'viewer')
+    await wait(() => provider.canWrite === false)
+    provider.doc.getText().insert(0, 'late')
+    await wait(() => errors.length > 0)
+    assert.deepEqual([errors, provider.saved], [['READ_ONLY'], false])
+    await org.set!('ben', 'editor')
+    await wait(() => provider.saved)
+  })
+})

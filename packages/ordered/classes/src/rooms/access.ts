@@ -1,0 +1,86 @@
+// Makes a connection follow what `onJoin` has read of other instances, as a watch does (../calls/reads.ts).
+//
+// When a result changes, the connection is *checked*: `onLeave` and `onJoin` run as for a reconnect, and their changes are discarded. Unless
+// the client is admitted with the same info, its connection ends. It then joins again, and gets the refusal or the new info.
+import { HalleyError } from '@halley/local-client'
+import { hasReads, type SeenRead } from '@halley/model'
+import { retryOf } from '@halley/model/retries'
+import { nameOf, type Reader } from '../calls/reads.ts'
+import { takesCalls, targetOf } from '../classes/record.ts'
+import type { Connection } from './connection.ts'
+import type { RoomParts } from './parts.ts'
+
+/** The pause after a check, and after an outage. */
+const PAUSE_MS = 250
+
+export class Access {
+  /** What the latest run of `onJoin` has read. */
+  reads: readonly SeenRead[] = []
+  readonly #parts: RoomParts
+  readonly #connection: Connection
+  readonly #name: string
+  readonly #reader: Reader & { readonly object: string }
+
+  constructor(parts: RoomParts, connection: Connection, name: string, reader: Reader & { object: string }) {
+    this.#parts = parts
+    this.#connection = connection
+    this.#name = name
+    this.#reader = reader
+  }
+
+  /** The hash of the code that the instance should have. */
+  get code(): string | undefined {
+    const record = this.#parts.catalog.records.get(this.#name)
+    return takesCalls(record) ? targetOf(record, this.#reader.object).hash : undefined
+  }
+
+  /** Runs as long as the connection lasts. @param code that has admitted it. Undefined if the response to its join was lost */
+  async follow(code: string | undefined, check: () => Promise<unknown>): Promise<void> {
+    const { sources, sleep } = this.#parts
+    for (let admitted = this.reads; ; await sleep(PAUSE_MS)) {
+      const hasChanged = await this.untilChanged(admitted, () => this.code !== code)
+      if (this.#isOver) return
+      const deployed = this.code
+      try {
+        if (hasChanged || (deployed !== undefined && hasReads(await sources.get(deployed)))) await check()
+      } catch (error) {
+        if (!(error instanceof HalleyError)) throw error
+        // The leader discards an emit that writes, as a join does. So this error means that the hooks have succeeded.
+        if (error.code === 'METHOD_WRITES' && error.details.method === undefined) admitted = this.reads
+        // A refusal with the same reads, as in a game that has begun since, is meant for newcomers.
+        else if (hasChanged || this.#hasReadBeyond(admitted)) return this.#connection.leave('expired')
+        else if (retryOf(error) !== 'no') continue
+      }
+      code = deployed
+    }
+  }
+
+  /** Resolves with true when a read gives another result, and with false when `isDue` or the connection is over. It outlasts outages. */
+  async untilChanged(seen: readonly SeenRead[], isDue = () => false): Promise<boolean> {
+    const { catalog, reads, sleep } = this.#parts
+    const done = new AbortController()
+    const { promise, resolve } = Promise.withResolvers<boolean>()
+    const look = () => (this.#isOver || isDue()) && resolve(false)
+    const unfollow = catalog.follow(look)
+    const follow = async (read: SeenRead): Promise<void> => {
+      for (; !done.signal.aborted && !this.#isOver; await sleep(PAUSE_MS))
+        if (await reads.untilChanged(read, this.#reader, done.signal)) return resolve(true)
+    }
+    this.#connection.onLeaving = look
+    look()
+    for (const read of seen) void follow(read)
+    return promise.finally(() => {
+      done.abort()
+      unfollow()
+    })
+  }
+
+  get #isOver(): boolean {
+    const { state } = this.#connection
+    return state === 'leaving' || state === 'ended' || this.#parts.stopping.aborted
+  }
+
+  #hasReadBeyond(admitted: readonly SeenRead[]): boolean {
+    return !new Set(this.reads.map(nameOf)).isSubsetOf(new Set(admitted.map(nameOf)))
+  }
+}
