@@ -11,7 +11,7 @@ import { type ModifiedNode, startModifiedNodes } from '../../../../test/support/
 import { until } from '../../../../test/support/wait.ts'
 import { IdentityProvider, inSeconds } from './identity-provider.ts'
 
-const code = await readObject(`${import.meta.dirname}/../../../test/support/board.ts`)
+const code = await readObject(`${import.meta.dirname}/../../../../test/support/board.ts`)
 
 /** Of a JWT, in seconds. The joins must be over by then, also on a slow machine. */
 const LIFETIME = 8

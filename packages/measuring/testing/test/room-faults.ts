@@ -6,9 +6,9 @@ import type { RoomHandle } from 'halley'
 import type Board from '../../../../test/support/board.ts'
 import { createTestNetwork, type TestNetwork, type TestNode } from '../src/index.ts'
 
-const code = await readObject(`${import.meta.dirname}/../../../test/support/board.ts`)
+const code = await readObject(`${import.meta.dirname}/../../../../test/support/board.ts`)
 
-const codeWithGrace = await readObject(`${import.meta.dirname}/../../../test/support/patient-board.ts`)
+const codeWithGrace = await readObject(`${import.meta.dirname}/../../../../test/support/patient-board.ts`)
 
 /** After `missed`, the client reads how much has been said. */
 type Heard = { readonly number: number; readonly text?: string } | { read?: number }

@@ -9,7 +9,7 @@ import { classCode, counterCode } from '../../../../test/support/class-code.ts'
 import { forReleaseIf } from '../../../../test/support/release.ts'
 import { createTestNetwork, type TestNode } from '../src/index.ts'
 
-const code = await readObject(`${import.meta.dirname}/../../../test/support/board.ts`)
+const code = await readObject(`${import.meta.dirname}/../../../../test/support/board.ts`)
 
 async function start(nodes = 5) {
   const network = await createTestNetwork({ nodes, story: false })
