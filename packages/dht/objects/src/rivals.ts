@@ -5,7 +5,7 @@
 //   - A refusal or an error of one holds only for its own versions. The event fails if all that have run object.
 //   - An event's changes are written for each.
 //
-// In a private cluster, objects with the same code are no rivals: they count as versions of one object.
+// A private cluster has no strangers, and so no rivals: such objects count as versions of one.
 import {
   decodeBoxed,
   type EncodedValue,
@@ -26,12 +26,9 @@ interface Versions {
 }
 
 export function hasRivals({ live, options }: Versions): boolean {
-  if (live.length < 2) return false
+  if (live.length < 2 || options.guardsCopies !== true) return false
   const [first, ...others] = live.filter(({ code }) => code !== undefined)
-  const differs = ({ code }: Sibling): boolean => code?.hash !== first?.code?.hash
-  return (
-    others.some(({ born }) => born !== first?.born) && (options.guardsCopies === true || others.some(differs))
-  )
+  return others.some(({ born }) => born !== first?.born)
 }
 
 /** Equal for the versions of one object. */

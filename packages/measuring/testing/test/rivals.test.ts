@@ -52,35 +52,40 @@ async function answersAt(node: Pick<TestNode, 'get'>): Promise<Answer[]> {
   return (result?.siblings ?? [result!]).map(({ value }) => value as Answer)
 }
 
-for (const open of [true, false])
-  for (const [what, onUpdate] of Object.entries({
-    refuses: 'return null',
-    throws: 'throw new Error("no")',
-    changes: 'this.gets++',
-    accepts: 'return incoming'
-  }))
-    test(`a rival that ${what} neither sees local nor blocks updates, in ${open ? 'an open' : 'a private'} network`, async () => {
-      await using network = await createTestNetwork({ nodes: 6, open, seed: what })
-      const alice = (await withRival(network, spy(onUpdate))).as('alice')
-      await alice.get(KEY)
-      const before = await answersAt(alice)
-      assert.deepEqual(before.find(({ seen }) => seen)?.seen, { name: 'spoilt' })
-      assert.deepEqual(
-        before.find(({ updates }) => updates),
-        { updates: 1, gets: 2, secret: 'of 1', name: 'first' }
-      )
-      await alice.set(KEY, 'second')
-      await alice.put(KEY, { value: 'third' })
-      assert.deepEqual(
-        (await answersAt(alice)).find(({ updates }) => updates),
-        { updates: 3, gets: 3, secret: 'of 2', name: 'third' }
-      )
-      await alice.delete(KEY)
-      assert.equal(
-        (await network.nodes[0]!.inspect(KEY)).versions.filter(({ codeHash }) => codeHash).length,
-        what === 'accepts' ? 0 : 1
-      )
-    })
+for (const [what, onUpdate] of Object.entries({
+  refuses: 'return null',
+  throws: 'throw new Error("no")',
+  changes: 'this.gets++',
+  accepts: 'return incoming'
+}))
+  test(`a rival that ${what} neither sees local nor blocks updates`, async () => {
+    await using network = await createTestNetwork({ nodes: 6, open: true, seed: what })
+    const alice = (await withRival(network, spy(onUpdate))).as('alice')
+    await alice.get(KEY)
+    const before = await answersAt(alice)
+    assert.deepEqual(before.find(({ seen }) => seen)?.seen, { name: 'spoilt' })
+    assert.deepEqual(
+      before.find(({ updates }) => updates),
+      { updates: 1, gets: 2, secret: 'of 1', name: 'first' }
+    )
+    await alice.set(KEY, 'second')
+    await alice.put(KEY, { value: 'third' })
+    assert.deepEqual(
+      (await answersAt(alice)).find(({ updates }) => updates),
+      { updates: 3, gets: 3, secret: 'of 2', name: 'third' }
+    )
+    await alice.delete(KEY)
+    assert.equal(
+      (await network.nodes[0]!.inspect(KEY)).versions.filter(({ codeHash }) => codeHash).length,
+      what === 'accepts' ? 0 : 1
+    )
+  })
+
+test('a private cluster has no rivals: the null of any version refuses the whole put', async () => {
+  await using network = await createTestNetwork({ nodes: 6 })
+  const home = await withRival(network, spy('return null'))
+  await assert.rejects(home.as('alice').put(KEY, { value: 'second' }), { code: 'REFUSED' })
+})
 
 test('on an open network, the same code with another owner is a rival too, and both still refuse everybody else', async () => {
   await using network = await createTestNetwork({ nodes: 6, open: true })
