@@ -104,14 +104,16 @@ describe('a cluster', () => {
     await connected(a, await start([a], { isEmpty, kept: alone.kept() }))
   })
 
-  for (const [what, more, rejoins] of [
-    ['takes back a bootstrap node that has lost its folder, with its newcomers', {}, true],
-    ['but not once they have Raft groups', { canMerge: () => false }, false],
-    ['nor if their cluster has another name', { name: 'new' }, false]
+  const GROUPS = { hasGroups: () => true }
+  for (const [what, options, more, rejoins] of [
+    ['takes back a bootstrap node that has lost its folder, with its newcomers', {}, {}, true],
+    ['also if only they have Raft groups', {}, GROUPS, true],
+    ['but not if both sides have', GROUPS, {}, false],
+    ['nor if their cluster has another name', {}, { name: 'new' }, false]
   ] as const)
     it(what, async () => {
       const listen = [`/ip4/127.0.0.1/tcp/${await freePort()}`]
-      const [options, joining] = [{ canMerge: () => true }, { bootstrap: listen }]
+      const joining = { bootstrap: listen }
       const first = await start([], options, { listen })
       const before = await start([], options, joining)
       await connected(first, before)
@@ -129,20 +131,24 @@ describe('a cluster', () => {
       )
     })
 
+  it('that was just founded joins an older release that dials it', async () => {
+    const [a, founder] = [await start(), await start([], { cannotReclaim: () => true })]
+    const [b, newcomer] = [await start([a]), await start([founder])]
+    await Promise.all([connected(a, b), connected(founder, newcomer)])
+    await b.network.stop()
+    await connected(await start([founder], { kept: b.kept() }), founder, newcomer)
+    assert.deepEqual([founder, newcomer].map(idOf), [idOf(a), idOf(a)])
+  })
+
   it('does not take back a bootstrap node that was moved to another cluster', async () => {
     const listen = [`/ip4/127.0.0.1/tcp/${await freePort()}`]
-    const options = { canMerge: () => true }
-    const [first, other] = [await start([], options, { listen }), await start([], options)]
-    const before = await start([], options, { bootstrap: listen })
+    const [first, other] = [await start([], {}, { listen }), await start()]
+    const before = await start([], {}, { bootstrap: listen })
     await connected(first, before)
     await Promise.all([first.network.stop(), before.network.stop()])
-    const moved = await start([other], options, { listen })
+    const moved = await start([other], {}, { listen })
     await connected(moved, other)
-    await refused(
-      'cluster',
-      await start([], { ...options, kept: before.kept() }, { bootstrap: listen }),
-      moved
-    )
+    await refused('cluster', await start([], { kept: before.kept() }, { bootstrap: listen }), moved)
   })
 
   it('does not dial a refused node behind a relay again and again', async () => {

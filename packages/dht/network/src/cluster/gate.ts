@@ -83,6 +83,8 @@ const CLOSE_DELAY_MS = 1_000
 /** The minimum time that a new node waits to learn its cluster's id before it generates one. */
 const EXPECT_ID_MS = 1_000
 const POLL_MS = 100
+/** The nodes of a founder's former cluster redial it well within this time. */
+const REDIALLED_MS = 60_000
 
 /** The state of the handshake on one connection. */
 interface PeerState {
@@ -102,6 +104,8 @@ interface PeerState {
   /** Whether it has answered the probe (peers/probe.ts). */
   isParticipant: boolean
   isVisitor: boolean
+  /** Whether its release cannot reclaim a founder. */
+  cannotReclaim?: boolean
   /** Whether it takes this node for a visitor. */
   seesVisitor: boolean
 }
@@ -125,6 +129,7 @@ export class Gate {
   /** Is kept with `#stored`, but its changes concern no handshake in progress. */
   #metAt: readonly string[]
   #founding: NodeJS.Timeout | undefined
+  #foundedAt = Number.NEGATIVE_INFINITY
   /** While this node has no cluster id: the node that will generate it, and when a peer last reported that it is waiting too. */
   #founder: NodeId
   #lastWaiterAt = steadyMs()
@@ -207,6 +212,7 @@ export class Gate {
     const peerState = this.#stateOf(connection)
     const speaksHalley = protocols.includes(HALLEY_PROTOCOL)
     const outdated = speaksHalley ? this.#options.whyOutdated?.(agent) : undefined
+    peerState.cannotReclaim = this.#options.cannotReclaim?.(agent) === true
     peerState.speaksHalley.resolve(speaksHalley)
     if (outdated !== undefined) this.#refuseOutdated(connection, outdated)
     else if (!protocols.includes(HANDSHAKE_PROTOCOL)) this.#decideStranger(connection)
@@ -383,8 +389,9 @@ export class Gate {
     this.#events.onRole(connection)
   }
 
-  #greeting({ direction, remotePeer }: Connection): Greeting {
-    const { name, placement, quorum, secretOptional, known, isEmpty, canMerge } = this.#options
+  #greeting(connection: Connection): Greeting {
+    const { direction, remotePeer } = connection
+    const { name, placement, quorum, secretOptional, known, isEmpty, hasGroups } = this.#options
     const { id, former, isShared, maker, isFounder } = this.#stored
     const { agreed, abstains = false } = this.#vote ?? {}
     const reclaims = this.#addressesOf(remotePeer.toString()).some((address) => this.#metAt.includes(address))
@@ -393,11 +400,17 @@ export class Gate {
     const isJoining = id === undefined || direction === 'outbound' || isEmpty()
     // A node that was upgraded from the first release has no id, and follows a node that it knew before.
     const isFollowing = id === FIRST_RELEASE_CLUSTER_ID && known.has(remotePeer.toString())
+    // A node that cannot say so is taken to reclaim this one if it dials soon after the founding.
+    const isRedialled =
+      direction === 'inbound' &&
+      this.#stateOf(connection).cannotReclaim === true &&
+      steadyMs() - this.#foundedAt < REDIALLED_MS
     return {
       ...(id === undefined ? {} : { id }),
       former,
-      isFree: isShared ? isFollowing : isJoining,
-      ...(isFounder && canMerge?.() ? { isReclaimable: true } : {}),
+      isFree: (isShared ? isFollowing : isJoining) || (isRedialled && isFounder === true && !hasGroups?.()),
+      ...(isFounder ? { isReclaimable: true } : {}),
+      ...(hasGroups?.() ? { hasGroups: true } : {}),
       ...(reclaims ? { reclaims } : {}),
       ...(name === undefined ? {} : { name }),
       placement,
@@ -483,6 +496,7 @@ export class Gate {
   #foundCluster(): void {
     clearInterval(this.#founding)
     if (this.#stored.id !== undefined || this.#stopped) return
+    this.#foundedAt = steadyMs()
     this.#store({ ...this.#stored, id: randomBytes(8).toString('hex'), maker: this.#self, isFounder: true })
   }
 

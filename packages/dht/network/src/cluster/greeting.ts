@@ -62,8 +62,10 @@ export interface ClusterOptions {
   readonly known: ReadonlySet<string>
   /** Whether the node has no objects. */
   readonly isEmpty: () => boolean
-  /** Whether the cluster could still become part of another. Two sets of Raft groups cannot be merged, nor can two rings. Default: no. */
-  readonly canMerge?: () => boolean
+  /** Whether the node knows of Raft groups. Default: no. */
+  readonly hasGroups?: () => boolean
+  /** Whether a node with this agent string is too old to say that it `reclaims` this one. Default: none is. */
+  readonly cannotReclaim?: (agent: string) => boolean
   /** Stores what the node has to remember. */
   readonly keep: (kept: StoredCluster) => void
 }
@@ -78,6 +80,8 @@ export interface Greeting {
   readonly isReclaimable?: true
   /** Whether the node used to meet its own cluster at the bootstrap address where it has now found the peer. */
   readonly reclaims?: true
+  /** Whether the node knows of Raft groups. Two sets of them cannot be merged. */
+  readonly hasGroups?: true
   readonly name?: string
   /** How keys are assigned to nodes, such as `xor` or `ring 4096`. */
   readonly placement: string
@@ -148,7 +152,8 @@ function shouldAdoptId(own: Greeting, other: Greeting): boolean {
 }
 
 function isFreeFor(node: Greeting, peer: Greeting): boolean {
-  return node.isFree || (node.isReclaimable === true && peer.reclaims === true)
+  const canMerge = !(node.hasGroups && peer.hasGroups)
+  return node.isFree || (node.isReclaimable === true && peer.reclaims === true && canMerge)
 }
 
 function lacksSecret(node: Greeting, other: Greeting): boolean {
@@ -255,6 +260,7 @@ export function readGreeting(text: string): Greeting {
     isFree: parsed.isFree === true,
     ...(parsed.isReclaimable === true ? { isReclaimable: true } : {}),
     ...(parsed.reclaims === true ? { reclaims: true } : {}),
+    ...(parsed.hasGroups === true ? { hasGroups: true } : {}),
     placement: readName(parsed.placement) ?? '',
     ...(isQuorum(quorum) ? { quorum } : {}),
     ...(isQuorum(agreed) ? { agreed } : {}),

@@ -6,8 +6,10 @@ import {
   decodeMessage,
   EMPTY_RECORD,
   encodeMessage,
+  FORMS,
   type Membership,
   ModelError,
+  parsePeerVersion,
   quorumSettingsOf,
   whyOutdated
 } from '@halley/model'
@@ -93,7 +95,8 @@ export async function clusterOptions({
     kept,
     keep,
     isEmpty: () => storage.count('record') === 0 && !hasOrder(storage),
-    canMerge: () => chosen.placement === 'xor' && !hasOrder(storage),
+    hasGroups: () => hasOrder(storage),
+    cannotReclaim: (agent: string) => parsePeerVersion(agent).forms < FORMS.locks,
     isOpen: isOpen && chosen.placement === 'xor',
     known: others,
     probe: PROBE,
