@@ -30,6 +30,7 @@ import { REPLICATION_COUNTS, type Replication, type Standings } from '@halley/re
 import type { Effect } from './effects.ts'
 import type { Input } from './inputs.ts'
 import type { NodeOptions } from './options.ts'
+import { allowancesOf } from './request/declining.ts'
 import type { Proofs } from './request/proofs.ts'
 
 export interface OrderedInit {
@@ -108,6 +109,7 @@ export class Ordered {
         const met = electorate.mayHaveForgotten ? electorate.nodes.filter((node) => !hasLeft(node)) : []
         return { ...electorate, nodes: [...new Set([...this.#ringMembers, ...met])] }
       },
+      allowances: allowancesOf(init.options),
       prove: (request, caller) => proofs.prove(request, caller),
       mayExport: (node) => mayExport(init.options, node),
       run: (event) => {

@@ -2,6 +2,7 @@
 // (wire/group-messages.ts).
 import { type NodeId, REPLICAS } from '@halley/model'
 import { PLEDGE } from './disk/layout.ts'
+import { ALLOWANCES } from './groups/allowances.ts'
 import { ELECTORATE_NODES } from './groups/electorate.ts'
 import { GROUPS, TERM_CHECKS } from './indexes/format.ts'
 import { BACKLOG } from './outbox/wire.ts'
@@ -82,7 +83,9 @@ export const GROUP_MESSAGES = {
   release: struct({ round: whole() }),
   /** One round trip confirms all leaderships of a node (indexes/server.ts). `denied`: the groups whose checks have failed. */
   confirm: struct({ round: whole(), checks: TERM_CHECKS }),
-  confirmed: struct({ round: whole(), denied: GROUPS })
+  confirmed: struct({ round: whole(), denied: GROUPS }),
+  /** The sender's limits, for a leader (groups/allowances.ts). */
+  allows: struct({ allowances: ALLOWANCES })
 }
 
 export type GroupMessageBody = CaseOf<'type', typeof GROUP_MESSAGES>

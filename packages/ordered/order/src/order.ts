@@ -38,12 +38,14 @@ import { type Condition, conditionOf, storedBytesOf } from './condition.ts'
 import type { Change, Disk } from './disk/journal.ts'
 import type { GroupSet } from './disk/layout.ts'
 import type { GroupMessage, GroupMessageOf } from './group-messages.ts'
+import { type Allowances, PeerAllowances } from './groups/allowances.ts'
 import { Creation, type CreationFacts } from './groups/creation.ts'
 import type { Electorate } from './groups/electorate.ts'
 import { epochAfter } from './groups/epoch.ts'
 import type { Group } from './groups/group.ts'
 import { LocalGroups, membersOn } from './groups/local-groups.ts'
 import type { Placement } from './groups/reconfiguration.ts'
+import { Witnesses } from './groups/witnesses.ts'
 import { Background } from './indexes/background.ts'
 import { askAllGroups } from './indexes/fan-out.ts'
 import type { AnyIndexQuestion, IndexAnswer, IndexCatalog } from './indexes/format.ts'
@@ -89,7 +91,9 @@ export interface OrderInit {
   readonly broken: (message: string) => void
   /** Checks the proof of a request from another node. */
   readonly prove: (request: ClientRequest, caller: Caller) => Caller | Failure
-  /** Whether a node may list the objects and rows of groups in which it has no member. Default: all may. */
+  /** This node's limits. Default: it compares none. */
+  readonly allowances?: Allowances
+  /** Whether a node may list the objects and rows of groups in which it has no member, and is believed about them. Default: all. */
   readonly mayExport?: (node: NodeId) => boolean
   /** The indexes that classes have, by this node's copy of the catalog. Default: it knows of none. */
   readonly indexes?: (() => IndexCatalog | undefined) | undefined
@@ -114,6 +118,10 @@ export class Order {
   readonly #creation: Creation
   readonly #indexServer: IndexServer
   readonly #background: Background
+  readonly #witnesses: Witnesses
+  readonly #allowances: PeerAllowances
+  /** The nodes that were told this one's allowances over their current connection. */
+  readonly #informed = new LruMap<NodeId, true>(1_024)
   /** Undefined after a refused write. */
   #members: LocalGroups | undefined
   #reopenAt: Millis = Number.POSITIVE_INFINITY
@@ -154,6 +162,12 @@ export class Order {
     })
     this.#indexServer = new IndexServer({ ...init, groups: () => this.#members, send: this.#send })
     this.#background = new Background(init.now)
+    this.#allowances = new PeerAllowances(init.allowances ?? [])
+    this.#witnesses = new Witnesses({
+      ...init,
+      memberOf: (group) => this.#members?.groupOf(group)?.raft,
+      ask: (node, group) => this.#send(node, { type: 'find', group, epoch: 0, creates: false })
+    })
     this.transport = new NodeTransport(this.#router, init.emit)
     this.#statusPoll = new StatusPoll({ router: this.#router, groupSet, now: init.now })
     this.watches = new Watches({
@@ -291,6 +305,7 @@ export class Order {
   met(node: NodeId): void {
     if (this.#groupSet !== undefined) this.#send(node, GREETING)
     this.#members?.met(node)
+    if (this.#informed.take(node)) this.#inform(node)
   }
 
   /** A node has become a visitor, and waits to be replaced. */
@@ -410,8 +425,18 @@ export class Order {
       if (message.type === 'find') this.#send(from, { type: 'found', group: message.group, epoch: 0 })
       return
     }
-    if (message.type === 'ask') return this.#asked(from, message)
     if (message.type === 'answer') return this.#answered(from, message)
+    if (message.type === 'allows') return this.#allowances.told(from, message.allowances)
+    if (message.type === 'found') {
+      this.#witnesses.heard(message.group, from, message.status)
+      this.#statusPoll.found(from, message)
+    }
+    if (this.#speaksForGroup(message) && !this.#believes(from, message.group)) {
+      // A former member is still told to go. Its term would depose the leader.
+      if (message.type !== 'find' || !message.stray?.term) return
+      return this.#take(from, { ...message, stray: { ...message.stray, term: 0 } })
+    }
+    if (message.type === 'ask') return this.#asked(from, message)
     if (message.type === 'confirm' || message.type === 'confirmed')
       return this.#indexServer.receive(from, message)
     const isFounded = this.#groupSet !== undefined
@@ -419,8 +444,45 @@ export class Order {
     this.#members?.receive(from, message)
     if (message.type === 'find' && message.creates && !isFounded) this.#creation.need(from)
     if (message.type !== 'found') return
+    if (message.status?.leading !== undefined) this.#witnesses.led(message.group, from, message.status)
     this.#router.found(from, message)
-    this.#statusPoll.found(from, message)
+  }
+
+  /** Whether the message could change this node's member, or where it sends the queries of its clients. */
+  #speaksForGroup(message: GroupMessage): boolean {
+    const { group, epoch } = message
+    // An operator may use any node, but only for a group that is not merely holding an election.
+    if (message.type === 'recover')
+      return (this.#members?.leaderlessMs(group) ?? 0) < this.#init.options.electionMs
+    if (epoch > (this.#members?.epochOf(group) ?? epoch)) return true
+    switch (message.type) {
+      case 'raft':
+        return message.to === this.#members?.groupOf(group)?.raft.id
+      case 'dismiss':
+        return message.member === this.#members?.groupOf(group)?.raft.id
+      case 'find':
+        return (
+          (message.stray?.term ?? 0) > (this.#members?.groupOf(group)?.raft.term ?? Number.POSITIVE_INFINITY)
+        )
+      case 'found':
+        return message.status !== undefined
+      default:
+        return message.type === 'invite'
+    }
+  }
+
+  #believes(node: NodeId, group: number): boolean {
+    const { self, mayExport = () => true } = this.#init
+    return node === self || mayExport(node) || this.#witnesses.believes(group, node)
+  }
+
+  /** Tells a leader this node's allowances. The message travels with the answer to its next heartbeat. */
+  #inform(leader: NodeId): void {
+    const { self, allowances, placement } = this.#init
+    if (leader === self || allowances === undefined || this.#informed.get(leader)) return
+    if (!placement.versions.reads(leader, FORMS.locks)) return
+    this.#informed.set(leader, true)
+    this.#send(leader, { type: 'allows', group: 0, epoch: 0, allowances }, true)
   }
 
   #asked(from: NodeId, message: GroupMessageOf<'ask'>): void {
@@ -512,7 +574,11 @@ export class Order {
       prng: createPrng(`${secret} ${this.#drawn++}`),
       unique: () => this.#unique(),
       send: this.#send,
-      led: (group, epoch, term, leader) => this.#router.led(group, epoch, term, leader),
+      allowances: this.#allowances,
+      led: (group, epoch, term, leader) => {
+        this.#inform(leader)
+        this.#router.led(group, epoch, term, leader)
+      },
       seek: (group, stray) => this.#router.find(group, { creates: false, stray }),
       damaged: (group, unreadable) => emit({ type: 'order.damaged', group, unreadable })
     })

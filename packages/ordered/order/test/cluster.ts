@@ -103,6 +103,8 @@ export class Cluster {
   readonly older = new Set<NodeId>()
   /** The nodes whose disks refuse every write. */
   readonly readOnly = new Set<NodeId>()
+  /** Whether the nodes are strangers to each other. */
+  isOpen = false
   listOf: (group: number) => NodeId[] = () => this.list
   /** Whether a message is lost. */
   isCut: (from: NodeId, to: NodeId, messages: readonly GroupMessage[]) => boolean = () => false
@@ -163,6 +165,7 @@ export class Cluster {
       broken: assert.fail,
       indexes: () => this.indexes,
       prove: (_, caller) => caller,
+      mayExport: () => !this.isOpen,
       run: (event) => this.#later(self, () => this.#run(event)),
       onChange: () => {},
       emit: (effect) => {

@@ -11,20 +11,23 @@ import { Service } from '../objects/service.ts'
 import type { UsageBounds } from '../objects/usage-bounds.ts'
 import type { OrderCounts, OrderOptions } from '../options.ts'
 import type { OutboxTransport } from '../outbox/parts.ts'
-import type { Leader } from '../raft/leader.ts'
+import type { Leader, RaftTimes } from '../raft/leader.ts'
 import type { Log } from '../raft/log.ts'
 import { allVoters, type MemberId, nodeOf } from '../raft/members.ts'
 import type { MessageOf, RaftMessage } from '../raft/messages.ts'
 import { isBehind, Raft } from '../raft/raft.ts'
+import type { PeerAllowances } from './allowances.ts'
 import type { Assignment } from './assignment.ts'
 import { Probation } from './probation.ts'
 import { type Placement, Reconfiguration } from './reconfiguration.ts'
+import { electionMsOf } from './round-trips.ts'
 
 /** What all groups of a node share. */
 export interface SharedParts {
   readonly self: NodeId
   readonly options: OrderOptions
   readonly placement: Placement
+  readonly allowances: PeerAllowances
   readonly counts: OrderCounts
   readonly prng: Prng
   /** Random, and drawn at each start of the node. */
@@ -69,6 +72,9 @@ const BALLOTS = 100
 export class Group {
   readonly raft: Raft
   readonly #init: GroupInit
+  readonly #times: RaftTimes & { electionMs: Millis }
+  /** The leader that has last asked this member to take over, and its term. */
+  #handover: { readonly from: MemberId; readonly term: number } | undefined
   #reign:
     | { readonly leader: Leader; readonly service: Service; readonly reconfiguration: Reconfiguration }
     | undefined
@@ -81,10 +87,11 @@ export class Group {
   constructor(init: GroupInit) {
     const { member, group, epoch, options } = init
     this.#init = init
+    this.#times = { heartbeatMs: options.heartbeatMs, electionMs: options.electionMs, restMs: options.restMs }
     this.raft = new Raft({
       ...init,
       keys: groupKeys(group),
-      times: options,
+      times: this.#times,
       send: (to, message, mayWait = false) => {
         measureWith(init.clocks, nodeOf(to), message)
         init.send(nodeOf(to), { type: 'raft', group, epoch, from: member, to, rpc: message }, mayWait)
@@ -129,6 +136,7 @@ export class Group {
 
   receive(from: MemberId, message: RaftMessage): void {
     const { raft } = this
+    if (message.type === 'campaign') this.#handover = { from, term: message.term }
     if (this.#probation === undefined || (message.type !== 'vote' && message.type !== 'voted'))
       return raft.receive(from, message)
     // The other voters may be waiting for this member's longer log.
@@ -169,6 +177,8 @@ export class Group {
 
   /** Called for each heartbeat. A group quiesces, and beats rarely, if neither part has anything to do. */
   beat(): void {
+    const { clocks, options, log } = this.#init
+    this.#times.electionMs = electionMsOf(clocks, options, log.configuration.members)
     this.raft.beat(this.service?.mayQuiesce === true && this.reconfiguration?.mayQuiesce === true)
     this.service?.beat()
     this.reconfiguration?.beat()
@@ -197,6 +207,7 @@ export class Group {
     const reconfiguration = new Reconfiguration({
       ...this.#init,
       leader,
+      predecessor: this.#handover?.term === leader.term - 1 ? this.#handover.from : undefined,
       hasRequests: (): boolean => service.hasRequests,
       send: (to, message) => this.#send(to, message)
     })
@@ -206,7 +217,8 @@ export class Group {
       leader,
       actor: groupSet.id,
       groups: groupSet.groups,
-      damaged: tryRetire
+      damaged: tryRetire,
+      refused: (code) => reconfiguration.yieldFor(code)
     })
     // Damaged values are not copied to a follower. It gets SUSPECT instead if another member may have the value, and LOST if none can.
     leader.inspect = (member, pairs) => {

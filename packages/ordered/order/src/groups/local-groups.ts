@@ -126,6 +126,14 @@ export class LocalGroups {
     return place?.is === 'member' ? place.group : undefined
   }
 
+  /** For how long the node has had data of the group, and has heard no leader. */
+  leaderlessMs(index: number): Millis {
+    const place = this.#places.get(index)
+    return place === undefined || place.is === 'changing'
+      ? 0
+      : place.leaderlessBeats * this.#init.options.heartbeatMs
+  }
+
   epochOf(index: number): number | undefined {
     return this.#places.get(index)?.epoch
   }
@@ -251,7 +259,9 @@ export class LocalGroups {
     from: NodeId,
     message: Exclude<
       GroupMessage,
-      { readonly type: 'ask' | 'answer' | 'claim' | 'pledge' | 'release' | 'confirm' | 'confirmed' }
+      {
+        readonly type: 'ask' | 'answer' | 'claim' | 'pledge' | 'release' | 'confirm' | 'confirmed' | 'allows'
+      }
     >
   ): void {
     const { group: index, epoch } = message

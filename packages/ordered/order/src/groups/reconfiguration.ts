@@ -5,15 +5,18 @@
 //   wanted ──invite──► joined ──snapshot, log──► caught up ──joint consensus──► voter ──no longer wanted──► removed ──► dismissed
 //
 // A voter that falls silent keeps its place for a while, because a restart is cheaper than a copy. A node that does not answer is passed
-// over until it does. Once the members are right, the first of them gets the leadership.
+// over until it does. Once the members are right, the first of them gets the leadership, unless it is slow, or has handed over to
+// a member with higher limits.
 //
 // No voluntary step lowers the number of failures that the group survives: a node that leaves keeps its vote until it is replaced.
-import { type Millis, type NodeId, REQUEST_TIMEOUT_MS } from '@halley/model'
+import { type ClusterClocks, type Millis, type NodeId, REQUEST_TIMEOUT_MS } from '@halley/model'
 import type { GroupMessageBody, MemberState } from '../group-messages.ts'
 import type { OrderCounts, OrderOptions } from '../options.ts'
 import { hasFullDisk, type Leader } from '../raft/leader.ts'
 import { allVoters, failuresSurvived, isMajority, isVoter, type MemberId, nodeOf } from '../raft/members.ts'
+import type { PeerAllowances } from './allowances.ts'
 import { type Assignment, mayHaveOutsider, type Topology } from './assignment.ts'
+import { isSlow } from './round-trips.ts'
 
 /** What the node knows about the others. */
 export interface Placement extends Topology {
@@ -37,7 +40,11 @@ export interface ReconfigurationInit {
   readonly epoch: number
   readonly member: MemberId
   readonly leader: Leader
+  /** The member that has handed the leadership to this one, if any. */
+  readonly predecessor: MemberId | undefined
   readonly placement: Placement
+  readonly allowances: PeerAllowances
+  readonly clocks: ClusterClocks
   readonly assignment: Assignment
   readonly options: OrderOptions
   readonly counts: OrderCounts
@@ -148,6 +155,17 @@ export class Reconfiguration {
     return true
   }
 
+  /** An event has failed with this code. Hands over if a voter's node allows more than this one. Returns whether it does. */
+  yieldFor(code: string): boolean {
+    const { leader, allowances } = this.#init
+    const lead = (member: MemberId): number => allowances.lead(nodeOf(member), code)
+    const [successor] = this.#others
+      .filter((member) => lead(member) > 0 && this.#mayLead(member))
+      .sort((a, b) => lead(b) - lead(a))
+    if (successor !== undefined && !leader.isHandingOver) leader.handOver(successor)
+    return successor !== undefined
+  }
+
   /** Whether the other voters lack a majority without this follower, before or after the leader's removal. */
   needsToRetire(follower: MemberId): boolean {
     const { members } = this.#init.leader
@@ -204,13 +222,14 @@ export class Reconfiguration {
 
   /**
    * The list with the assigned nodes first. Until those are known, the voters keep their places. Nor does a voter make way for a node that
-   * has yet to prove itself: two such nodes that go would take the group's majority along.
+   * has yet to prove itself: two such nodes that go would take the group's majority along. Slow nodes come last.
    */
   #ranked(list: readonly NodeId[]): NodeId[] {
     const { leader, placement, options } = this.#init
     const voters = leader.members.voters.map(nodeOf)
     const isWelcome = (node: NodeId): boolean =>
-      leader.members.isForming === true || voters.includes(node) || placement.hasProved(node)
+      voters.includes(node) ||
+      ((leader.members.isForming === true || placement.hasProved(node)) && !this.#isSlow(node))
     const assigned = this.#assigned ?? voters
     const first = assigned.every(isWelcome) ? assigned : [...assigned.filter(isWelcome), ...voters]
     const outsider = mayHaveOutsider(options.quorum.n) && first.find((node) => !list.includes(node))
@@ -320,14 +339,23 @@ export class Reconfiguration {
   }
 
   #spread(first: MemberId): void {
-    const { leader, member: own, now } = this.#init
+    const { leader, member: own, predecessor, allowances, now } = this.#init
     if (!this.#trustsAssignment) return
-    const isMoved = first !== own && this.stateOf(first) === 'current' && !this.#isFull(first)
+    const hasYielded = first === predecessor && allowances.isStricter(nodeOf(first))
+    const isMoved = first !== own && this.#mayLead(first) && !hasYielded && !this.#isSlow(nodeOf(first))
     this.#isContent = !isMoved && this.#newcomers.size === 0
     const waitMs = isMoved && this.#init.hasRequests() ? REQUEST_TIMEOUT_MS : STABLE_MS
     if (isMoved && now() - this.#calmSince < waitMs) return
     this.#calmSince = now()
     if (isMoved) leader.handOver(first)
+  }
+
+  #mayLead(member: MemberId): boolean {
+    return this.stateOf(member) === 'current' && !this.#isFull(member)
+  }
+
+  #isSlow(node: NodeId): boolean {
+    return isSlow(this.#init.clocks, this.#init.options, node)
   }
 
   #isFull(member: MemberId): boolean {

@@ -76,6 +76,8 @@ export interface ServiceInit
   readonly run: (event: OrderedEvent) => void
   /** The state is damaged. Returns whether another member will take over. */
   readonly damaged: () => boolean
+  /** An event has failed with this code. Returns whether a member with higher limits will take over. */
+  readonly refused: (code: string) => boolean
   /** The deadline may have moved closer. */
   readonly touched: () => void
 }
@@ -580,7 +582,7 @@ export class Service {
     const { request, requester, identified, draft, waiting } = run
     if (!this.#mayJoin(run)) this.#store.seal()
     for (const name of identified?.names ?? []) this.#byName.delete(name)
-    const isDiscarded = response?.ok === false && response.failure === ELSEWHERE
+    const isDiscarded = response?.ok === false && this.#isForNextLeader(response.failure)
     const failure = isDiscarded
       ? ELSEWHERE
       : draft === undefined
@@ -593,6 +595,13 @@ export class Service {
     run.ended?.(failure === undefined ? response : undefined)
     this.#init.touched()
     for (const admit of waiting) admit()
+  }
+
+  #isForNextLeader(failure: Failure): boolean {
+    // A method may throw any code.
+    return (
+      failure === ELSEWHERE || (failure.details?.method === undefined && this.#init.refused(failure.code))
+    )
   }
 
   /**

@@ -119,7 +119,7 @@ const IDLE_MS = 500
 export class Router {
   readonly #init: RouterInit
   readonly #routes = new Map<number, Route>()
-  readonly #byId = new TransitMap<number, Pending>()
+  readonly #byId = new TransitMap<number, { readonly pending: Pending; readonly to: NodeId }>()
   #nextId: number
   #asked = 0
   #checkAt: Millis = Number.POSITIVE_INFINITY
@@ -262,8 +262,10 @@ export class Router {
   }
 
   answered(from: NodeId, { id, result }: GroupMessageOf<'answer'>): void {
-    const pending = this.#byId.get(id)
-    if (pending === undefined) return
+    const sending = this.#byId.get(id)
+    // Ids are easy to guess. This node itself answers a query that cannot be sent.
+    if (sending === undefined || (from !== sending.to && from !== this.#init.self)) return
+    const { pending } = sending
     const { route, ids, query } = pending
     const isLatest = id === ids.at(-1)
     this.#byId.delete(id)
@@ -403,7 +405,7 @@ export class Router {
     pending.inDoubt++
     pending.sentTo = via
     pending.sentAt = now()
-    this.#byId.set(id, pending)
+    this.#byId.set(id, { pending, to: via })
   }
 
   /** A request that may have been carried out before says so, as a client's retry does. */

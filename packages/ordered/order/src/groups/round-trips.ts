@@ -1,0 +1,31 @@
+// What a group makes of slow links. The round trips are those in which the node has last measured the clocks of its peers.
+import type { ClusterClocks, Millis, NodeId } from '@halley/model'
+import type { RaftTimes } from '../raft/leader.ts'
+import { type MemberId, type Members, nodeOf, reachedByMajority } from '../raft/members.ts'
+
+/** An election timeout grows at most to this multiple, because a pause of this node looks like a slow link. */
+const LONGEST_ELECTION = 5
+
+/** A slow node is measured again this often. */
+const MEASURE_MS = 5_000
+
+/** 0 if it is not known. */
+function roundTripTo({ samples }: ClusterClocks, node: NodeId): Millis {
+  const sample = samples.get(node)
+  return sample === undefined ? 0 : sample.heardAt - sample.askedAt
+}
+
+/** Whether the node answers too late for an election. */
+export function isSlow(clocks: ClusterClocks, { electionMs }: RaftTimes, node: NodeId): boolean {
+  const isLate = roundTripTo(clocks, node) > electionMs
+  if (isLate) clocks.measure(node, MEASURE_MS)
+  return isLate
+}
+
+/** The election timeout of a member: long enough for two round trips to a majority, or each election would end before its votes arrive. */
+export function electionMsOf(clocks: ClusterClocks, { electionMs }: RaftTimes, members: Members): Millis {
+  if (members.voters.length === 0) return electionMs
+  const speed = (member: MemberId): number => -roundTripTo(clocks, nodeOf(member))
+  const needed = -2 * reachedByMajority(members, speed)
+  return Math.min(Math.max(electionMs, needed), LONGEST_ELECTION * electionMs)
+}

@@ -1,0 +1,136 @@
+// Among strangers, decides who may speak for a group. Raft believes every sender, so any node could otherwise pose as a leader: to the
+// members, whose logs it would overwrite, and to the nodes of clients, which it would answer.
+//
+// A member believes its voters, and while it hears a leader nobody else. Everything else is decided by the witnesses: the other nodes of the
+// group's list that have a member. A node is believed if as many of them name it as do not.
+//
+// A witness without a leader may be a former member, so it objects only for as long as an election takes. A message that comes before the
+// verdict is dropped. Its sender repeats it, as after any loss.
+import { LruMap, type Millis, type NodeId } from '@halley/model'
+import type { GroupStatus } from '../group-messages.ts'
+import type { OrderOptions } from '../options.ts'
+import { allVoters, failuresSurvived, nodeOf } from '../raft/members.ts'
+import type { Raft } from '../raft/raft.ts'
+import type { Placement } from './reconfiguration.ts'
+
+export interface WitnessesInit {
+  readonly self: NodeId
+  readonly options: OrderOptions
+  readonly placement: Placement
+  readonly now: () => Millis
+  /** This node's member of the group, if it has one. */
+  readonly memberOf: (group: number) => Raft | undefined
+  /** Asks the node for its status in the group. */
+  readonly ask: (node: NodeId, group: number) => void
+}
+
+interface Witness {
+  readonly firstAskedAt: Millis
+  askedAt: Millis
+  /** Undefined until it has answered. `objects`: it counts against the nodes that it does not name. */
+  word?: { readonly named: readonly NodeId[]; readonly objects: boolean }
+  leaderlessSince?: Millis | undefined
+}
+
+interface Inquiry {
+  usedAt: Millis
+  list: readonly NodeId[] | undefined
+  readonly witnesses: Map<NodeId, Witness>
+}
+
+/** An inquiry is forgotten when nobody has needed it for this long. Senders repeat their messages sooner. */
+const INQUIRY_MS = 30_000
+
+/** Nodes that are believed in one group: more than any has members. */
+const BELIEVED = 64
+
+export class Witnesses {
+  readonly #init: WitnessesInit
+  readonly #believed = new Map<number, LruMap<NodeId, true>>()
+  readonly #inquiries = new Map<number, Inquiry>()
+
+  constructor(init: WitnessesInit) {
+    this.#init = init
+  }
+
+  believes(group: number, node: NodeId): boolean {
+    const member = this.#init.memberOf(group)
+    if (member !== undefined) {
+      const { leaderId, leader, log } = member
+      if (leaderId !== undefined && nodeOf(leaderId) === node) return true
+      const members = leader?.followers.keys() ?? allVoters(log.configuration.members)
+      for (const other of members) if (nodeOf(other) === node) return true
+      if (leaderId !== undefined) return false
+    }
+    if (this.#believed.get(group)?.get(node) === true) return true
+    if (!this.#isNamed(group, node)) return false
+    this.#believed.set(group, this.#believed.get(group) ?? new LruMap(BELIEVED))
+    this.#believed.get(group)?.set(node, true)
+    return true
+  }
+
+  /** A node that is believed has said that it leads the group. Nodes that are no longer its members are no longer believed. */
+  led(group: number, leader: NodeId, status: GroupStatus): void {
+    const believed = new LruMap<NodeId, true>(BELIEVED)
+    for (const node of [leader, ...namedIn(status)]) believed.set(node, true)
+    this.#believed.set(group, believed)
+  }
+
+  /** A node has told its status. */
+  heard(group: number, node: NodeId, status: GroupStatus | undefined): void {
+    const { now, options } = this.#init
+    const witness = this.#inquiries.get(group)?.witnesses.get(node)
+    if (witness === undefined) return
+    const isMember = status?.member !== undefined && status.members.voters.length > 0
+    witness.leaderlessSince =
+      isMember && status.leader === undefined ? (witness.leaderlessSince ?? now()) : undefined
+    const objects = isMember && now() - (witness.leaderlessSince ?? now()) < 3 * options.electionMs
+    witness.word = { named: isMember ? namedIn(status) : [], objects }
+  }
+
+  #isNamed(group: number, node: NodeId): boolean {
+    const { self, options, now } = this.#init
+    const inquiry = this.#inquiryInto(group)
+    if (inquiry.list === undefined) return false
+    const others = inquiry.list.filter((other) => other !== self && other !== node)
+    const witnesses = others.map((other) => this.#ask(group, inquiry, other))
+    const pro = witnesses.filter(({ word }) => word?.named.includes(node)).length
+    const contra = witnesses.filter(({ word }) => word?.objects && !word.named.includes(node)).length
+    const isAwaited = ({ word, firstAskedAt }: Witness): boolean =>
+      word === undefined && now() - firstAskedAt < 2 * options.heartbeatMs
+    return pro >= contra && (pro > failuresSurvived(options.quorum.n) || !witnesses.some(isAwaited))
+  }
+
+  #inquiryInto(group: number): Inquiry {
+    const { placement, now } = this.#init
+    for (const [other, { usedAt }] of this.#inquiries) {
+      if (now() - usedAt < INQUIRY_MS) break
+      this.#inquiries.delete(other)
+    }
+    const inquiry = this.#inquiries.get(group) ?? { usedAt: 0, list: undefined, witnesses: new Map() }
+    inquiry.usedAt = now()
+    this.#inquiries.delete(group)
+    this.#inquiries.set(group, inquiry)
+    placement.list(group, (list) => {
+      inquiry.list = list
+      for (const node of inquiry.witnesses.keys()) if (!list.includes(node)) inquiry.witnesses.delete(node)
+    })
+    return inquiry
+  }
+
+  /** Asks at most once in a heartbeat. */
+  #ask(group: number, { witnesses }: Inquiry, node: NodeId): Witness {
+    const { options, now, ask } = this.#init
+    const witness = witnesses.get(node) ?? { firstAskedAt: now(), askedAt: Number.NEGATIVE_INFINITY }
+    witnesses.set(node, witness)
+    if (now() - witness.askedAt >= options.heartbeatMs) {
+      witness.askedAt = now()
+      ask(node, group)
+    }
+    return witness
+  }
+}
+
+function namedIn({ members, leader }: GroupStatus): NodeId[] {
+  return [...allVoters(members).map(nodeOf), ...(leader === undefined ? [] : [leader])]
+}

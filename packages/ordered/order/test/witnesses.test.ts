@@ -1,0 +1,130 @@
+// Among strangers, a node that is no member has no power over a group. The members are a, b and c; d is a client's node, and x lies.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { type ClientResponse, decodeValue, encodeValue, type NodeId } from '@halley/model'
+import type { GroupMessage, GroupMessageBody } from '../src/group-messages.ts'
+import { BORN, Cluster, NODES } from './cluster.ts'
+import { PUT } from './odd-messages.ts'
+
+const GET = { op: 'get', key: PUT.key } as const
+const LIAR = `${BORN}x`
+const FAR = { term: 99, index: 1_000 }
+const ALONE = { voters: [LIAR] }
+
+function started(isOpen: boolean): Cluster {
+  const cluster = new Cluster({}, [...NODES, 'd', 'x'])
+  cluster.isOpen = isOpen
+  assert.ok(cluster.request('a', PUT).ok)
+  cluster.pass(5_000)
+  cluster.stop('x')
+  return cluster
+}
+
+function answerIn(response: ClientResponse | undefined): unknown {
+  if (!response?.ok) return response?.failure.code
+  return response.op === 'get' && response.replies[0] ? decodeValue(response.replies[0].value) : 'not found'
+}
+
+/** What any node is told when it asks. */
+function memberAt(cluster: Cluster, node: NodeId): string {
+  const { message } = cluster.sent.findLast(({ from, message }) => from === node && message.type === 'raft')!
+  return (message as GroupMessage & { type: 'raft' }).from
+}
+
+/** The liar repeats its messages, for longer than any node waits for witnesses. */
+function insist(cluster: Cluster, nodes: readonly NodeId[], lie: (to: NodeId) => GroupMessageBody): void {
+  const lies = nodes.map((to) => [to, { group: 0, epoch: 0, ...lie(to) }] as const)
+  for (let times = 0; times < 30; times++) {
+    for (const [to, message] of lies) cluster.inject('x', to, message)
+    cluster.pass(250)
+  }
+}
+
+const emptySnapshot = (cluster: Cluster) => (node: NodeId) =>
+  ({
+    type: 'raft',
+    from: LIAR,
+    to: memberAt(cluster, node),
+    rpc: {
+      type: 'snapshot',
+      term: FAR.term,
+      round: 1,
+      checkpoint: { ...FAR, members: { voters: NODES.map((one) => memberAt(cluster, one)) } },
+      after: '',
+      pairs: [],
+      isLast: true
+    }
+  }) as const
+
+const ATTACKS: Record<string, (cluster: Cluster) => void> = {
+  'replace the state': (cluster) => insist(cluster, NODES, emptySnapshot(cluster)),
+  'replace it during an election': (cluster) => {
+    cluster.stop('a')
+    insist(cluster, ['b', 'c'], emptySnapshot(cluster))
+  },
+  'dismiss the members': (cluster) =>
+    insist(cluster, NODES, (node) => ({ type: 'dismiss', member: memberAt(cluster, node), term: FAR.term })),
+  'announce a later epoch': (cluster) =>
+    insist(cluster, NODES, () => ({ type: 'find', creates: false, epoch: 7 })),
+  'pose as the leader': (cluster) => {
+    const leading = { isServing: true, isFresh: true, states: [] }
+    const status = { member: LIAR, term: FAR.term, last: FAR, members: ALONE, leader: 'x', leading }
+    insist(cluster, ['d'], () => ({ type: 'found', status }))
+  }
+}
+
+for (const [what, attack] of Object.entries(ATTACKS))
+  test(`a node that is no member cannot ${what}, as it can where all nodes are trusted`, () => {
+    const [guarded, trusting] = [true, false].map((isOpen) => {
+      const cluster = started(isOpen)
+      attack(cluster)
+      return answerIn(cluster.request('d', GET))
+    })
+    assert.equal(guarded, 'v')
+    assert.notEqual(trusting, 'v')
+  })
+
+test('it cannot depose the leader, nor begin a recovery during an election', () => {
+  const cluster = started(true)
+  const count = (is: (message: GroupMessage) => boolean) =>
+    cluster.sent.filter(({ message }) => is(message)).length
+  const isVote = (message: GroupMessage) => message.type === 'raft' && message.rpc.type === 'vote'
+  const votes = count(isVote)
+  insist(cluster, NODES, () => ({ type: 'invite', term: FAR.term }))
+  insist(cluster, NODES, () => ({ type: 'find', creates: false, stray: { member: LIAR, term: FAR.term } }))
+  assert.equal(count(isVote), votes)
+  cluster.stop('a')
+  insist(cluster, ['b', 'c'], () => ({ type: 'recover', epoch: 7 }))
+  assert.equal(
+    count(({ epoch }) => epoch > 0),
+    0
+  )
+})
+
+test('it cannot answer a query that was sent to another node', () => {
+  const cluster = started(true)
+  const answered = cluster.request('d', GET)
+  assert.ok(answered.ok && answered.op === 'get')
+  const answers: ClientResponse[] = []
+  cluster.isCut = (from) => from === 'd'
+  cluster.at('d', (core) => core.request(GET, { id: 'd' }, (response) => void answers.push(response)))
+  const { id } = cluster.sent.findLast(({ message }) => message.type === 'ask')!.message as { id: number }
+  const response = { ...answered, replies: [{ ...answered.replies[0]!, value: encodeValue('forged') }] }
+  const result = { kind: 'response', response, isRecorded: false } as const
+  cluster.inject('x', 'd', { type: 'answer', group: 0, epoch: 0, origin: 'd', id, result })
+  cluster.isCut = () => false
+  cluster.pass(5_000)
+  assert.deepEqual(answers.map(answerIn), ['v'])
+})
+
+test('former members that return do not keep the clients from a leader that they have never known', () => {
+  const cluster = new Cluster({}, [...'abcdefg'])
+  cluster.isOpen = true
+  assert.ok(cluster.request('a', PUT).ok)
+  for (const node of NODES) {
+    cluster.stop(node)
+    cluster.pass(25_000)
+  }
+  for (const node of [...'abg']) cluster.start(node)
+  assert.equal(answerIn(cluster.request('g', GET)), 'v')
+})
