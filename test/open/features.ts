@@ -18,14 +18,7 @@ const LIMITS = 'it needs the limits of deployed code'
 const SLOW = 'it takes many seconds, and shorter tests cover the feature'
 
 export const FEATURES: readonly Feature[] = [
-  { files: testing('{answers,code,coordinates,copies,nat,rejected,unanswered,value-types}') },
-  {
-    files: testing('replication'),
-    except: {
-      'while the number of copies changes':
-        'a known fault: a former home keeps its outdated copy after N has fallen'
-    }
-  },
+  { files: testing('{answers,code,coordinates,copies,nat,rejected,replication,unanswered,value-types}') },
   { files: testing('{methods,ordered,select,timers,update,usage,users,watching}') },
   {
     files: testing('{call-order,consistency,deploy,failing-timers,late,upgrades}'),

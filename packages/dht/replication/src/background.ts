@@ -200,6 +200,7 @@ export class Background {
     })
     this.#exchanges = new Exchanges({
       ...parts,
+      roles,
       senders,
       prng: prng.fork('exchanges'),
       roundCompleted: () => {

@@ -16,6 +16,8 @@ export interface Standings {
   isNew(node: NodeId): boolean
   /** Whether it is new, and not merely because this node is. */
   isLatecomer(node: NodeId): boolean
+  /** Whether it became a home after the other node, as far as this one has seen. */
+  cameAfter(node: NodeId, other: NodeId): boolean
   /** Former homes that are handing over their copies. They are on no list. */
   readonly leaving: readonly NodeId[]
   /** Whether it is likely to stay. */
@@ -33,6 +35,7 @@ export const TRUSTED_MEMBERS: Standings = {
   isVisitor: () => false,
   isNew: () => false,
   isLatecomer: () => false,
+  cameAfter: () => false,
   leaving: [],
   hasProved: () => true,
   mayVanish: () => false,

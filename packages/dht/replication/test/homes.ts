@@ -28,6 +28,7 @@ import {
 import { PerfectDisk } from '../../../../test/support/world.ts'
 import type { Collected, ReplicationEffect } from '../src/effects.ts'
 import { REPLICATION_DEFAULTS, type ReplicationOptions } from '../src/options.ts'
+import { type Standings, TRUSTED_MEMBERS } from '../src/preference-lists.ts'
 import type { CopyCount } from '../src/repair/copy-count.ts'
 import { Replication } from '../src/replication.ts'
 
@@ -46,6 +47,7 @@ interface Home {
 export interface HomesOptions extends Partial<ReplicationOptions> {
   /** Encode each message, to count its bytes. */
   readonly bytes?: boolean
+  readonly standings?: Standings
 }
 
 export class Homes {
@@ -61,13 +63,15 @@ export class Homes {
   readonly collected: Collected[] = []
   readonly #options: ReplicationOptions
   readonly #counted: boolean
+  readonly #standings: Standings
   readonly #homes = new Map<NodeId, Home>()
   #queue: (() => void)[] = []
   /** What is in flight, in order. */
   #wire: { readonly at: number; readonly deliver: () => void }[] = []
   #boots = 0
 
-  constructor(names: string, { bytes = false, ...options }: HomesOptions = {}) {
+  constructor(names: string, { bytes = false, standings = TRUSTED_MEMBERS, ...options }: HomesOptions = {}) {
+    this.#standings = standings
     this.#counted = bytes
     this.#options = { ...REPLICATION_DEFAULTS, ...options }
     this.list = [...names]
@@ -178,6 +182,7 @@ export class Homes {
 
   #boot(name: NodeId, disk: Disk): Replication {
     return new Replication({
+      standings: this.#standings,
       self: name,
       actor: actorNamed(name),
       epoch: disk.epoch,

@@ -3,6 +3,8 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type Message, type NodeId, type ObjectRecord, type Sibling, sameRecord, sha256 } from '@halley/model'
 import { record } from '../../model/test/words.ts'
+import { TRUSTED_MEMBERS } from '../src/preference-lists.ts'
+import { HOMES_MISSING } from '../src/repair/outages.ts'
 import { everything, Homes, type HomesOptions } from './homes.ts'
 
 const KEY = 'k'
@@ -98,6 +100,48 @@ for (const [what, forged] of Object.entries(FORGED))
       assertHeld(homes, 'ABC', REAL)
     })
   })
+
+it('a node that is no replica gets no copy by listing the key under a larger N', () => {
+  const bait = recordOf('{a1} a1=bait', { born: FOREIGN, quorum: { n: 5, r: 1, w: 1 } })
+  const homes = started({ ABC: LATER, E: bait })
+  const leaked: Message[] = []
+  homes.bend = (from, message) => {
+    if (from !== 'E' && message.type === 'write' && message.key === KEY) leaked.push(message)
+    // It keeps its bait, because it does not ask what the homes know.
+    return from === 'E' && message.type === 'versions' ? undefined : message
+  }
+  homes.pass(3 * MINUTE)
+  assert.deepEqual(leaked, [])
+  assertHeld(homes, 'E', bait)
+})
+
+it('a former home drops its copy when the object has lowered its N', () => {
+  const homes = started({
+    ABC: LATER,
+    E: recordOf('{a1} a1=mine', { born: OWN, code: CODE, quorum: { n: 5, r: 3, w: 3 } })
+  })
+  homes.pass(3 * MINUTE)
+  assertHeld(homes, 'ABC', LATER)
+  for (const name of 'DE') assert.deepEqual(homes.held(name, KEY).context, {})
+})
+
+for (const failure of [HOMES_MISSING, { code: 'NOT_A_HOME', message: 'withheld' }])
+  for (const [liar, isLate, end] of [
+    ['D', true, 'reconciled'],
+    ['D', false, 'unread'],
+    ['B', true, 'unread']
+  ] as const)
+    it(`${failure.code} from ${liar}, which came ${isLate ? 'after' : 'with'} the others, leaves an absent key ${end}`, () => {
+      const cameAfter = (node: NodeId, other: NodeId) => isLate && node === liar && other !== liar
+      const homes = started({}, { standings: { ...TRUSTED_MEMBERS, cameAfter } })
+      const ends: string[] = []
+      homes.bend = (from, message) =>
+        from === liar && message.type === 'record' ? { type: 'failed', id: message.id, failure } : message
+      homes.heard = (_, __, { type }) => void ends.push(type)
+      homes.core('A').read(1, KEY, { everyone: false, maybeNew: false }, homes.now)
+      homes.pass(50)
+      assert.deepEqual(ends, [end])
+    })
 
 describe('the homes take from a node that is no replica', () => {
   it('a later version, which shows that it has held the object', () => {

@@ -418,6 +418,11 @@ export class Node {
     return this.#ordered.order.groups
   }
 
+  /** The missing homes for whose sake this node does not say "not found". */
+  get missingHomes(): number {
+    return this.#replication.background(this.#now).outages.missing
+  }
+
   /** Clients that wait for changes of objects. */
   get watchers(): number {
     return this.#watchers.size
@@ -526,11 +531,13 @@ export class Node {
         return this.membership?.unstored(now)
       case 'membership.leave':
         return this.#leave(input.id, input.member, now)
+      case 'order.recover':
+        replication.background(now).outages.giveUp()
+        return this.#ordered.take(input)
       case 'order.written':
       case 'order.unwritten':
       case 'order.creationFacts':
       case 'order.survey':
-      case 'order.recover':
       case 'order.ask':
       case 'order.posted':
       case 'order.response':

@@ -1,6 +1,7 @@
 // The (N, R, W) of an object through its life, and what a record may hold, across whole nodes.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { encodeValue, type Quorum } from '@halley/model'
 import { Cluster } from '../../../../test/support/cluster.ts'
 import { sourceOf } from '../../model/test/words.ts'
 import { contextOf, told, values } from './words.ts'
@@ -55,5 +56,23 @@ describe('code with more handlers than a record may name', () => {
     for (let times = 0; times < 3; times++) cluster.put('A', 'k', {}, { code: sourceOf('get') })
     assert.equal(told(cluster.put('A', 'k', 'passive')), 'ok')
     assert.ok(values(cluster.get('B', 'k')).includes('passive'))
+  })
+})
+
+describe('the quorum of a caller’s node', () => {
+  const put = (quorum: Quorum): Cluster => {
+    const cluster = new Cluster('ABCDEF', { replicasAtMost: 4 })
+    const request = { op: 'put', key: 'k', value: encodeValue('x') } as const
+    cluster.forge('F', 'A', { type: 'request', id: 1, request, caller: { id: 'F', quorum } })
+    cluster.rest(100)
+    return cluster
+  }
+
+  it('makes no more copies than an object may ask for', () => {
+    assert.deepEqual(holders(put({ n: 6, r: 2, w: 2 })), ['A', 'B', 'C', 'D'])
+  })
+
+  it('is refused if its W needs more', () => {
+    assert.deepEqual(holders(put({ n: 6, r: 2, w: 5 })), [])
   })
 })

@@ -218,7 +218,14 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
   const simulation = createSimulation({
     seed,
     nodes: names,
-    options: { ...nodeOptions, destinationUrls, deployedLimits, probationMs, ...trust },
+    options: {
+      ...nodeOptions,
+      destinationUrls,
+      deployedLimits,
+      probationMs,
+      ...trust,
+      ...(!open && { outageMs: 0 })
+    },
     latencyMs,
     coordinates,
     behindNat: behindNat.map((name) => known('behindNat', name, names)),

@@ -32,24 +32,44 @@ async function assertAnswersAll(node: TestNode): Promise<void> {
   assert.deepEqual([await answers(node, KEYS), await answers(node, FREE)], [['found'], ['not found']])
 }
 
-for (const open of [true, false])
-  test(`the keys of nodes that stop together stay taken until they return, with open: ${open}`, async () => {
-    await using network = await stored(7, open)
-    const [node] = network.nodes as [TestNode]
-    const key = KEYS.find((key) => network.replicas(key).every((copy) => copy.node !== node.id))!
-    const homes = network.nodes.filter(({ id }) => network.replicas(key).some((copy) => copy.node === id))
-    await Promise.all(homes.map((home) => home.stop()))
-    await network.advance('3m')
-    await node.stop()
-    node.restart()
-    await network.advance('5s')
-    assert.deepEqual(await answers(node, KEYS), [UNKNOWN, 'found'])
-    assert.deepEqual(await answers(node, FREE), [UNKNOWN, 'not found'])
-    await assert.rejects(node.put(key, { value: 'mine', ifAbsent: true }), { code: UNKNOWN })
-    homes[0]!.restart()
-    await network.advance('1m')
-    await assertAnswersAll(node)
-  })
+/** All homes of a key stop together, and the overlay forgets them. The first node is not among them. */
+async function withoutHomes(network: TestNetwork) {
+  const [node] = network.nodes as [TestNode]
+  const key = KEYS.find((key) => network.replicas(key).every((copy) => copy.node !== node.id))!
+  const homes = network.nodes.filter(({ id }) => network.replicas(key).some((copy) => copy.node === id))
+  await Promise.all(homes.map((home) => home.stop()))
+  await network.advance('3m')
+  return { node, key, homes }
+}
+
+test('a private cluster goes on without homes that it has forgotten', async () => {
+  await using network = await stored(7, false)
+  const { node, key } = await withoutHomes(network)
+  await Promise.all([key, ...FREE].map((key) => node.put(key, { value: key, ifAbsent: true })))
+})
+
+test('operators can free the keys of lost homes, each at their own node', async () => {
+  await using network = await stored(7)
+  const { node, key, homes } = await withoutHomes(network)
+  await node.ordered.recover()
+  assert.deepEqual(await answers(node, [key]), [UNKNOWN])
+  for (const other of network.nodes.slice(1)) if (!homes.includes(other)) await other.ordered.recover()
+  await node.put(key, { value: key, ifAbsent: true })
+})
+
+test('the keys of nodes that stop together stay taken until they return', async () => {
+  await using network = await stored(7)
+  const { node, key, homes } = await withoutHomes(network)
+  await node.stop()
+  node.restart()
+  await network.advance('5s')
+  assert.deepEqual(await answers(node, KEYS), [UNKNOWN, 'found'])
+  assert.deepEqual(await answers(node, FREE), [UNKNOWN, 'not found'])
+  await assert.rejects(node.put(key, { value: 'mine', ifAbsent: true }), { code: UNKNOWN })
+  homes[0]!.restart()
+  await network.advance('1m')
+  await assertAnswersAll(node)
+})
 
 test('the nodes that stopped first know nothing of what the last ones wrote', async () => {
   await using network = await stored(6)

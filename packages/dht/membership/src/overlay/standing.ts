@@ -154,6 +154,13 @@ export class Standing {
     return this.isNew(node) && since > (this.#metHomesAt ?? since) + ARRIVAL_MS
   }
 
+  /** Whether the node became a home after the other. This node cannot tell for those that were there when it came. */
+  cameAfter(node: NodeId, other: NodeId): boolean {
+    const [since, earlier] = [this.#since.get(node), this.#since.get(other)]
+    if (since === undefined || earlier === undefined) return false
+    return since > Math.max(earlier, this.#metHomesAt ?? since) + ARRIVAL_MS
+  }
+
   /** The other nodes that are handing over their copies. */
   get leaving(): readonly NodeId[] {
     if (this.#leaving.size === 0) return NOBODY

@@ -262,15 +262,25 @@ export class Reads {
           },
           failed: (failure) => {
             this.#responseTimes.answered(node, now() - since)
-            read.screening?.failed(node, failure?.code === 'NOT_A_HOME')
-            if (failure?.code === HOMES_MISSING.code) this.#doubted(read, node)
-            else this.#unanswered(read, node, failure?.code === 'NOT_A_HOME')
+            const code = this.#hasNoSay(read, node) ? undefined : failure?.code
+            read.screening?.failed(node, code === 'NOT_A_HOME')
+            if (code === HOMES_MISSING.code) this.#doubted(read, node)
+            else this.#unanswered(read, node, code === 'NOT_A_HOME')
             this.#release(read)
           }
         },
         isIrreplaceable
       )
     }
+  }
+
+  /**
+   * Among strangers, a node that is no home and came after all homes cannot claim that an object may exist. The homes have seen all that it
+   * has, and would have said the same without it.
+   */
+  #hasNoSay({ screening, quorumRead, list }: Read, node: NodeId): boolean {
+    if (screening === undefined) return false
+    return list.slice(0, quorumRead?.quorum.n).every((home) => this.#init.standings.cameAfter(node, home))
   }
 
   /** Passes on the answers that have been screened. */

@@ -22,6 +22,7 @@ import type { Listing, Page } from '../effects.ts'
 import { packSums, type Sum, unpackSums } from '../replica/hash-tree.ts'
 import { type Listings, pageIn } from '../replica/listings.ts'
 import type { Replica } from '../replica/replica.ts'
+import type { Roles } from '../replica/roles.ts'
 import type { Senders } from '../replica/senders.ts'
 import type { Trees } from '../replica/trees.ts'
 import type { RemoteCopies, Rpcs } from '../rpc.ts'
@@ -48,6 +49,7 @@ export interface ExchangesInit {
   readonly listings: Listings
   readonly replica: Replica
   readonly remote: RemoteCopies
+  readonly roles: Roles
   readonly senders: Senders
   readonly throttle: Throttle
   readonly rpcs: Rpcs
@@ -203,7 +205,7 @@ export class Exchanges {
       listLocal: (listing, done) => listings.ask(listing, done),
       listRemote: (listing, done) => this.#listRemote(peer, listing, done),
       transfer: (difference, done) =>
-        this.#transfer(peer, difference, (outcome) => {
+        this.#transfer(plan, difference, (outcome) => {
           counts.add(outcome === 'failed' ? 'transfersFailed' : 'transfers')
           done(outcome)
         }),
@@ -246,31 +248,74 @@ export class Exchanges {
    * Makes this node's copy and the peer's equal: merges the peer's into the local one, and sends back what the peer lacks. Everything goes
    * through the replica, so whatever the peer is sent is durable here.
    */
-  #transfer(peer: NodeId, { key, here, there }: Difference, done: (outcome: Transfer) => void): void {
-    const { replica, remote } = this.#init
+  #transfer(plan: ExchangePlan, difference: Difference, done: (outcome: Transfer) => void): void {
+    const { key, there } = difference
     const failed = (): void => done('failed')
-    if (there === undefined) {
-      const reader = {
-        onCopy: ({ record }: { record: ObjectRecord }) => this.#sendCopy(peer, key, record, done),
-        refused: failed
-      }
-      return replica.read(key, reader, true)
-    }
+    if (there !== undefined) return this.#fetch(plan.peer, difference, done, failed)
+    const onCopy = ({ record }: { record: ObjectRecord }): void =>
+      this.#sendCopy(plan.peer, key, record, (outcome) => {
+        if (outcome === 'given' && plan.n > this.#init.n) this.#followLowerN(plan, difference, record, done)
+        else done(outcome)
+      })
+    this.#init.replica.read(key, { onCopy, refused: failed }, true)
+  }
+
+  /** @param withheld is called instead of `done` if the peer does not take this node for a home */
+  #fetch(
+    peer: NodeId,
+    { key, here }: Difference,
+    done: (outcome: Transfer) => void,
+    withheld: () => void
+  ): void {
+    const { replica, remote, roles, senders } = this.#init
+    const failed = (): void => done('failed')
     const merge = (theirs: ObjectRecord): void => {
       const stored = (record: ObjectRecord): void => {
         const hasChanged = here === undefined || compareBits64(digestOf(key, record), here) !== 0
         const outcome = hasChanged && !isEmptyRecord(record) ? 'learned' : 'nothing'
-        if (isEmptyRecord(theirs) || includes(theirs, record)) done(outcome)
-        else this.#sendCopy(peer, key, record, (given) => done(outcome === 'learned' ? outcome : given))
+        if (isEmptyRecord(theirs) || includes(theirs, record)) return done(outcome)
+        roles.mayRead(peer, key, record, (refusal) => {
+          if (refusal !== undefined) done(outcome)
+          else this.#sendCopy(peer, key, record, (given) => done(outcome === 'learned' ? outcome : given))
+        })
       }
-      // An exchange for a large N has peers that are no homes of most keys.
-      this.#init.senders.admit({ from: peer, key, record: theirs, background: true }, (refusal) =>
+      // An exchange for a large N has peers that are no homes of most keys. They may neither change a copy nor be sent one.
+      senders.admit({ from: peer, key, record: theirs, background: true }, (refusal) =>
         refusal === undefined
           ? replica.write(key, { record: theirs, from: peer }, { stored, refused: failed })
           : failed()
       )
     }
-    remote.read(peer, key, Number.POSITIVE_INFINITY, { onCopy: merge, failed })
+    remote.read(peer, key, Number.POSITIVE_INFINITY, {
+      onCopy: merge,
+      failed: (failure) => (failure?.code === 'NOT_A_HOME' ? withheld() : failed())
+    })
+  }
+
+  /**
+   * A peer that has not listed the key may hold a later version with a lower N, of which no exchange would tell this node. It fetches that
+   * version. If it is no home of it, and so may not read it, it drops its own.
+   */
+  #followLowerN(
+    { peer, n }: ExchangePlan,
+    difference: Difference,
+    record: ObjectRecord,
+    done: (outcome: Transfer) => void
+  ): void {
+    const { replica, rpcs, rpcDeadline } = this.#init
+    const { key } = difference
+    const given = (): void => done('given')
+    const drop = (): void => replica.write(key, { forget: record }, { stored: given, refused: given })
+    rpcs.ask(peer, rpcDeadline(), (id) => ({ type: 'versions', id, n, key }), {
+      background: true,
+      answered: (answer) => {
+        if (answer.type !== 'known') return given()
+        const known = { context: answer.context, siblings: answer.dots.map((dot) => ({ dot })) }
+        if (includes(known, record) && !includes(record, known)) this.#fetch(peer, difference, done, drop)
+        else given()
+      },
+      unanswered: given
+    })
   }
 
   #sendCopy(peer: NodeId, key: Key, record: ObjectRecord, done: (outcome: Transfer) => void): void {

@@ -14,6 +14,8 @@
 // missing nodes near a key are enough for a doubt. So are W of its homes in a view that was open at the stop: the others may lack a write.
 //
 // A node that was off or cut off cannot tell which of its missing homes were replaced meanwhile. It asks the neighbours that were not with it.
+//
+// An operator can give the missing homes up. The notice of that is believed only from a node that may bypass handlers anyway.
 import {
   type Deadline,
   type Failure,
@@ -21,7 +23,9 @@ import {
   LruMap,
   type Message,
   type Millis,
+  mayExport,
   type NodeId,
+  type PeerRules,
   positionOf,
   type Quorum,
   REPLICAS
@@ -29,7 +33,7 @@ import {
 import { firstWord, type Neighbour, nearestTo } from './home-ranges.ts'
 
 export interface OutagesOptions {
-  /** Milliseconds for which the keys of homes that went away together are not reported as free. */
+  /** Milliseconds for which the keys of homes that went away together are not reported as free. A private cluster has 0 unless this is set. */
   readonly outageMs: number
 }
 
@@ -51,7 +55,7 @@ export interface StoredOutages {
 
 export interface OutagesInit {
   readonly self: NodeId
-  readonly options: OutagesOptions & { readonly quorum: Quorum }
+  readonly options: OutagesOptions & PeerRules & { readonly quorum: Quorum }
   readonly stored: StoredOutages | undefined
   /** Whether this node has yet to compare its copies with new homes. */
   readonly isCatchingUp: () => boolean
@@ -106,11 +110,11 @@ const TRANSIT_MS = 1_000
 export const HOMES_MISSING: Failure = {
   code: 'READ_QUORUM_UNMET',
   message:
-    'no node that answered knows the object, but nodes that may hold it have stopped and are not back yet'
+    'no node that answered knows the object, but nodes that may hold it have stopped and are not back yet. If they are gone for good, see "halley recover"'
 }
 
 /** A notice is a `failed` that answers nothing, which every release ignores (docs/internals/wire.md). */
-function notice(kind: 'left' | 'ask' | 'tell', details?: Record<string, string | number>): Message {
+function notice(kind: 'left' | 'lost' | 'ask' | 'tell', details?: Record<string, string | number>): Message {
   return {
     type: 'failed',
     id: 0,
@@ -204,6 +208,24 @@ export class Outages {
     })
   }
 
+  /** How many nodes are missing in the views that may put keys in doubt. */
+  get missing(): number {
+    const doubtful = this.#views.filter((view) => this.#isDoubtful(view))
+    return new Set(doubtful.flatMap(({ missing }) => [...missing])).size
+  }
+
+  /** An operator says that the missing nodes are gone for good. */
+  giveUp(): void {
+    const { self, send } = this.#init
+    for (const { id } of this.#present ?? []) if (id !== self) send(id, notice('lost'))
+    this.#forgetMissing()
+    this.#store()
+  }
+
+  #forgetMissing(): void {
+    for (const view of this.#views) for (const word of view.missing) setFate(view, word, 'replaced')
+  }
+
   /** Returns false if the message is no notice about outages. */
   receive(from: NodeId, message: Message): boolean {
     if (message.type !== 'failed' || message.id !== 0 || message.failure.code !== HOMES_MISSING.code)
@@ -211,6 +233,7 @@ export class Outages {
     const { message: kind, details } = message.failure
     const word = this.#words.get(from)
     if (kind === 'ask') this.#tell(from)
+    else if (kind === 'lost' && mayExport(this.#init.options, from)) this.#forgetMissing()
     else if (word !== undefined && kind === 'left') {
       this.#left.set(word, true)
       for (const view of this.#views) if (view.missing.has(word)) setFate(view, word, 'replaced')

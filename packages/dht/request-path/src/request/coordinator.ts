@@ -24,11 +24,12 @@ import {
   type NodeId,
   OUT_OF_TURN,
   OUTCOME_UNKNOWN,
+  type Quorum,
   type ReadObject,
   raisedQuorum,
   TransitMap
 } from '@halley/model'
-import type { Objects, ObjectsEffect } from '@halley/objects'
+import type { Objects, ObjectsEffect, ObjectsOptions } from '@halley/objects'
 import type { Replication, ReplicationOptions } from '@halley/replication'
 import { ADMISSION_COUNTS } from '../counts.ts'
 import { Admission, type AdmissionOptions, isBusy } from './admission.ts'
@@ -42,7 +43,7 @@ import { NOTHING_STORED, Repeats } from './receipts.ts'
 
 export interface CoordinatorInit extends PermissionLink, LocksInit {
   readonly self: NodeId
-  readonly options: AdmissionOptions & ReplicationOptions
+  readonly options: AdmissionOptions & ReplicationOptions & Pick<ObjectsOptions, 'replicasAtMost'>
   readonly objects: Objects
   readonly replication: Replication
   readonly hints: KeyHints
@@ -140,10 +141,12 @@ export class Coordinator {
     const caller = proofs.prove(request, message.caller)
     if ('code' in caller) return this.#refuse(from, message, caller)
     const turn = nextTurn()
-    const failure = callerMismatch(caller, from) ?? declines() ?? this.#admit(turn, from)
+    const quorum = message.caller.quorum && this.#bounded(message.caller.quorum)
+    const failure =
+      callerMismatch(caller, from) ?? declines() ?? quorumFailure(quorum) ?? this.#admit(turn, from)
     if (failure !== undefined) return this.#refuse(from, message, failure)
     this.#turns.set(turn, {
-      requester: { peer: from, rpc: id, knows, quorum: message.caller.quorum },
+      requester: { peer: from, rpc: id, knows, quorum },
       request,
       effect: 'none'
     })
@@ -153,6 +156,13 @@ export class Coordinator {
     }
     this.#checked.set(turn, { request, caller })
     objects.arrive(turn, { ...request, alone: true, restriction: 'no-side-effects' }, caller, now())
+  }
+
+  /** A caller's N has the same limit as an object's. */
+  #bounded(quorum: Quorum): Quorum {
+    const { options } = this.#init
+    const most = Math.max(options.replicasAtMost, options.quorum.n)
+    return quorum.n > most ? { ...quorum, n: most } : quorum
   }
 
   // If a request that may write arrived twice, one turn could refuse it or find nothing to do, and answer while the other has yet to write.
@@ -328,6 +338,12 @@ function hasDoneNothing({ effect }: OpenTurn, { code, details }: Failure): boole
   return (
     effect === 'none' || (effect === 'write' && NOTHING_STORED.has(code) && details?.outcome === undefined)
   )
+}
+
+function quorumFailure(quorum: Quorum | undefined): Failure | undefined {
+  if (quorum === undefined || Math.max(quorum.r, quorum.w) <= quorum.n) return undefined
+  const message = `the caller's node has R = ${quorum.r} and W = ${quorum.w}; this node allows at most ${quorum.n} copies`
+  return { code: 'QUORUM_INVALID', message }
 }
 
 /** The origin reads `decides`, and redirects the request there. */

@@ -5,6 +5,7 @@
 //   - If the request has conditions, or another node has refused it, the coordinator first borrows the lock of the first node of the key's
 //     list that is up. So that node still orders these requests, although it does not serve them.
 //   - A lender or a holder that does not answer a ping is passed over, like any node that is down. Then two nodes may write.
+//   - Among strangers, a borrower that is no replica of the key may keep others waiting for only a small share of the time.
 //
 // Locks are taken in the order of the list, so no two nodes wait for each other. A node of 0.4.0 or earlier lends none. It keeps the
 // requests with conditions, unless it is silent or coordinates nothing.
@@ -17,15 +18,20 @@ import {
   type Message,
   type MessageId,
   type Millis,
+  mayExport,
   type NodeId,
+  type PeerRules,
+  type Rate,
+  TokenBucket,
   TransitMap
 } from '@halley/model'
-import type { Replication, ReplicationOptions } from '@halley/replication'
+import { isAmongFirst, type Replication, type ReplicationOptions } from '@halley/replication'
 import { OUT_OF_SERVICE } from './declining.ts'
 
 export interface LocksInit {
   readonly self: NodeId
-  readonly options: Pick<ReplicationOptions, 'replicaTimeoutMs' | 'coordinatorTimeoutMs' | 'requestTimeoutMs'>
+  readonly options: PeerRules &
+    Pick<ReplicationOptions, 'quorum' | 'replicaTimeoutMs' | 'coordinatorTimeoutMs' | 'requestTimeoutMs'>
   readonly replication: Pick<Replication, 'shared' | 'nodesOf'>
   readonly isDown: (node: NodeId) => boolean
   /** Whether the node's release has these locks. */
@@ -42,11 +48,14 @@ interface Claim {
   readonly node: NodeId
   readonly id: number
   readonly granted: () => void
+  /** Present for a stranger: what is left of its WAITING. */
+  readonly allowance?: TokenBucket | undefined
 }
 
 interface Lock {
   readonly key: Key
   holder: NodeId
+  allowance?: Claim['allowance']
   /** The ids of the holder's claims. */
   ids: Set<number>
   /** From then on, the holder loses the lock to those that wait. */
@@ -77,6 +86,10 @@ const CLAIMS = 4_096
 /** Keys whose last loan is remembered. */
 const LENT_KEYS = 10_000
 
+/** The milliseconds for which a stranger may keep others waiting, over all keys. Beyond them it is lent nothing. */
+const WAITING: Rate = { size: 3_000, gain: 10, everyMs: 1_000 }
+const STRANGERS = 256
+
 const NOT_LENT: Failure = { code: 'BUSY', message: 'this node does not lend you its lock of the key now' }
 
 export class Locks {
@@ -84,6 +97,7 @@ export class Locks {
   readonly #locks = new TransitMap<Key, Lock>()
   readonly #turns = new TransitMap<number, Held>()
   readonly #returned = new LruMap<Key, { readonly at: Millis; firstTurn?: number }>(LENT_KEYS)
+  readonly #allowances = new LruMap<NodeId, TokenBucket>(STRANGERS)
   readonly #checks = new Deadlines<Lock>()
 
   constructor(init: LocksInit) {
@@ -212,9 +226,20 @@ export class Locks {
       if (type === 'unlock') return this.#withdraw(key, from, id)
       const lock = this.#locks.get(key)
       const isFull = lock !== undefined && lock.ids.size + lock.waiting.length >= CLAIMS
-      if (isFull || !list.includes(from)) return send(from, { type: 'failed', id, failure: NOT_LENT })
-      this.#claim(key, { node: from, id, granted: () => send(from, { type: 'confirmed', id }) })
+      const refuse = (): void => send(from, { type: 'failed', id, failure: NOT_LENT })
+      if (isFull || !list.includes(from)) return refuse()
+      const allowance = this.#allowanceOf(from, list)
+      if (allowance !== undefined && allowance.refill(now()) <= 0) return refuse()
+      this.#claim(key, { node: from, id, allowance, granted: () => send(from, { type: 'confirmed', id }) })
     })
+  }
+
+  #allowanceOf(node: NodeId, list: readonly NodeId[]): TokenBucket | undefined {
+    const { options, isDown, now } = this.#init
+    if (mayExport(options, node) || isAmongFirst(options.quorum.n, list, node, isDown)) return undefined
+    const allowance = this.#allowances.get(node) ?? new TokenBucket(WAITING, now())
+    this.#allowances.set(node, allowance)
+    return allowance
   }
 
   // ── this node's locks ──
@@ -237,6 +262,7 @@ export class Locks {
 
   #grant(lock: Lock, claims: readonly Claim[]): void {
     lock.until = this.#leaseEnd
+    lock.allowance = claims[0]?.allowance
     for (const { id } of claims) lock.ids.add(id)
     this.#watch(lock)
     for (const { granted } of claims) granted()
@@ -280,6 +306,7 @@ export class Locks {
       lock.isWatched = false
       const [isLent, isAwaited] = [lock.holder !== this.#init.self, lock.waiting.length > 0]
       if (this.#locks.get(lock.key) !== lock || !(isLent || isAwaited)) continue
+      if (isAwaited && lock.allowance?.take(now, CHECK_MS) === false) lock.allowance.charge(CHECK_MS)
       if (now >= lock.until) this.#pass(lock)
       else {
         this.#watch(lock)

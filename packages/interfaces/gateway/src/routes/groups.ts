@@ -17,13 +17,14 @@ const GROUPS: RouteDescription = {
 }
 
 const RECOVER: RouteDescription = {
-  does: 'Continues each group without a majority from its longest surviving log, which may lose acknowledged writes. Creates the groups if there are none. See `halley recover`.',
+  does: 'Continues each group without a majority from its longest surviving log, which may lose acknowledged writes. Creates the groups if there are none, and frees the keys of missing homes. See `halley recover`.',
   right: 'operate',
   body: { dryRun: '`true`: change nothing, and answer with what would be done' },
   statuses: { 200: 'all groups have a leader, or it was a dry run' },
   answer: {
     founded: 'whether there were no groups',
-    groups: 'those that had no majority, as in `GET /v1/groups`. One without a `survivor` begins empty'
+    groups: 'those that had no majority, as in `GET /v1/groups`. One without a `survivor` begins empty',
+    missingHomes: 'if the node was waiting for homes of always-writable objects: how many'
   },
   errors: ['a body', 'NO_MAJORITY'],
   example: `-X POST http://127.0.0.1:7070/v1/recover -H 'content-type: application/json' -d '{"dryRun": true}'`

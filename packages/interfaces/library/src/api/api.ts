@@ -288,7 +288,8 @@ export interface OrderedObjects extends ObjectStore {
   groups(): Promise<readonly GroupView[]>
   /**
    * Makes each group without a majority continue from its longest log that can be found. Writes that only the missing members had are lost.
-   * If no node knows of any groups, this one creates them. With `dryRun` it only says what it would do.
+   * If no node knows of any groups, this one creates them. The keys of [missing homes](../operate/open-network.md#not-found) become free.
+   * With `dryRun` it only says what it would do.
    */
   recover(options?: { readonly dryRun?: boolean }): Promise<Recovery>
 }
@@ -320,6 +321,8 @@ export interface Recovery {
   readonly founded: boolean
   /** The groups that had no majority, in their state before the recovery. One without a `survivor` begins empty. */
   readonly groups: readonly GroupView[]
+  /** How many homes of always-writable objects this node was waiting for, if any. */
+  readonly missingHomes?: number
 }
 
 /**

@@ -37,6 +37,8 @@ export interface OrderedParts {
   /** Runs each other step of an import, and is told of a recovery. Both may bring outdated instances of classes. */
   readonly importing?: Arrivals['importing']
   readonly recovered?: Arrivals['recovered']
+  /** The homes that `order.recover` would give up. */
+  readonly missingHomes?: () => number
   /** Checks an entry of an import against the classes. Default: it is stored as it is. */
   readonly admit?: Arrivals['admit']
   /** Without these, an import leaves the revisions as they are. */
@@ -57,6 +59,7 @@ export function orderedApi({
   importCatalog,
   importing = (step) => step(),
   recovered = async () => {},
+  missingHomes = () => 0,
   admit = async (_, versions) => ({ versions }),
   raising,
   groups: knownGroupCount
@@ -91,8 +94,13 @@ export function orderedApi({
   }
 
   async function recover({ dryRun = false } = {}): Promise<Recovery> {
+    const missing = missingHomes()
     const before = await survey(dryRun ? 'order.survey' : 'order.recover')
-    const recovery = { founded: before.length === 0, groups: before.filter(({ state }) => state === 'lost') }
+    const recovery = {
+      founded: before.length === 0,
+      groups: before.filter(({ state }) => state === 'lost'),
+      ...(missing > 0 && { missingHomes: missing })
+    }
     if (dryRun || (!recovery.founded && recovery.groups.length === 0)) return recovery
     for (const until = steadyMs() + RECOVERY_MS; steadyMs() < until; await pause(100)) {
       const now = await groups()

@@ -172,7 +172,7 @@ async function createCores(opened: Opened, classes: () => NodeClasses, closers: 
     epoch: epochOf(storage),
     uptime: readUptime(storage),
     versions: versionsFile.initial,
-    options: { ...settings, ...trust },
+    options: { ...settings, ...trust, ...(trust.isPrivate && { outageMs: options.tuning?.outageMs ?? 0 }) },
     disk: orderDisk(storage),
     sources: diskSources(storage),
     electorate: () => electorate.current,
@@ -251,6 +251,7 @@ function createClients(
     importing: (...step) => classes().arrivals.importing(...step),
     raising: { wall: wallMs, mayRaise: () => true },
     recovered: () => classes().arrivals.recovered(),
+    missingHomes: () => node.missingHomes,
     groups: () => node.groups
   })
   const proofs = new Proofs(settings.quorum, wallMs, verifier)

@@ -1,5 +1,5 @@
-// halley recover: disaster recovery for ordered objects. It revives their Raft groups after a majority of the members is permanently lost,
-// or creates the groups if no node may do so automatically. It can lose acknowledged writes, so it first prints what it would do.
+// halley recover: continues without nodes that are permanently lost. It revives the Raft groups that have lost their majority, creates the
+// groups if no node may do so automatically, and frees the keys of missing homes. It can lose acknowledged writes, so it first prints its plan.
 
 import type { Terminal } from '@halley/cli-kit'
 import {
@@ -28,7 +28,7 @@ export function addRecover(program: Command, terminal: Terminal): void {
   const command = program
     .command('recover')
     .description(
-      'Make ordered objects available again after most members of a group are gone for good. This may lose writes.'
+      'Continue without nodes that are gone for good: revive the groups that have lost their majority, and free the keys that have lost all homes. This may lose writes.'
     )
     .option('--dry-run', 'change nothing, and show what would be done')
     .option('--yes', 'do not ask for confirmation')
@@ -36,8 +36,8 @@ export function addRecover(program: Command, terminal: Terminal): void {
       // The node that has shown the plan has to carry it out.
       const { json, dryRun, yes, ...target } = await oneNode(options, terminal)
       const plan = await recover(target, true)
-      const isNeeded = plan.founded || plan.groups.length > 0
-      if (!json) terminal.out(isNeeded ? showPlan(plan) : NOT_NEEDED)
+      const isNeeded = changesAnything(plan)
+      if (!json) terminal.out(isNeeded ? [...showPlan(plan), ...showMissing(plan)].join('\n') : NOT_NEEDED)
       if (dryRun || !isNeeded)
         return json ? terminal.out(JSON.stringify({ ...plan, changed: false })) : undefined
       if (!yes) {
@@ -52,7 +52,7 @@ export function addRecover(program: Command, terminal: Terminal): void {
           )
       }
       const done = await recover(target, false)
-      const changed = done.founded || done.groups.length > 0
+      const changed = changesAnything(done)
       terminal.out(json ? JSON.stringify({ ...done, changed }) : showDone(done))
     })
   example(withNode(command), 'halley recover --dry-run', 'halley recover')
@@ -65,16 +65,28 @@ async function recover(target: Target, dryRun: boolean): Promise<Recovery> {
     .body as unknown as Recovery
 }
 
-function lossesOf({ founded, groups }: Recovery): string {
-  return JSON.stringify([founded, groups.map(({ group, revision }) => [group, revision])])
+function changesAnything({ founded, groups, missingHomes }: Recovery): boolean {
+  return founded || groups.length > 0 || missingHomes !== undefined
 }
 
-function showPlan({ founded, groups }: Recovery): string {
+function lossesOf({ founded, groups, missingHomes }: Recovery): string {
+  return JSON.stringify([founded, missingHomes, groups.map(({ group, revision }) => [group, revision])])
+}
+
+function showMissing({ missingHomes }: Recovery): string[] {
+  if (missingHomes === undefined) return []
+  return [
+    `This node waits for ${plural(missingHomes, 'home')} of always-writable objects. Keys that only they held would be free for anybody.`
+  ]
+}
+
+function showPlan({ founded, groups }: Recovery): string[] {
   if (founded)
     return [
       'No node that answers knows of any groups for ordered objects, so this node would create them, empty.',
       'If nodes that are down or cut off have ordered objects, bring those nodes back instead: two sets of groups are never merged.'
-    ].join('\n')
+    ]
+  if (groups.length === 0) return []
   const empty = groups.filter(({ survivor }) => survivor === undefined).length
   return [
     `${plural(groups.length, 'group has', 'groups have')} no majority:`,
@@ -91,12 +103,14 @@ function showPlan({ founded, groups }: Recovery): string {
       ? []
       : [`${plural(empty, 'group has', 'groups have')} no survivor, and would lose all objects.`]),
     'If the missing nodes are only down or cut off, bring them back instead. After a recovery they must stay off: together they could serve the old state.'
-  ].join('\n')
+  ]
 }
 
-function showDone({ founded, groups }: Recovery): string {
-  if (founded) return 'created the groups; ordered objects are available'
-  return groups.length === 0
-    ? NOT_NEEDED
-    : `recovered ${plural(groups.length, 'group')}; all groups have a leader`
+function showDone({ founded, groups, missingHomes }: Recovery): string {
+  const lines = [
+    founded && 'created the groups; ordered objects are available',
+    groups.length > 0 && `recovered ${plural(groups.length, 'group')}; all groups have a leader`,
+    missingHomes !== undefined && `gave up ${plural(missingHomes, 'missing home')}`
+  ]
+  return lines.filter(Boolean).join('\n') || NOT_NEEDED
 }
