@@ -112,7 +112,7 @@ function latencyOf(samples: readonly number[]): Latency {
 export function show({ quiet, floods }: SharesResult): string {
   const ms = (value: number): string => `${count(value)} ms`
   return [
-    `This table shows what ordinary visitors notice when one visitor floods a node, and is held to its [fair share](../operate/security.md#fair-shares). At one node, ${OTHERS.visitors} visitors make ${OTHERS.perSecond} calls a second, a seventh of which write, while one more keeps ${IN_FLIGHT} requests in flight. The factor is their p99 divided by that of the first row, and a factor below 1 is noise of the machine. The first ${PHASE_MS.burst / 1_000} s of the flood are shown separately, as the slowest call at first.`,
+    `This table shows what ordinary visitors notice when one visitor floods a node, and is held to its [fair share](../reference/fair-shares.md). At one node, ${OTHERS.visitors} visitors make ${OTHERS.perSecond} calls a second, a seventh of which write, while one more keeps ${IN_FLIGHT} requests in flight. The factor is their p99 divided by that of the first row, and a factor below 1 is noise of the machine. The first ${PHASE_MS.burst / 1_000} s of the flood are shown separately, as the slowest call at first.`,
     table(
       [
         'the heavy visitor sends',

@@ -331,7 +331,7 @@ export const FAILURES = {
   },
   NOT_A_HOME: {
     means:
-      'a node without a secret lists, shows and takes copies only among [their homes](../operate/security.md#what-a-peer-gets)',
+      'a node without a secret lists, shows and takes copies only among [their homes](../operate/trust.md#what-a-peer-gets)',
     advice:
       'Give the cluster a secret, or start its nodes with `--allow-export` and the id of the node that was asked.'
   },

@@ -55,9 +55,9 @@ const TRUSTED: Visitor = ''
 
 export const SHARE_COUNTS = {
   delayed:
-    'requests of visitors that waited for their [share](../operate/security.md#fair-shares) of the CPU',
+    'requests of visitors that waited for their [share](../reference/fair-shares.md) of the CPU',
   refused:
-    'requests and watches of visitors that got `BUSY`, and their emits that were dropped, because they had used up their [share](../operate/security.md#fair-shares) of the CPU'
+    'requests and watches of visitors that got `BUSY`, and their emits that were dropped, because they had used up their [share](../reference/fair-shares.md) of the CPU'
 }
 
 export interface Visit {
