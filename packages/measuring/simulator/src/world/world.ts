@@ -160,7 +160,14 @@ export class World {
     this.#prng = prng
     const { agenda, trace } = this
     this.#sandbox = new Sandbox({ handle, rejecting, handling: options.handling, agenda, trace, prng })
-    this.overlay = new Overlay(options.overlay)
+    const roundTrip = (from: NodeId, to: NodeId) => this.#roundTrip(from, to)
+    this.overlay = new Overlay({
+      options: options.overlay,
+      agenda,
+      roundTrip,
+      visitorsOf: (id) => this.presence.visitorsOf(id),
+      onMet: (a, b) => this.presence.met(a, b)
+    })
     this.#neighbours = new Neighbours(this.overlay, agenda, this.hosts)
     this.links = new Links(
       options.links,
@@ -182,7 +189,6 @@ export class World {
       prng.fork('presence')
     )
     const { hosts, overlay, presence } = this
-    const roundTrip = (from: NodeId, to: NodeId) => this.#roundTrip(from, to)
     this.#roles = new Roles({
       hosts,
       overlay,
@@ -250,11 +256,9 @@ export class World {
     this.links.nat.ended(id)
     host.start()
     this.#votes.started(host, contacts)
-    const { guardsCopies, probationMs } = this.#options.node
-    if (host.isVisitor || (guardsCopies && (probationMs > 0 || this.#votes.isContested)))
-      this.#roles.started(host, contacts)
-    this.overlay.join(id, this.agenda.now, (from, to) => this.#roundTrip(from, to))
+    this.#roles.started(host, contacts)
     this.presence.started(id)
+    this.overlay.start(id, !host.isVisitor)
     if (this.#options.node.placement === 'xor') this.#neighbours.watch(host)
   }
 
@@ -372,7 +376,7 @@ export class World {
       case 'message.send':
         return this.#send(host.id, effect.to, effect.message)
       case 'placement.find':
-        return this.#locate(host, effect.key, effect.isFull)
+        return this.#locate(host, effect)
       case 'storage.load':
         return host.disk.load(effect.key, (found) =>
           host.answer(life, loaded(effect.key, found, host.disk.index.markOf(effect.key)))
@@ -452,7 +456,7 @@ export class World {
       case 'placement.declare':
         return this.#roles.declare(host, effect.stores)
       case 'placement.explore':
-        return this.#roles.lookAround(host)
+        return this.overlay.lookAround(host.id)
       case 'placement.left':
         return void this.agenda.after(CLOSING_MS, () => this.close(host.id, true))
       case 'membership.gone':
@@ -539,20 +543,16 @@ export class World {
     host.take({ type: 'message.received', from, message })
   }
 
-  #locate(host: Host, key: Key, isFull?: boolean): void {
+  #locate(host: Host, { key, ...options }: Effect & { type: 'placement.find' }): void {
     const { life, id } = host
-    const found = this.overlay.lookup(
-      id,
-      key,
-      this.agenda.now,
-      (from, to) => this.#roundTrip(from, to),
-      isFull
+    const began = this.agenda.now
+    this.overlay.closest(id, key, options, (list) =>
+      this.agenda.after(0, () => {
+        if (life !== host.life) return
+        this.trace.add(id, { type: 'located', key, list, tookMs: this.agenda.now - began })
+        host.answer(life, { type: 'placement.found', key, list })
+      })
     )
-    this.agenda.after(found.tookMs, () => {
-      if (life !== host.life) return
-      this.trace.add(id, { type: 'located', key, list: found.list, tookMs: found.tookMs })
-      host.answer(life, { type: 'placement.found', key, list: found.list })
-    })
   }
 
   #roundTrip(from: NodeId, to: NodeId): Millis | undefined {

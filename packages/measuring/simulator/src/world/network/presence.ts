@@ -69,8 +69,14 @@ export class Presence {
     for (const peer of this.peersOf(id)) this.connect(id, peer)
   }
 
+  /** A lookup has brought two nodes together. */
+  met(a: NodeId, b: NodeId): void {
+    if (this.#options.reach === 'near') this.connect(a, b)
+  }
+
   /** The node has stopped, and its connections break. */
   ended(id: NodeId): void {
+    this.#overlay.stop(id)
     for (const peer of this.peersOf(id)) {
       this.#links.breakConnection(id, peer)
       if (this.#isReported()) this.#noticeLater(peer, id, () => this.#host(id)?.isUp !== true)
@@ -151,7 +157,7 @@ export class Presence {
   /** Whether `from` can dial `to`. Without relays, a node behind NAT only dials nodes in its routing table. */
   #dials(from: NodeId, to: NodeId): boolean {
     const { nat } = this.#links
-    if (!nat.hasRelays && nat.isBehind(from) && !this.#overlay.contacts(from).includes(to)) return false
+    if (!nat.hasRelays && nat.isBehind(from) && !this.#overlay.knows(from, to)) return false
     return nat.passes(from, to)
   }
 
@@ -159,7 +165,7 @@ export class Presence {
   #redial(node: NodeId, peer: NodeId): void {
     for (const ms of [0, this.#options.forgetAfterMs]) {
       this.#agenda.after(this.#takes(this.#options.noticing) + ms, () => {
-        if (this.#host(peer)?.isUp !== true) this.#overlay.fail(node, peer, this.#agenda.now)
+        if (this.#host(peer)?.isUp !== true) this.#overlay.fail(node, peer)
       })
     }
   }
@@ -199,12 +205,17 @@ export class Presence {
     return this.#hosts.get(id)
   }
 
+  /** The visitors that are connected to this node. */
+  visitorsOf(id: NodeId): NodeId[] {
+    return (this.#kept.get(id) ?? []).filter((peer) => this.#overlay.isVisitor(peer))
+  }
+
   /** The nodes that are connected to this one, or were until now. */
   peersOf(id: NodeId): NodeId[] {
     if (this.#options.reach !== 'near') return [...this.#hosts.keys()].filter((other) => other !== id)
     const others = new Set([...this.#overlay.contacts(id), ...(this.#kept.get(id) ?? [])])
     for (const { id: other, isUp } of this.#hosts.values())
-      if (isUp && this.#overlay.contacts(other).includes(id)) others.add(other)
+      if (isUp && this.#overlay.knows(other, id)) others.add(other)
     return [...others]
   }
 }

@@ -1,5 +1,6 @@
-// Models how nodes declare that they are homes or visitors (packages/dht/membership/src/overlay/roles.ts). Each node decides for itself when its
-// probation ends; the world only carries the news to the nodes that it is connected to.
+// Carries the roles that simulated nodes declare to the nodes that they are connected to. Each node decides for itself
+// (membership/src/overlay/roles.ts).
+import { OwnRole } from '@halley/membership'
 import type { NodeId } from '@halley/model'
 import { membersOn } from '@halley/request-path'
 import type { Agenda } from '../agenda.ts'
@@ -8,9 +9,6 @@ import type { Neighbours } from './neighbours.ts'
 import type { Overlay, RoundTrip } from './overlay.ts'
 import type { Presence } from './presence.ts'
 import type { Votes } from './votes.ts'
-
-/** As in packages/dht/network/src/overlay/overlay.ts. */
-const JOIN_AGAIN_MS = 1_000
 
 export interface RolesInit {
   readonly hosts: ReadonlyMap<NodeId, Host>
@@ -24,6 +22,7 @@ export interface RolesInit {
 
 export class Roles {
   readonly #init: RolesInit
+  readonly #roles = new Map<NodeId, OwnRole>()
 
   constructor(init: RolesInit) {
     this.#init = init
@@ -31,18 +30,28 @@ export class Roles {
 
   /** The node has just started. The first contact that answers tells it whether the network is established. */
   started(host: Host, contacts: readonly NodeId[]): void {
-    const { hosts, overlay, votes, roundTrip } = this.#init
-    const first = contacts.find((contact) => roundTrip(host.id, contact) !== undefined)
-    const isNewcomer = host.disk.state.keys + membersOn(host.disk.order) === 0
-    const mustWait =
-      first !== undefined &&
-      hosts.get(first)?.isEstablished === true &&
-      !overlay.contacts(first).includes(host.id)
-    const differs = isNewcomer && first !== undefined && !host.isVisitor && votes.joined(host.id, first)
-    const isVisitor = host.isVisitor || differs || (isNewcomer && mustWait)
-    overlay.setVisitor(host.id, isVisitor)
-    this.#askVisitors(host.id, contacts)
-    if (isVisitor) host.take({ type: 'placement.role', node: host.id, stores: false })
+    const { overlay, votes, roundTrip } = this.#init
+    const { id, options, disk } = host
+    const role: OwnRole = new OwnRole(
+      {
+        stores: !host.isVisitor,
+        isNewcomer: () => options.guardsCopies === true && disk.state.keys + membersOn(disk.order) === 0,
+        isEstablished: () => host.isEstablished
+      },
+      (peer) => overlay.knows(id, peer),
+      () => overlay.setVisitor(id, role.isVisitor)
+    )
+    this.#roles.set(id, role)
+    overlay.setVisitor(id, role.isVisitor)
+    const first = contacts.find((contact) => roundTrip(id, contact) !== undefined)
+    if (first !== undefined) {
+      const own = role.claimFor(first)
+      const quorums = own.role === 'newcomer' ? votes.joined(id, first) : {}
+      role.greeted({ ...own, ...quorums }, { ...this.#roles.get(first)?.claimFor(id), ...quorums })
+      // A visitor enters no roster, so only its connection lets the first lookup ask it.
+      if (overlay.isVisitor(first)) this.#init.presence.keep(id, first)
+    }
+    if (role.isVisitor) host.take({ type: 'placement.role', node: id, stores: false })
   }
 
   /** Executes `placement.declare`. */
@@ -56,9 +65,8 @@ export class Roles {
       }
       neighbours.report(told)
     }
-    overlay.setVisitor(id, !stores)
-    if (stores) this.lookAround(host)
-    if (stores) agenda.after(JOIN_AGAIN_MS, () => host.isUp && this.lookAround(host))
+    this.#roles.get(id)?.set(!stores)
+    if (stores) overlay.join(id)
     agenda.after(0, () => tell(host))
     for (const peer of presence.peersOf(id)) {
       const took = roundTrip(id, peer)
@@ -72,21 +80,5 @@ export class Roles {
         tell(hosts.get(peer) as Host)
       })
     }
-  }
-
-  /** The node looks itself up, and connects to the nodes that it finds. */
-  lookAround({ id }: Host): void {
-    const { overlay, presence, agenda, roundTrip } = this.#init
-    const before = new Set(presence.peersOf(id))
-    if (overlay.contacts(id).length === 0) this.#askVisitors(id, [...before])
-    overlay.join(id, agenda.now, roundTrip)
-    for (const peer of presence.peersOf(id)) if (!before.has(peer)) presence.connect(id, peer)
-  }
-
-  /** Visitors are in no table, so a node asks them directly. */
-  #askVisitors(node: NodeId, peers: readonly NodeId[]): void {
-    const { overlay, roundTrip } = this.#init
-    for (const peer of peers.filter((one) => overlay.isVisitor(one) && roundTrip(node, one) !== undefined))
-      for (const home of overlay.contacts(peer)) overlay.meet(node, home)
   }
 }

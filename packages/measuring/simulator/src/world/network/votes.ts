@@ -1,5 +1,5 @@
 // Runs the vote on the quorum for each simulated node, as packages/dht/network/src/cluster/gate.ts does for a real one.
-import { type NodeId, type QuorumSettings, QuorumVote, quorumSettingsOf, quorumsDiffer } from '@halley/model'
+import { type NodeId, type QuorumSettings, QuorumVote, quorumSettingsOf } from '@halley/model'
 import type { Host } from '../host.ts'
 import type { Overlay } from './overlay.ts'
 
@@ -36,13 +36,13 @@ export class Votes {
     this.#voters.set(id, { host, quorum, vote, trusted: new Set(contacts), connected: new Set() })
   }
 
-  /** A newcomer has met its first node. Returns whether it has another quorum than the network. */
-  joined(node: NodeId, first: NodeId): boolean {
-    if (!this.isContested) return false
+  /** A newcomer has met its first node. Returns its quorum, and the one that the network has agreed on. */
+  joined(node: NodeId, first: NodeId): { quorum?: QuorumSettings; agreed?: QuorumSettings } {
+    if (!this.isContested) return {}
     const [voter, { agreed }] = [this.#voter(node), this.#count(first)]
     voter.vote.joined(agreed)
     this.#count(node)
-    return quorumsDiffer(voter.quorum, agreed)
+    return { quorum: voter.quorum, ...(agreed && { agreed }) }
   }
 
   /** A connection of `node` has begun or ended, or its peer has declared a role. */
