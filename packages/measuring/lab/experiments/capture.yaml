@@ -7,7 +7,7 @@ about: >
 nodes: 500
 duration: 5 min
 workload.lookups: 500
-overlay: { protocol: kad-dht, prefix: 16, alpha: 4, k: 20, replicas: 3, end: together, tables: joined, refresh: 0, timeout: 10 s }
+overlay: { halley: true, k: 20, replicas: 3, tables: joined, refresh: 0, timeout: 10 s }
 seeds: 5
 
 variants:

@@ -1,8 +1,8 @@
 title: What a lookup costs as the network grows
 about: >
   Halley's own lookups, beside those of js-libp2p's kad-dht and of the Kademlia paper. All go over TCP with encryption, so a node that was
-  never asked before costs three more round trips. Halley's buckets are finer than kad-dht's, and its lookups end when the nearest nodes
-  that any path has heard of have answered. found.all is the share of lookups that find exactly the ten nearest nodes.
+  never asked before costs three more round trips. Halley follows four disjoint paths, and stops when the ten nearest nodes have
+  answered. found.all is the share of lookups that find exactly the ten nearest nodes.
 
 duration: 10 min
 workload.lookups: 1000
@@ -10,7 +10,7 @@ overlay: { k: 20, replicas: 10, tables: joined, refresh: 0, handshake: 3, timeou
 seeds: 3
 
 variants:
-  halley: { overlay: { protocol: kad-dht, prefix: 16, alpha: 4, paths: 4, end: together } }
+  halley: { overlay: { halley: true, paths: 4, timeout: 2 s } }
   kad-dht: { overlay: { protocol: kad-dht, alpha: 4, paths: 4 } }
   kademlia: { overlay: { protocol: kademlia, alpha: 3 } }
 sweep:

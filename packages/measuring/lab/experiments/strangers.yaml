@@ -7,7 +7,7 @@ depth: nodes
 nodes: 50
 duration: 1 min
 workload: { objects: 100, lookups: 1000, puts: 50 % }
-overlay: { alpha: 16, timeout: 2 s } # as in real nodes
+overlay: { alpha: 4, timeout: 2 s } # as in real nodes
 odd.share: 20 %
 sweep:
   odd.kind: [fewer-copies, more-copies, low-limits, little-storage, clock-ahead, clock-behind, slow-link, one-address]

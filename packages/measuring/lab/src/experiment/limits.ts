@@ -28,6 +28,8 @@ const ALTERNATIVES: Readonly<Record<string, string>> = {
   'cache.': 'an object whose program asks for more copies has them (docs/build/objects/copies.md)'
 }
 
+/** The routing tables that fit in memory. */
+const MAX_TABLES = 100_000
 const DEFAULT_COPIES = 3
 const MAX_NODES = { sim: 1_000, local: 100 } as const
 
@@ -102,6 +104,9 @@ export function findUnsupported(settings: Settings, on: Place, written: Readonly
   const { depth, nodes, overlay, quorum, phases, program } = settings
   const hasNoObjects = phases.some(({ workload }) => workload.objects === 0)
   const idle = ['workload.popularity', 'cache.at'].filter((path) => hasNoObjects && written.has(path))
+  const isTooLarge = nodes > MAX_TABLES && (!overlay.halley || overlay.tables === 'joined')
+  if (depth === 'overlay' && on === 'sim' && isTooLarge)
+    return [{ path: 'nodes', text: `nodes is ${nodes}; more than ${MAX_TABLES} need overlay.halley, and tables that are not joined` }]
   if (depth === 'overlay' && on === 'sim')
     return idle.map((path) => ({ path, text: `${path} is about objects: write workload.objects as well` }))
   const { why, supports } = on === 'sim' ? HALLEY : depth === 'nodes' ? REAL_HALLEY : REAL_KAD_DHT

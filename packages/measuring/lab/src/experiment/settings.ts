@@ -217,7 +217,7 @@ export const FIELDS = {
     'overlay',
     '`overlay`: a model of routing alone, for up to 100,000 nodes. `nodes`: whole nodes with their objects, up to 1,000.'
   ),
-  nodes: count(1_000, 2, 100_000, 'Nodes online, on average.'),
+  nodes: count(1_000, 2, 1_000_000, 'Nodes online, on average. More than 100,000 need `overlay.halley`.'),
   warmup: time(0, [0, 365 * DAYS], 'Time before the measurement.'),
   duration: time(3_600_000, [1, 365 * DAYS], 'How long it is measured.'),
   failures: share(0, [0, 0.99], 'Share of the nodes that fail together when the measurement begins.'),
@@ -378,6 +378,11 @@ export const FIELDS = {
       per: { 'kad-dht': 10 },
       only: ['overlay.protocol', 'kademlia', 'kad-dht']
     }),
+    halley: yesNo(
+      false,
+      'Whether nodes run the lookup of Halley itself, which decides how many nodes to ask and when to stop. A table is then filled when it is first used, and the results count only those.',
+      { only: ['overlay.protocol', 'kademlia'] }
+    ),
     perRange: count(
       0,
       0,

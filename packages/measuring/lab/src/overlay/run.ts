@@ -1,6 +1,8 @@
 // Runs the overlay simulation in batches. Between batches it yields to the event loop and checks the abort signal.
 import { setImmediate } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
+import { Halley } from '../protocols/halley.ts'
+import { Kademlia } from '../protocols/kademlia.ts'
 import { findProtocol, HANG_MS, idleRules } from '../protocols/load.ts'
 import type { Runner } from '../rows.ts'
 import { Simulation } from './simulation.ts'
@@ -11,7 +13,7 @@ const EVENTS = 10
 
 export const runOverlay: Runner = async (settings, seed, recorder, signal) => {
   const { protocol, guard } = findProtocol(settings.overlay.protocol, settings.parameters)
-  const simulation = new Simulation(protocol, settings, seed, recorder)
+  const simulation = new Simulation(settings.overlay.halley && protocol === Kademlia ? Halley : protocol, settings, seed, recorder)
   let done = 0
   const batch = (): void => {
     for (const end = steadyMs() + BATCH_MS; done < 1 && steadyMs() < end; ) done = simulation.advance(EVENTS)
