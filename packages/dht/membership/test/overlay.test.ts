@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { createPrng, Deadlines, memoize } from '@halley/model'
 import { BUCKET_SIZE as K, nearestTo, targetOf } from '../src/overlay/distance.ts'
-import { PATHS } from '../src/overlay/lookup.ts'
+import { Lookup, PATHS } from '../src/overlay/lookup.ts'
 import { type ClosestOptions, Overlay } from '../src/overlay/overlay.ts'
 import { Roster } from '../src/overlay/roster.ts'
 
@@ -216,6 +216,17 @@ it('many keys at once share their lookups', () => {
   network.pass(5_000)
   assert.equal(answers, 2_000)
   assert.ok(asked.length < 400, `${asked.length} requests`)
+})
+
+it('a lookup gets past liars of one address range, although they have captured all its paths', () => {
+  // Ids are distances. The liars are 1 to 20, and only the farthest seed knows the honest node 21.
+  const liars = Array.from({ length: K }, (_, at) => at + 1)
+  const seeds = [...liars.slice(-PATHS), 100]
+  const init = { seeds, self: -1, distanceOf: (id: number) => id, acquaintanceOf: () => undefined }
+  const lookup = new Lookup({ ...init, width: 3, paths: PATHS, k: K })
+  for (let toAsk = lookup.next(); toAsk.length > 0; toAsk = lookup.next())
+    for (const id of toAsk) lookup.answered(id, id <= K ? liars : [21], true, id <= K ? 'one range' : id)
+  assert.ok(lookup.isOver && lookup.respondents.includes(21))
 })
 
 describe('bad peers', () => {

@@ -9,6 +9,7 @@
 
 import { ALWAYS_HOME, type ClosestOptions, OwnRole, type RoleOptions, Roster } from '@halley/membership'
 import type { Connection } from '@libp2p/interface'
+import { peerIdFromString } from '@libp2p/peer-id'
 import { CODE_P2P } from '@multiformats/multiaddr'
 import { parseAddress, peerOf, requireDialable, requireListenable, webSocketOf } from './addresses.ts'
 import { Gate, type GateEvents } from './cluster/gate.ts'
@@ -201,8 +202,9 @@ class Libp2pNetwork implements Network {
     })
     const { dht } = host.services
     // Nodes that have proved the secret are trusted, however many of them share an address range.
-    if ((cluster?.secrets ?? []).length === 0 || cluster?.secretOptional === true)
-      routingTableOf(dht).bound = new RangeBound(this.self, () => reachability.addresses)
+    const isOpen = (cluster?.secrets ?? []).length === 0 || cluster?.secretOptional === true
+    const bound = isOpen ? new RangeBound(this.self, () => reachability.addresses) : undefined
+    if (bound !== undefined) routingTableOf(dht).bound = bound
     this.#role = new OwnRole(
       role,
       (peer) => this.#roster.has(peer),
@@ -291,6 +293,8 @@ class Libp2pNetwork implements Network {
     this.#overlay = new Overlay({
       roster: this.#roster,
       stores: role.stores,
+      rangeOf: (peer) =>
+        bound?.rangeOf(host.getConnections(peerIdFromString(peer))[0]?.remoteAddr.toString() ?? ''),
       table: routingTableOf(dht),
       contact: this.#presence,
       ask: askNearestBy(dht),

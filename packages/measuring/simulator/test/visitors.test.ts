@@ -134,7 +134,12 @@ const handsNothingOver: Build = (init) => {
 
 for (const [fault, build, plan, symptom] of [
   ['hands nothing over', handsNothingOver, TOGETHER, /get plain/],
-  ['drops its copies for new homes', planted({ hasProved: () => true }), YOUNG_CRASH, /get plain.*not found/],
+  [
+    'drops its copies for new homes',
+    planted({ hasProved: () => true }),
+    YOUNG_CRASH,
+    /get plain.*(not found|READ_QUORUM_UNMET)/
+  ],
   ['moves its groups to new homes', planted({ hasProved: () => true }), YOUNG_CRASH, /NO_MAJORITY/],
   ['lets newcomers store at once', planted({ isEstablished: false }), ESTABLISHED_CRASH, /get plain/],
   [

@@ -5,6 +5,7 @@
 //      a liar misleads one path, and one honest path is enough.
 //   2. A path asks its nearest candidate, until that names nobody nearer. For each node that is late or fails, it asks one more at a time.
 //   3. The path then asks the `width` nearest nodes that it has heard of, except those that are known or that another path has asked.
+//   4. If more than two nodes of one address range answer, one attacker may run them all. The paths then continue past them.
 //
 // A lookup that finds nothing new therefore costs one request for each path.
 
@@ -16,6 +17,9 @@ export const LATE_AFTER = 1 / 2
 
 /** Kademlia's α: the most requests that a path sends at a time on its way. */
 const ALPHA = 4
+
+/** How many nodes of one address range may answer before all of them are distrusted. */
+const PER_RANGE = 2
 
 /** A path asks at most this multiple of k nodes, however many nearer ones a liar invents. */
 const REQUESTS_PER_PATH = 2
@@ -53,11 +57,12 @@ interface Path {
 interface Candidate<Id> {
   readonly id: Id
   readonly distance: number
-  state: 'new' | 'asked' | 'late' | 'answered' | 'failed'
+  state: 'new' | 'asked' | 'late' | 'answered' | 'distrusted' | 'failed'
   acquaintance: Acquaintance
   /** The bits of the paths that have heard of it. */
   heardBy: number
   askedBy?: Path
+  range?: string | number | undefined
 }
 
 export class Lookup<Id> {
@@ -100,8 +105,11 @@ export class Lookup<Id> {
     return toAsk
   }
 
-  /** @param isHome whether the node stores objects */
-  answered(id: Id, named: readonly Id[], isHome: boolean): void {
+  /**
+   * @param isHome whether the node stores objects
+   * @param range the address range from which it has answered, unless that is trusted
+   */
+  answered(id: Id, named: readonly Id[], isHome: boolean, range?: string | number): void {
     const candidate = this.#byId.get(id)!
     candidate.state = 'answered'
     candidate.acquaintance = isHome ? 'home' : 'other'
@@ -110,6 +118,13 @@ export class Lookup<Id> {
     for (const path of this.#paths) if (!this.#candidates.some((one) => isOn(path, one))) heardBy |= path.bit
     // kad-dht may add the node whose id is the key.
     for (const other of named.slice(0, this.#init.k + 1)) this.#hear(other, heardBy)
+    if (range === undefined) return
+    candidate.range = range
+    const crowd = this.#candidates.filter((one) => one.range === range)
+    for (const one of crowd.length > PER_RANGE ? crowd : []) {
+      if (one.state === 'answered') one.askedBy!.setbacks++
+      one.state = 'distrusted'
+    }
   }
 
   /** The node may still answer, but others are asked meanwhile. */
@@ -123,7 +138,9 @@ export class Lookup<Id> {
 
   /** The nodes that have answered, the nearest first. */
   get respondents(): Id[] {
-    return this.#candidates.filter(({ state }) => state === 'answered').map(({ id }) => id)
+    return this.#candidates
+      .filter(({ state }) => state === 'answered' || state === 'distrusted')
+      .map(({ id }) => id)
   }
 
   /** The k nearest nodes that the lookup has heard of, the nearest first, whether they have answered or not. */
@@ -155,7 +172,7 @@ export class Lookup<Id> {
     for (const candidate of this.#candidates) {
       const { state, acquaintance, heardBy } = candidate
       if (width === 0 || k === 0) break
-      if (state === 'failed' || (heardBy & bit) === 0) continue
+      if (state === 'failed' || state === 'distrusted' || (heardBy & bit) === 0) continue
       if (state !== 'new' || acquaintance === undefined) sought.push(candidate)
       if (state === 'late') continue
       k--

@@ -39,6 +39,8 @@ export interface OverlayInit {
   readonly stores: boolean
   readonly options: OverlayOptions
   readonly positionOf: (id: NodeId) => Uint8Array
+  /** The address range of a connected node. Undefined if any number of nodes may share it. */
+  readonly rangeOf?: ((id: NodeId) => string | undefined) | undefined
   /** The k nodes of the routing table that are nearest to a position. */
   readonly table: (position: Uint8Array) => readonly NodeId[]
   /** The connected nodes, including visitors. */
@@ -277,7 +279,7 @@ export class Overlay {
       for (const id of toAsk)
         this.#ask(id, target, (named) => {
           if (named === undefined) lookup.failed(id)
-          else lookup.answered(id, named, roster.has(id))
+          else lookup.answered(id, named, roster.has(id), this.#init.rangeOf?.(id))
           advance()
         })
       after(LATE_AFTER * options.askTimeoutMs, () => {

@@ -32,16 +32,20 @@ export class RangeBound {
    * @param address the far end of its connection, which unlike the addresses that it announces is hard to forge
    */
   admit(id: NodeId, address: string): boolean {
-    const range = rangeOf(address)
-    // The nodes of one cluster often share a range.
-    const isExempt = range === undefined || this.#ownAddresses().some((own) => rangeOf(own) === range)
-    if (isExempt || this.#groups.has(id)) return true
+    const range = this.rangeOf(address)
+    if (range === undefined || this.#groups.has(id)) return true
     const group = `${range} ${sharedPrefixBits(nodePosition(this.#self), nodePosition(id))}`
     const taken = this.#taken.get(group) ?? 0
     if (taken >= PLACES) return false
     this.#groups.set(id, group)
     this.#taken.set(group, taken + 1)
     return true
+  }
+
+  /** Undefined if the bound does not apply. The nodes of one cluster often share a range, so it does not apply to this node's own. */
+  rangeOf(address: string): string | undefined {
+    const range = rangeOf(address)
+    return this.#ownAddresses().some((own) => rangeOf(own) === range) ? undefined : range
   }
 
   release(id: NodeId): void {

@@ -24,6 +24,7 @@ interface Contact {
 interface OverlayInit {
   readonly roster: Roster
   readonly stores: boolean
+  readonly rangeOf: (id: NodeId) => string | undefined
   readonly table: RoutingTable
   readonly contact: Contact
   readonly ask: AskNearest
@@ -52,6 +53,7 @@ export class Overlay {
         lookupsAtOnce: LOOKUPS_AT_ONCE
       },
       positionOf: nodePosition,
+      rangeOf: init.rangeOf,
       table: (position) => table.nearest(position, BUCKET_SIZE),
       connected: () => contact.connected(),
       ask: (id, key, done) => void this.#ask(id, key).then(done),

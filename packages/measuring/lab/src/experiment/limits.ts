@@ -106,7 +106,12 @@ export function findUnsupported(settings: Settings, on: Place, written: Readonly
   const idle = ['workload.popularity', 'cache.at'].filter((path) => hasNoObjects && written.has(path))
   const isTooLarge = nodes > MAX_TABLES && (!overlay.halley || overlay.tables === 'joined')
   if (depth === 'overlay' && on === 'sim' && isTooLarge)
-    return [{ path: 'nodes', text: `nodes is ${nodes}; more than ${MAX_TABLES} need overlay.halley, and tables that are not joined` }]
+    return [
+      {
+        path: 'nodes',
+        text: `nodes is ${nodes}; more than ${MAX_TABLES} need overlay.halley, and tables that are not joined`
+      }
+    ]
   if (depth === 'overlay' && on === 'sim')
     return idle.map((path) => ({ path, text: `${path} is about objects: write workload.objects as well` }))
   const { why, supports } = on === 'sim' ? HALLEY : depth === 'nodes' ? REAL_HALLEY : REAL_KAD_DHT

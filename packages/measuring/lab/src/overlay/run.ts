@@ -13,7 +13,12 @@ const EVENTS = 10
 
 export const runOverlay: Runner = async (settings, seed, recorder, signal) => {
   const { protocol, guard } = findProtocol(settings.overlay.protocol, settings.parameters)
-  const simulation = new Simulation(settings.overlay.halley && protocol === Kademlia ? Halley : protocol, settings, seed, recorder)
+  const simulation = new Simulation(
+    settings.overlay.halley && protocol === Kademlia ? Halley : protocol,
+    settings,
+    seed,
+    recorder
+  )
   let done = 0
   const batch = (): void => {
     for (const end = steadyMs() + BATCH_MS; done < 1 && steadyMs() < end; ) done = simulation.advance(EVENTS)

@@ -25,7 +25,7 @@ export class Halley extends Kademlia {
 
   /** A refresh is a walk on one path, which ends when its bucket has enough contacts. */
   override route(lookup: Lookup): void {
-    const { k, paths, replicas, timeout } = this.settings.overlay
+    const { k, paths, perRange, replicas, timeout } = this.settings.overlay
     const { key, via, purpose } = lookup
     const isWalk = purpose === 'refresh'
     const core = new Paths<number>({
@@ -47,7 +47,7 @@ export class Halley extends Kademlia {
           lookup,
           run: (other) => other.answer(lookup),
           reply: (named) => {
-            core.answered(id, named, true)
+            core.answered(id, named, true, perRange > 0 ? this.network.rangeOf(id) : undefined)
             advance()
           },
           timeout: () => {

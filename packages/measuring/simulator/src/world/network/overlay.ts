@@ -3,7 +3,15 @@
 //
 // Two things are simpler than on real nodes. A roster outlasts a restart, as if all nodes of the address book were redialled at once. And
 // a join takes no time, because a real node starts to serve only after it.
-import { BUCKET_SIZE, type ClosestOptions, Overlay as Core, nearestTo, PATHS, Roster, targetOf } from '@halley/membership'
+import {
+  BUCKET_SIZE,
+  type ClosestOptions,
+  Overlay as Core,
+  nearestTo,
+  PATHS,
+  Roster,
+  targetOf
+} from '@halley/membership'
 import { type Key, type Millis, memoize, type NodeId, REPLICAS } from '@halley/model'
 import type { Agenda } from '../agenda.ts'
 
@@ -20,7 +28,12 @@ export interface OverlayOptions {
   readonly refreshMs?: number
 }
 
-export const OVERLAY_DEFAULTS: OverlayOptions = { k: BUCKET_SIZE, alpha: PATHS, timeoutMs: 500, forgetAfterMs: 30_000 }
+export const OVERLAY_DEFAULTS: OverlayOptions = {
+  k: BUCKET_SIZE,
+  alpha: PATHS,
+  timeoutMs: 500,
+  forgetAfterMs: 30_000
+}
 
 /** The round trip time, or undefined if the messages do not arrive. */
 export type RoundTrip = (from: NodeId, to: NodeId) => Millis | undefined
@@ -63,7 +76,8 @@ export class Overlay {
     const { options, agenda, visitorsOf } = this.#init
     const { k, alpha, timeoutMs, refreshMs = 0 } = options
     const member = this.#member(node)
-    const whileUp = (ms: Millis, run: () => void): void => void agenda.after(ms, () => member.core === core && run())
+    const whileUp = (ms: Millis, run: () => void): void =>
+      void agenda.after(ms, () => member.core === core && run())
     const core: Core = new Core({
       roster: member.roster,
       ownKey: Buffer.from(node),
@@ -111,7 +125,8 @@ export class Overlay {
   /** `node` is connected to `peer`. */
   meet(node: NodeId, peer: NodeId): void {
     const member = this.#member(node)
-    if (node === peer || this.isVisitor(peer) || !member.roster.reached(peer, [], this.#init.agenda.now)) return
+    if (node === peer || this.isVisitor(peer) || !member.roster.reached(peer, [], this.#init.agenda.now))
+      return
     member.listed = undefined
     member.core?.onNewNode(peer)
   }
