@@ -23,7 +23,7 @@ function start(t: TestContext, query: IndexQuery) {
   const model = new Map<string, Fields>()
   const entries = new Map<string, [string, Uint8Array]>()
   const index: IndexSource = {
-    ...{ className: 'issue', index: 'ranked', isLegacy: false, secret: async () => 'secret' },
+    ...{ className: 'issue', index: 'ranked', secret: async () => 'secret' },
     async read(questionFor) {
       const question = questionFor({ id: 'id', definition } as never)
       assert.ok(question.op === 'page')

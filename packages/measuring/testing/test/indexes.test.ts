@@ -171,7 +171,7 @@ test('a query that does not fit is refused', async () => {
     })
 })
 
-test('a cursor serves any query in its order, and that of a live page only its own', async () => {
+test('a cursor serves any query in its order, but a live page refuses borders that its query cannot have', async () => {
   await using world = await start(`${INDEXES}, closed: { where: { open: false }, key: ['seller', 'price'] }`)
   await world.fill(3)
   const page = (query: IndexQuery, index = 'price') =>
@@ -180,14 +180,13 @@ test('a cursor serves any query in its order, and that of a live page only its o
   const { next: plain } = await page({ where, limit: 2 })
   assert.equal((await page({ where, after: plain, reverse: true })).items[0]?.id, 'l0')
   assert.equal((await page({ after: plain })).items[0]?.id, 'l2')
-  const { next: after } = await page({ where, after: '.' })
+  const { next: first } = await page({ where })
+  const after = `${first}.${plain}`
   assert.equal((await page({ where: { ...where, price: { gte: 0.5 } }, after, limit: 5 })).items[0]?.id, 'l1')
   for (const other of [
-    () => page({ where, after }, 'closed'),
     () => page({ where, after, reverse: true }),
     () => page({ where: { ...where, seller: 'ann' }, after }),
-    () => page({ where: { seller: { prefix: 'a' } }, after }),
-    () => page({ after })
+    () => page({ where: { seller: { prefix: 'a' } }, after })
   ])
     await assert.rejects(other, {
       code: 'REQUEST_INVALID',

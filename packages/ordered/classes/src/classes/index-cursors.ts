@@ -1,7 +1,7 @@
 // The cursors of an index's pages. A cursor is the position of the last entry that a page has covered.
 //
 //   8 hex digits, position      a hash of the class and the key, so it serves any query in that order, also in reverse
-//   q, 8 hex digits, position   of a live page. A hash of the query: its index, its direction, and the values and prefixes in its `where`
+//   q, 8 hex digits, position   only read, from release 0.4.0. A hash of the query: its index, its direction, and the values and prefixes in its `where`
 //   s, tag, encrypted position  of a query with a filter. The tag covers the position and the hash of the query
 //
 // Bounds such as `gt`, lists and filters are not in the hash, because one like `{ gt: new Date() }` moves from page to page. That is safe,
@@ -18,6 +18,7 @@ import {
   declaredTypes,
   type IndexDefinition,
   type IndexQuery,
+  isInSpan,
   isPlainObject,
   isValueList,
   POSITION_BYTES,
@@ -58,12 +59,28 @@ export function bordersOf(paging: Paging, secret: string | undefined): Borders {
     return position
   }
   const { after, until } = cursorsIn(paging.query)
-  return { after: positionIn(after), until: positionIn(until) }
+  const borders = { after: positionIn(after), until: positionIn(until) }
+  if (until !== undefined && !fitsQuery(borders, paging)) throw foreign()
+  return borders
 }
 
-/** @param isBound whether other queries refuse it. A list of live pages begins again if a deploy changes its query. Release 0.3.0 cannot read that */
-export function plainCursor(position: string, paging: Paging, isBound: boolean): string {
-  return (isBound ? queryMark : keyMark)(paging) + Buffer.from(position, 'latin1').toString('base64url')
+/** Whether a live page's borders lie within its query, and in its direction. If not, the query has changed, and the list has to begin again. */
+function fitsQuery({ after, until }: Borders, { definition, query }: Paging): boolean {
+  const { where = {}, reverse } = query
+  const fixed = []
+  for (const field of definition.key) {
+    const wanted = where[field]
+    if (wanted === undefined || isValueList(wanted)) break
+    fixed.push([field, isPlainObject(wanted) ? { prefix: wanted.prefix } : wanted])
+  }
+  const span = spanOfRange(definition, { where: Object.fromEntries(fixed) })
+  if (![after, until].every((border) => border === undefined || isInSpan(border, span))) return false
+  if (after === undefined || until === undefined) return true
+  return reverse ? after >= until : after <= until
+}
+
+export function plainCursor(position: string, paging: Paging): string {
+  return keyMark(paging) + Buffer.from(position, 'latin1').toString('base64url')
 }
 
 function plainPosition(cursor: string, paging: Paging): string {

@@ -30,8 +30,6 @@ import type { Variant } from './index-variants.ts'
 export interface IndexSource {
   readonly className: string
   readonly index: string
-  /** Whether a node of release 0.3.0 may be asked for the next page. */
-  readonly isLegacy: boolean
   /** Asks all groups. The first read chooses the definition, and the others keep to it. */
   read(questionFor: (variant: Variant) => IndexQuestion): Promise<Found>
   /** What seals the cursors of the class. */
@@ -54,7 +52,7 @@ const PARALLEL_COUNTS = 8
 const NOTHING: Span = { after: '', before: '' }
 
 export async function readPage(source: IndexSource, query: IndexQuery): Promise<IndexPage> {
-  const { className, index, isLegacy } = source
+  const { className, index } = source
   const { limit = INDEX_LIMITS.defaultPage, filter } = query
   const { after, until } = cursorsIn(query)
   const isLive = until !== undefined
@@ -79,7 +77,7 @@ export async function readPage(source: IndexSource, query: IndexQuery): Promise<
   const [position, paging] = [positions[last] as string, { className, index, definition, query }]
   const next = isSealed
     ? sealedCursor(position, paging, await source.secret(), end === 'limit')
-    : plainCursor(position, paging, isLive && !isLegacy)
+    : plainCursor(position, paging)
   return { ...pageOf(last + 1), next, ...(end === 'limit' && { isPartial: true }) }
 }
 

@@ -7,7 +7,6 @@ import { checked, errorOf, HalleyError } from '@halley/local-client'
 import {
   CodedError,
   declaredTypes,
-  FORMS,
   INDEX_LIMITS,
   type IndexCount,
   type IndexDefinition,
@@ -17,7 +16,6 @@ import {
   type IndexStatus,
   indexId,
   isPlainObject,
-  OWN_FORMS,
   parseClassName
 } from '@halley/model'
 import type { IndexAnswer, IndexCatalog, IndexQuestion, WantedIndex } from '@halley/request-path'
@@ -190,7 +188,6 @@ export class Indexes {
     return {
       className,
       index,
-      isLegacy: (this.#parts.readByAll?.() ?? OWN_FORMS) < FORMS.fields,
       secret: () => this.#cursorSecret(asked),
       read: async (questionFor) => {
         let ranges = 1
