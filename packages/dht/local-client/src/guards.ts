@@ -1,7 +1,9 @@
 // Catches mistakes in guards: the options that restrict a request, such as `ifMatch`. An untyped program may misspell one, or pass it to a
 // method that lacks it. If that were ignored, the request would run unrestricted. Other unknown options are harmless, and stay allowed.
-import { warnOfCondition } from '@halley/model/spelling'
+import { conditionWarnings, warnOnce } from '@halley/model/spelling'
 import { HalleyError } from './errors.ts'
+
+const warn = warnOnce((line) => console.warn(line))
 
 const GUARDS = [
   'pin',
@@ -39,7 +41,7 @@ export function checkGuards(options: object, ...lacking: string[]): void {
     const guard = BY_LOWER_CASE.get(name.toLowerCase().replace(/[-_]/g, ''))
     const value = (options as Record<string, unknown>)[name]
     if (value === undefined || value === false) continue
-    if (guard === undefined) warnOfCondition(name)
+    if (guard === undefined) warn(conditionWarnings(name))
     else if (guard === 'user' || lacking.includes(guard))
       throw new HalleyError('REQUEST_INVALID', `this method has no option "${guard}"`)
     else if (name !== guard)

@@ -27,11 +27,11 @@ export function isNearMiss(typed: string, name: string): boolean {
 /** The options without which a write would happen although it should not. None of them is near an ordinary word. */
 const CONDITIONS = ['ifAbsent', 'ifMatch', 'ifNoneMatch', 'dryRun', 'idempotencyKey']
 
-/** Warns if `name` is a near miss of a write's condition. Every request passes here, so the first letters rule out most names. */
-export function warnOfCondition(name: string): void {
+/** A warning if `name` is a near miss of a write's condition. Every request passes here, so the first letters rule out most names. */
+export function conditionWarnings(name: string): string[] {
   const meant = /^(if|dr|id)/i.test(name) && CONDITIONS.find((condition) => isNearMiss(name, condition))
-  if (meant && meant !== name)
-    warnOnConsole([`there is no option ${quoted(name)}, so the request runs without it; write "${meant}"`])
+  if (!meant || meant === name) return []
+  return [`there is no option ${quoted(name)}, so the request runs without it; write "${meant}"`]
 }
 
 /** An option that keeps strangers out, and that is not set. */
@@ -77,14 +77,15 @@ function quoted(name: string): string {
 /** A program that makes up names must fill neither the console nor the memory. */
 const MAX_WARNINGS = 100
 
-const printed = new Set<string>()
-
-/** Prints warnings for the author of a program, except those that were printed before. */
-export function warnOnConsole(warnings: readonly string[]): void {
-  for (const warning of warnings) {
-    if (printed.has(warning) || printed.size >= MAX_WARNINGS) continue
-    printed.add(warning)
-    console.warn(`halley: ${warning}`)
+/** A function that prints each warning for the author of a program only once. */
+export function warnOnce(print: (line: string) => void): (warnings: readonly string[]) => void {
+  const printed = new Set<string>()
+  return (warnings) => {
+    for (const warning of warnings) {
+      if (printed.has(warning) || printed.size >= MAX_WARNINGS) continue
+      printed.add(warning)
+      print(`halley: ${warning}`)
+    }
   }
 }
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
-import { isNearMiss, nearestName, optionWarnings, warnOfCondition } from '../src/spelling.ts'
+import { conditionWarnings, isNearMiss, nearestName, optionWarnings, warnOnce } from '../src/spelling.ts'
 
 test('a name with one letter dropped, doubled or swapped is a near miss, and is nearest to the original', () => {
   const names = ['secrets', 'bootstrap', 'placement', 'tokens', 'revokedKeys', 'listen']
@@ -17,12 +17,13 @@ test('a name with one letter dropped, doubled or swapped is a near miss, and is 
   fc.assert(slips, { seed: 1 })
 })
 
-test('a misspelt condition of a write gets one warning, and an ordinary word none', (t) => {
-  const warn = t.mock.method(console, 'warn', () => {})
+test('a misspelt condition of a write gets one warning, and an ordinary word none', () => {
+  const lines: string[] = []
+  const warn = warnOnce((line) => lines.push(line))
   for (const name of ['ifMach', 'dryRn', 'ifMach', 'ifMatch', 'id', 'drain', 'draft', 'identity', 'iframe'])
-    warnOfCondition(name)
+    warn(conditionWarnings(name))
   assert.deepEqual(
-    warn.mock.calls.map(({ arguments: [line] }) => /write "(\w+)"/.exec(line)?.[1]),
+    lines.map((line) => /write "(\w+)"/.exec(line)?.[1]),
     ['ifMatch', 'dryRun']
   )
 })

@@ -1,7 +1,9 @@
 // Refuses keys, values and options that no node accepts, before they are sent. A message that is far too large would end the connection, and with it
 // all other requests. Nodes check the exact limits (packages/dht/model/src/limits.ts).
-import { optionWarnings, warnOfCondition, warnOnConsole } from '@halley/model/spelling'
+import { conditionWarnings, optionWarnings, warnOnce } from '@halley/model/spelling'
 import { HalleyError } from './errors.ts'
+
+const warn = warnOnce((line) => console.warn(line))
 
 const KiB = 1024
 
@@ -64,11 +66,11 @@ export function checkGuards(options: object, op: keyof typeof GUARDS): void {
   for (const [name, value] of Object.entries(options)) {
     if (value === undefined || value === false || own.includes(name)) continue
     if (like.test(name)) throw new HalleyError('REQUEST_INVALID', `a ${op} has no option "${name}"`)
-    warnOfCondition(name)
+    warn(conditionWarnings(name))
   }
 }
 
 /** Other unknown options are not refused, because earlier releases accepted them. */
 export function warnOfUnknown(owner: string, options: object, known: object): void {
-  warnOnConsole(optionWarnings(owner, options, known))
+  warn(optionWarnings(owner, options, known))
 }

@@ -1,8 +1,10 @@
 // The options of a node that joins a test network, which may differ from the others in the ways that a stranger's node does.
 import { checkDuration, type ObjectLimits, parseQuorum, type Quorum } from '@halley/model'
-import { type OptionNames, optionWarnings, warnOnConsole } from '@halley/model/spelling'
+import { type OptionNames, optionWarnings, warnOnce } from '@halley/model/spelling'
 import type { Limits } from '@halley/sandbox'
 import type { TestNode } from './node.ts'
+
+const warn = warnOnce((line) => console.warn(line))
 
 export interface JoinOptions {
   /** The node that it dials first. During a partition, it is on that node's side. Default: the first node that is reachable. */
@@ -44,7 +46,7 @@ export function newcomerOf(
   quorum: Quorum,
   placement: string
 ) {
-  warnOnConsole(optionWarnings('join', wanted, OPTION_NAMES))
+  warn(optionWarnings('join', wanted, OPTION_NAMES))
   const { bootstrap, visitor = false, storageBytes, clockAheadMs = 0, delayMs = 0, address } = wanted
   const via = nodes.find(({ id, isReachable }) =>
     bootstrap === undefined ? isReachable : id === bootstrap.id

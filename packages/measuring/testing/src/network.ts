@@ -30,7 +30,7 @@ import {
   sandboxLimits,
   type Value
 } from '@halley/model'
-import { isNearMiss, type OptionNames, optionWarnings, warnOnConsole } from '@halley/model/spelling'
+import { isNearMiss, type OptionNames, optionWarnings, warnOnce } from '@halley/model/spelling'
 import { createSandbox, type Limits, type Sandbox } from '@halley/sandbox'
 import { createSimulation, type Handle } from '@halley/simulator'
 import { evaluate, evaluateJob, type LogLine, Logs, Operators, type RoomHandle } from 'halley'
@@ -40,6 +40,8 @@ import { replicasOf, type TestReplica } from './replicas.ts'
 import { dropConnection } from './rooms.ts'
 import { Time } from './time.ts'
 import { receive, respond, serversOf, type TestDestination, type TestServer } from './webhooks.ts'
+
+const warn = warnOnce((line) => console.warn(line))
 
 export interface TestNetworkOptions {
   /** Number of nodes, which are named n0, n1 and so on. Default: 5. */
@@ -162,7 +164,7 @@ export interface TestNetwork extends AsyncDisposable {
  * a ring
  */
 export async function createTestNetwork(options: TestNetworkOptions = {}): Promise<TestNetwork> {
-  warnOnConsole(mistakesIn(options))
+  warn(mistakesIn(options))
   const { nodes: count = 5, seed = 'test', placement = 'xor', limits = {} } = options
   const { latencyMs = 1, coordinates = typeof latencyMs === 'function', behindNat = [], loss = 0 } = options
   const { story = true, strict = false, time: begin, webhooks = {} } = options

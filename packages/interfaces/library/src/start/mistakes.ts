@@ -2,9 +2,11 @@
 // They are warnings, because earlier releases started in spite of them.
 import { wallMs } from '@halley/clock'
 import { NODE_OPTIONS, type OptionTable } from '@halley/model'
-import { type OptionNames, optionWarnings, type Protection, warnOnConsole } from '@halley/model/spelling'
+import { type OptionNames, optionWarnings, type Protection, warnOnce } from '@halley/model/spelling'
 import type { DeclaredOptions } from './declared-options.ts'
 import type { CreateNodeOptions } from './options.ts'
+
+const warn = warnOnce((line) => console.warn(line))
 
 const WITHOUT_FLAG: OptionNames<Omit<CreateNodeOptions, keyof DeclaredOptions>> = {
   data: true,
@@ -73,7 +75,7 @@ export function withoutMistakes(given: CreateNodeOptions): CreateNodeOptions {
   }
   for (const name of NUMBERS) correct(name, 'a number from 0', numberOf)
   const { log } = given
-  if (typeof log !== 'function') warnOnConsole(warnings)
+  if (typeof log !== 'function') warn(warnings)
   else for (const message of warnings) log({ at: wallMs(), level: 'warn', event: 'option-mistaken', message })
   return options
 }
