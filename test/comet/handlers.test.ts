@@ -130,7 +130,7 @@ describe('Comet, ASO Extension API: onUpdate(incoming, caller): the old object d
     assert.deepEqual(statesOf(network, key).slice(0, 2), Array(2).fill([{ n: 2 }]))
   })
 
-  it('of several versions each decides; the new object supersedes those that accepted it, and a rival cannot refuse for the other', async () => {
+  it('of several versions each decides; the new object supersedes those that accepted it, and one null refuses all', async () => {
     const deciding = (name: string, verdict: string) =>
       `name: '${name}', onUpdate (incoming) { return ${verdict} }`
     const verdicts = async (one: string, two: string) => {
@@ -149,8 +149,7 @@ describe('Comet, ASO Extension API: onUpdate(incoming, caller): the old object d
     }
     assert.deepEqual(await verdicts('incoming', 'incoming'), ['ok', ['new']])
     assert.deepEqual(await verdicts('incoming', 'this'), ['ok', ['new', 'two']])
-    assert.deepEqual(await verdicts('incoming', 'null'), ['ok', ['new', 'two']])
-    assert.deepEqual(await verdicts('null', 'null'), ['REFUSED', ['one', 'two']])
+    assert.deepEqual(await verdicts('incoming', 'null'), ['REFUSED', ['one', 'two']])
   })
 
   it('that fails or refuses leaves the object and local byte for byte as they were, at every node', async () => {

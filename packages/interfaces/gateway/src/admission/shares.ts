@@ -54,8 +54,7 @@ const DECAY = 0.8
 const TRUSTED: Visitor = ''
 
 export const SHARE_COUNTS = {
-  delayed:
-    'requests of visitors that waited for their [share](../reference/fair-shares.md) of the CPU',
+  delayed: 'requests of visitors that waited for their [share](../reference/fair-shares.md) of the CPU',
   refused:
     'requests and watches of visitors that got `BUSY`, and their emits that were dropped, because they had used up their [share](../reference/fair-shares.md) of the CPU'
 }
