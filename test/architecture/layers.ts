@@ -53,10 +53,10 @@ function isSharedByTests(home: Package, target: string): boolean {
 
 /** The files that are imported by themselves, because the index brings too much: Node.js into a browser, or the bundler or interpreter into a node. */
 export const SUBPATHS: ReadonlyMap<string, string> = new Map([
-  ['@halley/aso/construction', 'packages/dht/aso/src/classes/construction.ts'],
-  ['@halley/aso/remote', 'packages/dht/aso/src/remote.ts'],
-  ['@halley/aso/room', 'packages/dht/aso/src/rooms/handle.ts'],
-  ['@halley/aso/run', 'packages/dht/aso/src/workflows/run.ts'],
+  ['@halley/aso/construction', 'packages/ordered/aso/src/classes/construction.ts'],
+  ['@halley/aso/remote', 'packages/ordered/aso/src/remote.ts'],
+  ['@halley/aso/room', 'packages/ordered/aso/src/rooms/handle.ts'],
+  ['@halley/aso/run', 'packages/ordered/aso/src/workflows/run.ts'],
   ['@halley/model/arguments', 'packages/dht/model/src/arguments.ts'],
   // Its short names, such as `text` and `list`, would crowd the index.
   ['@halley/model/codecs', 'packages/dht/model/src/wire/codecs.ts'],

@@ -20,7 +20,7 @@ const NEWER: readonly (readonly [pattern: RegExp, instead: string])[] = [
 ]
 
 /** These give the stacks to the sandbox, whose engine lacks them too. */
-const SUPPLIES_STACKS = /^packages\/dht\/aso\/src\/(?:bundle\/bundle\.ts|guest\/disposable\.js)$/
+const SUPPLIES_STACKS = /^packages\/ordered\/aso\/src\/(?:bundle\/bundle\.ts|guest\/disposable\.js)$/
 
 const COMMENT = /^\s*(?:\/\/|\/?\*).*| \/\/ .*/
 const CODE_BLOCK = /^ *```(?:[jt]sx?|html|diff)\n.*?^ *```$/gms

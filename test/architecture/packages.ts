@@ -20,7 +20,8 @@ function inPackages(path: `${string}/${string}`, layer: number, pure: boolean): 
 
 /** The lowest layer first. */
 export const PACKAGES: readonly Package[] = [
-  inPackages('dht/model', 1, true),
+  inPackages('dht/model', 0, true),
+  inPackages('ordered/class-model', 1, true),
   inPackages('dht/clock', 1, false),
   inPackages('measuring/drawing', 1, true),
   inPackages('dht/replication', 2, true),
@@ -31,7 +32,7 @@ export const PACKAGES: readonly Package[] = [
   inPackages('dht/network', 4, false),
   inPackages('dht/storage', 4, false),
   { name: '@halley/sandbox', folder: 'sandbox', layer: 4, pure: false },
-  inPackages('dht/aso', 4, false),
+  inPackages('ordered/aso', 4, false),
   inPackages('dht/local-client', 5, false),
   inPackages('ordered/classes', 6, false),
   inPackages('interfaces/library', 7, false),

@@ -58,7 +58,7 @@ const MODULES: Readonly<Record<string, readonly string[] | 'all'>> = {
 const STARTERS = /^packages\/measuring\/simulator\/src\/(main\.ts|cli\/.*)$/
 
 /** The codecs of values and of index keys convert dates. They may name the type, but not read the clock with it. */
-const CODECS = /^packages\/dht\/model\/src\/(values|indexes)\//
+const CODECS = /^packages\/(dht\/model\/src\/values|ordered\/class-model\/src\/indexes)\//
 
 export function checkPurity(sources: readonly Source[]): Complaint[] {
   const held = sources.filter(({ home, isTest, path }) => home.pure && !isTest && !STARTERS.test(path))

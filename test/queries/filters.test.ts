@@ -1,7 +1,8 @@
 // Filters and lists of values in the test network, compared with a plain model.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createPrng, type IndexFilter, type IndexQuery, OLDEST_PEER, type Value } from '@halley/model'
+import type { IndexFilter, IndexQuery } from '@halley/class-model'
+import { createPrng, OLDEST_PEER, type Value } from '@halley/model'
 import { createTestNetwork, type TestNode } from '@halley/testing'
 import { PeerVersions } from '../../packages/dht/membership/src/peers/versions.ts'
 import { classCode } from '../support/class-code.ts'

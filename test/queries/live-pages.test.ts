@@ -3,7 +3,8 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { setImmediate as settled } from 'node:timers/promises'
-import { createPrng, encodeValue, Indexer, type IndexItem, type IndexQuery, isInSpan } from '@halley/model'
+import { Indexer, type IndexItem, type IndexQuery, isInSpan } from '@halley/class-model'
+import { createPrng, encodeValue } from '@halley/model'
 import { HalleyError } from '../../packages/interfaces/client/src/errors.ts'
 import {
   type LivePages,

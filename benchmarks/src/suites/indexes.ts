@@ -1,8 +1,8 @@
 // Benchmarks indexes: a page beside an ordered read, what an index adds to a call, and a build under load. Three processes of `halley start`
 // with default flags are called through halley-dht/client.
 import { setTimeout } from 'node:timers/promises'
-import type { IndexStatus } from '../../../packages/dht/model/src/index.ts'
 import { type Client, createClient } from '../../../packages/interfaces/client/src/index.ts'
+import type { IndexStatus } from '../../../packages/ordered/class-model/src/index.ts'
 import { Processes } from '../../../test/force/processes.ts'
 import { classCode } from '../../../test/support/class-code.ts'
 import { eventually } from '../../../test/support/wait.ts'

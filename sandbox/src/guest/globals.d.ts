@@ -1,5 +1,5 @@
 // The globals that guest code finds in the interpreter, besides those of the language. Authors see a narrower `comet`, with comments
-// (packages/dht/aso/src/comet.ts). Here its parameters are unknown, because any code may call it.
+// (packages/ordered/aso/src/comet.ts). Here its parameters are unknown, because any code may call it.
 
 declare var comet: Comet
 declare var local: unknown
@@ -63,7 +63,7 @@ interface Rows {
   within(prefix: unknown): Rows
 }
 
-/** Who has caused the event (packages/dht/aso/src/object.ts). */
+/** Who has caused the event (packages/ordered/aso/src/object.ts). */
 interface Caller {
   id?: string
   address?: string

@@ -1,7 +1,6 @@
 // Generates docs/reference/errors.md from each package's table of error codes.
 
 import { BITTORRENT_ERRORS } from '../../../packages/applications/bittorrent/src/errors.ts'
-import { SOURCE_ERRORS } from '../../../packages/dht/aso/src/errors.ts'
 import { LIBRARY_ERRORS } from '../../../packages/dht/local-client/src/errors.ts'
 import { MODEL_ERRORS } from '../../../packages/dht/model/src/errors.ts'
 import { FAILURES } from '../../../packages/dht/model/src/failure.ts'
@@ -14,6 +13,7 @@ import { STEP_ERRORS } from '../../../packages/interfaces/client/src/steps/error
 import { GATEWAY_ERRORS } from '../../../packages/interfaces/gateway/src/errors/errors.ts'
 import { STATUSES } from '../../../packages/interfaces/gateway/src/errors/statuses.ts'
 import { LAB_ERRORS } from '../../../packages/measuring/lab/src/errors.ts'
+import { SOURCE_ERRORS } from '../../../packages/ordered/aso/src/errors.ts'
 import { CLI_ERRORS } from '../../../packages/tools/cli-kit/src/errors.ts'
 import { SANDBOX_ERRORS } from '../../../sandbox/src/machine/outcome.ts'
 import { REWRITE_ERRORS } from '../../../sandbox/src/wasm/errors.ts'

@@ -9,6 +9,15 @@ export function bundleHeader(className?: string): string {
   return className === undefined ? `${BUNDLE}\n` : `${BUNDLE} of class ${className}\n`
 }
 
+/** The second line of a workflow's bundle. */
+export const WORKFLOW_LINE = '// halley workflow\n'
+
+const WORKFLOW = /^\/\/ halley bundle of class \S{1,256}\n\/\/ halley workflow\n/
+
+export function isWorkflow(code: string): boolean {
+  return WORKFLOW.test(code)
+}
+
 /** The limits that a class can lower. */
 export const CLASS_LIMITS = ['instructions', 'memoryBytes', 'stateBytes'] as const
 

@@ -3,11 +3,11 @@
 import type { AttachmentChange, Attachments } from './attachments.ts'
 import type { Key } from './key.ts'
 import type { Sending } from './mail.ts'
+import type { Broadcast } from './ordered.ts'
 import type { Quorum } from './quorum.ts'
 import type { Edit, ObjectRecord } from './record/record.ts'
 import type { Dot } from './record/version.ts'
 import type { NodeId } from './request.ts'
-import type { Broadcast } from './rooms.ts'
 import type { Millis } from './time.ts'
 import type { EncodedValue } from './values/value.ts'
 

@@ -54,7 +54,7 @@ export function workflowUnder(code: string, rules: number): string {
   return needsGuard ? revised.replace(DECLARATION, (declaration) => GUARD + declaration) : revised
 }
 
-/** Whether a workflow's bundle has the marks that revision 2 needs (packages/dht/aso/src/workflows/marked/marks.ts). */
+/** Whether a workflow's bundle has the marks that revision 2 needs (packages/ordered/aso/src/workflows/marked/marks.ts). */
 export function hasWorkflowMarks(code: string): boolean {
   return /^.*\n\/\/ halley workflow\nvar comet=[^;]*;var __halley=/.test(code)
 }

@@ -13,7 +13,6 @@ import type { Code } from '../src/record/code.ts'
 import { contentDigest, digestOf } from '../src/record/digests.ts'
 import type { ObjectRecord, Sibling } from '../src/record/record.ts'
 import type { Timer } from '../src/record/timer.ts'
-import { planUpgrade } from '../src/upgrade.ts'
 import { decodeMessage, decodeRecord, encodeMessage, encodeRecord } from '../src/wire/codec.ts'
 import { MESSAGES } from './messages.ts'
 import { record } from './words.ts'
@@ -166,14 +165,9 @@ test('0.3.0 gets every removed field, by its name or in the filter, and computes
   )
 })
 
-test('lists that make the same filter still have different ids, and a name in a filter counts as lost', () => {
+test('lists that make the same filter still have different ids', () => {
   const fields = Array.from({ length: 200 }, (_, at) => ({ name: `aRemovedField${at}`, hadValue: true }))
   const code = { ...CODE, removed: { fields } }
   const other = { ...CODE, removed: { fields: fields.with(0, { name: '#aRemovedField0', hadValue: true }) } }
   assert.notEqual(idOfCode(code), idOfCode(other))
-  const { removed } = fromLegacyCode({ ...CODE, handlers: toLegacyHandlers(code) })
-  const none = { valued: [], empty: [], optional: [] }
-  const upgrade = planUpgrade([], removed, none, { ...none, valued: ['aRemovedField0', 'fresh'] })
-  assert.deepEqual([upgrade.plan.lost, upgrade.plan.added], [['aRemovedField0'], ['fresh']])
-  assert.equal(upgrade.removed?.filter, removed?.filter)
 })

@@ -16,9 +16,26 @@ export { OBJECTS_COUNTS } from './counts.ts'
 export type { CallEffect, ObjectsEffect } from './effects.ts'
 export { nextUpgradeRun } from './events/class-upgrade.ts'
 export { NOT_UPGRADED } from './events/instance.ts'
+export {
+  hasMigrations,
+  MIGRATION_TIMER,
+  MIGRATIONS_FIELD,
+  migrationProgressOf,
+  migrationTimerOf
+} from './events/migration-progress.ts'
 export { NO_CALLS, NO_LOCAL, OWN_QUORUM, replicaRefusal, SEVERAL_VERSIONS } from './events/ordered.ts'
 export { checkSends, ONLY_ORDERED } from './events/outbox.ts'
 export { checkTimers, firstTimers } from './events/timers.ts'
+export {
+  type ClassFields,
+  classFieldsOf,
+  isEarlierClass,
+  planUpgrade,
+  renamedFields,
+  TRIAL_PAYLOAD,
+  type UpgradePlan,
+  upgradeInput
+} from './events/upgrade-plan.ts'
 export {
   batchOf,
   type Decision,

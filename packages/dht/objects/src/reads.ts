@@ -17,7 +17,6 @@ import {
   isRead,
   type Key,
   LruMap,
-  MIGRATION_TIMER,
   type Millis,
   NO_USAGE,
   parseStub,
@@ -29,6 +28,7 @@ import { retryOf } from '@halley/model/retries'
 import type { CallResult, ReadCall, Waiting } from './calls.ts'
 import type { ObjectsCounts } from './counts.ts'
 import type { ObjectsEffect } from './effects.ts'
+import { MIGRATION_TIMER } from './events/migration-progress.ts'
 import { NO_CALLS } from './events/ordered.ts'
 import type { Failed, Invocation } from './invocation.ts'
 import type { Reading, Turn } from './turn.ts'

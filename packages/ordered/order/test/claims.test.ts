@@ -1,7 +1,8 @@
 // Unique keys at the moments that the simulator rarely hits: a leader fails while an entry or a claim of its own is undecided.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { encodeValue, indexId, type NodeId, orderedKey, sha256, stubOf } from '@halley/model'
+import { indexId } from '@halley/class-model'
+import { encodeValue, type NodeId, orderedKey, sha256, stubOf } from '@halley/model'
 import { groupOf } from '../src/groups/group-of.ts'
 import { Cluster, NODES, run, withCode } from './cluster.ts'
 

@@ -1,19 +1,8 @@
 // Indexes in the groups: what a query costs and confirms, and how an index gets over downgrades, recoveries, damage and its removal.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import {
-  encodeValue,
-  type Failure,
-  type IndexDefinition,
-  indexId,
-  itemOfEntry,
-  type NodeId,
-  orderedKey,
-  sha256,
-  spanOfRange,
-  stubOf,
-  type Value
-} from '@halley/model'
+import { type IndexDefinition, indexId, itemOfEntry, spanOfRange } from '@halley/class-model'
+import { encodeValue, type Failure, type NodeId, orderedKey, sha256, stubOf, type Value } from '@halley/model'
 import type { IndexAnswer, IndexQuestion } from '../src/indexes/format.ts'
 import type { OrderOptions } from '../src/options.ts'
 import { Cluster, NODES, run, withCode } from './cluster.ts'

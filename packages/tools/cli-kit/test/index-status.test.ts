@@ -1,7 +1,7 @@
 // What the commands say about the state of an index.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import type { IndexStatus } from '@halley/model'
+import type { IndexStatus } from '@halley/class-model'
 import { showIndexes } from '../src/gateway/classes.ts'
 
 function shown(...states: IndexStatus['state'][]): string {

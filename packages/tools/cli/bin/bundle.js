@@ -49,7 +49,7 @@ await build({
   // The applications import the package by its name, whose files in `dist` are written after the bundle.
   alias: {
     'halley-dht': join(CHECKOUT, 'packages/interfaces/library/src/index.ts'),
-    'halley-dht/object': join(CHECKOUT, 'packages/dht/aso/src/index.ts')
+    'halley-dht/object': join(CHECKOUT, 'packages/ordered/aso/src/index.ts')
   },
   // These load a native library or a program from their own packages.
   external: ['esbuild', 'lmdb', 'udx-native'],

@@ -148,7 +148,7 @@ async function readExamples() {
 
 /** The functions of `comet`, with their types and comments. */
 async function readComet() {
-  const source = await readFile(join(ROOT, 'packages/dht/aso/src/comet.ts'), 'utf8')
+  const source = await readFile(join(ROOT, 'packages/ordered/aso/src/comet.ts'), 'utf8')
   const [, inner = ''] = /export interface Comet \{\n(.*?)\n\}/s.exec(source) ?? []
   const found = [...inner.matchAll(/(?:\/\*\*((?:(?!\*\/).)*)\*\/\s*)?^ {2}(\w+)(\([^\n]*)$/gms)]
   return found.map(([, about = '', name, type]) => ({

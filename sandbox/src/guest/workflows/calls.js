@@ -9,7 +9,7 @@ import { coded, measure, packed, real, unpacked } from './values.js'
 
 const ARGUMENTS_BYTES = 64 * 1024
 
-/** Makes the receiver of a message run a public method (packages/dht/model/src/workflow.ts). */
+/** Makes the receiver of a message run a public method (packages/dht/model/src/ordered.ts). */
 export const CALL = 'await '
 
 /** @param {string} what @param {unknown} name @param {unknown} id */
@@ -53,7 +53,7 @@ export const remoteInstance = (name, id) => {
 }
 
 /**
- * `comet.queries`. Messages to one key wait for each other, so each query has its own (RUN_QUERY in packages/dht/model/src/workflow.ts).
+ * `comet.queries`. Messages to one key wait for each other, so each query has its own (RUN_QUERY in packages/dht/model/src/ordered.ts).
  * @param {unknown} name
  */
 export const remoteQueries = (name) => {

@@ -1,5 +1,5 @@
 // The workflow engine (docs/internals/workflows.md). It makes an ordered object of a workflow's function, and each run is one such object.
-// A workflow's bundle calls `define`, and exports the handlers that it returns (packages/dht/aso/src/workflows/compile.ts).
+// A workflow's bundle calls `define`, and exports the handlers that it returns (packages/ordered/aso/src/workflows/compile.ts).
 //
 //   the instance    main.js → methods.js → run.js → replay.js, dispatch.js, journal.js        what is stored: formats.d.ts
 //   the function    inputs.js → steps.js, timers.js, waits.js ← calls.js, comet.js             what is in the heap: execution.js

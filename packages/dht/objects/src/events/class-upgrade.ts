@@ -3,26 +3,23 @@
 //   [trial of the former code] ──► [trial of the new code] ──► [upgrade]
 //
 // A trial runs the constructor, to learn the fields and their initial values. Its rows, timers and sends are dropped, because they happened
-// when the instance was created. dht/model/src/upgrade.ts decides from both trials which fields are new.
+// when the instance was created. dht/objects/src/events/upgrade-plan.ts decides from both trials which fields are new.
 import {
   type Code,
-  classFieldsOf,
   classNameOf,
   encodeValue,
   type Failure,
   HEDGE_DECLINED,
   hasRunHandlers,
-  MIGRATIONS_FIELD,
   NOT_THE_HANDLERS_FAULT,
   parseStub,
-  planUpgrade,
-  type Sibling,
-  TRIAL_PAYLOAD,
-  upgradeInput
+  type Sibling
 } from '@halley/model'
 import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
 import { type EventContext, invoke, propertiesOf, type Step } from '../step.ts'
+import { MIGRATIONS_FIELD } from './migration-progress.ts'
 import { stateToUpgrade, withEarlierProgress } from './migrations.ts'
+import { classFieldsOf, planUpgrade, TRIAL_PAYLOAD, upgradeInput } from './upgrade-plan.ts'
 
 export interface Upgraded {
   readonly outcome: Outcome

@@ -1,19 +1,16 @@
-// Guards the progress of an instance's migrations, so that each runs once. It is a field of the state (dht/model/src/migrations.ts), which a
+// Guards the progress of an instance's migrations, so that each runs once. It is a field of the state (dht/objects/src/events/migration-progress.ts), which a
 // handler may replace, and which the code of 0.3.0 drops at a rollback. So the node lets only the steps of migrations change it, and lets
 // nothing remove a migration from it.
+import { type EncodedValue, encodeValue, parseStub, type Sibling } from '@halley/model'
+import { hasSideEffects, type Invocation, type Outcome } from '../invocation.ts'
+import { propertiesOf } from '../step.ts'
 import {
-  type EncodedValue,
-  encodeValue,
   MIGRATION_TIMER,
   MIGRATIONS_FIELD,
   type MigrationProgress,
   migrationProgressOf,
-  migrationTimerOf,
-  parseStub,
-  type Sibling
-} from '@halley/model'
-import { hasSideEffects, type Invocation, type Outcome } from '../invocation.ts'
-import { propertiesOf } from '../step.ts'
+  migrationTimerOf
+} from './migration-progress.ts'
 
 /** The outcome of an event, with the progress that the instance had before it. Upgrades have `withEarlierProgress`. */
 export function withProgressKept({ event, source, state, timer }: Invocation, outcome: Outcome): Outcome {

@@ -1,4 +1,4 @@
-// How the run of a workflow differs from other instances (dht/model/src/workflow.ts): it keeps its code, it knows its version, and its messages
+// How the run of a workflow differs from other instances (dht/model/src/ordered.ts): it keeps its code, it knows its version, and its messages
 // may call public methods.
 import {
   type ClassVersion,

@@ -12,7 +12,6 @@ import {
   dueAtReplica,
   encodeValue,
   type Failure,
-  MIGRATION_TIMER,
   mergeTimers,
   NOT_THE_HANDLERS_FAULT,
   nextAtReplica,
@@ -31,6 +30,7 @@ import { type EventContext, handles, invoke, localChange, type Step } from '../s
 import type { TickRequest } from '../turn-request.ts'
 import { isInstance } from './instance.ts'
 import { storeMergedStep } from './merge.ts'
+import { MIGRATION_TIMER } from './migration-progress.ts'
 import {
   advance,
   afterFailure,

@@ -1,11 +1,6 @@
 // The page of one release: which file a path names, and which headers the page's author has set for it (docs/build/pages.md).
-import {
-  HeaderRules,
-  isPlainObject,
-  PAGE_SETTINGS_FILE,
-  type PageFile,
-  type PageSettings
-} from '@halley/model'
+import { HeaderRules, PAGE_SETTINGS_FILE, type PageFile, type PageSettings } from '@halley/class-model'
+import { isPlainObject } from '@halley/model'
 import type { Releases } from 'halley'
 
 export interface Resource {

@@ -1,15 +1,8 @@
 // The routes that call and watch the query functions of a class, which visitors may use like its methods (methods.ts), and those by which
 // operators read any index directly.
-import {
-  boxedFromJson,
-  dateOfText,
-  type IndexDefinition,
-  type IndexFilter,
-  type IndexQuery,
-  isPlainObject,
-  PAYLOAD_BYTES,
-  type Value
-} from '@halley/model'
+
+import { dateOfText, type IndexDefinition, type IndexFilter, type IndexQuery } from '@halley/class-model'
+import { boxedFromJson, isPlainObject, PAYLOAD_BYTES, type Value } from '@halley/model'
 import type { Classes } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'

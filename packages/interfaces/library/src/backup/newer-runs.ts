@@ -14,7 +14,7 @@ const DEPENDS_ON_RULES =
   /^\/\/ halley globals: .*\bstreams\b|\b(?:DOMException|AbortSignal|AbortController|atob|btoa|structuredClone|crypto|localeCompare|toLocale\w+)\b|\b(?:workflow|progress)\(/m
 
 /**
- * Code with a promise, a callback or a second async function of the author's (dht/aso/src/workflows/marked/marks.ts), or that may wait for several
+ * Code with a promise, a callback or a second async function of the author's (ordered/aso/src/workflows/marked/marks.ts), or that may wait for several
  * signals. Random numbers count too, because their seeds depend on whether the timer of a lost race fires.
  */
 const BRANCHES =

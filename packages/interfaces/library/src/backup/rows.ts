@@ -4,26 +4,28 @@
 //
 //   { key, series, part: 0, rows }   { key, series, part: 1, rows }   …   { key, series, part: 7, versions }
 
+import {
+  decodedRow,
+  isConnectionId,
+  isConnectionName,
+  NO_GATEWAY,
+  ROW_BYTES,
+  spanOfExport,
+  spanOfRows,
+  storedConnection
+} from '@halley/class-model'
 import type { ListedRows, RowsOptions } from '@halley/local-client'
 import { checked, type ExportedObject, type ExportedRows, exported, HalleyError } from '@halley/local-client'
 import {
-  decodedRow,
   type ExportedRow,
   encodeValue,
-  isConnectionId,
-  isConnectionName,
   isPlainObject,
   KEY_BYTES,
   type Key,
   type Millis,
   ModelError,
-  NO_GATEWAY,
   type ObjectRecord,
-  ROW_BYTES,
   sha256,
-  spanOfExport,
-  spanOfRows,
-  storedConnection,
   type Value
 } from '@halley/model'
 import { PAGE_ROWS, type RowsPage, stagingToken } from '@halley/request-path'

@@ -3,20 +3,17 @@
 //
 // - A page has each change that was answered before the query began, and none that is never committed.
 // - When the faults have healed, both indexes equal a scan of the instances, also after a recovery.
+
+import { type IndexDefinition, type IndexItem, indexId, itemOfEntry, spanOfRange } from '@halley/class-model'
 import {
   type ClientRequest,
   type ClientResponse,
   createPrng,
   encodeValue,
-  type IndexDefinition,
-  type IndexItem,
-  indexId,
-  itemOfEntry,
   type Millis,
   type NodeId,
   orderedKey,
-  type Prng,
-  spanOfRange
+  type Prng
 } from '@halley/model'
 import type { IndexCatalog } from '@halley/request-path'
 import type { Violation } from '../check/story.ts'

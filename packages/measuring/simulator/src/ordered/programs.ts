@@ -1,6 +1,8 @@
 // The test objects for simulated runs with ordered objects. Each holds a list. A change appends a unique text and answers with the whole
 // list, so every answer reveals the order of all earlier changes.
-import { encodeValue, type Row, type RowTransaction, type Value } from '@halley/model'
+
+import type { RowTransaction } from '@halley/class-model'
+import { encodeValue, type Row, type Value } from '@halley/model'
 import { CLASS, type Handlers, type Properties } from '../world/programs.ts'
 import { ACCOUNT } from './account.ts'
 

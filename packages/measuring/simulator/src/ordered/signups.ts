@@ -4,13 +4,13 @@
 // - No name has two holders.
 // - An instance that was answered has had its name, and one that was refused has not changed.
 // - A name that was refused has had a holder, and one without a holder can be taken.
+
+import { type IndexDefinition, indexId } from '@halley/class-model'
 import {
   type ClientRequest,
   type ClientResponse,
   createPrng,
   encodeValue,
-  type IndexDefinition,
-  indexId,
   type NodeId,
   orderedKey,
   type Prng

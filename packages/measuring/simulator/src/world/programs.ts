@@ -2,13 +2,14 @@
 // something that a node could easily get wrong. An object's source only names its program:
 //
 //   {"program":"counter"}      its onGet adds one to `this.count` and to `local.gets`
+
+import type { RowTransaction } from '@halley/class-model'
 import {
   decodeValue,
   encodeValue,
   type NodeId,
   parseStub,
   REPLICAS,
-  type RowTransaction,
   type Send,
   type Tick,
   type Value

@@ -2,6 +2,8 @@
 //
 // The simulator tests what a node does around a handler, not the JavaScript engine. So a program runs in no time, and the world then waits
 // as long as a handler would take. packages/measuring/testing puts the real sandbox in its place.
+
+import { RowTransaction } from '@halley/class-model'
 import {
   ChangedAttachments,
   decodeValue,
@@ -10,7 +12,6 @@ import {
   NO_USAGE,
   type NodeId,
   type Prng,
-  RowTransaction,
   type Value
 } from '@halley/model'
 import type { Effect } from '@halley/request-path'

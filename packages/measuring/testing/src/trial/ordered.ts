@@ -1,18 +1,8 @@
 // Applies the restrictions of ordered objects to a trial (run-event.ts), so that it fails where a node would, with the same messages
 // (dht/objects/src/events/ordered.ts).
-import {
-  ChangedAttachments,
-  decodedRow,
-  encodedRow,
-  encodeValue,
-  type Failure,
-  ModelError,
-  NO_ATTACHMENTS,
-  ROW_BYTES,
-  RowTransaction,
-  rowName,
-  spanOfRows
-} from '@halley/model'
+
+import { decodedRow, encodedRow, ROW_BYTES, RowTransaction, rowName, spanOfRows } from '@halley/class-model'
+import { ChangedAttachments, encodeValue, type Failure, ModelError, NO_ATTACHMENTS } from '@halley/model'
 import { LOCAL_WITHHELD, NO_CALLS, NO_LOCAL, ONLY_ORDERED, replicaRefusal, sendsOf } from '@halley/objects'
 import type { Failed, Invocation, PlainObject, Sandbox } from '@halley/sandbox'
 import { type Ended, isRead, NO_READS } from './network.ts'

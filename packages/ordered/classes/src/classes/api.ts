@@ -1,8 +1,9 @@
 // The public types of `node.classes`, which deploys and manages classes, and of `node.object`, which calls their instances
 // (docs/build/classes.md).
 import type { Watched } from '@halley/aso/remote'
+import type { IndexDefinitions, IndexStatus } from '@halley/class-model'
 import type { CallOptions, CallResult, WatchOptions } from '@halley/local-client'
-import type { IndexDefinitions, IndexStatus, Value } from '@halley/model'
+import type { Value } from '@halley/model'
 import type { RoomCommands } from '../rooms/api.ts'
 import type { RunCounts, RunsOptions, RunsPage } from '../workflows/listing.ts'
 import type { IndexReader } from './index-reader.ts'

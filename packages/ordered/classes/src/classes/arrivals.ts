@@ -5,7 +5,8 @@
 // the instance. The importing node says in the catalog that it is at work, and renews that. If it dies, the other nodes stop waiting.
 
 import type { ExportedVersion, WriteResult } from '@halley/local-client'
-import { CodedError, isPlainObject, migrationTimerOf, orderedKey, parseStub, type Value } from '@halley/model'
+import { CodedError, isPlainObject, orderedKey, parseStub, type Value } from '@halley/model'
+import { migrationTimerOf } from '@halley/objects'
 import type { Ownership } from './api.ts'
 import { CATALOG_KEY, type Catalog, type Change, merged } from './catalog.ts'
 import { adopted, checkOwner, ownedRelease, RELEASES_KEY } from './owners.ts'

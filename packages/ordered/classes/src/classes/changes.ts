@@ -4,29 +4,32 @@
 // (dht/objects/src/events/class-upgrade.ts). A constructor that fails there, for example without a signed-in caller, shows nothing.
 import { withCurrentUpgrade } from '@halley/aso/construction'
 import {
-  type ClassFields,
-  classFieldsOf,
   declaredRules,
   decodeValue,
   encodeValue,
   hasIntl,
-  hasMigrations,
   hasReads,
-  migrationProgressOf,
   NO_ATTACHMENTS,
   OWN_FORMS,
   orderedKey,
   PLAIN_VALUE_BYTES,
-  planUpgrade,
   RULES,
   rulesOfLevel,
   sha256,
-  TRIAL_PAYLOAD,
-  type UpgradePlan,
-  upgradeInput,
   warningsIn
 } from '@halley/model'
-import type { Invocation, Succeeded } from '@halley/objects'
+import {
+  type ClassFields,
+  classFieldsOf,
+  hasMigrations,
+  type Invocation,
+  migrationProgressOf,
+  planUpgrade,
+  type Succeeded,
+  TRIAL_PAYLOAD,
+  type UpgradePlan,
+  upgradeInput
+} from '@halley/objects'
 import type { ClassView } from './api.ts'
 import type { ClassParts } from './parts.ts'
 import type { Description } from './record.ts'

@@ -5,6 +5,7 @@
 //   deploy ──► sources, catalog ──announcement──► the catalogs of the other nodes ──► their sources, and a sweep
 //   call ──► catalog: which version? ──► the instance (../calls) ──► where it runs, sources: which code?
 
+import { parseIndexDefinitions } from '@halley/class-model'
 import { checked, errorOf, HalleyError } from '@halley/local-client'
 import {
   CLASS_BYTES,
@@ -12,14 +13,13 @@ import {
   decodeValue,
   encodeValue,
   FORMS,
-  hasMigrations,
   isWorkflow,
   LruMap,
   OWN_FORMS,
   parseClassName,
-  parseIndexDefinitions,
   sha256
 } from '@halley/model'
+import { hasMigrations } from '@halley/objects'
 import type { ClassResult, QueryLetter } from '@halley/request-path'
 import { Calls, receiverOf, usable } from '../calls/calls.ts'
 import { httpCalls } from '../calls/http.ts'

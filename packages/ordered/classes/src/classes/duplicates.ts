@@ -1,7 +1,6 @@
 // Finds the keys of a unique index that several instances have, for the status of a class. No call can make such a duplicate, but older
 // data, an upgrade or an import can. Equal keys are neighbours in the index, so one pass over it finds them all.
 
-import { checked, errorOf } from '@halley/local-client'
 import {
   type Duplicates,
   INDEX_LIMITS,
@@ -9,10 +8,11 @@ import {
   type IndexStatus,
   indexId,
   itemOfEntry,
-  type Span,
   spanOfKey,
   uniqueKeyAt
-} from '@halley/model'
+} from '@halley/class-model'
+import { checked, errorOf } from '@halley/local-client'
+import type { Span } from '@halley/model'
 import type { ClassParts } from './parts.ts'
 import { MAX_REPORTED_FAILURES } from './record.ts'
 

@@ -13,18 +13,17 @@
 //
 // A live page has both its borders, as `after.until`. Either is empty at that end of the query (interfaces/client/src/react/pages.ts).
 import { createCipheriv, createHmac, timingSafeEqual } from 'node:crypto'
-import { HalleyError } from '@halley/local-client'
 import {
   declaredTypes,
   type IndexDefinition,
   type IndexQuery,
   isInSpan,
-  isPlainObject,
   isValueList,
   POSITION_BYTES,
-  sha256,
   spanOfRange
-} from '@halley/model'
+} from '@halley/class-model'
+import { HalleyError } from '@halley/local-client'
+import { isPlainObject, sha256 } from '@halley/model'
 
 export interface Paging {
   readonly className: string

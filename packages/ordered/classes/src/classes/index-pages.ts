@@ -3,9 +3,7 @@
 //
 // A page reads until it is full, the entries end, or it has scanned as many as one query may. Without a filter, that takes one read.
 
-import { checked, HalleyError } from '@halley/local-client'
 import {
-  type Attachment,
   compileFilter,
   declaredTypes,
   INDEX_LIMITS,
@@ -18,10 +16,10 @@ import {
   isInSpan,
   itemOfEntry,
   mistypedField,
-  type Span,
-  spansOfRange,
-  type Value
-} from '@halley/model'
+  spansOfRange
+} from '@halley/class-model'
+import { checked, HalleyError } from '@halley/local-client'
+import type { Attachment, Span, Value } from '@halley/model'
 import type { IndexAnswer, IndexQuestion } from '@halley/request-path'
 import { type Borders, bordersOf, cursorsIn, plainCursor, sealedCursor } from './index-cursors.ts'
 import type { Variant } from './index-variants.ts'

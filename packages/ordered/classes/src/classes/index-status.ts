@@ -4,10 +4,10 @@ import {
   INDEX_LIMITS,
   type IndexStatus,
   itemOfEntry,
-  keyText,
   mistypedField,
   spanOfRange
-} from '@halley/model'
+} from '@halley/class-model'
+import { keyText } from '@halley/model'
 import type { IndexAnswer, IndexQuestion } from '@halley/request-path'
 import type { Variant } from './index-variants.ts'
 import { MAX_REPORTED_FAILURES } from './record.ts'

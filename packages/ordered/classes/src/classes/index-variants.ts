@@ -6,9 +6,9 @@ import {
   type IndexDefinition,
   type IndexDefinitions,
   indexId,
-  ModelError,
   parseIndexDefinitions
-} from '@halley/model'
+} from '@halley/class-model'
+import { ModelError } from '@halley/model'
 import type { VersionView } from './api.ts'
 import { type ClassRecord, latestOf, servingVersionsOf, takesCalls } from './record.ts'
 

@@ -3,9 +3,7 @@
 //
 // An answer is used only if all groups have built the index, and if the asking code knows the shapes of all instances (shapes.ts).
 import { randomBytes } from 'node:crypto'
-import { checked, errorOf, HalleyError } from '@halley/local-client'
 import {
-  CodedError,
   declaredTypes,
   INDEX_LIMITS,
   type IndexCount,
@@ -14,10 +12,10 @@ import {
   type IndexQuery,
   type IndexRange,
   type IndexStatus,
-  indexId,
-  isPlainObject,
-  parseClassName
-} from '@halley/model'
+  indexId
+} from '@halley/class-model'
+import { checked, errorOf, HalleyError } from '@halley/local-client'
+import { CodedError, isPlainObject, parseClassName } from '@halley/model'
 import type { IndexAnswer, IndexCatalog, IndexQuestion, WantedIndex } from '@halley/request-path'
 import { usable } from '../calls/calls.ts'
 import type { VersionView } from './api.ts'

@@ -8,8 +8,6 @@ import type { ExportedVersion } from '@halley/local-client'
 import { checked, errorOf, HalleyError } from '@halley/local-client'
 import {
   bareKey,
-  type ClassFields,
-  classFieldsOf,
   decodeValue,
   type ExportedRow,
   encodeValue,
@@ -22,13 +20,20 @@ import {
   PLAIN_VALUE_BYTES,
   parseStub,
   ROWS_TABLE,
-  renamedFields,
   sha256,
   stubOf,
-  TRIAL_PAYLOAD,
   type Value
 } from '@halley/model'
-import { firstTimers, type Invocation, OBJECTS_DEFAULTS, type Succeeded } from '@halley/objects'
+import {
+  type ClassFields,
+  classFieldsOf,
+  firstTimers,
+  type Invocation,
+  OBJECTS_DEFAULTS,
+  renamedFields,
+  type Succeeded,
+  TRIAL_PAYLOAD
+} from '@halley/objects'
 import type { Ownership } from './api.ts'
 import type { Catalog } from './catalog.ts'
 import { checkOwner } from './owners.ts'

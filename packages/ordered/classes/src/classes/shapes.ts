@@ -9,15 +9,10 @@
 //   adds one, and the entry is as without it      yes                                  no
 //   removes one                                   yes                                  no
 //   adds any other, renames or converts one       no                                   no
-import {
-  ANY_PROPERTY,
-  type ClassFields,
-  type IndexDefinition,
-  type IndexDefinitions,
-  UNSEEN_CODE,
-  type UpgradeNotes,
-  type Value
-} from '@halley/model'
+
+import type { IndexDefinition, IndexDefinitions } from '@halley/class-model'
+import { ANY_PROPERTY, UNSEEN_CODE, type UpgradeNotes, type Value } from '@halley/model'
+import type { ClassFields } from '@halley/objects'
 
 /** Ends a misfit that is only suspected. */
 export const UNFOLLOWED = 'in a part of onUpgrade that Halley cannot follow'

@@ -5,23 +5,22 @@
 //   source/HASH     the source; or, if it does not fit into one value, the number of its pieces
 //   source/HASH/0   the first piece, as bytes
 import { withCurrentUpgrade } from '@halley/aso/construction'
+import { mentionsUnique } from '@halley/class-model'
 import { HalleyError } from '@halley/local-client'
 import {
   CLASS_BYTES,
-  type ClassFields,
   CodedError,
   DEPLOYED_CLASS_BYTES,
   type Failure,
   interned,
   LruMap,
-  mentionsUnique,
   NO_USAGE,
   parseStub,
   RESERVED_PREFIX,
   sha256,
   type Value
 } from '@halley/model'
-import type { Failed, Invocation } from '@halley/objects'
+import type { ClassFields, Failed, Invocation } from '@halley/objects'
 import type { Catalog } from './catalog.ts'
 import type { ClassParts } from './parts.ts'
 import { unlessUnmet } from './unmet.ts'

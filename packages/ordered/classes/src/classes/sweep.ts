@@ -6,7 +6,8 @@
 // the catalog what is still missing (record.ts). The sweep ends when nothing is.
 
 import { HalleyError } from '@halley/local-client'
-import { CodedError, hasMigrations, isTemporary, parseStub, RESERVED_PREFIX } from '@halley/model'
+import { CodedError, isTemporary, parseStub, RESERVED_PREFIX } from '@halley/model'
+import { hasMigrations } from '@halley/objects'
 import { clientOf } from '../calls/calls.ts'
 import type { FailedUpgrade, Migrating } from './api.ts'
 import type { Catalog } from './catalog.ts'

@@ -4,11 +4,11 @@ import {
   type EncodedValue,
   isPlainObject,
   keyText,
-  MIGRATIONS_FIELD,
   PLAIN_VALUE_BYTES,
   ROWS_TABLE,
   toJson
 } from '@halley/model'
+import { MIGRATIONS_FIELD } from '@halley/objects'
 import type { Difference } from '../classes/api.ts'
 import type { Upgraded } from './upgrade.ts'
 

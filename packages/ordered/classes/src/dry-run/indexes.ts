@@ -1,13 +1,13 @@
 // Finds the instances that the indexes of a new version cannot hold. A deploy does not fail for them: they would be missing from queries.
 import {
   declaredTypes,
-  type EncodedValue,
   INDEX_LIMITS,
   type IndexDefinition,
   type IndexDefinitions,
   type Indexed,
   Indexer
-} from '@halley/model'
+} from '@halley/class-model'
+import type { EncodedValue } from '@halley/model'
 
 export class TriedIndexes {
   readonly #indexes: readonly { name: string; definition: IndexDefinition; indexer: Indexer }[]

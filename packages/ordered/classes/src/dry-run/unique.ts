@@ -1,5 +1,7 @@
 // Finds the instances that would share a key of a unique index after a deploy. The deploy does not fail for them, and they keep working.
-import { type EncodedValue, type IndexDefinitions, Indexer, sha256, uniqueKeyAt } from '@halley/model'
+
+import { type IndexDefinitions, Indexer, uniqueKeyAt } from '@halley/class-model'
+import { type EncodedValue, sha256 } from '@halley/model'
 
 /** Later instances are compared only with these many keys, which take about 30 MB. */
 const REMEMBERED_KEYS = 200_000

@@ -1,5 +1,6 @@
 // Upgrades the copy of one instance, with all steps of its migrations, under the rules that its coordinator would apply.
 import { withCurrentUpgrade } from '@halley/aso/construction'
+import { ROW_BYTES, rowName } from '@halley/class-model'
 import type { HalleyError } from '@halley/local-client'
 import {
   type AttachmentChange,
@@ -9,12 +10,9 @@ import {
   type EncodedValue,
   encodeValue,
   type Failure,
-  MIGRATION_TIMER,
   NO_ATTACHMENTS,
   NO_TOTALS,
   orderedKey,
-  ROW_BYTES,
-  rowName,
   type Send,
   sha256,
   stubOf
@@ -24,6 +22,7 @@ import {
   checkTimers,
   EARLY_READ,
   type Invocation,
+  MIGRATION_TIMER,
   NOT_UPGRADED,
   nextUpgradeRun,
   OBJECTS_DEFAULTS,

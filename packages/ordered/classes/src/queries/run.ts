@@ -1,6 +1,7 @@
 // One run of a query function, in the sandbox of the client's node. The function is suspended while the groups answer its queries and
-// its reads. dht/aso/src/guest/queries.js is the other side, in the bundle.
+// its reads. ordered/aso/src/guest/queries.js is the other side, in the bundle.
 
+import type { IndexDefinition, IndexItem, IndexQuery } from '@halley/class-model'
 import { errorOf, HalleyError, methodError } from '@halley/local-client'
 import {
   type Caller,
@@ -10,9 +11,6 @@ import {
   encodeValue,
   type Failure,
   FieldReader,
-  type IndexDefinition,
-  type IndexItem,
-  type IndexQuery,
   PLAIN_VALUE_BYTES,
   type Usage,
   type Value

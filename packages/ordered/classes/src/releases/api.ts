@@ -1,6 +1,6 @@
 // The public types of `node.releases`. A release is one deploy of a whole application: the code of its classes and workflows, and its page
 // (docs/build/pages.md).
-import type { PageFile } from '@halley/model'
+import type { PageFile } from '@halley/class-model'
 import type { ClassView, Ownership } from '../classes/api.ts'
 
 export type { PageFile }

@@ -1,4 +1,4 @@
-// Stores the pieces of pages (dht/model/src/page.ts) as ordered values under their hashes, and removes those that no release uses.
+// Stores the pieces of pages (ordered/class-model/src/page.ts) as ordered values under their hashes, and removes those that no release uses.
 
 import { HalleyError } from '@halley/local-client'
 import { RESERVED_PREFIX, sha256 } from '@halley/model'

@@ -1,16 +1,9 @@
 // The releases of a cluster's application (api.ts). Their list is one ordered value, so a page changes at all nodes at once. The list of a
 // page's files is stored like a piece of a file (pieces.ts).
 
+import { keptPages, PAGE_LIMITS, type PageFile, parsePageFiles } from '@halley/class-model'
 import { checked, HalleyError } from '@halley/local-client'
-import {
-  CodedError,
-  isPlainObject,
-  keptPages,
-  PAGE_LIMITS,
-  type PageFile,
-  parsePageFiles,
-  type Value
-} from '@halley/model'
+import { CodedError, isPlainObject, type Value } from '@halley/model'
 import type { Classes, ClassView, Ownership } from '../classes/api.ts'
 import { checkOwner, newOwner, ownedRelease, RELEASES_KEY } from '../classes/owners.ts'
 import type { ClassParts } from '../classes/parts.ts'

@@ -3,6 +3,7 @@
 //   joining ──► joined ──► leaving ──► ended
 //      └───────────┴──────────────────────┘
 import type { RoomError, RoomUpdate } from '@halley/aso/room'
+import { ROOM_LIMITS } from '@halley/class-model'
 import { checked, encodeCall, HalleyError } from '@halley/local-client'
 import {
   decoderOf,
@@ -11,7 +12,6 @@ import {
   type Key,
   type Rate,
   type ResultDecoder,
-  ROOM_LIMITS,
   TokenBucket,
   type Value
 } from '@halley/model'

@@ -1,4 +1,4 @@
-// `node.room`: gives the handle of a room (dht/aso/src/rooms/handle.ts) its connections at this node.
+// `node.room`: gives the handle of a room (ordered/aso/src/rooms/handle.ts) its connections at this node.
 import { type RoomHandle, type RoomTransport, roomHandle } from '@halley/aso/room'
 import { HalleyError } from '@halley/local-client'
 import type { Value } from '@halley/model'

@@ -1,11 +1,11 @@
 // The peers of one room, as a gateway has heard of them. Each value is decoded once, for all connections of the gateway.
 import type { Peer, RoomUpdate } from '@halley/aso/room'
+import { ROOM_LIMITS } from '@halley/class-model'
 import {
   decodeResult,
   type EncodedValue,
   type Millis,
   ModelError,
-  ROOM_LIMITS,
   type Value,
   withinSize
 } from '@halley/model'

@@ -1,6 +1,7 @@
 // Rooms at a gateway, which is any node whose clients join one (docs/build/rooms.md). This file admits joins. A join is a call of the
 // instance, and the connection counts as joined when the stream from the leader names it (subscription.ts).
 import type { RoomHandle } from '@halley/aso/room'
+import { CONNECTION_ID_CHARACTERS, ROOM_LIMITS, sessionOf } from '@halley/class-model'
 import {
   type CallOptions,
   type CallResult,
@@ -10,17 +11,14 @@ import {
   HalleyError
 } from '@halley/local-client'
 import {
-  CONNECTION_ID_CHARACTERS,
   instanceKey,
   JOIN_METHOD,
   type Key,
   LruMap,
   orderedKey,
   type Rate,
-  ROOM_LIMITS,
   type SeenRead,
   type Source,
-  sessionOf,
   sourceOf,
   TokenBucket
 } from '@halley/model'

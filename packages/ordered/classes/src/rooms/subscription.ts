@@ -1,8 +1,9 @@
 // A gateway's side of the rooms of one Raft group (docs/internals/rooms.md). While it has connections there, it keeps one long poll at the
 // leader, and hands each page to them. In the other direction it gathers their values and leaves into announcements.
 import type { RoomUpdate } from '@halley/aso/room'
+import { ROOM_LIMITS } from '@halley/class-model'
 import { errorOf, HalleyError, STOPPING } from '@halley/local-client'
-import { type FailedResponse, type Failure, type Key, type ResultDecoder, ROOM_LIMITS } from '@halley/model'
+import type { FailedResponse, Failure, Key, ResultDecoder } from '@halley/model'
 import {
   ANNOUNCED,
   type Announcement,

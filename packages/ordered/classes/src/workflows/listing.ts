@@ -1,8 +1,8 @@
 // Lists the runs of a workflow by their state. Each workflow has an index for that (sandbox/src/guest/workflows/main.js), so a page costs the same
 // among ten runs and among a million.
 import { RUN_STATES, type RunState } from '@halley/aso/run'
+import type { IndexItem } from '@halley/class-model'
 import { HalleyError } from '@halley/local-client'
-import type { IndexItem } from '@halley/model'
 import type { IndexReader } from '../classes/index-reader.ts'
 
 export interface RunsOptions {

@@ -3,16 +3,9 @@
 //
 // The log entry that changes an instance also changes the counts. Instances that are older than the census are counted by the scan that
 // builds the index (group-indexes.ts). A leader of release 0.3.0 keeps an index without its census, so the census begins again after one.
-import {
-  type ClassVersion,
-  INDEX_TYPES,
-  type IndexType,
-  type KeyTypes,
-  parseStub,
-  type Sibling,
-  textKey,
-  under
-} from '@halley/model'
+
+import { INDEX_TYPES, type IndexType, type KeyTypes } from '@halley/class-model'
+import { type ClassVersion, parseStub, type Sibling, textKey, under } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
 import { unlessDamaged } from '../disk/layout.ts'
 import type { View } from '../objects/view.ts'

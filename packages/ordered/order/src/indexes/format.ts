@@ -4,7 +4,7 @@
 //   X slot              the head: what is indexed, and how far the build is
 //   Y slot b            how far the census is (census.ts)
 //   Y slot c kind       the number of such instances
-//   Y slot e position   an entry (dht/model/src/indexes/entries.ts)
+//   Y slot e position   an entry (ordered/class-model/src/indexes/entries.ts)
 //   Y slot f id         why the index cannot hold this instance
 //   Y slot t            the totals of entries and failures
 import {
@@ -12,12 +12,11 @@ import {
   INDEX_LIMITS,
   INDEX_TYPES,
   type IndexDefinition,
-  KEY_BYTES,
   type KeyTypes,
   POSITION_BYTES,
-  parseIndexDefinition,
-  type Span
-} from '@halley/model'
+  parseIndexDefinition
+} from '@halley/class-model'
+import { KEY_BYTES, type Span } from '@halley/model'
 import { GROUP, MAX_GROUPS, stored } from '../disk/layout.ts'
 import { COUNTER } from '../raft/entries.ts'
 import {

@@ -6,29 +6,32 @@
 //
 // An index is dropped when the catalog no longer has it, and whenever it may be wrong: after a downgrade below 0.3.0, a recovery, or
 // damage. If the catalog still has it, it is then built again.
+
 import {
-  bareKey,
-  type EncodedValue,
   expiryOfEntry,
-  type Failure,
   INDEX_LIMITS,
   type Indexed,
   Indexer,
   itemOfEntry,
+  NOT_INDEXED,
+  spanOfKey,
+  uniqueKeyAt
+} from '@halley/class-model'
+import {
+  bareKey,
+  type EncodedValue,
+  type Failure,
   type Key,
   keyText,
   LruMap,
   type Millis,
   ModelError,
-  NOT_INDEXED,
   orderedKey,
   parseStub,
   type Sibling,
   type Span,
-  spanOfKey,
   textKey,
-  under,
-  uniqueKeyAt
+  under
 } from '@halley/model'
 import { type Change, changeBytes, numberKey, type Pair } from '../disk/journal.ts'
 import { Damaged, unlessDamaged } from '../disk/layout.ts'

@@ -1,13 +1,7 @@
 // Answers a question about an index from the groups that one node leads, and merges the pages of several groups or nodes.
-import {
-  type ClassVersion,
-  expiryOfEntry,
-  isInSpan,
-  type KeyTypes,
-  ModelError,
-  mistypedField,
-  type Span
-} from '@halley/model'
+
+import { expiryOfEntry, isInSpan, type KeyTypes, mistypedField } from '@halley/class-model'
+import { type ClassVersion, ModelError, type Span } from '@halley/model'
 import { changeBytes, type Pair } from '../disk/journal.ts'
 import {
   EMPTY_ANSWER,

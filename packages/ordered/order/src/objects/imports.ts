@@ -4,14 +4,13 @@
 // The hidden object counts towards the storage limits and expires like any other, so an import that is abandoned leaves nothing behind.
 // It may use the room of the object that it replaces, or a cluster that is half full could not restore its own backup.
 // Its state is the token of its last part. Each part names the token before it, so none can be missing, or come from another import.
+import { attachmentName, rowsFull } from '@halley/class-model'
 import {
-  attachmentName,
   type Content,
   type Failure,
   type Key,
   orderedKey,
   ROWS_TABLE,
-  rowsFull,
   type Sibling,
   sha256
 } from '@halley/model'

@@ -1,5 +1,7 @@
 // Reads ordered objects straight from the disks of members, for restoring a backup and for tools that show replicas. Nodes never read
 // objects this way. Each object is as of the last entry in a member's log, which may not have been committed.
+
+import { type RowPosition, spanOfExport } from '@halley/class-model'
 import {
   bareKey,
   EMPTY_RECORD,
@@ -7,10 +9,8 @@ import {
   keyText,
   type Millis,
   type ObjectRecord,
-  type RowPosition,
   revisionAt,
   type Sibling,
-  spanOfExport,
   textKey,
   under
 } from '@halley/model'

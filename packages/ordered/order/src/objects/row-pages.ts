@@ -4,18 +4,18 @@
 // consistent snapshot (consistent-snapshots.ts). Without one, the leader keeps a snapshot of the object: the former values of the rows that
 // have changed since. A snapshot exists only in this leader's memory. If it is lost, the page names another revision, and the export of
 // that object begins again.
+
+import { exportedRow, spanOfExport } from '@halley/class-model'
 import {
   type AttachmentChange,
   type Attachments,
   bareKey,
   ChangedAttachments,
-  exportedRow,
   type Millis,
   NO_ATTACHMENTS,
   ROWS_TABLE,
   type Sibling,
   type Span,
-  spanOfExport,
   textKey
 } from '@halley/model'
 import { unlessDamaged } from '../disk/layout.ts'

@@ -1,5 +1,7 @@
 // The ordered objects of one Raft group, as its leader reads and writes them. Each write has an entry of the log, whose position gives the
 // object's revision (revisions.ts). Calls share an entry (open-entry.ts). Methods that read throw Damaged.
+
+import { hasConnections, hasExportedRows } from '@halley/class-model'
 import {
   type Actor,
   type AttachmentChange,
@@ -10,8 +12,6 @@ import {
   type Content,
   entryOfRevision,
   type Failure,
-  hasConnections,
-  hasExportedRows,
   isKey,
   isOwnKey,
   justBefore,

@@ -1,13 +1,7 @@
 // The parts of the questions that a gateway (any node at which clients have joined rooms) asks the leader of a group, and of their answers
 // (../questions.ts). One stream carries all rooms of the group to the gateway, in pages. docs/internals/rooms.md has the whole protocol.
-import {
-  CONNECTION_ID_CHARACTERS,
-  type ConnectionTerms,
-  isConnectionId,
-  LEAVE_REASONS,
-  ROOM_LIMITS,
-  USER_BYTES
-} from '@halley/model'
+import { CONNECTION_ID_CHARACTERS, isConnectionId, LEAVE_REASONS, ROOM_LIMITS } from '@halley/class-model'
+import { type ConnectionTerms, USER_BYTES } from '@halley/model'
 import {
   BOOLEAN,
   bytes,
@@ -125,7 +119,7 @@ export const ROOM_PAGE = struct({
 
 export type RoomPage = TypeOf<typeof ROOM_PAGE>
 
-/** A stored connection (packages/dht/model/src/rooms.ts), as an operator is shown it. */
+/** A stored connection (packages/ordered/class-model/src/rooms.ts), as an operator is shown it. */
 export const LISTED_CONNECTION = struct({
   id: CONNECTION_ID,
   gateway: utf8(128),

@@ -8,6 +8,17 @@
 //                            └──► or the class marks it as away ──► its grace period ends ──► the event of onLeave
 //
 // Only the connections are stored. A new leader reads them, and each gateway announces its values again.
+
+import {
+  decodeConnection,
+  hasConnections,
+  isConnectionName,
+  type LeaveReason,
+  NO_GATEWAY,
+  type StoredConnection,
+  sessionOf,
+  storedConnection
+} from '@halley/class-model'
 import {
   type Attachment,
   type AttachmentChange,
@@ -16,27 +27,19 @@ import {
   type CallRequest,
   type ClientResponse,
   CONNECTIONS_TABLE,
-  decodeConnection,
   type EncodedValue,
   encodeValue,
   type Failure,
-  hasConnections,
-  isConnectionName,
   type Key,
   keyText,
   LEAVE_METHOD,
   LEAVING_TABLE,
-  type LeaveReason,
   type Millis,
   ModelError,
-  NO_GATEWAY,
   type NodeId,
   orderedKey,
   parseStub,
-  type StoredConnection,
-  sessionOf,
   sha256,
-  storedConnection,
   under
 } from '@halley/model'
 import { unlessDamaged } from '../disk/layout.ts'

@@ -1,14 +1,6 @@
 // The rows of an object, and a span of them, as operators ask for them (../questions.ts).
-import {
-  isConnectionId,
-  isConnectionName,
-  justBefore,
-  KEY_BYTES,
-  ROW_BYTES,
-  ROWS_TABLE,
-  type RowPosition,
-  WireError
-} from '@halley/model'
+import { isConnectionId, isConnectionName, ROW_BYTES, type RowPosition } from '@halley/class-model'
+import { justBefore, KEY_BYTES, ROWS_TABLE, WireError } from '@halley/model'
 import { bytes, type Codec, checked, DEFAULT_FALSE, latin1, list, merged, struct } from './codec.ts'
 
 /** The most rows on a page, and in a part of an import. */

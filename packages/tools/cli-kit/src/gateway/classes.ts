@@ -2,8 +2,9 @@
 // code that is deployed once and run by many objects, its instances.
 import { basename } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
+import type { IndexStatus } from '@halley/class-model'
 import { steadyMs } from '@halley/clock'
-import { type IndexStatus, isClassName, ModelError, type Value } from '@halley/model'
+import { isClassName, ModelError, type Value } from '@halley/model'
 import type { Command } from 'commander'
 import type { ClassView, InstancesPage, LogLine, MethodView } from 'halley'
 import { CliError } from '../errors.ts'

@@ -4,6 +4,7 @@
 // A rollout moves instances to a new version of their class. An instance upgrades when it is next called, or when the background job that
 // visits all instances (the sweep) reaches it.
 import { setTimeout } from 'node:timers/promises'
+import type { IndexStatus } from '@halley/class-model'
 import {
   ask,
   CliError,
@@ -35,7 +36,6 @@ import {
   withStall
 } from '@halley/cli-kit'
 import { confirm, honoursPauses, type SaveOptions, saveFirst, withSaveOptions } from '@halley/exports'
-import type { IndexStatus } from '@halley/model'
 import type { Command } from 'commander'
 import type { ClassStatus, ClassView, InstancesPage } from 'halley'
 import { countRuns } from '../runs/requests.ts'

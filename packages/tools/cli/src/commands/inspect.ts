@@ -1,5 +1,6 @@
 // halley inspect KEY: shows the versions of an object and the nodes that hold them, but never its state or its code.
 
+import { OBJECT_ROWS_BYTES } from '@halley/class-model'
 import type { Terminal } from '@halley/cli-kit'
 import {
   aligned,
@@ -19,7 +20,6 @@ import {
 import {
   type BudgetUsage,
   hasRunHandlers,
-  OBJECT_ROWS_BYTES,
   type OutboxSummary,
   type Quorum,
   type SendSummary,

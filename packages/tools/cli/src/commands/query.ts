@@ -2,6 +2,7 @@
 //
 // halley index CLASS [INDEX [VALUE…]]: for operators. It lists the indexes of a class, or reads one without running any code.
 
+import type { IndexDefinition, IndexPage, IndexStatus } from '@halley/class-model'
 import {
   classArgument,
   columns,
@@ -20,15 +21,7 @@ import {
   withNode,
   withSignIn
 } from '@halley/cli-kit'
-import {
-  fromJson,
-  type IndexDefinition,
-  type IndexPage,
-  type IndexStatus,
-  ModelError,
-  toJson,
-  type Value
-} from '@halley/model'
+import { fromJson, ModelError, toJson, type Value } from '@halley/model'
 import type { Command } from 'commander'
 import type { ClassView } from 'halley'
 import { watch } from './watch.ts'

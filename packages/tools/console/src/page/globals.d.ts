@@ -17,7 +17,7 @@ declare const EXAMPLES: readonly {
   readonly code: string
 }[]
 
-/** Functions of `comet`: from packages/dht/aso. */
+/** Functions of `comet`: from packages/ordered/aso. */
 declare const COMET: readonly { readonly name: string; readonly type: string; readonly about: string }[]
 
 declare module '*.css'

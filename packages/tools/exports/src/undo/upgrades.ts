@@ -2,15 +2,8 @@
 import { withCurrentUpgrade } from '@halley/aso/construction'
 import type { Terminal } from '@halley/cli-kit'
 import { CliError, Retries } from '@halley/cli-kit'
-import {
-  classFieldsOf,
-  encodeValue,
-  isWorkflow,
-  NO_ATTACHMENTS,
-  orderedKey,
-  sha256,
-  TRIAL_PAYLOAD
-} from '@halley/model'
+import { encodeValue, isWorkflow, NO_ATTACHMENTS, orderedKey, sha256 } from '@halley/model'
+import { classFieldsOf, TRIAL_PAYLOAD } from '@halley/objects'
 import { type Compiled, isDeployed } from '@halley/project'
 import { TRIAL_SANDBOX } from '@halley/testing/trial'
 import type { ClassView } from 'halley'

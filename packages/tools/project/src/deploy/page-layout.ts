@@ -1,6 +1,8 @@
 // Arranges the files of a built page as the nodes store them: below the page's base path, and with its settings in one more file. A node of
 // 0.3.0 knows no settings, and still finds each file at its address.
-import { decodeText, HEADERS_FILE, HeaderRules, PAGE_SETTINGS_FILE, type PageSettings } from '@halley/model'
+
+import { HEADERS_FILE, HeaderRules, PAGE_SETTINGS_FILE, type PageSettings } from '@halley/class-model'
+import { decodeText } from '@halley/model'
 import { baseOf, missingLinks } from '../page-base.ts'
 
 /** The bytes of each file, by its path. */

@@ -1,7 +1,7 @@
 // Tells which part of the code is running, and whether that is cleanup. After a cancellation only cleanup may begin steps.
 //
 // A frame is one call of an async function, or of a callback. The bundler makes each async function report to its frame: its awaits, its
-// `catch` and `finally` blocks, and its loops (packages/dht/aso/src/workflows/marked/marks.ts). A frame is cleanup
+// `catch` and `finally` blocks, and its loops (packages/ordered/aso/src/workflows/marked/marks.ts). A frame is cleanup
 //
 //   - while it is in such a block, or if it was called by cleanup;
 //   - once it has been told of the cancellation, by catching an error or by awaiting something that has caught one;

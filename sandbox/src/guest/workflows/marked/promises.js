@@ -152,7 +152,7 @@ const markCallback = (callback, site, isHandler = false, isInert = false, isPaus
 
 if (rules === 2) tracePromises()
 
-/** What the marks in a bundle call. Without this, they do nothing (packages/dht/aso/src/workflows/marked/marks.ts). */
+/** What the marks in a bundle call. Without this, they do nothing (packages/ordered/aso/src/workflows/marked/marks.ts). */
 export const marks =
   rules === 2
     ? {

@@ -1,6 +1,7 @@
 // The sandbox adapter: runs the handlers that the node's state machines (the cores) ask for. It translates each invocation for the sandbox
 // and the outcome back (outcomes.ts), with the cache of gets in front.
 
+import { RowTransaction } from '@halley/class-model'
 import { countRunEvent, evaluateRun, isRunBehind } from '@halley/classes'
 import { steadyMs } from '@halley/clock'
 import type { Logs, Operators } from '@halley/local-client'
@@ -18,7 +19,6 @@ import {
   type Failure,
   hasMarks,
   hasRunHandlers,
-  isEarlierClass,
   isOrdered,
   isPlainObject,
   isWorkflow,
@@ -28,7 +28,6 @@ import {
   memoize,
   NO_USAGE,
   PLAIN_VALUE_BYTES,
-  RowTransaction,
   RUN_ROW_BYTES,
   unmarkUndefined,
   type Value,
@@ -38,6 +37,7 @@ import type { Network } from '@halley/network'
 import {
   batchOf,
   type Invocation,
+  isEarlierClass,
   type LaterInvocation,
   type LaterOutcome,
   LOCAL_WITHHELD,

@@ -1,5 +1,7 @@
 // Translates the result of a handler from the sandbox's form to that of the node's state machines (the cores): encoded values, timers in
 // milliseconds, and failures with details. Unchanged states keep the bytes that they had.
+
+import type { RowTransaction } from '@halley/class-model'
 import {
   checkDuration,
   type EncodedValue,
@@ -10,7 +12,6 @@ import {
   type Mutable,
   PLAIN_VALUE_BYTES,
   parseDuration,
-  type RowTransaction,
   type Usage,
   VALUE_BYTES,
   withinSize

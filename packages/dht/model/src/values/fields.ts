@@ -1,0 +1,95 @@
+// Finds some fields in an encoded state without decoding it, by the heads of its CBOR items (fast-value.ts explains them). Most
+// calls leave the fields of an index alone, and comparing their bytes shows that.
+import { decodeBoxed, type EncodedValue, type Value } from './value.ts'
+
+const [BYTES, TEXT, ARRAY, MAP, TAG] = [2, 3, 4, 5, 6]
+
+/** The start and the end of each field's value, in turn. Both are 0 for a field that is missing. */
+type Places = number[]
+
+export class FieldReader {
+  readonly #names: readonly string[]
+  readonly #encoded: readonly Uint8Array[]
+
+  /** @param names of properties at the top of a state */
+  constructor(names: Iterable<string>) {
+    this.#names = [...new Set(names)]
+    this.#encoded = this.#names.map((name) => Buffer.from(name))
+  }
+
+  /** Whether two states have the same bytes in all these fields. */
+  isSame(one: EncodedValue, other: EncodedValue): boolean {
+    const [a, b] = [this.#find(one), this.#find(other)]
+    for (let at = 0; at < a.length; at += 2) {
+      const length = (a[at + 1] as number) - (a[at] as number)
+      if (length !== (b[at + 1] as number) - (b[at] as number)) return false
+      if (!isEqual(one, a[at] as number, other, b[at] as number, length)) return false
+    }
+    return true
+  }
+
+  /** @throws ModelError VALUE_INVALID */
+  read(state: EncodedValue): Record<string, Value> {
+    const places = this.#find(state)
+    const fields: Record<string, Value> = {}
+    for (let at = 0; at < this.#names.length; at++) {
+      const [name, start] = [this.#names[at] as string, places[2 * at] as number]
+      if (start > 0) fields[name] = decodeBoxed(state.subarray(start, places[2 * at + 1]), name, state.length)
+    }
+    return fields
+  }
+
+  /** The bytes of each field, in the order of the names. */
+  encoded(state: EncodedValue): (EncodedValue | undefined)[] {
+    const places = this.#find(state)
+    return this.#names.map((_, at) =>
+      places[2 * at] === 0 ? undefined : new Uint8Array(state.subarray(places[2 * at], places[2 * at + 1]))
+    )
+  }
+
+  #find(state: EncodedValue): Places {
+    const names = this.#encoded
+    const places: Places = []
+    for (let at = 0; at < names.length; at++) places.push(0, 0)
+    if ((state[0] as number) >> 5 !== MAP) return places
+    for (let at = afterHead(state, 0), missing = names.length; missing > 0 && at < state.length; ) {
+      const text = afterHead(state, at)
+      const start = afterItem(state, at)
+      at = afterItem(state, start)
+      for (let index = 0; index < names.length; index++) {
+        const name = names[index] as Uint8Array
+        if (name.length !== start - text || !isEqual(name, 0, state, text, name.length)) continue
+        places[2 * index] = start
+        places[2 * index + 1] = at
+        missing--
+      }
+    }
+    return places
+  }
+}
+
+function afterHead(bytes: Uint8Array, at: number): number {
+  const additional = (bytes[at] as number) & 0x1f
+  return at + 1 + (additional < 24 ? 0 : 1 << (additional - 24))
+}
+
+/** Malformed bytes end the search at the end of the state. */
+function afterItem(bytes: Uint8Array, start: number): number {
+  let at = start
+  for (let items = 1; items > 0 && at < bytes.length; items--) {
+    const first = bytes[at] as number
+    const [major, end] = [first >> 5, afterHead(bytes, at)]
+    let argument = end === ++at ? first & 0x1f : 0
+    for (; at < end; at++) argument = 256 * argument + (bytes[at] ?? 0)
+    if (major === BYTES || major === TEXT) at += argument
+    else if (major === ARRAY) items += argument
+    else if (major === MAP) items += 2 * argument
+    else if (major === TAG) items++
+  }
+  return Math.min(at, bytes.length)
+}
+
+function isEqual(a: Uint8Array, aAt: number, b: Uint8Array, bAt: number, length: number): boolean {
+  for (let at = 0; at < length; at++) if (a[aAt + at] !== b[bAt + at]) return false
+  return true
+}

@@ -1,0 +1,185 @@
+// What a node and a compiled class tell each other when an instance upgrades, and the rule that decides which fields are new to it.
+//
+// A field that is absent from a state may be new, or used up: a method has deleted it, or set it to undefined. The state cannot tell which.
+// So the node asks both versions for their fields, and an instance remembers the fields that its earlier versions had.
+import {
+  classNameOf,
+  decodeValue,
+  type EncodedValue,
+  encodeValue,
+  HIGHEST_OBJECT_LIMITS,
+  isWorkflow,
+  mayHave,
+  PLAIN_VALUE_BYTES,
+  REMOVED_FIELDS,
+  type RemovedFields
+} from '@halley/model'
+
+/** The payload of an upgrade that only runs the constructor. Its reply is the ClassFields. */
+export const TRIAL_PAYLOAD = 'halley.construct'
+
+/** Whether a release before 0.3.0 has compiled this class. Such code knows neither trials nor `undefined` as an argument. */
+export function isEarlierClass(code: string): boolean {
+  return classNameOf(code) !== undefined && !isWorkflow(code) && !code.includes(TRIAL_PAYLOAD)
+}
+
+export interface ClassFields {
+  /** The fields that get an initial value. */
+  readonly valued: readonly string[]
+  /** The fields that are declared without one. */
+  readonly empty: readonly string[]
+  /** The fields that the source shows may be absent. */
+  readonly optional: readonly string[]
+  /** The accessors that have a setter. They keep a value somewhere else, such as in a row. */
+  readonly setters?: readonly string[]
+  /** Whether the author has written an onUpgrade or a migration. */
+  readonly hasOnUpgrade?: boolean
+  /** Why there are no initial values. */
+  readonly failure?: string
+}
+
+/** The payload of the upgrade itself. */
+export type UpgradePlan = {
+  /** All fields of the new version. */
+  readonly fields: string[]
+  /** The fields that get their initial values. */
+  readonly added: string[]
+  readonly renamed: [from: string, to: string][]
+  /** The fields that return after an upgrade has removed their values. The upgrade fails unless onUpgrade sets them. */
+  readonly lost: string[]
+  /** The fields that were accessors. The same holds for these. */
+  readonly converted: string[]
+  /** Those of both lists whose values no field can have taken over. Unless rows may have, they get their initial values, with a warning. */
+  readonly unkept: string[]
+}
+
+/** Undefined if the reply is not that of a trial. */
+export function classFieldsOf(reply: EncodedValue | undefined): ClassFields | undefined {
+  const {
+    valued,
+    empty,
+    optional,
+    setters = [],
+    hasOnUpgrade,
+    failure
+  } = {
+    ...(reply && (decodeValue(reply, 'the reply') as object))
+  } as ClassFields
+  const isNames = (list: unknown): boolean =>
+    Array.isArray(list) && list.every((name) => typeof name === 'string')
+  if (![valued, empty, optional, setters].every(isNames)) return undefined
+  return {
+    valued,
+    empty,
+    optional,
+    setters,
+    hasOnUpgrade: hasOnUpgrade === true,
+    ...(typeof failure === 'string' ? { failure } : {})
+  }
+}
+
+/**
+ * The `this` of the upgrade: the initial values of the new fields, and for an onUpgrade a copy of the previous state. The sandbox does not
+ * charge for its input, whereas a handler that copied a large state would run out of instructions.
+ */
+export function upgradeInput(
+  previous: Readonly<Record<string, unknown>>,
+  initial: EncodedValue,
+  { added, unkept }: UpgradePlan,
+  { hasOnUpgrade }: ClassFields
+): EncodedValue {
+  const values = Object.entries(decodeValue(initial, 'the state', PLAIN_VALUE_BYTES) ?? {})
+  const fresh = Object.fromEntries(values.filter(([field]) => [...added, ...unkept].includes(field)))
+  const encoded = (state: object) => encodeValue(state, 'the state', Number.POSITIVE_INFINITY)
+  const both = hasOnUpgrade ? encoded({ ...previous, ...fresh }) : undefined
+  // The sandbox accepts no larger state. The handler then has to make the copy.
+  return both !== undefined && both.length <= HIGHEST_OBJECT_LIMITS.stateBytes ? both : encoded(fresh)
+}
+
+const bare = (field: string): string => field.replace(/^[#_]/, '')
+
+/**
+ * The fields that have only changed their visibility, as from `count` to `#count` or `_count`. They keep their values. A value moves to one
+ * name only: the last of `next` that fits.
+ */
+export function renamedFields(former: readonly string[], next: readonly string[]): UpgradePlan['renamed'] {
+  const only = (these: readonly string[], others: readonly string[]) =>
+    new Map(these.filter((field) => !others.includes(field)).map((field) => [bare(field), field]))
+  const gone = only(former, next)
+  return [...only(next, former)].flatMap(([name, to]): UpgradePlan['renamed'] => {
+    const from = gone.get(name)
+    return from === undefined ? [] : [[from, to]]
+  })
+}
+
+/**
+ * @param stored the names in the instance's state
+ * @param former undefined if the code of the instance's version is gone. A field then counts as new unless it is optional.
+ */
+export function planUpgrade(
+  stored: readonly string[],
+  removed: RemovedFields | undefined,
+  former: ClassFields | undefined,
+  next: ClassFields
+): { readonly plan: UpgradePlan; readonly removed: RemovedFields | undefined } {
+  const hadValues = new Map(removed?.fields.map(({ name, hadValue }) => [name, hadValue]))
+  const fields = [...next.valued, ...next.empty]
+  const formerFields = former === undefined ? stored : [...former.valued, ...former.empty]
+  // Of two names that fit, one that the instance has had before keeps its own value.
+  const returning = fields.filter((field) => stored.includes(field) || hadValues.has(field))
+  const targets = [...returning, ...fields.filter((field) => !returning.includes(field))]
+  const renamed = renamedFields(formerFields, targets).filter(
+    ([from]) => stored.includes(from) || former?.valued.includes(from)
+  )
+  const [formerSetters, setters] = [former?.setters ?? [], next.setters ?? []]
+  // A new setter also takes the value of a field that had another visibility.
+  const left = formerFields.filter(
+    (field) => stored.includes(field) && !renamed.some(([from]) => from === field)
+  )
+  const newSetters = setters.filter((name) => !formerSetters.includes(name))
+  renamed.push(...renamedFields(left, [...fields, ...newSetters]).filter(([, to]) => newSetters.includes(to)))
+  const goneSetters = formerSetters.filter((name) => !setters.includes(name)).map(bare)
+  const plan: UpgradePlan = { fields, added: [], renamed, lost: [], converted: [], unkept: [] }
+  // A field that leaves the class may hold the value of one that returns, as in a rollback after a rename.
+  const isAnyLeaving =
+    former === undefined ||
+    [...stored, ...formerFields].some(
+      (name) => !fields.includes(name) && !renamed.some(([from]) => from === name)
+    )
+  const returns = (field: string, list: string[]): void => {
+    list.push(field)
+    if (!isAnyLeaving) plan.unkept.push(field)
+  }
+  /** The names that a field may have had, with any visibility. */
+  const namesOf = (field: string): string[] => [
+    field,
+    ...['', '#', '_'].map((prefix) => prefix + bare(field)).filter((name) => !fields.includes(name))
+  ]
+  for (const field of next.valued) {
+    const isPresent =
+      formerFields.includes(field) || stored.includes(field) || renamed.some(([, to]) => to === field)
+    const was = (isPresent ? undefined : namesOf(field).find((name) => hadValues.has(name))) ?? field
+    if (was !== field && stored.includes(was)) renamed.push([was, field])
+    const hadValue = hadValues.get(was)
+    hadValues.delete(was)
+    if (stored.includes(field) || former?.valued.includes(field) || renamed.some(([, to]) => to === field))
+      continue
+    const isOptional = next.optional.includes(field)
+    const wasDeclared = former?.empty.some((name) => namesOf(field).includes(name))
+    if (hadValue && !isOptional && !wasDeclared) returns(field, plan.lost)
+    if (hadValue !== undefined || (isOptional && wasDeclared !== false)) continue
+    if (goneSetters.includes(bare(field))) returns(field, plan.converted)
+    // A filter from 0.3.0 may be wrong, so the author has to decide.
+    else if (mayHave(removed?.filter, field)) plan.lost.push(field)
+    else plan.added.push(field)
+  }
+  const moved = new Map(renamed)
+  for (const from of moved.keys()) hadValues.delete(from)
+  for (const field of former?.valued ?? []) {
+    const name = moved.get(field) ?? field
+    if (!next.valued.includes(name)) hadValues.set(name, stored.includes(field))
+  }
+  const remembered = Array.from(hadValues, ([name, hadValue]) => ({ name, hadValue })).slice(-REMOVED_FIELDS)
+  const isEmpty = remembered.length === 0 && removed?.filter === undefined
+  return { plan, removed: isEmpty ? undefined : { ...removed, fields: remembered } }
+}

@@ -1,0 +1,50 @@
+// Gives the classes that earlier releases have compiled today's way to construct and upgrade their state (../guest/upgrade.js).
+
+import { linkScript } from '@halley/model'
+import { hasMigrations, isEarlierClass, TRIAL_PAYLOAD } from '@halley/objects'
+import { GUEST_CONSTANTS } from '../guest/constants.ts'
+import { readGuestFile } from '../guest/files.ts'
+
+/** The globals of that code. A finished bundle may hide them with names of its own, so they are taken from `globalThis`. */
+const GLOBALS = 'Array, Date, Error, Function, Map, Object, Promise, Proxy, Set, Symbol, Uint8Array'
+
+/** How the bundles of earlier releases end: with their optional fields, the name of their object, and the source map. */
+const EARLIER_END =
+  /,(\[(?:"[^"]*",?)*\])\);export\{([\w$]+) as default\};\n(?=\/\/# sourceMappingURL=\S*\n$)/
+
+/** In those releases `this` and `previous` always shared their objects. That harmed only an onUpgrade which takes data out of one of them. */
+const EMPTIES_A_FIELD =
+  /this[.[][\w$."#[\]]+\.(?:length=0|splice\()|delete this(?:\.[\w$]+|\["#[\w$]+"\])[.[]/
+
+/** Only the bundles of 0.3.0 have this text. */
+const MIGRATES_AS_0_3 = '"halley.migrations")]?.adapt('
+const EXPORT = /export\{([\w$]+) as default\};\n(?=\/\/# sourceMappingURL=\S*\n$)/
+
+/** A class that an earlier release has compiled, with the onUpgrade of this one. Any other code is returned as it is. */
+export function withCurrentUpgrade(code: string): string {
+  if (hasMigrations(code) && code.includes(MIGRATES_AS_0_3)) return withMigrationsInTrial(code)
+  if (!isEarlierClass(code)) return code
+  return code.replace(EARLIER_END, (end, optional, object) => {
+    const own = `${object}[globalThis.Symbol.for('halley.prototype')]`
+    const fields = `{ optional: ${optional}, isShared: !${EMPTIES_A_FIELD}.test(${own}.onUpgrade) }`
+    const script = `(${linkScript('upgrade.js', readGuestFile)})(${JSON.stringify(GUEST_CONSTANTS)})`
+    const handlerOf = `(({ ${GLOBALS} }) => ${script})(globalThis)`
+    return `${end}${object}.onUpgrade = ${handlerOf}(${own}.constructor, ${fields})\n`
+  })
+}
+
+/** The trial of the constructor marks the migrations as finished, from which the node learns their names. */
+function withMigrationsInTrial(code: string): string {
+  return code.replace(
+    EXPORT,
+    (
+      end,
+      object
+    ) => `${end}${object}.onUpgrade = (({ onUpgrade }, { Symbol }) => function (previous, caller) {
+  const isTrial = caller?.payload === '${TRIAL_PAYLOAD}'
+  const result = onUpgrade.call(this, previous, caller)
+  if (isTrial) ${object}[Symbol.for('halley.prototype')].constructor.migrations?.[Symbol.for('halley.migrations')]?.created(this)
+  return result
+})(${object}, globalThis)\n`
+  )
+}

@@ -1,0 +1,291 @@
+// Reads `static indexes = indexes({ … })`, and refuses what the source shows to be wrong: in the declaration, and in the calls of `query`
+// and `count`. The definitions go into the bundle as plain data, because no code runs to keep an index (ordered/class-model/src/indexes).
+//
+// Only the imported function has this meaning. Any other `static indexes` is an ordinary field, as it was in earlier releases.
+import type { CallExpression, Node } from '@babel/types'
+import {
+  type IndexDefinition,
+  type IndexDefinitions,
+  type IndexType,
+  parseIndexDefinitions
+} from '@halley/class-model'
+import { ModelError } from '@halley/model'
+import { keyOf, type Module, walk } from '../bundle/module.ts'
+import { isOurs } from '../bundle/typescript.ts'
+import { fieldShapes, type Shape } from './field-shapes.ts'
+import { type Declared, withoutTypes } from './fields.ts'
+import type { TypeNames } from './types.ts'
+
+const USAGE = "static indexes = indexes({ best: { key: ['score'] } })"
+
+type Fields = ReadonlyMap<string, Shape[]>
+
+/**
+ * Undefined if the class declares none. A class has those of its base class unless it declares its own.
+ * @throws SourceError
+ */
+export function declaredIndexes(chain: readonly Declared[], names: TypeNames): IndexDefinitions | undefined {
+  for (const module of new Set(chain.map((one) => one.module))) checkPlacement(module)
+  const { module, member } = staticMember(chain, 'indexes') ?? {}
+  const call = member && 'value' in member && member.value ? withoutTypes(member.value) : undefined
+  const definitions =
+    module && isCallOf('indexes', module, call) ? read(call, module, chain, names) : undefined
+  for (const owner of chain) checkQueries(owner, chain, definitions ?? {})
+  return definitions
+}
+
+function staticMember(chain: readonly Declared[], name: string) {
+  return chain.flatMap(({ module, node }) =>
+    node.body.body.flatMap((member) =>
+      'key' in member && member.static && keyOf(member) === name ? { module, member } : []
+    )
+  )[0]
+}
+
+function isCallOf(name: string, module: Module, node: Node | undefined): node is CallExpression {
+  return node?.type === 'CallExpression' && isOurs(module, node.callee, name)
+}
+
+/** Large packages need not be searched. */
+function mayImportOurs({ text }: Module): boolean {
+  return text.includes('halley')
+}
+
+function checkPlacement(module: Module): void {
+  const placed = new Set<Node>()
+  for (const statement of mayImportOurs(module) ? module.statements : [])
+    walk(statement, (node) => {
+      if (node.type === 'ClassProperty' && node.static && keyOf(node) === 'indexes' && node.value)
+        placed.add(withoutTypes(node.value))
+      if (isCallOf('indexes', module, node) && !placed.has(node))
+        throw module.mistake(node, `indexes() has no effect here; write: ${USAGE}`)
+    })
+}
+
+function read(
+  call: CallExpression,
+  module: Module,
+  chain: readonly Declared[],
+  names: TypeNames
+): IndexDefinitions {
+  const object = call.arguments[0] && withoutTypes(call.arguments[0])
+  if (object?.type !== 'ObjectExpression')
+    throw module.mistake(call, `indexes() takes an object literal: ${USAGE}`)
+  if (isAlwaysWritable(chain))
+    throw module.mistake(call, 'only an ordered class can have indexes, and this one is always-writable')
+  const fields = fieldShapes(chain, names)
+  let definitions: IndexDefinitions = {}
+  for (const property of object.properties) {
+    const [name, literal] = entryOf(property, module)
+    const refuse = (why: string, field?: string): never => {
+      let place: Node = property
+      walk(property, (node) => {
+        if (node.type === 'StringLiteral' && node.value === field) place = node
+      })
+      throw module.mistake(place, `the index ${name} ${why}`)
+    }
+    if (Object.hasOwn(definitions, name)) refuse('is declared twice')
+    if (Object.hasOwn(literal ?? {}, 'types')) refuse('has "types"; known are key, where, with and unique')
+    try {
+      definitions = parseIndexDefinitions({ ...definitions, [name]: literal })
+    } catch (error) {
+      throw error instanceof ModelError ? module.mistake(property, error.message) : error
+    }
+    definitions = { ...definitions, [name]: typed(definitions[name] as IndexDefinition, fields, refuse) }
+  }
+  return definitions
+}
+
+/** As far as the source says so. The deploy also asks the code. */
+function isAlwaysWritable(chain: readonly Declared[]): boolean {
+  const { member } = staticMember(chain, 'ordered') ?? {}
+  const value = member && 'value' in member && member.value ? withoutTypes(member.value) : undefined
+  if (member !== undefined) return value?.type === 'BooleanLiteral' && !value.value
+  return chain.some(({ node }) =>
+    node.body.body.some((one) => one.type === 'ClassMethod' && !one.static && keyOf(one) === 'onMerge')
+  )
+}
+
+function entryOf(property: Node, module: Module): [string, unknown] {
+  const name = property.type === 'ObjectProperty' ? keyOf(property) : undefined
+  if (name === undefined || property.type !== 'ObjectProperty') throw notLiteral(property, module)
+  return [name, literalOf(property.value, module)]
+}
+
+function literalOf(typed: Node, module: Module): unknown {
+  const node = withoutTypes(typed)
+  switch (node.type) {
+    case 'StringLiteral':
+    case 'NumericLiteral':
+    case 'BooleanLiteral':
+      return node.value
+    case 'NullLiteral':
+      return null
+    case 'ArrayExpression':
+      return node.elements.map((element) => element && literalOf(element, module))
+    case 'ObjectExpression':
+      return Object.fromEntries(node.properties.map((property) => entryOf(property, module)))
+    default:
+      if (node.type === 'UnaryExpression' && node.operator === '-' && node.argument.type === 'NumericLiteral')
+        return -node.argument.value
+      throw notLiteral(node, module)
+  }
+}
+
+function notLiteral(node: Node, module: Module): Error {
+  return module.mistake(
+    node,
+    `an index names fields and runs no code, so write it with literals only: ${USAGE}. To index a computed value, store it in a field`
+  )
+}
+
+type Refuse = (why: string, field?: string) => never
+
+/** The definition with the types of its key, where they are known. */
+function typed(definition: IndexDefinition, fields: Fields, refuse: Refuse): IndexDefinition {
+  const { key, where = {}, with: carried = [] } = definition
+  const lists = new Set<string>()
+  const types: Record<string, IndexType> = {}
+  for (const field of key) {
+    const { shapes, list } = follow(field, fields, refuse)
+    if (list !== undefined) lists.add(list)
+    if (shapes.some(({ kind }) => kind === 'list')) lists.add(field)
+    if (lists.size > 1) refuse(`has two lists in its key, ${[...lists].join(' and ')}; one is allowed`, field)
+    const kinds = new Set(itemsOf(shapes).map(({ kind }) => kind))
+    const isKnown = !kinds.delete('unknown')
+    const wrong = [...kinds].find((kind) => kind in NO_KEYS) as keyof typeof NO_KEYS | undefined
+    if (wrong !== undefined)
+      refuse(
+        `has ${field} in its key, which holds ${NO_KEYS[wrong]}; a key takes numbers, text, dates and booleans, and one array or Set of these`,
+        field
+      )
+    if (kinds.size > 1)
+      refuse(
+        `has ${field} in its key, which has mixed types: ${[...kinds].join(' and ')}; give it one`,
+        field
+      )
+    for (const kind of isKnown ? kinds : []) types[field] = kind as IndexType
+  }
+  for (const field of [...carried, ...(typeof where === 'string' ? [where] : Object.keys(where))]) {
+    const { shapes, list } = follow(field, fields, refuse)
+    if (list !== undefined && !(lists.has(list) && carried.includes(field)))
+      refuse(`names ${field}; only its key, and then "with", can lead into the list ${list}`, field)
+    const wanted = typeof where === 'string' || !Object.hasOwn(where, field) ? null : where[field]
+    if (wanted !== null && !shapes.some((shape) => canHold(shape, wanted)))
+      refuse(`compares ${field} with ${JSON.stringify(wanted)}, which that field cannot hold`)
+  }
+  return Object.keys(types).length === 0 ? definition : { ...definition, types }
+}
+
+const NO_KEYS = { object: 'an object', list: 'nested lists', Map: 'a Map', Uint8Array: 'bytes' }
+
+function canHold(shape: Shape, value: unknown): boolean {
+  return 'only' in shape ? shape.only === value : shape.kind === 'unknown' || shape.kind === typeof value
+}
+
+function itemsOf(shapes: readonly Shape[]): Shape[] {
+  return shapes.flatMap((shape) => (shape.kind === 'list' ? shape.items() : shape))
+}
+
+/** What lies at the end of a path such as `bids.amount`, and the list that the path leads through, if any. */
+function follow(path: string, fields: Fields, refuse: Refuse): { shapes: Shape[]; list: string | undefined } {
+  const [first = '', ...rest] = path.split('.')
+  let shapes =
+    fields.get(first) ??
+    refuse(`names ${first}, which is not a stored field; the class has ${listed(fields.keys())}`, path)
+  let [reached, list] = [first, undefined as string | undefined]
+  for (const name of rest) {
+    if (shapes.some(({ kind }) => kind === 'list')) {
+      if (list !== undefined) refuse(`leads through two lists, ${list} and ${reached}; one is allowed`, path)
+      list = reached
+    }
+    const found = itemsOf(shapes).map((shape) =>
+      shape.kind === 'object' ? shape.property(name) : shape.kind === 'unknown' ? [shape] : undefined
+    )
+    if (!found.some(Boolean)) refuse(`names ${path}, but ${reached} has no property ${name}`, path)
+    shapes = found.flatMap((one) => one ?? [])
+    reached += `.${name}`
+  }
+  return { shapes, list }
+}
+
+function listed(names: Iterable<string>): string {
+  return [...names].join(', ') || 'none'
+}
+
+/** Checks the calls of `query` and `count` in the members of a class. */
+function checkQueries(
+  { module, node }: Declared,
+  chain: readonly Declared[],
+  definitions: IndexDefinitions
+): void {
+  const ownNames = ['this', ...chain.map((one) => one.module.nameOfClass(one.node))]
+  for (const member of mayImportOurs(module) ? node.body.body : [])
+    walk(member, (call) => {
+      const kind = ['query', 'count'].find((name) => isCallOf(name, module, call))
+      if (kind === undefined || call.type !== 'CallExpression') return
+      const [of, index, range] = call.arguments
+      // A local function may hide the imported one.
+      if (of === undefined || !ownNames.includes(module.textOf(of))) return
+      if (!('static' in member && member.static))
+        throw module.mistake(
+          call,
+          `a method cannot ${kind}, because a call is a transaction of one instance. Move this into a "static async" method; a client or a workflow can call that, and pass the result to the method`
+        )
+      if (
+        member.type === 'ClassProperty'
+          ? isMeantAsPublic(member)
+          : member.type === 'ClassMethod' && !member.async && isMeantAsPublic(member)
+      )
+        throw module.mistake(
+          member,
+          `a query function is a "static async" method; write ${keyOf(member as { key: Node })} as one, or make it private`
+        )
+      if (index?.type !== 'StringLiteral') return
+      if (!Object.hasOwn(definitions, index.value))
+        throw module.mistake(
+          index,
+          `there is no index ${index.value}; the class has ${listed(Object.keys(definitions))}`
+        )
+      checkWhere(range, module, index.value, definitions[index.value] as IndexDefinition)
+    })
+}
+
+function isMeantAsPublic(member: Node & { key: Node; accessibility?: string | null }): boolean {
+  return (member.accessibility ?? 'public') === 'public' && !keyOf(member)?.startsWith('_')
+}
+
+function checkWhere(range: Node | undefined, module: Module, name: string, { key }: IndexDefinition): void {
+  for (const property of propertiesOf(valueIn(range, 'where'))) {
+    const field = keyOf(property)
+    if (field !== undefined && !key.includes(field))
+      throw module.mistake(
+        property,
+        `${field} is not in the key of the index ${name}, which is ${listed(key)}`
+      )
+  }
+}
+
+/** Whether a query in the files of the class has a filter or a list of values, as far as its literals show. */
+export function usesFilters(chain: readonly Declared[]): boolean {
+  let isFound = false
+  for (const { module } of chain)
+    for (const statement of mayImportOurs(module) ? module.statements : [])
+      walk(statement, (call) => {
+        if (!['query', 'count'].some((name) => isCallOf(name, module, call))) return
+        const range = (call as CallExpression).arguments[2]
+        const hasList = propertiesOf(valueIn(range, 'where')).some(({ value }) => valueIn(value, 'in'))
+        isFound ||= hasList || valueIn(range, 'filter') !== undefined
+      })
+  return isFound
+}
+
+function propertiesOf(node: Node | undefined) {
+  return node?.type === 'ObjectExpression'
+    ? node.properties.filter((one) => one.type === 'ObjectProperty')
+    : []
+}
+
+function valueIn(object: Node | undefined, name: string): Node | undefined {
+  return propertiesOf(object).find((one) => keyOf(one) === name)?.value
+}

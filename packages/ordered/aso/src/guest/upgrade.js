@@ -1,0 +1,206 @@
+// The onUpgrade of a compiled class. A node upgrades an instance in two kinds of runs, which have different payloads (dht/objects/src/events/upgrade-plan.ts):
+//
+//   TRIAL_PAYLOAD     runs the constructor, and names the fields. The node keeps the initial values, and drops all effects.
+//   an UpgradePlan    `this` holds the initial values of the new fields, and a copy of the previous state if the author has an onUpgrade.
+//                     Applies the plan to the previous state, and runs that onUpgrade.
+//
+// Older nodes and `halley try` send no payload. The constructor then runs in the upgrade itself, and only `optional` tells which of the
+// absent fields are not new.
+//
+// This module is also linked into the bundles of earlier releases (../classes/construction.ts), so it follows the rules of dht/model/src/link.ts.
+/** @import { AuthorClass, DeclaredFields, State } from './types.js' */
+import { MIGRATIONS_FIELD, TRIAL_PAYLOAD } from './host.js'
+import {
+  afterHook,
+  checkedResult,
+  classMentions,
+  constructFields,
+  defineField,
+  hideProgress,
+  invalidState,
+  isRecord,
+  logWarning,
+  migrationHooksOf,
+  replaceFields
+} from './state.js'
+
+/** @typedef {Record<'fields' | 'added' | 'lost', string[]> & { renamed: [from: string, to: string][], converted?: string[], unkept?: string[] }} UpgradePlan */
+
+/** @type {<Value>(value: Value) => Value} */
+const copyOfValue = (value) => {
+  if (typeof value !== 'object' || value === null) return value
+  if (value instanceof Uint8Array) return /** @type {never} */ (value.slice())
+  if (value instanceof Date) return /** @type {never} */ (new Date(value))
+  if (value instanceof Map) return /** @type {never} */ (new Map(copyOfValue([...value])))
+  if (value instanceof Set) return /** @type {never} */ (new Set(copyOfValue([...value])))
+  const result = /** @type {typeof value} */ (Array.isArray(value) ? value.slice() : { ...value })
+  for (const name in result) if (typeof result[name] === 'object') result[name] = copyOfValue(result[name])
+  return result
+}
+
+const instanceHasRows = () => {
+  try {
+    return globalThis.comet.rows.count() > 0
+  } catch (error) {
+    if (/** @type {Error} */ (error).code !== 'ROWS_UNAVAILABLE') throw error
+  }
+}
+
+/** The method or accessor of this name. @param {AuthorClass} Class @param {string} name */
+const classMember = (Class, name) => {
+  for (let at = Class.prototype; at !== null && at !== Object.prototype; at = Object.getPrototypeOf(at))
+    if (Object.hasOwn(at, name) && name !== 'constructor') return Object.getOwnPropertyDescriptor(at, name)
+}
+
+/** Makes the state that of a new instance, and answers with the ClassFields. @param {AuthorClass} Class @param {DeclaredFields} declared @param {State} state */
+const answerTrial = (Class, { optional, initialised }, state) => {
+  /** @type {State} */
+  let fields = {}
+  let failure
+  try {
+    fields = constructFields(Class)
+  } catch (error) {
+    // A constructor may need a signed-in caller, which a sweep is not. That matters only if the instance needs an initial value.
+    if (!initialised) throw error
+    failure = 'the constructor threw ' + error
+  }
+  replaceFields(state, fields)
+  migrationHooksOf(Class).created(state)
+  const valued = (initialised ?? []).filter(
+    (field) => Object.hasOwn(fields, field) || !classMember(Class, field)
+  )
+  /** @type {string[]} */
+  const empty = []
+  for (const field of Object.keys(fields))
+    if (!valued.includes(field)) (fields[field] === undefined ? empty : valued).push(field)
+  const setters = []
+  for (let at = Class.prototype; at !== null && at !== Object.prototype; at = Object.getPrototypeOf(at))
+    for (const name of Object.getOwnPropertyNames(at)) if (classMember(Class, name)?.set) setters.push(name)
+  const hasOnUpgrade = !!(Class.prototype.onUpgrade ?? migrationHooksOf(Class).adapt)
+  globalThis.comet.answer({ valued, empty, optional, setters, hasOnUpgrade, failure })
+}
+
+/**
+ * A stored field would hide the method or accessor that now has its name. A setter takes its value here. Returns the other such fields, whose
+ * values the author's onUpgrade has to take.
+ * @param {AuthorClass} Class @param {State} state @param {UpgradePlan} plan
+ */
+const findHidingFields = (Class, state, { fields, renamed }) => {
+  const hiding = []
+  for (const name of Object.keys(state)) {
+    const isField = fields.includes(name) || renamed.some(([from]) => from === name)
+    const member = isField ? undefined : classMember(Class, name)
+    if (member?.set) {
+      const value = state[name]
+      delete state[name]
+      state[name] = value
+    } else if (member) hiding.push(name)
+  }
+  return hiding
+}
+
+/**
+ * Removes a field that hides a member, unless its value would be lost.
+ * @param {AuthorClass} Class @param {State} state @param {string} name @param {boolean} wasRead by the author's onUpgrade
+ */
+const removeHidingField = (Class, state, name, wasRead) => {
+  const value = state[name]
+  const get = classMember(Class, name)?.get
+  delete state[name]
+  if (wasRead || (get && get.call(state) === value)) return
+  const clash = `the stored field ${name} is now ${get ? 'a getter' : 'a method'}`
+  const access = /^[a-z_$][\w$]*$/i.test(name) ? `.${name}` : `['${name}']`
+  const advice = `let onUpgrade(previous) take it from previous${access}, or delete it`
+  // Calls of clients reach a hidden method, but those of the class itself do not.
+  if (get || access[0] !== '.' || classMentions(Class, `this${access}(`))
+    throw invalidState(`${clash}, so its value would be lost; ${advice}`)
+  defineField(state, name, value)
+  logWarning(`${clash}, and stays in the state; ${advice}`)
+}
+
+/** A field that has come back to the class needs a value from the author's onUpgrade. @param {State} state @param {State} initial @param {UpgradePlan} plan */
+const checkReturningFields = (state, initial, { lost, converted = [], unkept = [] }) => {
+  for (const field of unkept)
+    if (!Object.hasOwn(state, field) && Object.hasOwn(initial, field) && !instanceHasRows()) {
+      defineField(state, field, initial[field])
+      logWarning(`the field ${field} is back, and begins again with its initial value; set it in onUpgrade`)
+    }
+  for (const field of lost)
+    if (!Object.hasOwn(state, field))
+      throw invalidState(
+        `an earlier version has removed the field ${field}, which must not begin again with its initial value; deploy this code with an onUpgrade that sets it`
+      )
+  for (const field of converted)
+    if (!Object.hasOwn(state, field))
+      throw invalidState(
+        `the field ${field} was an accessor, whose value would be lost; deploy this code with an onUpgrade that sets it`
+      )
+}
+
+/** @param {AuthorClass} Class @param {DeclaredFields} declared */
+export const upgradeHandlerOf = (Class, declared) => {
+  const own = Class.prototype
+  const migrating = migrationHooksOf(Class)
+
+  /** @param {State} state @param {State} initial @param {State} previous @param {UpgradePlan} plan @param {Caller} [caller] */
+  const upgrade = (state, initial, previous, plan, caller) => {
+    const { fields, added, renamed } = plan
+    const progress = previous?.[MIGRATIONS_FIELD]
+    if (progress) hideProgress(previous, progress)
+    // onUpgrade must see the previous state unchanged while it changes its own, unless it relies on sharing. Copying here costs instructions,
+    // so nodes supply the copy.
+    const kept = isRecord(previous) ? { ...previous } : {}
+    if (own.onUpgrade && !declared.isShared)
+      for (const field of Object.keys(kept))
+        kept[field] = Object.hasOwn(state, field) ? state[field] : copyOfValue(kept[field])
+    replaceFields(state, kept)
+    if (progress) hideProgress(state, progress)
+    for (const field of added) if (Object.hasOwn(initial, field)) defineField(state, field, initial[field])
+    for (const [from, to] of renamed)
+      if (Object.hasOwn(state, from)) defineField(state, to, state[from])
+      else delete state[to]
+
+    const hiding = findHidingFields(Class, state, plan)
+    /** @type {PropertyKey[]} */
+    const read = []
+    /** @param {State} target @param {string} name */
+    const get = (target, name) => {
+      read.push(name)
+      return target[name]
+    }
+    const given = hiding.length === 0 ? previous : new Proxy(previous, { get })
+
+    return afterHook(own.onUpgrade?.call(state, given, caller), (result) => {
+      if (result === null) return null
+      const known = { fields, optional: declared.optional.concat(added) }
+      const returned =
+        checkedResult(Class, 'onUpgrade', result === given ? previous : result, state, known) ?? state
+      const next = Object.isExtensible(returned) ? returned : { ...returned }
+      for (const [from] of renamed) delete next[from]
+      for (const name of hiding.filter((name) => Object.hasOwn(next, name)))
+        removeHidingField(Class, next, name, read.includes(name))
+      checkReturningFields(next, initial, plan)
+      migrating.upgraded(next, previous)
+      return next
+    })
+  }
+
+  /** @this {State} @param {State} previous @param {Caller} [caller] */
+  function onUpgrade(previous, caller) {
+    const payload = caller?.payload
+    if (caller && payload !== undefined) delete caller.payload
+    if (payload === TRIAL_PAYLOAD) return answerTrial(Class, declared, this)
+    if (!isRecord(previous) && !own.onUpgrade) throw invalidState('the previous state is not an object')
+    const plan = /** @type {UpgradePlan | undefined} */ (payload)
+    if (plan?.added) return upgrade(this, { ...this }, previous, plan, caller)
+    const initial = constructFields(Class)
+    const fields = Object.keys(initial)
+    const added = fields.filter(
+      (field) => !declared.optional.includes(field) && !Object.hasOwn(previous ?? {}, field)
+    )
+    return upgrade(this, initial, previous, { fields, added, renamed: [], lost: [] }, caller)
+  }
+  return onUpgrade
+}
+
+export default upgradeHandlerOf

@@ -1,0 +1,11 @@
+// The public interface of `@halley/class-model`.
+export * from './exported-rows.ts'
+export * from './indexes/conditions.ts'
+export * from './indexes/definition.ts'
+export * from './indexes/entries.ts'
+export { mistypedField, spanOfRange } from './indexes/keys.ts'
+export * from './indexes/unique.ts'
+export * from './page.ts'
+export * from './page-headers.ts'
+export * from './rooms.ts'
+export * from './rows.ts'
