@@ -269,7 +269,7 @@ export class BatchRun implements PlannedJob {
         requests.push(request)
         work += BATCH.stepsPerByte * (this.#message.length + request.frame.length)
       } catch (error) {
-        // It fails when its turn has come.
+        // The event fails when its turn has come.
         rejected(error)
         break
       }

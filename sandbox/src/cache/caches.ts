@@ -15,7 +15,7 @@ import type { Executor, Job } from '../pool/job.ts'
 import { freeBuffer, type KeptHeap, type Overwritten, undo } from './kept-heap.ts'
 
 interface Entry {
-  /** Of the code. */
+  /** The hash of the code. */
   readonly hash: string
   readonly heap: KeptHeap
   /** The heap before the last event, and what that event has overwritten of it. */
@@ -37,7 +37,7 @@ export class Caches {
     this.#max = max
   }
 
-  /** Of all heaps, whether they are kept here or an event has them. */
+  /** The size of all heaps, whether they are kept here or an event has them. */
   get bytes(): number {
     return this.#bytes + this.#lent
   }

@@ -164,7 +164,7 @@ export class Keeper {
   }
 }
 
-// It names no `limit`, because a run with a larger allowance (../pool/lanes.ts) would fail as well.
+// The error names no `limit`, because a run with a larger allowance (../pool/lanes.ts) would fail as well.
 function tooLarge(used: number, allowed: number): InvocationError {
   const message = `the cache has grown to ${formatNumber(used)} of ${formatNumber(allowed)} bytes, and was dropped; remove old entries from what comet.cached holds`
   return { code: 'MEMORY_EXCEEDED', message, used, allowed }

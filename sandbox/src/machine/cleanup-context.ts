@@ -12,7 +12,7 @@ const JOBS = 168
 const JOB = { previous: 0, next: 4, count: 16, resolve: 24, handler: 40 } as const
 const REACTION_ARGUMENTS = 5
 
-/** It serves one turn, which ends with no job left. */
+/** An object of this class serves one turn, which ends with no job left. */
 export class CleanupContext {
   readonly #interpreter: Interpreter
   readonly #jobs: number

@@ -113,12 +113,12 @@ export class Heap {
     return this.#word(object + OBJECT.flags) >>> 16 === CLASS.array
   }
 
-  /** Whether it is an array or an ordinary object. */
+  /** Whether the object is an array or an ordinary object. */
   isContainer(object: number): boolean {
     return this.#word(object + OBJECT.flags) >>> 16 === CLASS.object || this.isArray(object)
   }
 
-  /** Whether it has several references. Their count is its first word. */
+  /** Whether the object has several references. Their count is its first word. */
   isShared(object: number): boolean {
     return this.#word(object) > 1
   }

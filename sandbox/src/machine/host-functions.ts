@@ -27,7 +27,7 @@ const CALL_STEPS = 2_500
  */
 const BYTE_STEPS = 2
 
-/** For a signature: 130 µs, of which 25 are for the key. */
+/** Steps for a signature: 130 µs, of which 25 are for the key. */
 const VERIFY_STEPS = 50_000
 
 /**
@@ -134,7 +134,7 @@ export function copyOperands(interpreter: Interpreter, operands: Pointer): Uint8
   try {
     return serialise(interpreter, operands)
   } finally {
-    // Also if a limit ends the copy, so that the failure has the right usage.
+    // This also runs if a limit ends the copy, so that the failure has the right usage.
     memoryLimit.value = before.limit
     memoryPeak.value = before.peak
   }

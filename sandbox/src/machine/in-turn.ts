@@ -47,7 +47,7 @@ export function runInTurn(run: (request: MachineRequest) => MachineReply, job: M
 
 const ENDING: ReadonlySet<string> = new Set(['accept', 'wait'])
 
-/** Of a state that a later event has replaced, the caller needs only the CBOR. */
+/** The caller needs only the CBOR of a state that a later event has replaced. */
 function withoutMessage(reply: MachineReply): MachineReply {
   return reply.ok ? { ...reply, frame: joinMessages(NO_BYTES, splitMessages(reply.frame!).second) } : reply
 }

@@ -66,7 +66,7 @@ export interface HandlerHost {
   rejected(promise: bigint, isHandled: boolean): void
   takeRejections(): string[]
   exempt(work: 'check' | 'load' | undefined): void
-  /** Of a workflow: its code, and the event's meter (meter.ts). */
+  /** Only for a workflow: its code, and the event's meter (meter.ts). */
   readonly run: { readonly code: string; readonly meter: JournalMeter } | undefined
 }
 

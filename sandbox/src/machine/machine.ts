@@ -64,7 +64,7 @@ export class Machine {
   readonly #chains = new Chains()
   /** Whether the current attempt may be suspended. */
   #mayWait = false
-  /** That of the current run, once its handler is about to start. */
+  /** The journal of the current run, once its handler is about to start. */
   #journal: Journal | undefined
   /** Only a machine that has run an event on a kept heap has one, because it slows the calls into the interpreter. */
   #keeper: Keeper | undefined

@@ -228,7 +228,7 @@ export class InvocationMeter implements JournalMeter {
     try {
       return decode()
     } finally {
-      // Also if the heap is full, so that the failure has the right usage.
+      // This also runs if the heap is full, so that the failure has the right usage.
       const [grown, taken] = [meters.memory.value - held, allowed - meters.steps.value]
       this.#input += grown
       this.#loading += taken

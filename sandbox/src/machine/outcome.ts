@@ -186,7 +186,7 @@ export type MachineReply =
       readonly localChanged: boolean
       /** Whether the handler read neither the clock nor coordinates, drew no random number and made no host call. */
       readonly repeatable: boolean
-      /** Whether it made a host call, and read the clock. */
+      /** Whether the handler made a host call, and read the clock. */
       readonly hasReadClock?: boolean | undefined
       /** The last writes of a handler that has used rows. */
       readonly rows?: RowExchange | undefined

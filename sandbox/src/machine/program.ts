@@ -38,13 +38,13 @@ export interface Program {
   readonly data: PlainObject
   /** The initial data in the heap and serialised. Set if a module variable may still refer to a part of it. */
   readonly initial: { readonly at: Pointer; readonly bytes: Uint8Array } | undefined
-  /** Whether it is a class that has asked for the stricter rules of losses.ts and rejections.ts. */
+  /** Whether the program is a class that has asked for the stricter rules of losses.ts and rejections.ts. */
   readonly isStrict: boolean
   /** Only the events of a class fail on an unhandled rejection. Stored objects without one may rely on ignoring it. */
   readonly isClass: boolean
-  /** Whether it is a workflow. */
+  /** Whether the program is a workflow. */
   readonly isRun: boolean
-  /** Only that of a workflow is kept, for the source map of its stacks. */
+  /** Only the code of a workflow is kept, for the source map of its stacks. */
   readonly code: string | undefined
   readonly hasStandardStreams: boolean
   readonly hasMarks: boolean

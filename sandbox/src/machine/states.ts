@@ -26,7 +26,7 @@ export interface KeptState {
   readonly self: Pointer
   /** Native steps that building it took. */
   readonly steps: number
-  /** Its footprint (footprint.ts), if known. */
+  /** The state's footprint (footprint.ts), if known. */
   readonly words: Int32Array | undefined
   /** How often the image has been used. */
   uses: number

@@ -6,7 +6,7 @@ import type { CleanupContext } from './cleanup-context.ts'
 import { type Interpreter, writeText } from './interpreter.ts'
 import { seedStream } from './random.ts'
 
-/** Of a stack: the bytes that are read, and the frames that are kept. */
+/** How many bytes of a stack are read, and how many frames are kept. */
 const STACK = { bytes: 8_192, frames: 32 }
 
 /** For each frame that is read. Finding its place takes about 0.5 µs. */

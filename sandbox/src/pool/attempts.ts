@@ -58,7 +58,7 @@ export class Attempts {
     return job.limits.isDeployed ? this.#choice.isHere(job) : this.takesCode(job.hash, job.code)
   }
 
-  /** Whether its next event is attempted too. */
+  /** Whether the job's next event is attempted too. */
   continues(job: PlannedJob): boolean {
     return job.limits.isDeployed ? this.#choice.isShort(job.object) : this.takesCode(job.hash, job.code)
   }

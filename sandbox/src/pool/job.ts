@@ -9,7 +9,7 @@ export type WorkerId = symbol
 
 export interface Job {
   readonly request: MachineRequest
-  /** Its key in the queue. */
+  /** The job's key in the queue. */
   readonly fairness: string
   /** The only worker that can run the job, because it holds the chain. Undefined: any worker. */
   readonly workerId: WorkerId | undefined

@@ -103,7 +103,7 @@ export class Pool implements Executor {
     return true
   }
 
-  // Of the slots with room, the one that has the least to do.
+  // The slot with room that has the least to do.
   #idlest(): Slot | undefined {
     let idlest: Slot | undefined
     for (const slot of this.#slots)

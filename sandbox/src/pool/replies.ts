@@ -39,7 +39,7 @@ interface ReplyParcel {
   readonly errors: (InvocationError | undefined)[]
   readonly rows: (RowExchange | undefined)[]
   readonly handlers?: readonly string[] | undefined
-  /** Such a job has only one event. */
+  /** A job with a cache has only one event. */
   readonly cache?: MachineReply['cache']
   /** The heap of the job, if that has left it as it was. */
   readonly unchanged: KeptHeap | undefined

@@ -43,7 +43,7 @@ export function withArrays(message: Uint8Array): { readonly bytes: Uint8Array; r
       case TAG.date:
         return planOfNext()
       case TAG.typedArray:
-        // Its kind, length and offset precede its buffer.
+        // The kind, length and offset of a typed array precede its buffer.
         for (let field = 0; field < 3; field++) cursor.unsigned()
         return planOfNext()
       case TAG.buffer: {

@@ -12,7 +12,7 @@ export class Cursor {
     this.at = at
   }
 
-  /** The same bytes. Most messages have nothing that needs this view. */
+  /** The bytes as a Buffer. Most messages have nothing that needs this view. */
   get buffer(): Buffer {
     this.#buffer ??= Buffer.from(this.bytes.buffer, this.bytes.byteOffset, this.bytes.length)
     return this.#buffer

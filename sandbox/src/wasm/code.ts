@@ -17,7 +17,7 @@ export interface Code {
 }
 
 export interface FunctionCode {
-  /** Its index among all functions, imported ones included. */
+  /** The function's index among all functions, imported ones included. */
   readonly index: number
   readonly parameters: number
   /** Where its declarations of locals start, and where its body ends, in the binary. */

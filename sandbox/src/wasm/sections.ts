@@ -12,7 +12,7 @@ export interface Section {
 }
 
 export interface FunctionBody {
-  /** Its index among all functions, imported ones included. */
+  /** The function's index among all functions, imported ones included. */
   readonly index: number
   readonly parameters: number
   readonly start: number

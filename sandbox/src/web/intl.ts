@@ -30,13 +30,13 @@ const METHOD_STEPS: Readonly<Record<Kind, Readonly<Record<string, number>>>> = {
 const CALENDAR_FACTOR = 8
 const NAMES_CALENDAR = /"calendar"|-ca-/i
 
-/** For an item of a list, and for a part or a property of a result. */
+/** Steps for an item of a list, and for a part or a property of a result. */
 const PART_STEPS = 300
 /** Per character of a text that is segmented or changes its case, or of a number. */
 const CHARACTER_STEPS = 50
-/** For the lists that ICU compiles on request, such as its time zones: up to 220 µs. */
+/** Steps for the lists that ICU compiles on request, such as its time zones: up to 220 µs. */
 const LIST_STEPS = 50_000
-/** For a comparison: 0.6 µs with the call, and 5 ns per character. */
+/** Steps for a comparison: 0.6 µs with the call, and 5 ns per character. */
 const COMPARISON_STEPS = 120
 
 const LOCALE_PARTS =

@@ -55,7 +55,7 @@ const FAMILIES: Readonly<Record<string, Family>> = {
 
 /** OpenSSL's decoders and encoders of DER take up to 0.5 ms. */
 const DER_STEPS = 100_000
-/** For a signature with an RSA key of 2,048 bits. The cost grows with the cube of the size. */
+/** Steps for a signature with an RSA key of 2,048 bits. The cost grows with the cube of the size. */
 const RSA_SIGNATURE_STEPS = 600_000
 /** The public exponent is nearly always 65,537. A longer one would make each check as slow as a signature. */
 const EXPONENT_BYTES = 4

@@ -20,7 +20,7 @@ export interface Services {
   nextDraw(): number | undefined
 }
 
-/** For the exception of an invalid input, whose stack the host records. */
+/** Steps for the exception of an invalid input, whose stack the host records. */
 export const FAILURE_STEPS = 5_000
 
 /** The result, or else the error as `{ error, message, isOfLibrary }`, for the script to throw. */

@@ -5,12 +5,12 @@ import { HalleyError } from 'halley'
 /** The backoff in milliseconds. After the last try the error is passed on. */
 const WAITS_MS = [100, 200, 400, 800, 1_600]
 
-/** For a request that the node refuses as BUSY. That has changed nothing, and BitTorrent clients would wait minutes to retry. */
+/** Retries a request that the node refuses as BUSY. The refusal has changed nothing, and BitTorrent clients would wait minutes to retry. */
 export function whileBusy<T>(request: () => Promise<T>): Promise<T> {
   return repeat(request, ['BUSY'])
 }
 
-/** For an idempotent part of a long job, which one slow node should not undo. */
+/** Retries an idempotent part of a long job, which one slow node should not undo. */
 export function whileSlow<T>(request: () => Promise<T>): Promise<T> {
   return repeat(request, ['TIMEOUT', 'READ_QUORUM_UNMET', 'WRITE_QUORUM_UNMET'])
 }

@@ -25,7 +25,7 @@ export interface Announcement {
   readonly client?: string | undefined
   /** Round-trip time from this gateway to the peer, if it was measured. With it the peer gets network coordinates of its own. */
   readonly rttMs?: number | undefined
-  /** It came through the DHT, so the torrent is not private (BEP 27). */
+  /** The announcement came through the DHT, so the torrent is not private (BEP 27). */
   readonly isPublic?: boolean
   /** 20 bytes that the client chose for itself. */
   readonly peerId?: Uint8Array | undefined

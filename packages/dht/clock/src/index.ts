@@ -4,7 +4,7 @@
 //              sets it, and after the machine has slept.
 //   steadyMs   for intervals, such as timeouts, retries, pauses and rates. This clock never jumps and never runs backwards.
 
-// Both are getters, and a request reads the clock a dozen times.
+// `performance` and `timeOrigin` are getters, and a request reads the clock a dozen times.
 const PERFORMANCE = performance
 const ORIGIN_MS = performance.timeOrigin
 

@@ -38,7 +38,7 @@ export interface ExportedVersion {
   /** The state. */
   readonly value: Value
   readonly code?: string
-  /** The names of the handlers in `code`, and the marks in parentheses that every release imports. */
+  /** The names of the handlers in `code`, and the marks in parentheses that every release of Halley imports. */
   readonly handlers?: readonly string[]
   readonly signature?: string
   readonly timers?: readonly Timer[]
@@ -72,7 +72,7 @@ export interface ExportedObject extends ExportedRows {
 
 /** A message or a webhook that waits, or is kept because it has failed. It is JSON: values are written as in the HTTP API. */
 export interface ExportedSend {
-  /** Its id. For a webhook, this is the Idempotency-Key. With a `failure`, it follows `failed:`. */
+  /** The id of the send. For a webhook, this is the Idempotency-Key. With a `failure`, it follows `failed:`. */
   readonly send: string
   readonly kind: Send['kind']
   /** The key of the sender, and whether that is an instance of a class. */
@@ -80,7 +80,7 @@ export interface ExportedSend {
   readonly isInstance: boolean
   readonly to: string
   readonly method: string
-  /** Of a message. */
+  /** The arguments of a message. */
   readonly args?: unknown
   /** The options of `comet.send` or `comet.webhook`. */
   readonly options: unknown

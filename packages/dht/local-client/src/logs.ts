@@ -20,7 +20,7 @@ const LINES = 256
 /** Characters of all lines of one object, with their overhead. A line has at most 2,048, so there is room for 100 of the longest. */
 const CHARACTERS = 262_144
 
-/** The same for all objects together: at most 16 MiB of memory and 16,384 lines. */
+/** Characters of the lines of all objects together: at most 16 MiB of memory and 16,384 lines. */
 const ALL_CHARACTERS = 8 * 1024 * 1024
 
 /** Overhead that is counted for each line, in characters. */
@@ -101,7 +101,7 @@ export class Logs {
     return { lines: log.lines.filter(({ seq }) => seq > after), lost: log.lostUpTo > after }
   }
 
-  /** The same for all instances of a class, or for one, each line with the id of its instance. */
+  /** The lines of all instances of a class, or of one. Each line has the id of its instance. */
   static readClass(logs: Logs, name: string, isOrdered: boolean, after: number, id?: string) {
     const prefix = isOrdered ? orderedKey(`${name}/`) : `${name}/`
     const lines: (LogLine & { readonly id: string })[] = []

@@ -142,7 +142,7 @@ export interface LogLine {
   readonly event: string
   /** For a call or a message of an instance: the method. */
   readonly method?: string
-  /** As the object wrote it: it may hold any character. */
+  /** The text as the object wrote it: it may hold any character. */
   readonly text: string
   /** The handler failed, and this is why. */
   readonly failed?: true

@@ -107,7 +107,7 @@ export class Batch implements TurnBatch {
   /** A member has written its changes. @param dot of its new version, if it has made one */
   wrote(turn: Turn, dot: Dot | undefined): void {
     const member = this.#members[this.#at]
-    // It has written without its outcome, for example a merge of concurrent versions.
+    // The turn has written without its outcome, for example a merge of concurrent versions.
     if (member?.turn !== turn) return this.discard()
     member.hasWritten = true
     this.#dot = dot ?? this.#dot
@@ -127,7 +127,7 @@ export class Batch implements TurnBatch {
 function mayJoin({ request, target, discards, isAlone, ctx, startedAt }: Turn, first: Turn): boolean {
   if (!isGetOrCall(request) || discards >= DISCARDS || isAlone || request.op !== first.request.op)
     return false
-  // Its handler must not see a time from before its arrival.
+  // The turn's handler must not see a time from before its arrival.
   if (ctx === undefined && startedAt > first.readAt) return false
   if (request.restriction !== undefined || request.alone) return false
   if (request.op === 'call') return !isBehind((first.ctx as EventContext).live, request.instance)

@@ -53,7 +53,7 @@ export class CacheStamps {
     return found.term === ctx?.term && sameDot(found.dot, version.dot) ? found.stamp : undefined
   }
 
-  /** For the method that runs after the constructor. */
+  /** The stamp for the method that runs after the constructor. */
   #stampOfNew(turn: Turn): number | undefined {
     const [found, initial] = [this.#stamped.get(turn.request.key), initialStateOf(turn)]
     if (found === undefined || !('initial' in found) || initial === undefined || turn.outcomes.length > 1)

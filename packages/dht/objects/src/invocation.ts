@@ -116,7 +116,7 @@ export type TimerAction =
       readonly at?: Millis
       readonly every?: Millis
       readonly on: Timer['on']
-      /** It may be due sooner than `timerLeastMs`. Only for a room, and for the run of a workflow, whose journal bounds its ticks. */
+      /** The timer may be due sooner than `timerLeastMs`. Only for a room, and for the run of a workflow, whose journal bounds its ticks. */
       readonly isExact?: true
     }
   | { readonly type: 'clear'; readonly name: string }

@@ -41,12 +41,12 @@ import { isForWatcher, type TurnRequest } from './turn-request.ts'
 /** Everything that the next step depends on. */
 export interface EventContext<Request extends TurnRequest = TurnRequest> {
   readonly request: Request
-  /** That of the request. */
+  /** The key of the request. */
   readonly key: Key
   readonly caller: Caller
   /** The object, reconciled from a quorum. */
   readonly record: ObjectRecord
-  /** Its live versions (neither deleted nor expired), in the order of their dots. Equal versions count as one. */
+  /** The object's live versions (neither deleted nor expired), in the order of their dots. Equal versions count as one. */
   readonly live: readonly Sibling[]
   /** Live versions that onMerge made in this event, each with the dots of the versions that it replaces. */
   readonly made: ReadonlyMap<Sibling, readonly Dot[]>

@@ -40,23 +40,23 @@ import type { Answer, AnswerParts, EventContext, Step } from './step.ts'
 import { actsAsOwner, isForWatcher, type TurnRequest } from './turn-request.ts'
 
 export type TurnPhase =
-  /** For the quorum's answer. */
+  /** The turn waits for the quorum's answer. */
   | 'reading'
   /** For earlier turns of the object. */
   | 'waiting'
   /** For this node's copy, which an earlier turn has changed. */
   | 'refreshing'
-  /** For a handler. */
+  /** The turn waits for a handler. */
   | 'deciding'
-  /** For the network, which the handler has called. */
+  /** The turn waits for the network, which the handler has called. */
   | 'calling'
-  /** For the reads that have passed it while its handler waited (reads.ts). */
+  /** The turn waits for the reads that have passed it while its handler waited (reads.ts). */
   | 'returning'
-  /** For the client's permission to write or to call. */
+  /** The turn waits for the client's permission to write or to call. */
   | 'permitting'
-  /** For the write to become durable. */
+  /** The turn waits for the write to become durable. */
   | 'committing'
-  /** For a write that it shares with other turns (shared-commit.ts). */
+  /** The turn waits for a write that it shares with other turns (shared-commit.ts). */
   | 'sharing'
 
 /** A batch as its turns use it. batch.ts explains each method. */
@@ -75,7 +75,7 @@ export interface Reading {
   readonly begun: unknown
   /** Only for a watcher. */
   readonly seen: SeenRead[]
-  /** Of all reads so far. */
+  /** The usage of all reads so far. */
   usage: Usage
 }
 
@@ -104,7 +104,7 @@ export interface Turn {
   predecessor?: Turn | undefined
   /** Turns that have read the object, and queue for it once this one has. Absent from then on. */
   successors?: Turn[] | undefined
-  /** It has ended with a failure other than its handler's. */
+  /** The turn has ended with a failure other than its handler's. */
   hasFailed?: boolean | undefined
   /** When `ctx` was made, by the monotonic clock. */
   readAt: Millis

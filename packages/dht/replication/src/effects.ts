@@ -187,7 +187,7 @@ export interface Collected {
   readonly unread: readonly Key[]
   /** Nodes that did not answer. */
   readonly silent: readonly NodeId[]
-  /** Those of the wanted N for which this page, or a further one, has objects. */
+  /** The wanted values of N for which this page, or a further one, has objects. */
   readonly ns: readonly number[]
   /** Present if there is a further page: the last key of this one. */
   readonly more?: Key

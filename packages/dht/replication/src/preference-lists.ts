@@ -12,19 +12,19 @@ export type PreferenceList = readonly NodeId[]
 export interface Standings {
   /** Whether the node stores nothing. */
   isVisitor(node: NodeId): boolean
-  /** Whether its keys may still be at their former homes. */
+  /** Whether the node's keys may still be at their former homes. */
   isNew(node: NodeId): boolean
-  /** Whether it is new, and not merely because this node is. */
+  /** Whether the node is new, and does not merely seem so because this node is new itself. */
   isLatecomer(node: NodeId): boolean
-  /** Whether it became a home after the other node, as far as this one has seen. */
+  /** Whether `node` became a home after `other`, as far as this node has seen. */
   cameAfter(node: NodeId, other: NodeId): boolean
   /** Former homes that are handing over their copies. They are on no list. */
   readonly leaving: readonly NodeId[]
-  /** Whether it is likely to stay. */
+  /** Whether the node is likely to stay. */
   hasProved(node: NodeId): boolean
-  /** Whether it is more likely gone than restarting, if it falls silent. */
+  /** Whether the node is more likely gone than restarting, if it falls silent. */
   mayVanish(node: NodeId): boolean
-  /** The same for nodes that fail together. */
+  /** The name of the node's machine. Nodes that fail together have the same name. */
   machineOf(node: NodeId): string
   /** Only in a ring: whether the node is a member, or was one. */
   wasMember?(node: NodeId): boolean

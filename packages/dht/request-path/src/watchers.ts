@@ -96,7 +96,7 @@ interface Watched {
 interface Get {
   readonly watched: Watched
   readonly watcher: Watcher
-  /** Its place in the sequence of watches and gets, to be compared with `Watcher.since`. */
+  /** The get's place in the sequence of watches and gets, to be compared with `Watcher.since`. */
   readonly order: number
   /** What the homes had reported when the get began. */
   readonly known: SeenVersions
@@ -110,7 +110,7 @@ const KEYS = 10_000
 
 /** Maximum number of concurrent gets for watchers, so that other requests are still served. */
 const MAX_CONCURRENT_GETS = 32
-/** The same for one object. If its handler has to run at the coordinator, the coordinator gets this many from each node. */
+/** Maximum number of concurrent gets for one object. If its handler has to run at the coordinator, the coordinator gets this many from each node. */
 const MAX_GETS_PER_OBJECT = 12
 
 /** How long to wait after the first notice of a write. By then the write is acknowledged, and a quorum finds it. */

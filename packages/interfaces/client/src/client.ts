@@ -64,12 +64,12 @@ export function createClient(options: ClientOptions = {}): Client {
 
 export interface Identity {
   readonly user?: string
-  /** Of a user who has [signed in](../build/sign-in.md). */
+  /** The claims of a user who has [signed in](../build/sign-in.md). */
   readonly claims?: Readonly<Record<string, Value>>
 }
 
 export class Client extends KeySpace {
-  /** The same methods for [ordered objects](../build/ordered.md). Each call takes effect once, and is retried after any failure of a node. */
+  /** The client's methods for [ordered objects](../build/ordered.md). Each call takes effect once, and is retried after any failure of a node. */
   readonly ordered: KeySpace
   /** [Owned keys](../build/owned.md), whose entries the client signs and verifies. */
   readonly owned: OwnedKeys

@@ -14,7 +14,7 @@ const LIMITS = {
   payload: 64 * KiB,
   presence: 4 * KiB,
   code: 256 * KiB,
-  /** As JSON. */
+  /** The size of a request as JSON. */
   request: 6 * 1024 * KiB + 64 * KiB
 }
 
@@ -70,7 +70,7 @@ export function checkGuards(options: object, op: keyof typeof GUARDS): void {
   }
 }
 
-/** Other unknown options are not refused, because earlier releases accepted them. */
+/** Other unknown options are not refused, because earlier releases of Halley accepted them. */
 export function warnOfUnknown(owner: string, options: object, known: object): void {
   warn(optionWarnings(owner, options, known))
 }

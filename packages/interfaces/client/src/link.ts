@@ -22,7 +22,7 @@ export interface LinkRequestOptions {
 
 /** Carries further messages that belong to a request in flight. */
 export interface Channel {
-  /** Those of the request. */
+  /** The headers of the request. */
   readonly headers: Readonly<Record<string, string>> | undefined
   /** Without a body, it only shows the node that the client is alive. */
   send(body?: object): void

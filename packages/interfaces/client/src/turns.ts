@@ -43,7 +43,7 @@ export class Queue {
   ran(turn: Turn): void {
     for (let earlier = turn.previous; earlier !== undefined; earlier = turn.previous) {
       this.leave(earlier)
-      // Its own answer may have been lost.
+      // The response to the earlier call may have been lost.
       earlier.proceed?.()
     }
     this.progressMs = steadyMs()

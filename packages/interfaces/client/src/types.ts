@@ -86,7 +86,7 @@ export type UpdateOptions = Pick<PutOptions, 'ttl' | 'n' | 'r' | 'w' | 'signal'>
 
 export type WatchOptions<T = Value> = Pick<GetOptions<T>, 'payload' | 'pin' | 'signal'>
 
-/** They apply to each call and watch of the instance. */
+/** These options apply to each call and watch of the instance. */
 export interface ObjectOptions {
   /** How long to wait if a method replies later: `60s` or milliseconds, at most ten minutes. */
   readonly wait?: string | number

@@ -8,7 +8,7 @@ import { toBase64Url } from './values.ts'
 export interface Signed {
   readonly op: 'get' | 'put' | 'delete'
   readonly key: string
-  /** As JSON; undefined if there is none. */
+  /** The value as JSON; undefined if there is none. */
   readonly value?: unknown
   readonly code?: string | undefined
   readonly signature?: string | undefined

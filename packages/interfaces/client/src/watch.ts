@@ -44,7 +44,7 @@ export class Watch<State extends { readonly error?: HalleyError }> {
   #round = new AbortController()
   /** The last state, its JSON, and the tag by which a node recognizes it. */
   #last: { readonly state: State; readonly json: unknown; readonly tag: string | undefined } | undefined
-  /** Of the user whose state that is. */
+  /** The identity of the user who was shown the last state. */
   #identity: Login['identity']
   /** The user has changed during this round. */
   #hasNewLogin = false

@@ -25,7 +25,7 @@ export function pendingDisconnects(): Promise<void> {
   return new Promise(afterDisconnects)
 }
 
-/** The same with a callback, which must not throw. The writes of one round share their wait. */
+/** `pendingDisconnects` with a callback, which must not throw. The writes of one round share their wait. */
 export function afterDisconnects(then: () => void): void {
   if (waiting.push(then) > 1) return
   setImmediate(() => {

@@ -71,7 +71,7 @@ export const GATEWAY_LIMITS = {
   socketCloseMs: 1_000,
   /** A client in a room is pinged after this many silent seconds. */
   roomPingSeconds: 2,
-  /** It is disconnected after this many. */
+  /** A silent client of a room is disconnected after this many seconds. */
   roomSilentSeconds: 7,
   /** The shortest interval between two writes of the updates of rooms. */
   roomFlushMs: 10,

@@ -1,4 +1,5 @@
-// Finds mistakes in the options of startGateway that no type checker has caught. They are warnings, because earlier releases started in spite of them.
+// Finds mistakes in the options of startGateway that no type checker has caught. They are warnings, because earlier releases of Halley
+// started in spite of them.
 import { HTTP_OPTIONS, optionFault } from '@halley/model'
 import { optionWarnings, type Protection } from '@halley/model/spelling'
 

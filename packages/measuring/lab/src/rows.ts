@@ -4,7 +4,7 @@ import type { Settings } from './experiment/settings.ts'
 
 /** One lookup, or one request for an object. Times are milliseconds since the start of the run. */
 export interface LookupRow {
-  /** Its number in the run, from 0 in order of start. Lookups overlap, and rows are written in order of completion. */
+  /** The lookup's number in the run, from 0 in order of start. Lookups overlap, and rows are written in order of completion. */
   readonly lookup: number
   readonly at: number
   readonly kind: 'lookup' | 'get' | 'put'
@@ -64,7 +64,7 @@ export interface NodeRow {
   readonly known?: number
   /** Objects that it holds. Absent if there are none. */
   readonly stored?: number
-  /** Its share of the key space, as a multiple of the mean. Absent if it has left, or is responsible for no keys. */
+  /** The node's share of the key space, as a multiple of the mean. Absent if it has left, or is responsible for no keys. */
   readonly keys?: number
   /** The relative error of its round-trip estimates. Absent if it has no network coordinates. */
   readonly misjudged?: number

@@ -402,7 +402,7 @@ function worldOptionsOf(
       commits: 'alone',
       sharedCode: SHARED_CODE_CHARACTERS
     },
-    // The same as in a real node (packages/dht/network/src/options.ts), so that a request takes no longer than there.
+    // The options of a real node (packages/dht/network/src/options.ts), so that a request takes no longer than there.
     overlay: { ...OVERLAY_DEFAULTS, refreshMs: 60_000 },
     presence: {
       told: 1,

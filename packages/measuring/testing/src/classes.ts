@@ -84,7 +84,7 @@ export function testClasses(
   })
 }
 
-/** The same commands for a test: time passes while it waits for one. */
+/** Wraps the commands on classes for a test: time passes while it waits for one. */
 export function awaited(classes: Classes, time: Time): Classes {
   const during =
     <Args extends unknown[], Result>(command: (...args: Args) => Promise<Result>) =>

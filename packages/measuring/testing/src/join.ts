@@ -9,15 +9,15 @@ const warn = warnOnce((line) => console.warn(line))
 export interface JoinOptions {
   /** The node that it dials first. During a partition, it is on that node's side. Default: the first node that is reachable. */
   readonly bootstrap?: { readonly id: string }
-  /** Whether it takes part without storing, as with `halley start --visitor`. Default: false. */
+  /** Whether the node takes part without storing, as with `halley start --visitor`. Default: false. */
   readonly visitor?: boolean
-  /** Its own number of copies. Default: the network's. */
+  /** The node's own number of copies. Default: the network's. */
   readonly n?: number
-  /** Its own R. Default: the network's, or `n` if that is less. */
+  /** The node's own R. Default: the network's, or `n` if that is less. */
   readonly r?: number
-  /** Its own W. Default: the network's, or `n` if that is less. */
+  /** The node's own W. Default: the network's, or `n` if that is less. */
   readonly w?: number
-  /** Its own limits, where they differ from the network's. */
+  /** The node's own limits, where they differ from the network's. */
   readonly limits?: Partial<Limits & ObjectLimits>
   /** Bytes that it stores at most, as `tuning.storageBytes`. Default: as much as the others. */
   readonly storageBytes?: number
@@ -25,7 +25,7 @@ export interface JoinOptions {
   readonly clockAheadMs?: number
   /** Milliseconds that its link adds to each message. Default: 0. */
   readonly delayMs?: number
-  /** Its IP address. Give several nodes the same to put them on one machine. Default: one of its own. */
+  /** The node's IP address. Give several nodes the same address to put them on one machine. Default: one of its own. */
   readonly address?: string
   /** Whether other nodes cannot connect to it. Default: false. */
   readonly behindNat?: boolean

@@ -14,7 +14,7 @@ interface Waiting {
   /** Simulated time at which the wait ends in any case. */
   readonly until: number
   readonly resolve: () => void
-  /** It does not make time pass. */
+  /** A wait in the background does not make time pass. */
   readonly isBackground?: true
 }
 
@@ -72,7 +72,7 @@ export class Time {
     return promise
   }
 
-  /** The same for a node's own work, which proceeds only while the test waits for something. */
+  /** Like `wait`, for a node's own work, which proceeds only while the test waits for something. */
   waitInBackground(isOver: () => boolean, until = Number.POSITIVE_INFINITY): Promise<void> {
     return new Promise((resolve) => this.#waiting.push({ isOver, until, resolve, isBackground: true }))
   }

@@ -36,7 +36,7 @@ export interface TestServer {
 }
 
 export interface TestWebhook {
-  /** Its Idempotency-Key, the same for all attempts. */
+  /** The webhook's Idempotency-Key, the same for all attempts. */
   readonly id: string
   /** The key of the object that has sent it. */
   readonly from: string

@@ -96,7 +96,7 @@ export interface WebhookOptions extends SendOptions {
   readonly body?: unknown
   /** Default: by the type of the body. */
   readonly contentType?: string
-  /** It is given up after this many. Default: 440, which take three days. */
+  /** The webhook is given up after this many attempts. Default: 440, which take three days. */
   readonly attempts?: number
 }
 

@@ -6,7 +6,7 @@ import type { Row, RowRange } from './rows.ts'
 export interface Migration<Value = any, Instance = any> extends RowRange {
   /** Is called for each row of the range, in the order of their keys. It may put and delete rows, and change the instance. */
   each(row: Row<Value>, instance: Instance): void
-  /** The most rows of one step. Default: 200, so `each` may put or delete five. */
+  /** The most rows of one batch. Default: 200, so `each` may put or delete five. */
   readonly batch?: number
 }
 

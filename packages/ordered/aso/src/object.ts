@@ -134,7 +134,7 @@ type FaultsByName<Own> = {
   >
 }
 
-/** The same, also without optional functions. */
+/** The data properties of an object: all but its functions, including optional ones. */
 type State<Own> = {
   [Name in keyof Own as Exclude<Own[Name], undefined> extends Method ? never : Name]: Own[Name]
 }

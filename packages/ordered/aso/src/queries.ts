@@ -72,7 +72,7 @@ export interface Query<Class extends IndexedClass, Name extends IndexName<Class>
 
 export interface QueryPage<Class extends IndexedClass, Name extends IndexName<Class>> {
   readonly items: {
-    /** Of the instance. */
+    /** The id of the instance. */
     readonly id: string
     /** The fields of `key` and `with`. A list in the key is represented by the entry's item, and a missing field by null. */
     readonly fields: Fields<Class['prototype'], Class['indexes'][Name]>

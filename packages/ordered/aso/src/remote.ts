@@ -16,7 +16,7 @@ export type RemoteQueries<Class> = {
 /** A class whose query functions are not given. */
 export type AnyQueries = Record<string, (...args: unknown[]) => Promise<unknown>>
 
-/** The same methods as messages (`comet.send`). Their results go to the sender's `onAnswer`. */
+/** The methods of a class, sent as messages (`comet.send`). Their results go to the sender's `onAnswer`. */
 export type Receiver<T> = {
   readonly [Name in keyof Remote<T> & keyof T]: T[Name] extends (...args: infer Args) => unknown
     ? (...args: Args) => void

@@ -10,7 +10,7 @@ import type { OrderOptions } from './options.ts'
 export interface Condition {
   /** Bytes that the objects and their rows take in the groups of which this node is a member. */
   readonly storedBytes: number
-  /** Those bytes as a share of the limit. */
+  /** `storedBytes` as a share of the limit. */
   readonly storageUsed: number
   /** Bytes that receipts take in these groups, in addition. */
   readonly receiptBytes: number

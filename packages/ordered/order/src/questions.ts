@@ -56,7 +56,7 @@ interface Declaration {
   readonly result: keyof typeof RESULTS
   /** The protocol level that has added the question. It is refused until all members read that level. */
   readonly since?: number
-  /** It changes nothing, and shows what the group stores, bypassing the handlers. Only members and exporters may ask it. */
+  /** The question changes nothing, and shows what the group stores, bypassing the handlers. Only members and exporters may ask it. */
   readonly isExport?: true
   /** The leader stores its content as it is, so the reader's limits are checked even if the question does not leave its node. */
   readonly isImport?: true

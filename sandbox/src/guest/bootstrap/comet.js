@@ -115,7 +115,7 @@ const api = {
   }
 }
 
-// It is not enumerable, because workflows replace each member that is.
+// `id` is not enumerable, because workflows replace each member that is.
 defineProperty(api, 'id', {
   __proto__: null,
   get: () => key && apply(slice, key, [apply(indexOf, key, ['/']) + 1])

@@ -43,7 +43,7 @@ const attributesOf = (exception) => {
 }
 
 /**
- * The standard's attributes are read-only, but programs for earlier releases assign to those of caught errors, and of their own subclasses.
+ * The standard's attributes are read-only, but programs for earlier releases of Halley assign to those of caught errors, and of their own subclasses.
  * @template {object} Exception @param {Exception} exception @param {readonly (typeof ATTRIBUTES)[number][]} names
  */
 const makeWritable = (exception, names) => {

@@ -26,15 +26,15 @@ export interface Run {
 
   /** The latest argument of `comet.progress`. */
   progress?: unknown
-  /** Of a completed run. */
+  /** The result of a completed run. */
   result?: unknown
-  /** Of a failed or cancelled run. */
+  /** The error of a failed or cancelled run. */
   error?: CodedFailure & Place
   /** The message of the cancellation, from the moment when it is requested. */
   cancellation?: string
   /** When it was requested. Release 0.3.0 writes none. */
   cancelledAt?: number
-  /** Of a cancelled run: why its cleanup has not finished, or the error with which it had failed before. */
+  /** For a cancelled run: why its cleanup has not finished, or the error with which it had failed before. */
   cleanupError?: CodedFailure & Place
   /** The first few steps that the cancellation has kept from beginning. */
   refused?: Pick<Step, 'kind' | 'name'>[]
@@ -174,12 +174,12 @@ export interface Effects {
 }
 
 export interface Step {
-  /** Its number, from 1. */
+  /** The step's number, from 1. */
   step: number
   kind: 'call' | 'query' | 'workflow' | 'fetch' | 'sleep' | 'receive'
   name: string
   /** When a sleep or a timeout ends. */
   until?: number
-  /** Of the kind, the name and the content. */
+  /** A hash of the kind, the name and the content. */
   digest: string
 }

@@ -221,7 +221,7 @@ const FOR_OBJECTS = {
   __proto__: null,
   startAs: (run, caller, /** @type {string | null | undefined} */ user, ...args) =>
     startRun(run, { ...caller, user: user ?? undefined }, args),
-  /** The same for a run that may restart. `needsResult` says that it would take an earlier run's result for that of its arguments. */
+  /** Like `startAs`, for a run that may restart. `needsResult` says that it would take an earlier run's result for that of its arguments. */
   startFor(run, caller, /** @type {Parent} */ { user, round, needsResult }, ...args) {
     const isEarlier =
       run.state !== undefined && run.caller.object === caller.object && run.callerRound !== round

@@ -151,7 +151,7 @@ export const abandon = (run) => {
   endRun(run, { state: 'cancelled', error })
 }
 
-/** The same, as soon as the cleanup has had its time. @param {Run} run */
+/** Abandons the run as soon as its cleanup has had its time. @param {Run} run */
 export const abandonSoon = (run) => {
   run.abandonAt = (run.cancelledAt ?? 0) + CLEANUP_MS
   if (run.abandonAt <= Date.now()) abandon(run)

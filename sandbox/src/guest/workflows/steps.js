@@ -142,7 +142,7 @@ export const awaited = (describe, Type = NativePromise, onBegun = undefined) => 
   return new Type((resolve, reject) => {
     const step = perform(describe(), ({ value, error }) => {
       if (error === undefined) return resolve(value)
-      // It is not enumerable, because stored journals may have the error as JSON.
+      // The property is not enumerable, because stored journals may have the error as JSON.
       if (step.run && step.hasOutcome) Object.defineProperty(site, 'run', { value: step.run, writable: true })
       reject(coded(error.code, error.message, site))
     })

@@ -83,7 +83,7 @@ export class Feed {
     return this.#entries.sources.values().some(({ published, last }) => published < last)
   }
 
-  /** It may be called only within `Ledger.commit`. @param seeding seconds, and completed downloads */
+  /** Call this only within `Ledger.commit`. @param seeding seconds, and completed downloads */
   add(key: string, infoHash: Uint8Array, bytes: Totals, seeding: Totals): void {
     const { draft } = this.#entries
     draft.write(this.#source, 'hex')

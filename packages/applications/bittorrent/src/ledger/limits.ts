@@ -5,7 +5,7 @@
 export const ROUND_MS = 20
 /** Interval at which an idle gateway reads the logs of the others, and expires records. */
 export const TICK_MS = 1_000
-/** The same while it waits for messages, which a browser needs to connect. */
+/** The shorter interval while the gateway waits for messages, which a browser needs to connect. */
 export const LISTENING_MS = 100
 /** A round continues without the logs that it could not read within this time. */
 export const READ_MS = 2_000
@@ -21,7 +21,7 @@ export const MAX_PAGES = 2 ** 20
 
 /** A log is compacted when it has twice the size of the records that still count, plus this. */
 export const SLACK_BYTES = 8 * 1_024 * 1_024
-/** It is also compacted after this time, so that expired records leave it. */
+/** A log is also compacted after this time, so that expired records leave it. */
 export const COMPACT_MS = 3_600_000
 /** Rows that a compaction visits in one round: about two pages. */
 export const COMPACT_ROWS = 6_000

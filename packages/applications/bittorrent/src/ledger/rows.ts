@@ -10,7 +10,7 @@ import { randomFillSync } from 'node:crypto'
 const FIRST_ROWS = 64
 
 export class Rows {
-  /** Both views are replaced when the table grows, and the old ones are then empty. */
+  /** `bytes` and `words` are replaced when the table grows, and the old ones are then empty. */
   bytes: Buffer
   words: Int32Array
   size = 0

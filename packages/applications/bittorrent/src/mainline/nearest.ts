@@ -14,7 +14,7 @@ import { type Contact, type RoutingTable, sortByDistance } from './table.ts'
 
 /** What the selection depends on, besides the query's target. */
 interface Client {
-  /** Whether it has a private address. Other clients cannot reach a gateway that has only such an address. */
+  /** Whether the client has a private address. Other clients cannot reach a gateway that has only such an address. */
   readonly isLocal: boolean
   readonly isTransmission: boolean
 }

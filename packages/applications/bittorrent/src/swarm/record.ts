@@ -11,7 +11,7 @@ import { MAX_BRANCHES } from './limits.ts'
 export interface KnownPeer extends SwarmPeer {
   /** Address and port in compact form. */
   readonly compact: Uint8Array
-  /** The same as a string, with one character per byte. It identifies the peer. */
+  /** `compact` as a string, with one character per byte. It identifies the peer. */
   readonly name: string
 }
 

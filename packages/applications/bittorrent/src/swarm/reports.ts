@@ -17,7 +17,7 @@ export class Reports {
     return !isKnown
   }
 
-  /** For a report that could not be stored: the client will repeat it. */
+  /** Forgets a report that could not be stored: the client will repeat it. */
   forget(names: readonly string[]): void {
     for (const name of names) this.#reportedAt.delete(name)
   }

@@ -19,7 +19,7 @@ export class Seeding {
     this.#sessions = ledger.add(new Sessions(ledger, { ...options, type: 7 }))
   }
 
-  /** It may be called only within `Ledger.commit`. @returns the seconds and the completed downloads that the report adds */
+  /** Call this only within `Ledger.commit`. @returns the seconds and the completed downloads that the report adds */
   report({ key, infoHash, peerId, event, seed, lifetimeMs }: Report): Totals {
     const torrent = Buffer.from(infoHash).toString('latin1')
     const client = Sessions.nameOf(key, torrent + Buffer.from(peerId).toString('latin1'))

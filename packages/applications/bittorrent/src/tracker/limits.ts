@@ -12,7 +12,7 @@ export const MIN_SECONDS = 60
 export const PEERS_DEFAULT = 50
 /** Maximum number of peers in an answer, which is what libtorrent asks for. */
 export const MAX_PEERS = 200
-/** The same by UDP with IPv6: as many as fit into a packet after 20 bytes of header (BEP 15). */
+/** Maximum number of peers by UDP with IPv6: as many as fit into a packet after 20 bytes of header (BEP 15). */
 export const MAX_UDP_PEERS_6 = 78
 /** A larger total of a client's bytes is a counter that has overflowed: a petabyte. */
 export const MAX_REPORTED_BYTES = 2 ** 50

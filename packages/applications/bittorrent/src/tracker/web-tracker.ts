@@ -27,7 +27,7 @@ interface Connection {
   readonly socket: WebSocket
   readonly ip: string
   readonly passkey: string | undefined
-  /** Its places: an info-hash and a peer id, as 40 characters. A client may use another peer id for each torrent. */
+  /** The connection's places: an info-hash and a peer id, as 40 characters. A client may use another peer id for each torrent. */
   readonly places: Set<string>
   /** The places that it waits for. */
   readonly claims: Map<string, Promise<void>>

@@ -36,7 +36,7 @@ export class Archive {
         hash.update(value)
         size += value.length
         const written = this.#writePiece(id, writes.length, value, lifetime)
-        // Its error is thrown when it is awaited.
+        // The error of the write is thrown later, when the write is awaited.
         written.catch(() => {})
         await writes[writes.push(written) - CONCURRENCY]
       }

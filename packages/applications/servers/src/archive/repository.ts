@@ -10,7 +10,7 @@ const PAGE = 500
 export default class Repository {
   /** Hash of the owner's secret. */
   owner = ''
-  /** It has all files that an earlier version stored. */
+  /** The repository has all files that an earlier version stored. */
   isAdopted = false
 
   create(secret: string) {

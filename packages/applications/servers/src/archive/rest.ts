@@ -26,7 +26,7 @@ const LARGEST_OF: Record<string, number> = { config: 1_000_000, keys: 1_000_000,
 /** Bytes of a repository's path: a key has at most 1,024. */
 const PATH_BYTES = 900
 
-/** For the errors of Halley that are not transient. */
+/** The HTTP statuses for the errors of Halley that are not transient. */
 export const STATUSES = {
   FILE_EXISTS: 403,
   NOT_FOUND: 404,

@@ -53,7 +53,7 @@ export class Instances<T> {
     this.#deployed = () => once(name, () => retried(() => node.classes.deploy(name, { code })))
   }
 
-  /** Its calls are retried after transient errors, and take effect once. */
+  /** A stub for the instance. Calls are retried after transient errors, and take effect once. */
   of(id: string): Remote<T> {
     const call = async (method: string, args: unknown[]) => {
       await this.#deployed()
@@ -125,7 +125,7 @@ export async function retried<T>(act: () => Promise<T>, also?: string): Promise<
       return await act()
     } catch (error) {
       const { code } = error as HalleyError
-      // Such an attempt has waited for 8 s itself.
+      // An attempt that ends with NO_MAJORITY has already waited for 8 s.
       if (code === 'NO_MAJORITY') attempt += 4
       const mayPass = isTransient(error as HalleyError) || (also !== undefined && code === also)
       if (attempt >= ATTEMPTS || !mayPass) throw error

@@ -10,7 +10,7 @@ import { Access } from './access.ts'
 import { proxiesOf } from './forwarded.ts'
 
 type Parsed = NonNullable<ParseArgsConfig['options']>
-/** As `parseArgs` takes them, with the name of the value and a description for the help. */
+/** Options as `parseArgs` takes them, with the name of the value and a description for the help. */
 type Options = Record<string, Parsed[string] & { readonly value?: string; readonly about: string }>
 export type Values<T extends Parsed> = ReturnType<typeof parseArgs<{ options: T }>>['values']
 

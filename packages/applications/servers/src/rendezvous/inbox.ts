@@ -4,7 +4,7 @@ import type { Packet } from './trigger.aso.ts'
 import { REPLIES, type Triggers } from './triggers.ts'
 
 export class Inbox {
-  /** Those that wait for answers, by the id that these repeat. */
+  /** The callbacks that wait for answers, by the id that the answer repeats. */
   readonly waiting = new Map<string, (answer: Packet) => void>()
   readonly #triggers: Triggers
   readonly #stopping: AbortSignal

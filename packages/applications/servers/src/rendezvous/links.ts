@@ -89,7 +89,7 @@ export class Link {
     if (id === undefined) links.ends.set(this.#id, this)
   }
 
-  /** It names the relay once that has answered. */
+  /** The offer names the relay once the relay has answered. */
   offer(): Offer {
     const relay = this.#relayAddress && this.#relay?.offer
     return { id: this.#id, key: this.#key, ...this.#links.reach, ...(relay && { relay }) }
@@ -113,7 +113,7 @@ export class Link {
     for (const to of path ? [path] : [...offered, this.#relayAddress]) if (to) this.#send(HELLO, id, to)
   }
 
-  /** Whether it reaches fewer ends than this without a relay. */
+  /** Whether the link reaches fewer than `ends` ends without a relay. */
   needsRelay(ends: number): boolean {
     const relay = this.#relayAddress
     return this.reached < ends || this.#paths.values().some((path) => isSame(path, relay))

@@ -19,7 +19,7 @@ interface Kept extends Session {
 }
 
 export class Sessions {
-  /** Those that were used least recently come first. */
+  /** The sessions, with the least recently used first. */
   readonly #all = new Map<string, Kept>()
   #isReported = false
 

@@ -22,7 +22,7 @@ const LARGEST_HEAD = 8_000
 /** These concern one connection, or are set anew. */
 const OWN_HEADERS =
   /^(?:connection|content-length|content-type|expect|forwarded|host|keep-alive|proxy-.*|rendezvous-.*|te|trailer|transfer-encoding|upgrade|x-forwarded-(?:for|host|port|prefix|proto|protocol|scheme|server|ssl)|x-real-ip)$/i
-/** For a program to answer, and for all receipts to come. */
+/** The time for a program to answer, and for all receipts to come. */
 const ANSWER_MS = 10_000
 const RECEIPTS_MS = 15_000
 /** The longest pause before a packet is offered again to a listener that had no room. */

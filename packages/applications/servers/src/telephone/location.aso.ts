@@ -9,7 +9,7 @@ export interface Contact {
   /** The flow through the node at which the phone registered. Absent if every node can reach the phone directly. */
   flow?: string
   node: string
-  /** Those with the highest preference ring first. */
+  /** The contacts with the highest preference ring first. */
   preference: number
   /** When the registration ends, in ms. */
   until: number

@@ -20,7 +20,7 @@ export interface Party {
 
 /** The longest registration, in seconds. A phone may be silent on its connection for so long, and is still called through it. */
 export const LONGEST_LEASE = 86_400
-/** For a new connection to say something. */
+/** The time for a new connection to say something. */
 const FIRST_MS = 600_000
 /** TCP's own probes find dead phones, and keep a router's mapping alive. */
 const PROBE_MS = 60_000

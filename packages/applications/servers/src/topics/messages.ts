@@ -33,7 +33,7 @@ export interface Attachment {
   readonly url: string
   /** The media type of an uploaded file. */
   readonly type?: string
-  /** Of an uploaded file, in bytes. */
+  /** The size of an uploaded file, in bytes. */
   readonly size?: number
   /** In seconds since 1970. */
   readonly expires?: number

@@ -234,7 +234,7 @@ export class Ntfy {
     if (head === undefined) throw new NtfyError(400, 40016, 'client not using the websocket protocol')
     sinceOf(parameters)
     const { socket: connection } = request
-    // Also if the handshake fails.
+    // The event also comes if the handshake fails.
     connection.on('close', () => gone.abort())
     response.detachSocket(connection)
     const socket = await new Promise<WebSocket>((resolve) =>

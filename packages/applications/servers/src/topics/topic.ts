@@ -22,7 +22,7 @@ export default class Topic {
   /** The id of the latest message. */
   last = ''
   waiting = 0
-  /** It has all messages that an earlier version stored. */
+  /** The topic has all messages that an earlier version stored. */
   isAdopted = false
 
   /** Returns the message's id. @param name cancels the scheduled message of that name */
@@ -52,7 +52,7 @@ export default class Topic {
     return pageOf(messages.list({ reverse: true, limit: 8 })).reverse()
   }
 
-  /** Those of the ids that are this topic's. */
+  /** Returns the ids that name messages of this topic. */
   known(ids: string[]) {
     return ids.filter((id) => messages.list({ start: id, limit: 1 })[0]?.key === id)
   }

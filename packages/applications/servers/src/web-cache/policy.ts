@@ -120,7 +120,7 @@ export class Policy {
       : 'revalidate'
   }
 
-  /** Whether it may be served in place of an error of the site. */
+  /** Whether the cached response may be served in place of an error of the site. */
   servesOnError(now: number): boolean {
     const staleMs = this.ageMs(now) - this.#lifetimeMs
     return staleMs < 0 || this.#mayBeStale(staleMs, 'stale-if-error', STALE_IF_ERROR_MS)

@@ -1,4 +1,4 @@
-// One Kademlia lookup: decides which nodes to ask for the nodes that they know near a target, and when to stop. Its owner sends the
+// One Kademlia lookup: decides which nodes to ask for the nodes that they know near a target, and when to stop. Its caller sends the
 // requests: the overlay (overlay.ts), or the lab.
 //
 //   1. The lookup follows disjoint paths, as in S/Kademlia. A path learns only from its own answers, and no node is asked by two paths. So

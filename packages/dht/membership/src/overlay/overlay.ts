@@ -35,7 +35,7 @@ export interface OverlayInit {
   readonly roster: Roster
   /** The bytes whose hash is the position of this node. */
   readonly ownKey: Uint8Array
-  /** False: this node is a visitor for good. */
+  /** False: this node is a visiting node for good. */
   readonly stores: boolean
   readonly options: OverlayOptions
   readonly positionOf: (id: NodeId) => Uint8Array
@@ -43,7 +43,7 @@ export interface OverlayInit {
   readonly rangeOf?: ((id: NodeId) => string | undefined) | undefined
   /** The k nodes of the routing table that are nearest to a position. */
   readonly table: (position: Uint8Array) => readonly NodeId[]
-  /** The connected nodes, including visitors. */
+  /** The connected nodes, including visiting nodes. */
   readonly connected: () => readonly NodeId[]
   /**
    * Sends FIND_NODE, and lets the node enter the roster if it is a home. Calls `done` after that, and never at once: with the nodes that it
@@ -291,7 +291,7 @@ export class Overlay {
     advance()
   }
 
-  // Visitors are in no routing table, and a new peer enters it only after a moment. A node with few contacts asks those too.
+  // Visiting nodes are in no routing table, and a new peer enters it only after a moment. A node with few contacts asks those too.
   #seedsFor(position: Uint8Array): readonly NodeId[] {
     const { table, connected, options } = this.#init
     const contacts = table(position)

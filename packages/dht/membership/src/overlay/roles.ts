@@ -1,16 +1,16 @@
-// Tells which nodes are visitors: they take part in the network, but are the home of no key. All nodes have to agree on the homes, so no
+// Tells which nodes are only visiting: they take part in the network, but are the home of no key. All nodes have to agree on the homes, so no
 // node judges another. Each declares its own role in its greeting, and greets again when that changes.
 //
-// A node that holds nothing greets as a newcomer, until the first answer decides: it is a visitor if the network is established or has
-// agreed on another quorum, and otherwise a home. Both ends read that from the same two greetings, so a visitor is never a home for a moment.
+// A node that holds nothing greets as a newcomer, until the first answer decides: it is a visiting node if the network is established or has
+// agreed on another quorum, and otherwise a home. Both ends read that from the same two greetings, so a visiting node is never a home for a moment.
 //
-// Version 0.3.0 ignores roles. But it makes no node without an address a home, so a visitor tells it none (network/src/libp2p/identify.ts).
+// Version 0.3.0 ignores roles. But it makes no node without an address a home, so a visiting node tells it none (network/src/libp2p/identify.ts).
 import { type NodeId, type QuorumSettings, quorumsDiffer } from '@halley/model'
 
 export interface RoleOptions {
-  /** False: this node is a visitor from the start. */
+  /** False: this node is a visiting node from the start. */
   readonly stores: boolean
-  /** Whether this node would wait as a visitor if the network is established. */
+  /** Whether this node would wait as a visiting node if the network is established. */
   readonly isNewcomer: () => boolean
   /** Whether newcomers have to wait. */
   readonly isEstablished: () => boolean
@@ -29,7 +29,7 @@ export interface RoleClaim {
 
 export const ALWAYS_HOME: RoleOptions = { stores: true, isNewcomer: () => false, isEstablished: () => false }
 
-/** Whether the node that sent `claim` counts as a visitor, after the other one has sent `answer`. */
+/** Whether the node that sent `claim` counts as a visiting node, after the other one has sent `answer`. */
 export function isVisitorBy(claim: RoleClaim, answer: RoleClaim): boolean {
   const mustWait = answer.isEstablished === true || quorumsDiffer(claim.quorum, answer.agreed)
   return claim.role === 'visitor' || (claim.role === 'newcomer' && mustWait)
@@ -42,7 +42,7 @@ export class OwnRole {
   readonly #onChange: () => void
   #isVisitor: boolean
   #isDecided: boolean
-  /** A visitor passes this on, because others may join through it before it can judge for itself. */
+  /** A visiting node passes this on, because others may join through it before it can judge for itself. */
   #wasToldEstablished = false
 
   /** @param isKnownHome whether this node counts the peer among the homes already */

@@ -3,7 +3,7 @@
 // A node that restarts must stay in the roster, otherwise its objects would move to other nodes and back. A node that is gone for good must
 // be forgotten. These are the rules:
 //
-//   1. A node enters when it is connected, has answered a test read (network/src/peers/probe.ts), and has reported where it can be dialled. A visitor
+//   1. A node enters when it is connected, has answered a test read (network/src/peers/probe.ts), and has reported where it can be dialled. A visiting node
 //      (roles.ts) does not enter, and a node that becomes one is forgotten at once.
 //   2. A lost connection alone changes nothing: libp2p also closes connections because there are too many.
 //   3. A node is forgotten when its dials have failed for `forgetAfterMs`, counted from the first failure. A dial that succeeds resets
@@ -30,7 +30,7 @@ export interface RosterInit {
 export interface KnownPeer {
   readonly id: NodeId
   readonly position: Uint8Array
-  /** Its Kademlia bucket: how many leading bits it shares with this node. */
+  /** The peer's Kademlia bucket: how many leading bits it shares with this node. */
   readonly bucket: number
   /** The address that the node was first connected from, and the function that frees its slot. */
   readonly source: Holder
@@ -38,7 +38,7 @@ export interface KnownPeer {
   addresses: readonly string[]
   machine: string
   connected: boolean
-  /** Whether it has ever answered a lookup of this node. */
+  /** Whether the peer has ever answered a lookup of this node. */
   hasAnswered: boolean
   /** When the node was connected last, in milliseconds. */
   lastSeenMs: number
@@ -54,7 +54,7 @@ const LONG_UNSEEN = 10
 
 export class Roster {
   readonly self: NodeId
-  /** False while this node is a visitor. */
+  /** False while this node is a visiting node. */
   hasSelf = true
   readonly #selfPosition: Uint8Array
   readonly #init: RosterInit

@@ -1,13 +1,13 @@
-// The standing of nodes in the overlay: which are visitors, how long the homes have been there, and what this node itself is. A visitor
+// The standing of nodes in the overlay: which are visiting nodes, how long the homes have been there, and what this node itself is. A visiting node
 // takes part, but is the home of no key and the member of no group. Most nodes of an open network stay only briefly, and would take their
 // objects along.
 //
 //   probation ──► home ──► leaving
 //   visitor
 //
-//   probation   A newcomer to an established network is a visitor for `probationMs`, or until the network runs short of homes.
+//   probation   A newcomer to an established network is a visiting node for `probationMs`, or until the network runs short of homes.
 //               One with another quorum would keep the wrong copies, so it waits until the network cannot do without it.
-//   leaving     A visitor again, while it hands over what it holds.
+//   leaving     A visiting node again, while it hands over what it holds.
 //   visitor     Its operator has said so.
 //
 // Placement follows only the roles that nodes declare (roles.ts), because all nodes have to agree on it. How
@@ -35,7 +35,7 @@ export type Role = 'home' | 'probation' | 'leaving' | 'visitor'
 export type StandingEffect =
   /** The network has to declare this node's new role. Answered by the input `placement.role`. */
   | { readonly type: 'placement.declare'; readonly stores: boolean }
-  /** No node can dial a visitor, so it has to look for new homes itself. */
+  /** No node can dial a visiting node, so it has to look for new homes itself. */
   | { readonly type: 'placement.explore' }
   /** Hand over, and count what is left. Answered by `vacated`. */
   | { readonly type: 'vacate' }
@@ -70,13 +70,13 @@ const RESERVE = 2
  */
 const SHORTAGE_MS = { least: 2_000, most: 12_000 }
 
-/** The same while a home that leaves waits for its successor. */
+/** Takes the place of SHORTAGE_MS while a home that leaves waits for its successor. */
 const SUCCESSION_MS = { least: 200, most: 1_500 }
 
 /** The homes that this node meets within this time of the first one were there before it, or came with it. */
 const ARRIVAL_MS = 5_000
 
-/** How often a visitor looks for new homes: during the first part of a shortage, and otherwise. */
+/** How often a visiting node looks for new homes: during the first part of a shortage, and otherwise. */
 const EXPLORE_MS = { short: 1_000, usual: 30_000 }
 
 /**
@@ -85,7 +85,7 @@ const EXPLORE_MS = { short: 1_000, usual: 30_000 }
  */
 const HANDOVER_MS = { every: 100, lonely: 4_000, stalled: 10_000, most: HANDOVER_AT_MOST_MS }
 
-/** As many as a node may have connections. */
+/** As many visiting nodes are remembered as a node may have connections. */
 const VISITORS = 8_192
 
 const NOBODY: readonly NodeId[] = []
@@ -112,9 +112,9 @@ export class Standing {
   #since = new Map<NodeId, Millis>()
   #machines = new Map<NodeId, string | undefined>()
   readonly #visitors = new LruMap<NodeId, true>(VISITORS)
-  /** Connected visitors that were not homes before, and so may be on probation. */
+  /** Connected visiting nodes that were not homes before, and so may be on probation. */
   readonly #candidates = new Set<NodeId>()
-  /** Connected homes that have become visitors, and until when their handover may last. */
+  /** Connected homes that have become visiting nodes, and until when their handover may last. */
   readonly #leaving = new Map<NodeId, Millis>()
   #metHomesAt: Millis | undefined
   #probationEndsAt: Millis = 0
@@ -180,7 +180,7 @@ export class Standing {
     return this.#isOpen && !this.#isKnownFor(node, FIXTURE_AFTER * this.#init.options.probationMs)
   }
 
-  /** The same for nodes that fail together. */
+  /** The name of the node's machine. Nodes that fail together have the same name. */
   machineOf(node: NodeId): string {
     return this.#machines.get(node) ?? node
   }
@@ -205,7 +205,7 @@ export class Standing {
     return before.keys().some((node) => !this.#since.has(node) && isDown(node))
   }
 
-  /** A node has declared its role. If this one has become a visitor without asking, the network has found itself established. */
+  /** A node has declared its role. If this one has become a visiting node without asking, the network has found itself established. */
   declared(node: NodeId, stores: boolean): void {
     const { self, options, now } = this.#init
     if (node !== self) return this.#peerDeclared(node, stores)
@@ -310,7 +310,7 @@ export class Standing {
     if (this.#isWaiting && now >= this.#exploreAt) {
       const isUrgent = now < (this.#shortSince ?? Number.NEGATIVE_INFINITY) + SHORTAGE_MS.most
       this.#exploreAt = now + (isUrgent ? EXPLORE_MS.short : EXPLORE_MS.usual)
-      // A visitor starts with one home. Its first request finds others, and should not share the machine with this search.
+      // A visiting node starts with one home. Its first request finds others, and should not share the machine with this search.
       const isStarting = this.#role === 'visitor' && now < (this.#metHomesAt ?? now) + EXPLORE_MS.short
       if (!isStarting) emit({ type: 'placement.explore' })
     }

@@ -18,7 +18,7 @@ const MAX_CLOCK_SKEW_MS = 60_000
 /** A doubt ends after this time, so that a machine which has slept and finds no peers works again. */
 const DOUBT_MS = 600_000
 
-/** The same if the only reason for it is the first peer that answered, which may be the one that is wrong. */
+/** A doubt ends after this time if its only reason is the first peer that answered, which may be the one that is wrong. */
 const FIRST_DOUBT_MS = 60_000
 
 /** For how long a node waits for the first time of a peer. */
@@ -43,9 +43,9 @@ export class PeerClocks {
   #startedAt: Millis | undefined
   /** For each peer: its wall clock minus this node's monotonic clock. */
   readonly #peerOffsets = new Map<NodeId, Millis>()
-  /** The same for the clock that most nodes agree on. Undefined if there is none. */
+  /** The clock that most nodes agree on, minus this node's monotonic clock. Undefined if there is none. */
   #agreedOffset: Millis | undefined
-  /** The same for this node's own wall clock, when it was last read. */
+  /** This node's wall clock minus its monotonic clock, when they were last read. */
   #ownOffset = Number.POSITIVE_INFINITY
 
   constructor(ping: (peer: NodeId, id: number) => void) {
@@ -116,7 +116,7 @@ export class PeerClocks {
     return skew(this.#agreedOffset, own)
   }
 
-  /** The same, but during a doubt the wall clock counts as wrong. This is for what cannot be undone, such as the end of a lifetime. */
+  /** Like `aheadBy`, but during a doubt the wall clock counts as wrong. This is for what cannot be undone, such as the end of a lifetime. */
   suspectedAheadBy(now: Millis, wall: Millis): Millis {
     const ahead = this.aheadBy(now, wall)
     if (this.#agreedOffset !== undefined || this.#holdover === undefined) return ahead

@@ -44,7 +44,7 @@ interface Down {
   readonly since: Millis
   /** The time from the last probe, or from the suspicion, to the next probe. */
   waitMs: number
-  /** It was missed since the last probe. A suspicion counts, because it comes from an operation that needed the peer. */
+  /** The peer was missed since the last probe. A suspicion counts, because it comes from an operation that needed the peer. */
   missed: boolean
   /** No probe is planned. */
   dormant: boolean

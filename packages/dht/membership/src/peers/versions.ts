@@ -35,7 +35,7 @@ const ABSENT_MS = 60_000
 export class PeerVersions {
   readonly #init: PeerVersionsInit
   readonly #met = new LruMap<NodeId, PeerVersion>(NODES)
-  /** The other members. One that this node has never met has no version. */
+  /** The other members. A member that this node has never met has no version. */
   #members: Map<NodeId, PeerVersion | undefined>
   /** When each lost member of a private overlay is forgotten, the earliest first. */
   readonly #absent = new Map<NodeId, Millis>()

@@ -190,7 +190,7 @@ export class Gossip {
     const up = others.filter((id) => !isDown(id))
     const down = others.filter(isDown)
     const outside = this.#outsiders()
-    // Both are always drawn, so that the random numbers after them do not depend on which nodes are down.
+    // Both chances are always drawn, so that the random numbers after them do not depend on which nodes are down.
     const goOut = prng.chance(options.gossipOutsidePercent / 100)
     const goDown = prng.chance(options.gossipDownPercent / 100)
     for (const candidates of [goOut ? outside : [], goDown ? down : [], up, outside, down])

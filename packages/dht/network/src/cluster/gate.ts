@@ -57,7 +57,7 @@ import {
 import { isProven, keyOf, prove, readProofs, type Transcript } from './secret.ts'
 
 export interface GateEvents extends Required<Pick<NetworkEvents, 'onMismatch' | 'onExcluded'>> {
-  /** The peer has become a visitor, or has ceased to be one. */
+  /** The peer has become a visiting node, or has ceased to be one. */
   onRole(connection: Connection): void
 }
 
@@ -101,12 +101,12 @@ interface PeerState {
   knowsSecret: boolean
   /** Whether a handshake has begun, which shows that the peer supports it and it can be repeated. */
   hasHandshake: boolean
-  /** Whether it has answered the probe (peers/probe.ts). */
+  /** Whether the peer has answered the probe (peers/probe.ts). */
   isParticipant: boolean
   isVisitor: boolean
-  /** Whether its release cannot reclaim a founder. */
+  /** Whether the peer's version of Halley cannot reclaim a founder. */
   cannotReclaim?: boolean
-  /** Whether it takes this node for a visitor. */
+  /** Whether the peer takes this node for a visiting node. */
   seesVisitor: boolean
 }
 
@@ -269,7 +269,7 @@ export class Gate {
     }, POLL_MS).unref()
   }
 
-  /** Whether the peer is connected, and has declared that it is a visitor. */
+  /** Whether the peer is connected, and has declared that it is a visiting node. */
   isVisitor(peer: PeerId): boolean {
     return this.#host.getConnections(peer).some((connection) => this.#stateOf(connection).isVisitor)
   }
@@ -398,7 +398,7 @@ export class Gate {
     // A node that has always been alone joins another cluster only if it dialled that cluster, or has no objects. Otherwise a wrong address
     // configured on some other node would be enough to merge this node's objects into that cluster.
     const isJoining = id === undefined || direction === 'outbound' || isEmpty()
-    // A node that was upgraded from the first release has no id, and follows a node that it knew before.
+    // A node that was upgraded from Halley's first release has no id, and follows a node that it knew before.
     const isFollowing = id === FIRST_RELEASE_CLUSTER_ID && known.has(remotePeer.toString())
     // A node that cannot say so is taken to reclaim this one if it dials soon after the founding.
     const isRedialled =

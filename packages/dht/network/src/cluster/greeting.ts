@@ -13,7 +13,7 @@
 // A node is also refused if its name, placement or secret does not match.
 import type { QuorumSettings } from '@halley/model'
 
-/** The id of a cluster that began with the first release, whose nodes have none. Only a name tells such clusters apart. */
+/** The id of a cluster that began with Halley's first release, whose nodes have none. Only a name tells such clusters apart. */
 export const FIRST_RELEASE_CLUSTER_ID = 'none'
 
 /** What a node remembers of its cluster from one start to the next. */
@@ -76,7 +76,7 @@ export interface Greeting {
   readonly former: readonly string[]
   /** Whether the node is willing to adopt the peer's id. */
   readonly isFree: boolean
-  /** Whether it is willing if the peer `reclaims` it: it has founded its cluster, perhaps only because it has lost its folder. */
+  /** Whether the node is willing if the peer `reclaims` it: it has founded its cluster, perhaps only because it has lost its folder. */
   readonly isReclaimable?: true
   /** Whether the node used to meet its own cluster at the bootstrap address where it has now found the peer. */
   readonly reclaims?: true

@@ -64,14 +64,14 @@ export interface HostSettings {
   readonly announce: readonly string[]
   /** Transforms the addresses that are advertised to peers. */
   readonly announced?: (addresses: Multiaddr[]) => Multiaddr[]
-  /** Whether this node is a visitor now. Default: never. */
+  /** Whether this node is a visiting node now. Default: never. */
   readonly isVisitor?: () => boolean
   readonly gater?: ConnectionGater
   readonly agent: string
-  /** Those bootstrap addresses that end in a peer id. */
+  /** The bootstrap addresses that end in a peer id. */
   readonly bootstrap: readonly string[]
   readonly mdns: boolean
-  /** Those that a program brings. */
+  /** The transports that a program brings. */
   readonly transports?: readonly TransportFactory[]
   readonly services?: ProgramServices
   readonly hooks?: RegistrarHooks

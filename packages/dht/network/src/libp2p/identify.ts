@@ -1,7 +1,7 @@
 // libp2p's identify and identify push, which tell peers the addresses of this node.
 //
-// A node of 0.3.0 ignores roles (membership/src/overlay/roles.ts), and takes every peer with an address for a home. So a visitor tells its addresses only
-// to peers that it has identified as something else. A peer that asks sooner gets an answer without addresses, and a push later.
+// A node of 0.3.0 ignores roles (membership/src/overlay/roles.ts), and takes every peer with an address for a home. So a visiting node tells
+// its addresses only to peers that it has identified as something else. A peer that asks sooner gets an answer without addresses, and a push later.
 import { FORMS, parsePeerVersion } from '@halley/model'
 import {
   type IdentifyComponents,
@@ -15,7 +15,7 @@ import { HALLEY_PROTOCOL } from '../protocol.ts'
 import { withHandler, withParts } from './components.ts'
 import type { Components } from './types.ts'
 
-/** How long a visitor waits to identify a peer before it answers that peer. Two visitors would otherwise wait for each other. */
+/** How long a visiting node waits to identify a peer before it answers that peer. Two visiting nodes would otherwise wait for each other. */
 const WAIT_MS = 500
 
 /** The factories of both services. */

@@ -37,7 +37,7 @@ export type TransportFactory = (components: Components) => Transport
 /** The built-in services that programs may use. */
 type BuiltIn = { identify: Identify; ping: Ping }
 
-/** As the option `services` of createLibp2p. */
+/** The type of the option `services` of createLibp2p. */
 export type ServiceFactories<Services extends ServiceMap = ServiceMap> = {
   [Name in keyof Services]: (components: Components & BuiltIn & Services) => Services[Name]
 }

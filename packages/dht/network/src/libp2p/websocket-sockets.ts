@@ -11,7 +11,7 @@ import { WebSocket, WebSocketServer } from 'ws'
 import { type WebSocketEndpoint, webSocketOf } from '../addresses.ts'
 import type { NetworkTuning } from '../options.ts'
 
-/** The largest message that a node of any release accepts. Longer writes are split. */
+/** The largest message that a node of any release of Halley accepts. Longer writes are split. */
 const MESSAGE_BYTES = 2 ** 18
 /** Encrypted bytes cannot be compressed. `SocketConnection` answers pings itself. */
 const OPTIONS = { maxPayload: MESSAGE_BYTES, perMessageDeflate: false, autoPong: false }
@@ -76,7 +76,7 @@ export class SocketServer {
         accept(new SocketConnection(webSocket, socket, remoteAddr, 'inbound', logger))
       })
     })
-    // Such as an accept that fails for lack of file descriptors. The server keeps listening.
+    // An accept may fail, for example for lack of file descriptors. The server keeps listening.
     this.#server.on('error', (error) => logger.forComponent('halley:websocket').error('failed - %e', error))
   }
 

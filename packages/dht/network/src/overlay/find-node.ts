@@ -121,7 +121,7 @@ export async function serveLookups(
   }
 }
 
-/** A search for a peer has its id as the key. It also finds this node, and peers that are in no table, such as visitors. */
+/** A search for a peer has its id as the key. It also finds this node, and peers that are in no table, such as visiting nodes. */
 async function peerWithId(
   key: Uint8Array,
   asker: PeerId,

@@ -30,7 +30,7 @@ function idBytes(id: NodeId): Uint8Array {
   try {
     return peerIdFromString(id).toMultihash().bytes
   } catch {
-    // It is not a peer id.
+    // The id is not a peer id.
     return Buffer.from(id, 'utf8')
   }
 }

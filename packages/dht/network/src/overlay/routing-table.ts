@@ -1,7 +1,7 @@
 // The routing table: the nodes with which lookups begin, and which this node names to others.
 //
 // kad-dht keeps the buckets, but only Halley adds and removes nodes (peers/presence.ts). kad-dht would dial and ping every node that any
-// response names, add visitors, and keep a node that is gone until 20 others compete for its place.
+// response names, add visiting nodes, and keep a node that is gone until 20 others compete for its place.
 //
 // Each entry is kept in the form in which responses name it. kad-dht would read it from the peer store every time, with a lock.
 

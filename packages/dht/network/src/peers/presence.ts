@@ -2,7 +2,7 @@
 //
 // A new peer counts as connected when it has reported its protocols and addresses (libp2p's identify protocol), belongs to the same cluster
 // (cluster/gate.ts), and has answered a test read (probe.ts). A peer without addresses can send and receive frames, but it does not enter
-// the roster (roster.ts), the list of nodes that may store objects, because nobody could dial it. Nor does a visitor
+// the roster (roster.ts), the list of nodes that may store objects, because nobody could dial it. Nor does a visiting node
 // (membership/src/overlay/roles.ts).
 //
 // A lost peer is redialled by both nodes: at once by the node with the smaller id, and a moment later by the other one. So a short
@@ -155,7 +155,7 @@ export class Presence {
     if (this.#roster.dialFailed(id, steadyMs())) void this.#routingTable.remove(peerIdFromString(id))
   }
 
-  /** The peer has become a visitor, or has ceased to be one. */
+  /** The peer has become a visiting node, or has ceased to be one. */
   roleChanged(connection: Connection): void {
     const { remotePeer } = connection
     const id = remotePeer.toString()

@@ -32,7 +32,7 @@ const CUT_OFF_MS = 600_000
 
 export interface BridgesOwner {
   ownAddresses(): readonly string[]
-  /** Undefined for a peer that is not in the roster, such as a visitor. */
+  /** Undefined for a peer that is not in the roster, such as a visiting node. */
   addressesOf(peer: NodeId): readonly string[] | undefined
 }
 

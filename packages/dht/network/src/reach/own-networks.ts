@@ -25,7 +25,7 @@ export class OwnNetworks {
     return [...this.#networks.keys()].filter((ip) => !/^(127\.|::1$|fe80:)/.test(ip))
   }
 
-  /** Whether it is an address of this machine. */
+  /** Whether `ip` is an address of this machine. */
   isOwn(ip: string): boolean {
     return this.#networks.has(ip)
   }

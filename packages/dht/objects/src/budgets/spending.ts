@@ -269,7 +269,7 @@ const NODE_BURST_MS = 1_000
 /** The expected cost shrinks by this factor with each cheaper invocation: to a tenth after about 230. */
 const EXPECTED_DECAY = 0.99
 
-/** It also shrinks with time. Otherwise one slow run, such as a node's first, would make a quiet node refuse the next burst. */
+/** The expected cost also shrinks with time. Otherwise one slow run, such as a node's first, would make a quiet node refuse the next burst. */
 const EXPECTED_HALF_LIFE_MS = 250
 
 /** Marks the accounts for other events than gets. No key or node id begins with it. */

@@ -64,7 +64,7 @@ export function nextUpgradeRun(
 
   const incoming = stateToUpgrade(version, former)
   const fields = classFieldsOf(trial.reply)
-  // An earlier release has compiled this code, and it plans the upgrade itself.
+  // An earlier release of Halley has compiled this code, and it plans the upgrade itself.
   if (fields === undefined) return upgrade === undefined ? { code, parts: { incoming } } : ended(upgrade, 2)
   const { [MIGRATIONS_FIELD]: _, ...previous } = propertiesOf(version) ?? {}
   const { plan, removed } = planUpgrade(

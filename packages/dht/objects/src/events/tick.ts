@@ -107,7 +107,7 @@ function contentAfter(
     return { content: { ...content, ...sorted(left) }, violation: isGivenUp ? givenUp(tick) : violation }
   }
   if (!outcome.ok) return failed()
-  // With a second between its steps, a migration of many rows would take hours.
+  // With a second between its batches, a migration of many rows would take hours.
   const isMigrating = tick.name === MIGRATION_TIMER && isInstance(version)
   const actions = outcome.timers ?? []
   const hurried = actions.filter(({ name }) => isMigrating && name === tick.name)

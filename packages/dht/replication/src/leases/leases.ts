@@ -37,7 +37,7 @@ export interface LeasesOptions {
 }
 
 export interface LeasesInit {
-  /** Whether this node is leaving, or is a visitor: no lease holds then, and none is granted. */
+  /** Whether this node is leaving, or is a visiting node: no lease holds then, and none is granted. */
   readonly isClosed: () => boolean
   readonly options: LeasesOptions
   readonly counts: ReplicationCounts

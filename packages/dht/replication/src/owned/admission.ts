@@ -3,7 +3,7 @@
 //
 // Some limits hold only here: the number of guests' entries in one put, weak keys, padding, and `guestBytes`. The key's replicas (homes)
 // must not apply them, or their copies would differ for ever: which of a guest's entries exceeds its share depends on the order of arrival,
-// and earlier releases know none of these limits.
+// and earlier releases of Halley know none of these limits.
 import {
   boxedFromJson,
   type Failure,
@@ -95,7 +95,7 @@ function isPadded({ kind, body }: SignedEntry): boolean {
     const compact = JSON.stringify(toJson(boxedFromJson(parseJsonText(body, 'the value'))))
     return body.replace(/\\u[\da-f]{4}/gi, '_').length > PADDING.factor * compact.length + PADDING.bytes
   } catch (error) {
-    // Such an entry is refused with this error's message when it is validated.
+    // An entry that cannot be parsed is refused with this error's message when it is validated.
     if (error instanceof ModelError) return false
     throw error
   }

@@ -57,9 +57,9 @@ type ReadEffect = ReplicationEffect & { type: 'reconciled' | 'unread' }
 
 /** A put in flight. Its read may miss concurrent puts, and each of them would find the same room free. */
 interface Put {
-  /** Its own entries, once it writes them. */
+  /** The put's own entries, once it writes them. */
   written: readonly SignedEntry[]
-  /** Those that concurrent puts of this node write. */
+  /** The entries that concurrent puts of this node write. */
   readonly concurrent: SignedEntry[]
 }
 

@@ -68,7 +68,7 @@ export interface Asker {
 
 /** What another node's record has for a copy. */
 export interface Offer {
-  /** They are authentic. */
+  /** The entries are authentic. */
   readonly entries: readonly SignedEntry[]
   /** Why the record's other entries are left out. */
   readonly refusals: readonly Failure[]
@@ -78,7 +78,7 @@ export interface Joined {
   readonly record: ObjectRecord
   /** The entries that the versions had before. */
   readonly held: readonly SignedEntry[]
-  /** Its entries, by their signatures. */
+  /** The record's entries, by their signatures. */
   readonly kept: ReadonlyMap<string, SignedEntry>
   /** Why entries were dropped, by their signatures. All others that are not kept were superseded. */
   readonly dropped: ReadonlyMap<string, Failure>
@@ -105,7 +105,7 @@ export class EntryVerifier {
   readonly #authentic = new LruMap<string, true>(CACHED)
   /** The hashes of a validator with an entry that it has accepted. */
   readonly #accepted = new LruMap<string, true>(CACHED)
-  /** The same for refused entries, with the message. */
+  /** The hashes of a validator with an entry that it has refused, with the message. */
   readonly #refused = new LruMap<string, string>(CACHED_REFUSALS)
   /** Valid states by their hashes, each with the only key that its signatures fit. */
   readonly #valid = new LruMap<string, { readonly key: Key; readonly writtenAt: number }>(CACHED)
@@ -180,7 +180,7 @@ export class EntryVerifier {
   }
 
   /**
-   * Joins the versions of a record that this node has read or stored. An invalid version is skipped: an earlier release may have stored it.
+   * Joins the versions of a record that this node has read or stored. An invalid version is skipped: an earlier release of Halley may have stored it.
    * @param more further entries, which have to be authentic
    */
   *join(key: Key, { siblings }: ObjectRecord, more: readonly SignedEntry[] = []): Work<Joined> {

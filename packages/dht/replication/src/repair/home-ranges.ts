@@ -30,7 +30,7 @@ export interface Neighbour {
   readonly id: NodeId
   /** 32 bytes, of which the first four are used. */
   readonly position: Uint8Array
-  /** The same for nodes that fail together. Absent: the node has a machine to itself. */
+  /** The name of the machine, which nodes that fail together share. Absent: the node has a machine to itself. */
   readonly machine?: string
 }
 

@@ -70,7 +70,7 @@ export interface LeftoversInit {
   readonly n: number
   readonly isDown: (node: NodeId) => boolean
   readonly standings: Standings
-  /** Whether this node is a visitor of the overlay. It holds copies only if it is leaving. */
+  /** Whether this node is a visiting node of the overlay. It holds copies only if it is leaving. */
   readonly isVisitor: () => boolean
   readonly isPurgeable: (record: ObjectRecord) => boolean
   readonly now: () => Millis
@@ -84,7 +84,7 @@ const PAGE_KEYS = 64
 interface Candidate {
   readonly key: Key
   readonly n: number
-  /** It was found as purgeable, otherwise as a leftover. */
+  /** The copy was found as purgeable, otherwise as a leftover. */
   readonly isPurgeable: boolean
 }
 

@@ -70,13 +70,13 @@ interface View {
   /** When these nodes ceased to be the homes, by the wall clock. */
   readonly at: Millis
   readonly homes: Map<Word, Fate>
-  /** Those with this fate. `setFate` keeps the two alike. */
+  /** The homes whose fate is `missing`. `setFate` keeps this set in step with `homes`. */
   readonly missing: Set<Word>
   /** When the view closes at the earliest. Undefined once it is closed. */
   closesAt: Millis | undefined
   /** If the node stopped while the view was open: until when W missing homes are enough for a doubt. */
   readonly waryUntil?: Millis
-  /** Whether it was open at the last change, so that only the nodes that have gone since can be news to it. */
+  /** Whether the view was open at the last change, so that only the nodes that have gone since can be news to it. */
   isFollowing?: boolean
 }
 
@@ -113,7 +113,7 @@ export const HOMES_MISSING: Failure = {
     'no node that answered knows the object, but nodes that may hold it have stopped and are not back yet. If they are gone for good, see "halley recover"'
 }
 
-/** A notice is a `failed` that answers nothing, which every release ignores (docs/internals/wire.md). */
+/** A notice is a `failed` that answers nothing, which every release of Halley ignores (docs/internals/wire.md). */
 function notice(kind: 'left' | 'lost' | 'ask' | 'tell', details?: Record<string, string | number>): Message {
   return {
     type: 'failed',

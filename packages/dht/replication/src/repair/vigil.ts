@@ -23,7 +23,7 @@ export class Vigil {
   #watched: readonly NodeId[] = []
   /** Nodes that have not been heard since the last pings. */
   readonly #unheard = new Set<NodeId>()
-  /** Those of them whose time is up. */
+  /** The unheard nodes whose time is up. */
   readonly #silent = new Set<NodeId>()
   #isAwaiting = false
   #nextAt: Millis = 0

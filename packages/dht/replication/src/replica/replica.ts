@@ -127,7 +127,7 @@ interface PendingStore {
   readonly after: IndexRow | undefined
   readonly acknowledge: readonly Acknowledgement[]
   readonly hints: ReadonlySet<NodeId>
-  /** It removes the copy that the disk had. */
+  /** The write removes the copy that the disk had. */
   readonly forgets: boolean
   readonly timers: { readonly dueAt: Millis | undefined } | undefined
 }

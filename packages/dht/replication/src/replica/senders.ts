@@ -85,7 +85,7 @@ export interface Offer {
 /** What the nodes before the sender, and the homes, have said. */
 interface Findings {
   known: ObjectRecord
-  /** They are silent, or take no copies, so that others stand in for them. */
+  /** The nodes that are silent, or take no copies, so that others stand in for them. */
   readonly absent: Set<NodeId>
   isWithheld: boolean
 }

@@ -32,7 +32,7 @@ export interface ServingInit extends Omit<BackgroundQueueInit, 'serve'> {
   readonly trees: Trees
   readonly listings: Listings
   readonly handoff: Handoff
-  /** Whether this node is leaving, or is a visitor: it still serves reads, but accepts no copies. */
+  /** Whether this node is leaving, or is a visiting node: it still serves reads, but accepts no copies. */
   readonly isClosed: () => boolean
   readonly isVisitor: () => boolean
   readonly leases: Leases
@@ -115,7 +115,7 @@ export class Serving {
     })
   }
 
-  /** Why this node does not confirm that there is no object. A visitor may have handed its copy over. */
+  /** Why this node does not confirm that there is no object. A visiting node may have handed its copy over. */
   #whyUnconfirmed(key: Key, isBackground = false): Failure | undefined {
     if (this.#init.isVisitor()) return CLOSED
     return !isBackground && this.#init.doubtsAbsence(key) ? HOMES_MISSING : undefined

@@ -113,7 +113,7 @@ export class StoredBytes {
     return this.#durable.of(owner)
   }
 
-  /** The same by the owner's name, with the owner's limit. */
+  /** The bytes that an owner's objects take up, and the owner's limit. */
   room(owner: NodeId): { readonly ownerBytes: number; readonly allowed: number } {
     return { ownerBytes: this.of(ownerMark(owner)), allowed: this.#options.ownerStorageBytes }
   }

@@ -25,7 +25,7 @@ const EVICTED_SHARE = 0.1
 const SWEEP_MS = 60_000
 
 export interface Answer {
-  /** Of the request. */
+  /** A hash of the request. */
   readonly digest: string
   readonly response: ClientResponse
 }

@@ -130,7 +130,7 @@ interface Tree {
   readonly leafPages: bigint
   readonly overflowPages: bigint
   readonly entries: bigint
-  /** Whether its keys are in the order of their bytes. Those of the tree of free pages are numbers, and in another order. */
+  /** Whether the tree's keys are in the order of their bytes. The keys of the tree of free pages are numbers, and in another order. */
   readonly ordered: boolean
 }
 

@@ -54,7 +54,7 @@ export function emptyWriteSize(pageBytes: number): WriteSize {
  */
 const OVERHEAD_PAGES = 64
 
-/** The same for each of many small commits that follow each other. */
+/** The overhead in pages for each of many small commits that follow each other. */
 const BATCH_OVERHEAD_PAGES = 16
 
 /** The reserve is half the data, within these bounds. A Raft group needs room to apply an entry before it can drop it from its log. */

@@ -41,7 +41,7 @@ export class History {
     if ((shown.rules ?? 0) < (before.rules ?? 0)) return
     const seen = { ...shown }
     const gaps = gapsIn(key, entries, before)
-    // Those that have been missing longest come last, so that a gateway cannot push them out.
+    // The entries that have been missing longest come last, so that a gateway cannot push them out.
     const guests = gaps.filter(({ standing }) => standing === 'guest').slice(-MISSING_GUESTS)
     const members = gaps.filter(({ standing }) => standing === 'member')
     for (const { slot, seq, isRequired } of [...members, ...guests]) seen[slot] = isRequired ? seq : -seq
@@ -62,7 +62,7 @@ export function missingIn(key: string, entries: readonly SignedEntry[], seen: Se
 /** An entry that was seen, that the lists of users still permit, and that an answer lacks. */
 export interface Gap extends Pick<SignedEntry, 'author' | 'name' | 'seq'> {
   readonly slot: string
-  /** Whether its author is a member (the owner or a listed writer) or a guest. */
+  /** Whether the entry's author is a member (the owner or a listed writer) or a guest. */
   readonly standing: Standing
   /** The answer has to contain the entry, because no change of the rules can have removed it. */
   readonly isRequired: boolean

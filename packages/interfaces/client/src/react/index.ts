@@ -30,7 +30,7 @@ export function useWatch<Args extends unknown[], T>(
   return useShared(method ? watchOf(method, args) : undefined, method ? LOADING : IDLE)
 }
 
-/** The same for a query function: `useQuery(client.queries<typeof Lot>('lot').endingSoon)`. */
+/** `useWatch` for a query function: `useQuery(client.queries<typeof Lot>('lot').endingSoon)`. */
 export const useQuery = useWatch
 
 /** All parameters but the last, which is the cursor. Optional ones have to be given too, or the cursor would take their place. */

@@ -25,7 +25,7 @@ interface Result<T> {
 export interface Source<T> {
   /** Shows results until it ends, fails, or the signal aborts. */
   run(show: (result: Result<T>) => void, signal: AbortSignal): Promise<void>
-  /** It follows a change of user by itself, as a watch does. */
+  /** The source follows a change of user by itself, as a watch does. */
   readonly followsUser: boolean
 }
 

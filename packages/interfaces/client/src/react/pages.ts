@@ -19,7 +19,7 @@ export interface Identified {
 }
 
 export interface LivePages<Item> {
-  /** Of all pages that are loaded. They stay while the nodes cannot be reached, but not if the function throws. */
+  /** The items of all pages that are loaded. They stay while the nodes cannot be reached, but not if the function throws. */
   readonly items: readonly Item[]
   /** What the function has thrown, or why it cannot be reached. The hook keeps trying. */
   readonly error?: LiveError
@@ -53,7 +53,7 @@ interface Part<Item> {
   items: readonly Item[]
   /** How many splits in a row have led to it. */
   splits: number
-  /** Its items are still those of two watches. */
+  /** The part's items still come from two watches. */
   isJoined?: boolean
 }
 

@@ -14,7 +14,7 @@ export interface Subscription<State, Handle = unknown> {
 
 interface Started<Handle> {
   readonly handle: Handle
-  /** Its components were mounted afresh, which is how a page says "try again". */
+  /** The handle's components were mounted afresh, which is how a page says "try again". */
   retry(): void
   stop(): void
 }

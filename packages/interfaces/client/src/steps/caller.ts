@@ -26,7 +26,7 @@ interface Server extends Required<StepsOptions> {
   readonly url: string
 }
 
-/** Of sandbox/src/guest/workflows/main.js. Runs under the rules of release 0.3.0 lack the function. */
+/** The engine in sandbox/src/guest/workflows/main.js. Runs under the rules of release 0.3.0 lack the function. */
 interface Engine {
   uninterrupted?<T>(key: string, task: () => Promise<T>): Promise<T>
 }

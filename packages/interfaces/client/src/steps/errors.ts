@@ -23,7 +23,7 @@ export const STEP_ERRORS = {
 /** A step has failed without a `Refusal`. One of its attempts may have taken effect all the same. */
 export class StepError extends Error {
   override name = 'StepError'
-  /** That of the error that the function has thrown, or one of Halley's. */
+  /** The code of the error that the function has thrown, or one of Halley's. */
   readonly code: string
 
   constructor(code: string, message: string) {

@@ -14,7 +14,7 @@ export interface Packed {
 
 export interface StepCall {
   readonly name: string
-  /** The same in all attempts. */
+  /** The idempotency key, which is the same in all attempts. */
   readonly key: string
   readonly args: readonly Packed[]
 }

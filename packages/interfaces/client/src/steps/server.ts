@@ -17,7 +17,7 @@ export interface ServeStepsOptions {
 /** A listener for `createServer` of node:http. */
 export interface StepServer {
   (request: IncomingMessage, response: ServerResponse): void
-  /** The same for servers whose handlers take a `Request`, and for the test network. */
+  /** The listener for servers whose handlers take a `Request`, and for the test network. */
   readonly fetch: (request: Request) => Promise<Response>
 }
 

@@ -39,7 +39,7 @@ import {
 export interface LogState {
   /** The key of the last entry. */
   head: string
-  /** Of all entries. Each struct becomes an object when the document is built. */
+  /** The bytes and the structs of all entries. Each struct becomes an object when the document is built. */
   bytes: number
   structs: number
   rows: number
@@ -54,7 +54,7 @@ export interface LogState {
   start?: string
   /** The key that the last snapshot with copies got. */
   copied?: string
-  /** Absent once an earlier release may have had the document. Its providers take only a client id beyond 32 bits for a copy. */
+  /** Absent once an earlier release of Halley may have had the document. Its providers take only a client id beyond 32 bits for a copy. */
   hasShortIds?: true
   /** A snapshot that takes several ticks, and the value of `compacted` for which its positions hold. */
   rebuild?: RebuildState & { readonly compacted: string }

@@ -71,7 +71,7 @@ export function copyValues(doc: Y.Doc, shortened: ReadonlySet<string>, now: numb
   return true
 }
 
-/** Those of the keys whose value cannot be copied. */
+/** The keys among `names` whose value cannot be copied. */
 export function uncopyable(doc: Y.Doc, names: ReadonlySet<string>): string[] {
   return historiesOf(doc).flatMap((history) =>
     names.has(history.name) && !isPlain(history.current) ? history.name : []

@@ -12,10 +12,10 @@ export const UPLOAD_PARTS = 800
 /** Parts that are in flight at once. */
 const WINDOW = 4
 
-/** It sorts before all keys. The providers of 0.4.0 and before read from the empty key instead, by which the class knows them. */
+/** A key that sorts before all keys. The providers of 0.4.0 and before read from the empty key instead, by which the class knows them. */
 export const START = '0'
 
-/** It sorts after all keys, so a read from here gets no entries. */
+/** A key that sorts after all keys, so a read from here gets no entries. */
 export const END = '~'
 
 /** An empty update. */

@@ -28,7 +28,7 @@ import { Unsent } from './unsent.ts'
 export interface ProviderOptions {
   /** Default: a new one, which `destroy` destroys. */
   readonly awareness?: Awareness
-  /** For the `onJoin` of the class. Default: none. */
+  /** Arguments for the `onJoin` of the class. Default: none. */
   readonly args?: readonly unknown[]
   /** False: nothing is sent until `connect`. Default: true. */
   readonly connect?: boolean
@@ -39,7 +39,7 @@ export type ProviderStatus = 'connecting' | 'connected' | 'disconnected'
 export interface ProviderEvents {
   status: { readonly status: ProviderStatus }
   synced: boolean
-  /** The same as `synced`. */
+  /** An alias of `synced`. */
   sync: boolean
   saved: boolean
   canWrite: boolean
@@ -132,7 +132,7 @@ export class HalleyProvider {
     return this.#canWrite
   }
 
-  /** For the other methods and events of the class. Undefined while the status is `disconnected`. */
+  /** The room, for the other methods and events of the class. Undefined while the status is `disconnected`. */
   get room(): RoomHandle | undefined {
     return this.#room?.status === 'left' ? undefined : (this.#room as RoomHandle | undefined)
   }

@@ -38,7 +38,7 @@ export interface RebuildState {
   scanned: Position
   folded: Position
   draft: Stored
-  /** Of the draft. */
+  /** The number of structs in the draft. */
   structs: number
   deletions: Stored
   /** Notes, as JSON. */
@@ -83,7 +83,7 @@ export function dropRebuild({ draft, deletions, notes }: RebuildState): void {
   for (const stored of [draft, deletions, notes]) dropParts(stored)
 }
 
-/** One step. */
+/** One step of a rebuild. */
 export class Rebuild {
   readonly #state: RebuildState
   readonly #head: string

@@ -77,7 +77,7 @@ export function checkContent(doc: Y.Doc, encoded: Uint8Array): void {
     )
 }
 
-/** The same text for the same content, however Yjs has split or joined the items. */
+/** A text that is the same for the same content, however Yjs has split or joined the items. */
 function contentOf(roots: Y.Doc['share']): string {
   // Unlike JSON, it takes bigints, and spends no time on a picture.
   const plain = (_: string, value: unknown) =>

@@ -25,9 +25,9 @@ export interface Id {
 
 export interface Struct extends Id {
   readonly length: number
-  /** Its origin, unless it also has a right one. An entry of a map never has. */
+  /** The struct's origin, unless it also has a right one. An entry of a map never has. */
   readonly origin: Id | undefined
-  /** Its encoding is `prefix`, and then the bytes of the update in this range. */
+  /** The struct's encoding is `prefix`, and then the bytes of the update in this range. */
   readonly prefix: readonly number[]
   readonly from: number
   readonly to: number

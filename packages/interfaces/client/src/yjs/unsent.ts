@@ -35,10 +35,10 @@ export class Unsent {
   /** The id of the last upload, which need not be read back. */
   lastUpload = ''
   readonly #doc: Y.Doc
-  /** It comes before the updates. */
+  /** The upload is sent before the updates. */
   #upload: Upload | undefined
   #updates: Uint8Array[] = []
-  /** Of the last attempt. */
+  /** The size of the last attempt. */
   #bytes = 0
   #mayShrink = false
 

@@ -15,7 +15,7 @@ export interface Message {
   readonly method?: string
   readonly path?: string
   readonly headers?: Readonly<Record<string, unknown>>
-  /** It is not parsed before its route has accepted its size. */
+  /** The body is not parsed before its route has accepted its size. */
   readonly body?: Body
   /** With a body: the text of all else. */
   readonly envelope?: string

@@ -47,7 +47,7 @@ class Pending {
   readonly needs: Need
   isCancelled = false
   isPing = false
-  /** Its route has begun, and may have run a handler. A watch changes nothing. */
+  /** The request's route has begun, and may have run a handler. A watch changes nothing. */
   mayHaveActed = false
   #aborter: AbortController | undefined
 
@@ -370,7 +370,10 @@ export class Session {
     } else this.#socket.terminate()
   }
 
-  /** The others in a room notice a client that is gone, so it has only seconds. Checks are counted, because this node may have been paused. */
+  /**
+   * The other clients in a room notice a client that is gone, so a silent client has only seconds. Checks are counted, because this node may
+   * have been paused.
+   */
   checkRooms(): void {
     if (this.#rooms.isEmpty) return
     if (++this.#silentSeconds > GATEWAY_LIMITS.roomSilentSeconds) this.#socket.terminate()

@@ -17,7 +17,7 @@ const ENTRY_VALUE_MS = 0.025
 
 /** A failure does not show how large the owned key is that was read, nor how long a handler ran at another node. */
 const FAILURE_MS = 10
-/** That of a long run shows its steps, but not the instructions among them. */
+/** The price of a step in a run that has failed. The failure shows the run's steps, but not the instructions among them. */
 const FAILED_STEP_MS = 8e-6
 const EXCEEDED_LIMIT = /^(?:STEPS|WALL_CLOCK)_EXCEEDED$/
 const REFUSED_ENTRY = /^(?:SIGNATURE_INVALID|NOT_A_WRITER|REFUSED|RECORD_FULL|SUPERSEDED)$/
@@ -31,7 +31,7 @@ export function priceOfInput({ about, body, query }: Call, values: number): numb
   return REQUEST_MS + bytes * BYTE_MS + values * (about.isForOwnedKeys ? ENTRY_VALUE_MS : VALUE_IN_MS)
 }
 
-/** Of decoding a result, and writing it as JSON. */
+/** The price of decoding a result, and writing it as JSON. */
 export function priceOfOutput(json: unknown): number {
   if (typeof json === 'string') return VALUE_OUT_MS + json.length * BYTE_MS
   if (typeof json !== 'object' || json === null) return VALUE_OUT_MS

@@ -10,7 +10,7 @@ import { GatewayError } from '../errors/errors.ts'
 const ROOM_RATES = {
   /** The messages of one connection: a presence and an emit for each frame of a display with 120 Hz. */
   connection: { size: 500, gain: 250, everyMs: 1_000 },
-  /** Those of all visitors at an address: 50 users who do that at 60 Hz. */
+  /** The messages of all visitors at an address: 50 users who do that at 60 Hz. */
   address: { size: 12_000, gain: 6_000, everyMs: 1_000 },
   /** The joins on a visitor's socket. The node limits those of an address, which one socket must not use up. */
   joins: { size: 100, gain: 10, everyMs: 1_000 }
@@ -47,7 +47,7 @@ export class SocketLimits {
   readonly #source: Source
   readonly #isVisitor: () => boolean
   readonly #joins = bucketOf('joins')
-  /** For the messages that belong to no open connection. */
+  /** The rate limit for the messages that belong to no open connection. */
   readonly #strays = bucketOf('connection')
   readonly #open = new Map<number, TokenBucket>()
 

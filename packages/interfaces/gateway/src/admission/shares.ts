@@ -37,7 +37,7 @@ const STRAIN = { step: 1.5, most: 24 }
 /** A client counts as a user of the node for this long after its request. */
 const PRESENT_MS = 2_000
 
-/** The same for a visitor under a penalty. Its requests may have stalled the node, and kept those of others from being read. */
+/** A visitor under a penalty counts for this long. Its requests may have stalled the node, and kept other requests from being read. */
 const PRESENT_IN_PENALTY_MS = 10_000
 
 /** No request waits for longer. */

@@ -47,7 +47,7 @@ export interface ConnectionOptions {
 }
 
 export interface Connection extends Stranger {
-  /** Whether it comes from a listed proxy. Its source is then the client of its latest request. */
+  /** Whether the connection comes from a listed proxy. Its source is then the client of its latest request. */
   readonly isProxied: boolean
   /** When it connected, or received its last answer. */
   lastMs: number

@@ -7,7 +7,7 @@ export interface Resource {
   readonly file: PageFile
   /** Names are in lower case. */
   readonly headers: Readonly<Record<string, string>>
-  /** Its bundler has put the hash of its contents into its name. */
+  /** The bundler has put the hash of the file's contents into its name. */
   readonly isHashed?: boolean
 }
 
@@ -24,7 +24,7 @@ export async function readPage(releases: Releases, hash: string): Promise<Page> 
 }
 
 export class Page {
-  /** Such as `game/`, or empty. */
+  /** The path below which the page is served, such as `game/`, or empty. */
   readonly base: string
   readonly #files: ReadonlyMap<string, PageFile>
   readonly #rules: HeaderRules

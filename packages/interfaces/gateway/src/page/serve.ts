@@ -14,7 +14,7 @@ export interface PageParts {
   readonly connections: Connections
   /** The text of `--page-options`. */
   readonly options: () => string | undefined
-  /** Of the gateway's main address. */
+  /** The port of the gateway's main address. */
   readonly port: () => number
   readonly answered: (status: number, seconds: number) => void
   readonly onFault: (fault: unknown) => void

@@ -4,7 +4,7 @@ import { toPlainJson, type Value } from '@halley/model'
 import type { JournalEntry } from 'halley'
 
 export interface TimelineItem {
-  /** That of a step, or `start`, `signal` or `cancel` for an input from outside. */
+  /** The kind of a step, or `start`, `signal` or `cancel` for an input from outside. */
   readonly kind: string
   readonly name: string
   /** Milliseconds since 1970. */

@@ -92,7 +92,7 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
    * @throws HalleyError REFUSED (by onPut or onUpdate), PRECONDITION_FAILED, WRITE_QUORUM_UNMET, CODE_INVALID, …
    */
   put<_T = Value>(key: string, options: PutOptions): Promise<WriteResult>
-  /** The same for a value of your own type. A Date or a Map anywhere in it is a compile error that names the place. */
+  /** `put` for a value of your own type. A Date or a Map anywhere in it is a compile error that names the place. */
   put<T = Value>(key: string, options: PutOptions<Sent<T>>): Promise<WriteResult>
   /**
    * Sets a value, whatever was there before: it replaces all versions without code. If the object has code, its onUpdate decides, as for a
@@ -100,7 +100,7 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
    * @throws HalleyError REFUSED, also if the object has code but no onUpdate
    */
   set<_T = Value>(key: string, value: Value, options?: SetOptions): Promise<WriteResult>
-  /** The same for a value of your own type. */
+  /** `set` for a value of your own type. */
   set<T = Value>(key: string, value: Sent<T>, options?: SetOptions): Promise<WriteResult>
   /**
    * Gives an object new code and keeps its state, which the new code's onUpgrade(previous) may migrate. If there is no object, it is
@@ -113,7 +113,7 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
    * else
    */
   get<T = Value, _P = unknown>(key: string, options?: GetOptions): Promise<GetResult<T>>
-  /** The same with a payload of your own type. */
+  /** `get` with a payload of your own type. */
   get<T = Value, P = unknown>(key: string, options?: GetOptions<Sent<P>>): Promise<GetResult<T>>
   // No call resolves to this overload. It exists because `ReturnType` takes the last one, and would otherwise report an unknown value.
   get<_T = Value, P = unknown>(key: string, options?: GetOptions<Sent<P>>): Promise<GetResult>
@@ -123,14 +123,14 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
    * @throws HalleyError KEY_INVALID, …, when the loop begins
    */
   watch<T = Value, _P = Value>(key: string, options?: WatchOptions): AsyncGenerator<Change<T>, void, void>
-  /** The same with a payload of your own type. */
+  /** `watch` with a payload of your own type. */
   watch<T = Value, P = Value>(
     key: string,
     options?: WatchOptions<Sent<P>>
   ): AsyncGenerator<Change<T>, void, void>
   /** Deletes an object; its onDelete may veto. `found: false` if there was no object. */
   delete<_P = Value>(key: string, options?: DeleteOptions): Promise<WriteResult & { readonly found: boolean }>
-  /** The same with a payload of your own type. */
+  /** `delete` with a payload of your own type. */
   delete<P = Value>(
     key: string,
     options?: DeleteOptions<Sent<P>>
@@ -164,7 +164,7 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
    * @param next the `next` of the page before
    */
   export(next?: string): Promise<ExportPage>
-  /** The same for one object. There is no further page. */
+  /** Exports one object. There is no further page. */
   exportOne(key: string): Promise<ExportPage>
   /**
    * A snapshot of this node's database for `saveCopy`, taken when the first bytes are read. A caller that stops early has to call `return`,
@@ -304,7 +304,7 @@ export type ImportOptions = Ownership & {
 export interface CancelOptions {
   /** Only the send with this id. */
   readonly id?: string | undefined
-  /** Also messages without an answer. They may have taken effect, or may still. */
+  /** Also cancels messages without an answer. They may have taken effect, or may still. */
   readonly force?: boolean | undefined
 }
 
@@ -340,7 +340,7 @@ export interface PeerView {
   readonly relayed?: true
   /** The peer stores nothing: it is a [visitor](../operate/open-network.md#visitors), is on probation, or is leaving. */
   readonly visitor?: true
-  /** As measured on the connection. */
+  /** The round-trip time, as measured on the connection. */
   readonly rttMs?: number
   /** Estimated from the coordinates of both nodes; absent if they are not known. */
   readonly estimatedRttMs?: number
@@ -363,7 +363,7 @@ export interface Status {
   readonly quorum: Quorum
   /** The limits of objects with code at this node. */
   readonly limits?: ObjectLimits
-  /** Those of deployed code. Absent if strangers can join the cluster: deployed code then has `limits`. */
+  /** The limits of deployed code. Absent if strangers can join the cluster: deployed code then has `limits`. */
   readonly deployedLimits?: ObjectLimits
   /** The versions of Halley that this node and its peers run. */
   readonly programs: ProgramsView
@@ -392,7 +392,7 @@ export interface Status {
   readonly outbox?: {
     readonly sends: number
     readonly oldestMs: number
-    /** Those that are kept because they have failed, by their kind. */
+    /** The sends that are kept because they have failed, by their kind. */
     readonly failed?: Readonly<Record<'webhook' | 'message' | 'answer', number>>
   }
   /** Counted since the start. */
@@ -403,7 +403,7 @@ export interface Status {
 export type GroupCounts = Readonly<Record<GroupView['state'], number>>
 
 export interface GroupsView {
-  /** Of all groups. The node asks their members when a node has come or gone, and every few seconds while a group does not serve. */
+  /** The states of all groups. The node asks their members when a node has come or gone, and every few seconds while a group does not serve. */
   readonly states: GroupCounts
   /** The groups for which this node has data but hears from no leader. */
   readonly leaderless: number
@@ -433,7 +433,7 @@ export interface CopiesView {
 
 export interface RefusingNode {
   readonly node: string
-  /** Such as `its disk is full`. */
+  /** Why the node refuses, such as `its disk is full`. */
   readonly cause: string
 }
 
@@ -458,7 +458,7 @@ export interface HealthView {
   readonly groups?: readonly GroupView[]
   /** Why no further node may be stopped now, a sentence each. Empty: one may. */
   readonly beforeStop: readonly string[]
-  /** As in the status. */
+  /** The same warnings as in the status. */
   readonly warnings: readonly string[]
 }
 

@@ -8,11 +8,11 @@ import type { Ask } from '../backup/ask.ts'
 import { exportedSend, isSendId } from '../backup/outbox.ts'
 
 interface Selection {
-  /** Only those of this sender. */
+  /** Only the sends of this sender. */
   readonly key?: string | undefined
   /** Only the one with this id. */
   readonly id?: string | undefined
-  /** Only those to this destination or receiver. */
+  /** Only the sends to this destination or receiver. */
   readonly to?: string | undefined
 }
 
@@ -27,7 +27,7 @@ export interface FailedFilter extends Selection {
 }
 
 export interface ResendOptions extends FailedFilter {
-  /** Also messages. Their senders may have made up for the failure, as with a refund. */
+  /** Also resends messages. Their senders may have made up for the failure, as with a refund. */
   readonly force?: boolean | undefined
   /** Webhooks get a new Idempotency-Key, for a destination that repeats its error for the old one. It cannot recognise a duplicate then. */
   readonly newId?: boolean | undefined

@@ -4,7 +4,7 @@ import { errorOf } from '@halley/local-client'
 import type { Failure } from '@halley/model'
 import type { AnswerTo, Question } from '@halley/request-path'
 
-/** As a node offers it: a failure is one of the answers. */
+/** Asks a leader. A failure is one of the answers. */
 export type AskLeader = <Asked extends Question>(question: Asked) => Promise<AnswerTo<Asked> | Failure>
 
 /** @throws HalleyError */

@@ -14,7 +14,7 @@ import type { Ask } from './ask.ts'
 import { confirmRows, rowsPart, stageRows } from './rows.ts'
 
 export interface ImportParts extends Pick<Arrivals, 'admit' | 'importing'> {
-  /** For the key space of the object. */
+  /** The client for the key space of the object. */
   readonly client: Client
 }
 

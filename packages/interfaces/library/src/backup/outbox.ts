@@ -41,7 +41,7 @@ import {
 } from '@halley/request-path'
 import type { Ask } from './ask.ts'
 
-/** Makes earlier releases refuse the line. They would ignore its `failure`, and send it. */
+/** Makes earlier releases of Halley refuse the line. They would ignore its `failure`, and send it. */
 const FAILED = 'failed:'
 
 // ── export ──
@@ -153,7 +153,7 @@ function decoded(value: EncodedValue): Value {
 
 // ── import ──
 
-/** Of the sends in one entry of a log. */
+/** The size limit for the sends in one entry of a log. */
 const ENTRY_BYTES = 512 * 1024
 
 /** @throws HalleyError REQUEST_INVALID, SEND_INVALID */

@@ -61,7 +61,7 @@ export async function listRows(
 
 /** How far the export of one object's rows has got. */
 export interface RowsCursor {
-  /** Of the snapshot that is read. */
+  /** The revision of the snapshot that is read. */
   readonly revision: number
   readonly after: string
   /** Whether `after` is the key of a connection. */

@@ -11,7 +11,7 @@ export interface CutOptions {
   readonly id?: string | undefined
   /** The snapshot is for an import: it saves nothing, and no timer runs and nothing is sent while it lasts. */
   readonly isImport?: boolean | undefined
-  /** It ends after this many milliseconds, unless it is renewed. At most an hour; 0 ends it now. */
+  /** The snapshot ends after this many milliseconds, unless it is renewed. At most an hour; 0 ends it now. */
   readonly leaseMs: number
   /** Instead of taking a snapshot, makes all later revisions exceed this one. All nodes have to run this version. */
   readonly above?: number | undefined

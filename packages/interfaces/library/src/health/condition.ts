@@ -33,7 +33,7 @@ export class DebouncedCondition {
     this.#waitMs = clearMs
   }
 
-  /** Whether it has begun, and is not over. */
+  /** Whether the condition has begun, and is not over. */
   get isReported(): boolean {
     return this.#isReported
   }

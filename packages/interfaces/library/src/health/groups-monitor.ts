@@ -24,7 +24,7 @@ const DISCOVERY_MS = 60_000
 const MAX_PEERS = 64
 
 export class GroupsMonitor {
-  /** As of the last status poll. */
+  /** The counts as of the last status poll. */
   counts: GroupCounts = { serving: 0, forming: 0, electing: 0, lost: 0 }
   #begunAt = Number.NEGATIVE_INFINITY
   #peers = ''

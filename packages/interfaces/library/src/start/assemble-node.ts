@@ -412,7 +412,7 @@ async function joinNetwork(
       onListening: (ports) => {
         void addressBook.writePorts(ports)
         // If the node is killed before it has met others, it still knows its bootstrap nodes at the next start. They are stored only after
-        // the network has accepted their addresses, because the first release does not start on a folder with an invalid one.
+        // the network has accepted their addresses, because Halley's first release does not start on a folder with an invalid one.
         void addressBook.add(bootstrap)
       }
     }

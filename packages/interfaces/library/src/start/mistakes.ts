@@ -1,5 +1,5 @@
 // Finds mistakes in the options of createNode that no type checker has caught: unknown names, and values of the wrong type.
-// They are warnings, because earlier releases started in spite of them.
+// They are warnings, because earlier releases of Halley started in spite of them.
 import { wallMs } from '@halley/clock'
 import { NODE_OPTIONS, type OptionTable } from '@halley/model'
 import { type OptionNames, optionWarnings, type Protection, warnOnce } from '@halley/model/spelling'
@@ -69,7 +69,7 @@ export function withoutMistakes(given: CreateNodeOptions): CreateNodeOptions {
     )
   }
   for (const name of SWITCHES) {
-    // Without a ring, a switch of rings is refused if it is true. Earlier releases ignored every other value.
+    // Without a ring, a switch of rings is refused if it is true. Earlier releases of Halley ignored every other value.
     const isMoot = (NODE_OPTIONS as OptionTable)[name]?.ringOnly && given.placement !== 'ring'
     correct(name, 'true or false', isMoot ? (value) => value === true : switchOf)
   }

@@ -15,10 +15,10 @@ export interface Expectation {
   readonly value?: number
   readonly low: number
   readonly high: number
-  /** As it is written: `1.926 within 3 %`. */
+  /** The expectation as it is written: `1.926 within 3 %`. */
   readonly text: string
   readonly line: number
-  /** Whether it is from the experiment's source. */
+  /** Whether the expectation is from the experiment's source. */
   readonly isPublished: boolean
   /** Why the lab is known to miss it. */
   readonly missed?: string

@@ -618,9 +618,9 @@ export interface Phase extends ValuesOf<typeof PHASE_FIELDS> {
 }
 
 export interface Settings extends Omit<ValuesOf<typeof FIELDS>, 'parameters' | 'odd'> {
-  /** Absent in the settings of earlier releases. */
+  /** Absent in the settings of earlier releases of Halley. */
   readonly odd?: ValuesOf<typeof FIELDS.odd>
-  /** Those that the experiment sets, of the parameters that a user's protocol declares. */
+  /** The parameters of a user's protocol that the experiment sets. */
   readonly parameters: Readonly<Record<string, number | boolean | string>>
   /** The phases, in order. If the file has none, they are the warm-up and the measured time. */
   readonly phases: readonly Phase[]

@@ -67,7 +67,7 @@ export const runNodes: Runner = async (settings, seed, recorder, signal) => {
 
 /** One request of a user. */
 interface Operation {
-  /** Its number in the run; undefined if it is not measured. */
+  /** The operation's number in the run; undefined if it is not measured. */
   readonly number: number | undefined
   readonly kind: 'get' | 'put'
   readonly from: number

@@ -128,7 +128,7 @@ export class Judge {
     })
   }
 
-  /** The same for the reply to a protocol's own request, which may be a list of nodes. */
+  /** Records a step for the reply to a protocol's own request, which may be a list of nodes. */
   recordReply(lookup: LookupState, to: Host, ms: number, reply: unknown): void {
     if (this.#recorder.step === undefined) return
     const named = Array.isArray(reply) ? reply.filter((id) => isPosition(id) && this.#world.isTaken(id)) : []

@@ -72,7 +72,7 @@ export class Shortlist {
     return true
   }
 
-  /** The same for the nearest that any of the paths has heard of. */
+  /** Like `isSettled`, for the nearest nodes that any of the paths has heard of. */
   static areSettled(paths: readonly Shortlist[], width: number): boolean {
     const places = paths.map(() => 0)
     for (let alive = 0; alive < width; ) {
@@ -119,7 +119,7 @@ export class Shortlist {
     this.#marks[at] = ((this.#marks[at] as number) & ~STATE) | (hasAnswered ? ANSWERED : FAILED)
   }
 
-  /** Those among the `width` nearest that have not failed which were not asked. */
+  /** The nodes that were not asked yet, among the `width` nearest that have not failed. */
   unasked(width: number): number[] {
     const found: number[] = []
     for (let at = 0, alive = 0; at < this.ids.length && alive < width; at++) {

@@ -10,7 +10,7 @@ export abstract class Request implements Event {
   declare readonly from: Host
   declare readonly to: Host
   declare readonly sentAt: number
-  /** Its size besides the header. */
+  /** The request's size besides the header. */
   declare bytes: number
   /** How long the answer takes once there is a connection. */
   declare trip: number

@@ -11,7 +11,7 @@ import { Directory, type Geometry, geometryOf } from './space.ts'
 
 /** A machine: what the simulation knows of a node, and the protocol cannot change. */
 export class Host {
-  /** Its number in the results. */
+  /** The host's number in the results. */
   readonly node: number
   readonly id: number
   readonly isBehindNat: boolean
@@ -19,14 +19,14 @@ export class Host {
   /** Undefined once it has left for good, and for a forged node. */
   state: Peer | undefined
   isOnline = false
-  /** Whether it has completed its join. Until then it is responsible for no keys. */
+  /** Whether the host has completed its join. Until then it is responsible for no keys. */
   hasJoined = false
-  /** Whether it is sending its last messages. */
+  /** Whether the host is sending its last messages. */
   isLeaving = false
   /** Changes when it leaves or joins again, which ends its timers. */
   session = 0
   leavesAt = Number.POSITIVE_INFINITY
-  /** Its index in the list of online hosts. */
+  /** The host's index in the list of online hosts. */
   place = -1
   served = 0
   sent = 0

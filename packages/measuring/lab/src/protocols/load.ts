@@ -146,7 +146,7 @@ function checkProtocol(exported: unknown): typeof Peer {
   return protocol
 }
 
-/** Those of subclasses come first. */
+/** The methods along the prototype chain. The methods of subclasses come first. */
 function methodsOf(prototype: object | null): [name: string, method: object | undefined][] {
   if (prototype === null) return []
   const own = Object.entries(Object.getOwnPropertyDescriptors(prototype))

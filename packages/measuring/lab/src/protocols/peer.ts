@@ -25,7 +25,7 @@ export interface Lookup<State = object> {
 
   // `onLookupStart` may change the following.
   isRecursive: boolean
-  /** Whether it ends as soon as a responsible node, or a holder of the object, has been reached. */
+  /** Whether the lookup ends as soon as a responsible node, or a holder of the object, has been reached. */
   endsWhenReached: boolean
   /** Requests in flight on each path. */
   alpha: number
@@ -84,7 +84,7 @@ export interface Message<Receiver, Reply> {
   readonly timeout?: () => void
   /** The lookup for which it counts as a request and a hop. */
   readonly lookup?: Lookup
-  /** Its size besides `messages.header`. */
+  /** The message's size besides `messages.header`. */
   readonly bytes?: number
 }
 

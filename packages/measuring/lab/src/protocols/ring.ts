@@ -18,7 +18,7 @@ export class Ring extends Peer {
   readonly #membership = membershipOf(this.network)
   override contacts = this.#membership.known
 
-  /** Its contacts that have left. */
+  /** The number of this node's contacts that have left. */
   get departed(): number {
     return this.#membership.departed
   }
@@ -38,15 +38,15 @@ export class Ring extends Peer {
   }
 
   override join(): void {
-    // It has come back before the news of its departure has spread.
+    // The node has come back before the news of its departure has spread.
     if (this.contacts.has(this.id)) this.#membership.departed--
     this.#announce()
     this.joined()
-    // It receives the full list.
+    // The new node receives the full list.
     this.charge(0, this.contacts.size * this.settings.messages.contact)
   }
 
-  /** It has announced its departure in time, so nobody waits for it. */
+  /** The node has announced its departure in time, so nobody waits for it. */
   override leave(): void {
     this.contacts.delete(this.id)
     this.handOver((key) => this.closest(key, this.settings.overlay.replicas))

@@ -10,7 +10,7 @@ import type { Settings } from '../experiment/settings.ts'
 import { portableProtocol } from '../protocols/compile.ts'
 
 interface Copy {
-  /** Its path in the result folder. */
+  /** The file's path in the result folder. */
   readonly name: string
   readonly content: Uint8Array
   readonly hash: string

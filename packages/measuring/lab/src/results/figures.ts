@@ -135,7 +135,7 @@ function againstSweep(
   ]
 }
 
-/** As in tables, but with seconds for long latencies. */
+/** The unit as in tables, but with seconds for long latencies. */
 function unitFor(metric: string, largest: number): { readonly unit: string; readonly factor: number } {
   const usual = readable(metric, largest)
   return usual.unit === 'ms' && largest >= 5_000 ? { unit: 's', factor: 0.001 } : usual
@@ -202,7 +202,7 @@ function sweptAxis(variants: readonly Variant[], labels: Labels, chosen?: string
   }
 }
 
-/** For a field whose values are words. */
+/** The axis for a field whose values are words. */
 function namedAxis(variants: readonly Variant[], labels: Labels, path: string): SweptAxis {
   const groups = Map.groupBy(variants, ({ swept }) => swept[path] ?? '')
   const names = [...groups].map(([value, [first]]) => {

@@ -18,7 +18,7 @@ export interface Series {
 export interface Point {
   readonly x: number
   readonly y: number
-  /** Its confidence interval. */
+  /** The point's confidence interval. */
   readonly low?: number
   readonly high?: number
 }

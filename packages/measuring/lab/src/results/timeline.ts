@@ -19,7 +19,7 @@ export const FOLLOWED_METRICS = Object.keys(FOLLOWED) as Followed[]
 
 /** One measured phase. Times are milliseconds since the start of the run. */
 export interface Period {
-  /** Its place among all phases. */
+  /** The phase's place among all phases. */
   readonly phase: number
   readonly from: number
   readonly to: number

@@ -9,7 +9,7 @@ export interface GroupsOptions {
   readonly nodes: number
   readonly groups: number
   readonly placement: string
-  /** Of a ring. Each node computes all of them at each change, which takes long for many nodes in one process. */
+  /** The partitions of a ring. Each node computes all of them at each change, which takes long for many nodes in one process. */
   readonly partitions: number
   readonly writes: number
   /** Nodes that join at the end. */

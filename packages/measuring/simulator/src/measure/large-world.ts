@@ -73,7 +73,7 @@ export function largeWorld(options: LargeWorldOptions): LargeWorld {
   }
 }
 
-/** The same world without nodes. */
+/** A large world without nodes. */
 export function emptyWorld(options: LargeWorldOptions): World {
   const {
     seed,

@@ -206,7 +206,7 @@ export class Aftermath {
   #leftovers(): string | undefined {
     const { orderedGroups, receiptMs } = this.#plan.world.node
     const leaving = [...this.#world.hosts.values()].find((host) => host.isUp && !this.#live.includes(host))
-    // It keeps its memberships until another node joins.
+    // A leaving node keeps its memberships until another node joins.
     if (leaving !== undefined && this.#lacksSuccessor) return undefined
     if (leaving !== undefined && count(leaving, 'G') > 0)
       return `${leaving.id} is leaving, and still has data of groups`

@@ -66,7 +66,7 @@ export interface HostInit {
   readonly seeds: readonly NodeId[]
   /** Who is the first candidate for creating the groups of ordered objects. */
   readonly creationFacts: () => CreationFacts
-  /** The other nodes that it knows in the overlay. */
+  /** The other nodes that this node knows in the overlay. */
   readonly contacts: () => readonly NodeId[]
   readonly build: Build
   readonly agenda: Agenda

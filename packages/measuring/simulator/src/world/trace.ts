@@ -91,7 +91,7 @@ export type EventBody =
   | { readonly type: 'located'; readonly key: Key; readonly list: readonly NodeId[]; readonly tookMs: Millis }
   | {
       readonly type: 'invoking'
-      /** It has run already, in the job of an earlier turn. */
+      /** The handler has run already, in the job of an earlier turn. */
       readonly isBatched?: true
       readonly turn: number
       readonly key: Key

@@ -74,7 +74,7 @@ export const SIMULATED_DEFAULTS: NodeOptions = {
 /** How one machine differs from the others. */
 export interface Machine {
   readonly options?: Partial<NodeOptions>
-  /** Its IP address. By default, no two nodes have the same. */
+  /** The machine's IP address. By default, no two nodes have the same. */
   readonly address?: string
   /** Milliseconds that its link adds to each message. */
   readonly delayMs?: Millis

@@ -68,7 +68,7 @@ export interface Trial {
   readonly siblings?: readonly PlainObject[]
   /** Whether the object may address other keys, as if an operator had signed its code. */
   readonly signed?: boolean
-  /** Whether it is an ordered object. What such an object cannot do fails with ORDERED_UNSUPPORTED, as at a node. */
+  /** Whether the object is ordered. What an ordered object cannot do fails with ORDERED_UNSUPPORTED, as at a node. */
   readonly ordered?: boolean
   /** Whether an operator has deployed the code. The sandbox then needs the options TRIAL_SANDBOX. */
   readonly deployed?: boolean

@@ -139,7 +139,7 @@ export function isFunction(node: Node): boolean {
   return FUNCTIONS.has(node.name) || (node.name === 'Property' && node.getChild('ParamList') !== null)
 }
 
-/** Whether it reads a variable: by its name, or as a shorthand property. */
+/** Whether the node reads a variable: by its name, or as a shorthand property. */
 export function isReference(node: Node): boolean {
   const isShorthand =
     node.name === 'PropertyDefinition' && node.parent?.name === 'Property' && node.nextSibling === null

@@ -69,7 +69,7 @@ function moduleOf(syntax: Syntax): Module {
   const exported =
     exports.map((node) => node.getChild('default')?.nextSibling).find(Boolean) ?? renamed ?? syntax.root
   const value = syntax.resolve(exported)
-  // Such as Object.freeze({ … }).
+  // The object may be wrapped in a call, such as Object.freeze({ … }).
   const [wrapped] = value.name === 'CallExpression' ? argumentsOf(value) : []
   const literal = wrapped === undefined ? value : syntax.resolve(wrapped)
   const object = literal.name === 'ObjectExpression' ? literal : undefined

@@ -27,7 +27,7 @@ const AS_FOR_BROWSERS = 'as for browsers'
 interface Trial {
   readonly path: string
   readonly sideEffects: boolean
-  /** Whether it uses no missing global, except after asking for its `typeof`. */
+  /** Whether the build uses no missing global, except after asking for its `typeof`. */
   readonly fits: boolean
 }
 

@@ -3,7 +3,7 @@ import type { Node, Program } from '@babel/types'
 import { walk } from './module.ts'
 
 export interface Section {
-  /** As esbuild names it. Empty for its own helpers. */
+  /** The source file, as esbuild names it. Empty for its own helpers. */
   readonly source: string
   readonly statement: Node
 }

@@ -8,7 +8,7 @@ import { declaredIn, namesIn, type Section } from './sections.ts'
 interface Frame {
   /** Empty if a default, a rest or a pattern separates them from `arguments` in sloppy mode, too. */
   readonly parameters: readonly string[]
-  /** Whether it is called on the spot, without a `this`. */
+  /** Whether the function is called on the spot, without a `this`. */
   readonly isBare: boolean
   writesParameter?: boolean
   readsArguments?: boolean

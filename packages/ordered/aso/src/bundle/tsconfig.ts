@@ -10,7 +10,7 @@ import { keyOf, syntaxError } from './module.ts'
 
 export interface Tsconfig {
   readonly path: string
-  /** Its own `compilerOptions` and the inherited ones. `outDir` and `rootDir` are absolute. */
+  /** The file's own `compilerOptions` and the inherited ones. `outDir` and `rootDir` are absolute. */
   readonly options: Readonly<Record<string, unknown>>
   /** Absolute patterns. */
   readonly files?: readonly string[]

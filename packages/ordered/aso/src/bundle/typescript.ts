@@ -78,7 +78,7 @@ async function definesFields({ path, options }: Tsconfig): Promise<boolean> {
 
 const AS_TYPESCRIPT: TransformOptions = { loader: 'ts', target: TARGET, logLevel: 'silent' }
 
-/** Whether it matters to a class how its fields are made: it may have setters, redeclared fields, or parameters that become fields. */
+/** Whether this member makes its class depend on how fields are defined: a setter, a redeclared field, or a parameter that becomes a field. */
 function dependsOnDefinition(node: Node): boolean {
   if (node.type === 'ClassProperty') return !node.value && !node.declare
   return node.type === 'TSParameterProperty' || ('superClass' in node && Boolean(node.superClass))

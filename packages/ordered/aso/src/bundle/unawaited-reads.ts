@@ -108,7 +108,7 @@ function namesIn(pattern: Node, scope: Node): Declaration[] {
   return found
 }
 
-/** Of a variable, or of a member of `this`. Empty for anything else. */
+/** The name of a variable, or of a member of `this`. Empty for anything else. */
 function nameOf(node: Node): string {
   if (node.type === 'Identifier') return node.name
   if (node.type !== 'MemberExpression' || node.object.type !== 'ThisExpression') return ''

@@ -1,7 +1,7 @@
 // Reads `static http = http()`, by which a class asks to answer HTTP requests with its `onRequest` (docs/build/http.md). Each request is a
 // call of a generated method, which takes and returns values (../guest/http.js).
 //
-// Only the imported function has this meaning. Without it, `onRequest` is an ordinary method, as it was in earlier releases.
+// Only the imported function has this meaning. Without it, `onRequest` is an ordinary method, as it was in earlier releases of Halley.
 import { keyOf } from '../bundle/module.ts'
 import { isOurs } from '../bundle/typescript.ts'
 import type { Declared } from './fields.ts'

@@ -1,7 +1,7 @@
 // Reads `static indexes = indexes({ … })`, and refuses what the source shows to be wrong: in the declaration, and in the calls of `query`
 // and `count`. The definitions go into the bundle as plain data, because no code runs to keep an index (ordered/class-model/src/indexes).
 //
-// Only the imported function has this meaning. Any other `static indexes` is an ordinary field, as it was in earlier releases.
+// Only the imported function has this meaning. Any other `static indexes` is an ordinary field, as it was in earlier releases of Halley.
 import type { CallExpression, Node } from '@babel/types'
 import {
   type IndexDefinition,
@@ -96,7 +96,7 @@ function read(
   return definitions
 }
 
-/** As far as the source says so. The deploy also asks the code. */
+/** Whether the source declares the class always-writable. The deploy also asks the code. */
 function isAlwaysWritable(chain: readonly Declared[]): boolean {
   const { member } = staticMember(chain, 'ordered') ?? {}
   const value = member && 'value' in member && member.value ? withoutTypes(member.value) : undefined

@@ -1,4 +1,4 @@
-// Finds the code of a class that earlier releases ran differently, so that the first deploy with this one can warn of it. The source shows
+// Finds the code of a class that earlier releases of Halley ran differently, so that the first deploy with this one can warn of it. The source shows
 // only where that may be so, and the warnings are worded accordingly.
 import type { Node } from '@babel/types'
 import type { BundleWarning } from '@halley/model'

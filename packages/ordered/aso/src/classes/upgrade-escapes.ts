@@ -68,7 +68,7 @@ export class Escapes {
     return field !== COMPUTED && CHANGING.test(method) ? [] : inside(field, false)
   }
 
-  /** Whether it keeps all fields but those that it names. */
+  /** Whether the expression keeps all fields except the ones that it names. */
   #isKnownResult(node: Node): boolean {
     if (isCall(node)) return this.#module.textOf(node.callee) === 'super.onUpgrade'
     if (node.type !== 'ObjectExpression')

@@ -93,7 +93,7 @@ export class UpgradeReach {
   }
 }
 
-/** Of a function, or of a variable that holds one. */
+/** The parameters of a function, or of a variable that holds one. */
 export function parametersOf(declaration: Node): readonly Node[] {
   const node = (declaration.type === 'VariableDeclarator' && declaration.init) || declaration
   return 'params' in node ? node.params : []

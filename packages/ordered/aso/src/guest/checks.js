@@ -37,7 +37,7 @@ export const fromJson = {
 }
 
 /**
- * Gives a check that walks through its arguments an allowance of its own, except on nodes of earlier releases.
+ * Gives a check that walks through its arguments an allowance of its own, except on nodes of earlier releases of Halley.
  * @type {<Result>(check: (args: unknown[]) => Result) => (args: unknown[]) => Result}
  */
 export const uncounted = (check) => (args) =>

@@ -154,7 +154,7 @@ export function adapt(Class, name, methods, fields) {
   const object = {
     // The sandbox gives the state this prototype. So `this` is an instance of the class in every handler, and nothing is copied.
     [Symbol.for('halley.prototype')]: own,
-    // It then warns of instances of other classes that lose their methods or private fields, and an unhandled rejection fails the call.
+    // The sandbox then warns of instances of other classes that lose their methods or private fields, and an unhandled rejection fails the call.
     [Symbol.for('halley.strict')]: true,
     ...stateHandlersOf(Class, fields),
     onGet(caller) {

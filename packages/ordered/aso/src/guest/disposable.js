@@ -33,7 +33,7 @@ const disposeAll = (tasks) => {
   if (failure) throw failure.thrown
 }
 
-/** It uses `then`, because the rules of 0.4.0 cannot follow an `await` without marks. @type {(tasks: (() => unknown)[], failure?: Failure) => Promise<void>} */
+/** Uses `then`, because the rules of 0.4.0 cannot follow an `await` without marks. @type {(tasks: (() => unknown)[], failure?: Failure) => Promise<void>} */
 const disposeInTurn = (tasks, failure) => {
   const task = tasks.pop()
   if (task === undefined) return failure ? Promise.reject(failure.thrown) : Promise.resolve()

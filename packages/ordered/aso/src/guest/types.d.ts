@@ -10,7 +10,7 @@ type Hook = `on${'Get' | 'Put' | 'Update' | 'Upgrade' | 'Message' | 'Timer' | 'M
 
 export type Prototype = Partial<Record<Hook, Method>> & Record<string, Method>
 
-/** Its static members come from the author, so the adapters check them. */
+/** The static members of this class come from the author, so the adapters check them. */
 export interface AuthorClass {
   new (): State
   prototype: Prototype

@@ -7,7 +7,8 @@
 // Older nodes and `halley try` send no payload. The constructor then runs in the upgrade itself, and only `optional` tells which of the
 // absent fields are not new.
 //
-// This module is also linked into the bundles of earlier releases (../classes/construction.ts), so it follows the rules of dht/model/src/link.ts.
+// This module is also linked into the bundles of earlier releases of Halley (../classes/construction.ts), so it follows the rules of
+// dht/model/src/link.ts.
 /** @import { AuthorClass, DeclaredFields, State } from './types.js' */
 import { MIGRATIONS_FIELD, TRIAL_PAYLOAD } from './host.js'
 import {

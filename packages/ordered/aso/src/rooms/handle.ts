@@ -9,11 +9,11 @@ export type { EventsOf }
 /** Another connection of the room. */
 export interface Peer<Presence = unknown, Info = unknown> {
   readonly id: string
-  /** As `comet.caller.user` was when it joined. */
+  /** The value of `comet.caller.user` when the peer joined. */
   readonly user?: string
   /** What `onJoin` has returned for it. */
   readonly info?: Info
-  /** Its own value. Null if it has given none. */
+  /** The presence that the connection has set. Null if it has set none. */
   readonly presence: Presence
 }
 
@@ -56,7 +56,7 @@ export interface RoomHandle<T = AnyClass> extends AsyncDisposable {
       ? (...args: Args) => Result
       : never
   }
-  /** The same without an answer or a retry. The method may broadcast, but not write. Nothing is sent unless the status is `joined`. */
+  /** Calls a method without a response or a retry. The method may broadcast, but not write. Nothing is sent unless the status is `joined`. */
   readonly emit: {
     readonly [Name in keyof Methods<T>]: Methods<T>[Name] extends (...args: infer Args) => unknown
       ? (...args: Args) => void
@@ -181,7 +181,7 @@ class Handle {
   #failures = 0
   /** The pause before the next join. */
   #pause: AbortController | undefined
-  /** It has joined or was refused before, so what the application has read may be outdated by the next join. */
+  /** The handle has joined or was refused before, so what the application has read may be outdated by the next join. */
   #hasHistory = false
   #isLeaving = false
 

@@ -27,7 +27,7 @@ export interface WorkflowComet {
   receive<Signals = AnySignals, const Name extends NameIn<Signals> = NameIn<Signals>>(
     names: readonly Name[]
   ): Promise<Received<Signals, Name>>
-  /** The same, but undefined if no signal comes in time. */
+  /** The oldest signal that has one of these names, or undefined if no signal comes in time. */
   receive<Signals = AnySignals, const Name extends NameIn<Signals> = NameIn<Signals>>(
     names: readonly Name[],
     options: Abortable & { readonly timeout?: Duration }
@@ -35,7 +35,7 @@ export interface WorkflowComet {
   /** The value of the oldest signal of this name. If none has come, it waits for one. */
   receive<T = unknown>(name: string): Promise<T>
   // `Parameters<typeof comet.receive>` is that of the last overload, so this one stays last. A constraint on `Signals` would reject `receive<T>`.
-  /** The same, but undefined if no signal comes in time. */
+  /** The value of the oldest signal of this name, or undefined if no signal comes in time. */
   receive<T = unknown>(
     name: string,
     options: Abortable & { readonly timeout?: Duration }
@@ -81,15 +81,15 @@ type Client = Pick<Caller, 'user' | 'claims' | 'address' | 'object'>
 export interface RunAccess {
   readonly action: 'start' | 'signal' | 'follow' | 'cancel'
   readonly caller: Client
-  /** Of the run. */
+  /** The id of the run. */
   readonly id: string
   /** Who has started the run. Absent if nobody has. */
   readonly starter?: Client
-  /** Of a start. */
+  /** The arguments of a start. */
   readonly args?: readonly unknown[]
-  /** Of a signal: its name and its value. */
+  /** The name and the value of a signal. */
   readonly signal?: string
   readonly value?: unknown
-  /** Of a cancellation: whether it may cut the cleanup short, because it is forced or the run is being cancelled already. */
+  /** Whether a cancellation may cut the cleanup short, because it is forced or the run is being cancelled already. */
   readonly force?: boolean
 }

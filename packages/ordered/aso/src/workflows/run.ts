@@ -14,7 +14,7 @@ export const RUN_STATES = ['running', 'waiting', 'completed', 'failed', 'cancell
 export type RunState = (typeof RUN_STATES)[number]
 
 export interface RunError {
-  /** That of what the function threw, if it is written in capitals, or else WORKFLOW_THREW. */
+  /** The code of the error that the function threw, if it is written in capitals. Otherwise WORKFLOW_THREW. */
   readonly code: string
   readonly message: string
   /** The place in the author's files. Visitors do not get it. */
@@ -33,19 +33,19 @@ export interface RunStatus<Result = unknown, Progress = unknown> {
   readonly state: RunState
   /** What the run has last given to `comet.progress`. */
   readonly progress?: Progress
-  /** Of a completed run. */
+  /** The result of a completed run. */
   readonly result?: Result
-  /** Of a failed or cancelled run. */
+  /** The error of a failed or cancelled run. */
   readonly error?: RunError
   /** Set from a cancellation until the run has ended. */
   readonly isCancelling?: true
-  /** Of a cancelled run: what its cleanup threw, CLEANUP_ABANDONED if that was cut short, REQUEST_UNANSWERED, or the error of a run that had failed. */
+  /** For a cancelled run: what its cleanup threw, CLEANUP_ABANDONED if that was cut short, REQUEST_UNANSWERED, or the error of a run that had failed. */
   readonly cleanupError?: RunError
   /** After a cancellation: up to eight steps that it has kept from beginning. Visitors do not get them. */
   readonly refused?: readonly Pick<Step, 'kind' | 'name'>[]
   /** After a cancellation: up to eight requests that have got no response, and may have taken effect. Visitors do not get them. */
   readonly unanswered?: readonly Pick<Step, 'kind' | 'name'>[]
-  /** Of a waiting run: up to eight of its steps. Visitors do not get them. */
+  /** Up to eight steps that the run waits for. Visitors do not get them. */
   readonly waitsFor?: readonly Pick<Step, 'kind' | 'name' | 'until'>[]
   /** Who has started it. Visitors do not get that. */
   readonly caller?: RunCaller
@@ -64,11 +64,11 @@ export interface Step {
   /** Counts the steps of the run, from 1. */
   readonly step: number
   readonly kind: 'call' | 'query' | 'fetch' | 'sleep' | 'receive' | 'workflow' | (string & {})
-  /** Such as `order/7 total`, `POST https://pay.example/v1/charges`, or the name of a signal. */
+  /** The step's name, such as `order/7 total`, `POST https://pay.example/v1/charges`, or the name of a signal. */
   readonly name: string
   /** When a sleep ends, or a `receive` times out. */
   readonly until?: number
-  /** Of its content, which a replay has to repeat. */
+  /** A hash of the step's content, which a replay has to repeat. */
   readonly digest: string
 }
 
@@ -78,28 +78,28 @@ export interface JournalEntry {
   /** What the run's clock showed, in milliseconds since 1970. */
   readonly at: number
   readonly type: 'start' | 'outcome' | 'signal' | 'timer' | 'cancel'
-  /** Of an outcome: its step. */
+  /** The step that an outcome belongs to. */
   readonly step?: number
-  /** Of a signal. */
+  /** The name of a signal. */
   readonly name?: string
   /** The arguments of the start, the result of a call, the status and headers of a response, a signal's value, or why it was cancelled. */
   readonly value?: unknown
-  /** Of a response. */
+  /** The body of a response. */
   readonly body?: Uint8Array
-  /** Of an outcome: why the step has failed. */
+  /** Why the step of an outcome has failed. */
   readonly error?: Pick<RunError, 'code' | 'message'>
   /** Further outcomes of this step follow, as of a streamed response. */
   readonly more?: true
-  /** Of a start, a signal or a cancellation. */
+  /** Who sent a start, a signal or a cancellation. */
   readonly caller?: RunCaller
-  /** Of a start: the revision of the engine's rules that the journal follows. Release 0.3.0 has revision 1, and writes none. */
+  /** In a start: the revision of the engine's rules that the journal follows. Release 0.3.0 has revision 1, and writes none. */
   readonly rules?: number
   /** The size of the entry. */
   readonly bytes: number
   readonly began: readonly Step[]
   /** The steps that ended without an outcome of their own: sleeps, waits for signals, and what was aborted or cancelled. */
   readonly ended: readonly number[]
-  /** Of an outcome: an operator has discarded it, and the step was performed again. */
+  /** An operator has discarded this outcome, and the step was performed again. */
   readonly isRetried?: true
   /** The function returned or threw. */
   readonly isEnd?: true
@@ -165,7 +165,7 @@ export interface RunMethods {
 export interface RunParts {
   /** Makes the error with which `result` rejects. */
   error(error: EndingError): Error
-  /** The one that ends the instance's watches. */
+  /** The signal that ends the instance's watches. */
   readonly signal?: AbortSignal | undefined
   /** Default: by `setTimeout`. */
   sleep?(ms: number): Promise<void>

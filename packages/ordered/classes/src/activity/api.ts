@@ -27,7 +27,7 @@ export interface ClassLogsOptions {
 }
 
 export interface InstanceLine extends LogLine {
-  /** Of the instance. */
+  /** The id of the instance. */
   readonly id: string
   /** Where it ran. */
   readonly node: string
@@ -50,7 +50,7 @@ export interface MethodSummary {
   readonly name: string
   /** Calls by clients. */
   readonly calls: number
-  /** Those that have failed, in the method or on their way. */
+  /** The calls that have failed, in the method or on their way. */
   readonly errors: number
   /** From the arrival of a call at a node to its answer. The percentiles are estimated from a histogram. */
   readonly meanMs: number
@@ -66,7 +66,7 @@ export interface FailureGroup {
   readonly line?: number
   /** The method, or the event, such as `timer`. */
   readonly source: string
-  /** Of the instance. */
+  /** The id of the instance. */
   readonly id: string
   readonly count: number
   /** Milliseconds since 1970. */

@@ -136,7 +136,7 @@ export interface TriedUpgrade {
   readonly unindexed?: number
   /** For each unique index: the instances that would have the key of an earlier one, and two that would share a key. */
   readonly duplicates?: readonly TriedDuplicates[]
-  /** The ids of instances whose migrations were tried only in part, because they take more than 2,000 steps. */
+  /** The ids of instances whose migrations were tried only in part, because they take more than 2,000 batches. */
   readonly unfinished?: readonly string[]
   /** Up to 100 kinds of each. */
   readonly differences: readonly Difference[]
@@ -159,7 +159,7 @@ export interface TriedDuplicates {
 
 /** What an upgrade does to some instances, with one of them as an example. */
 export interface Difference {
-  /** Such as `the field total`, `rows`, `the timer close` or `a message`. */
+  /** What differs, such as `the field total`, `rows`, `the timer close` or `a message`. */
   readonly what: string
   readonly change: 'added' | 'changed' | 'removed' | 'set' | 'sent'
   readonly instances: number
@@ -185,7 +185,7 @@ export type QueryOptions = Omit<WatchOptions, 'payload' | 'pin'>
 
 export interface MethodView {
   readonly name: string
-  /** As the source has them: `seat: number`. */
+  /** The parameters as the source has them: `seat: number`. */
   readonly parameters: readonly string[]
 }
 
@@ -199,9 +199,9 @@ export interface VersionView {
   readonly percent?: number
   /** A rollback has taken this code back. */
   readonly isRolledBack?: true
-  /** It has changed an index, and all groups have built the new one. */
+  /** The version has changed an index, and all groups have built the new one. */
   readonly isIndexed?: true
-  /** It is a room with a grace period. */
+  /** The class is a room with a grace period. */
   readonly hasGrace?: true
   /** The indexes that it declares, if any. */
   readonly indexes?: IndexDefinitions
@@ -209,9 +209,9 @@ export interface VersionView {
 
 export interface ClassView {
   readonly name: string
-  /** Whether its instances are ordered objects. */
+  /** Whether the class's instances are ordered objects. */
   readonly ordered: boolean
-  /** It is a [workflow](../build/workflows.md), and its instances are runs. */
+  /** The class is a [workflow](../build/workflows.md), and its instances are runs. */
   readonly isWorkflow?: true
   /** The public key of its [owner](../build/deploying.md#owners), if it has one. */
   readonly owner?: string
@@ -227,7 +227,7 @@ export interface ClassView {
   readonly isPaused?: true
   /** The public methods of the latest version. */
   readonly methods: readonly MethodView[]
-  /** Its query functions, if it has indexes. */
+  /** The class's query functions, if it has indexes. */
   readonly queries?: readonly MethodView[]
   /** `upgrading`, `removing`: the sweep has not finished. */
   readonly state: 'current' | 'upgrading' | 'removing'
@@ -242,13 +242,13 @@ export interface ClassView {
 }
 
 export interface Migrating {
-  /** The instances that have not finished their migrations, and those of them whose last step has failed. */
+  /** The instances that have not finished their migrations, and those of them whose last batch has failed. */
   readonly instances: number
   readonly failing: number
 }
 
 export interface RunningMigration {
-  /** Of the instance. */
+  /** The id of the instance. */
   readonly id: string
   readonly name: string
   /** The key of the last row that it has taken. */
@@ -262,7 +262,7 @@ export interface FailedUpgrade {
 }
 
 export interface FailingTimer {
-  /** Of the instance. */
+  /** The id of the instance. */
   readonly id: string
   readonly name: string
   /** Ticks that have failed in a row. */
@@ -283,7 +283,7 @@ export interface ClassStatus extends ClassView {
   readonly failingTimers: readonly FailingTimer[]
   /** With `migrating`: how far up to 20 instances have got. */
   readonly migrations?: readonly RunningMigration[]
-  /** Its indexes with the progress of their builds, if it has any. */
+  /** The class's indexes with the progress of their builds, if it has any. */
   readonly indexes?: readonly IndexStatus[]
   /** Nodes that did not answer or refused, and groups that refused (`group 3`), so that instances may be missing. */
   readonly silent: readonly string[]
@@ -294,7 +294,7 @@ export interface ClassStatus extends ClassView {
 export interface InstancesOptions {
   /** The `next` of the page before. */
   readonly next?: string
-  /** Only those that are yet to get the version that they should have. Default: false. */
+  /** Only the instances that are yet to get the version that they should have. Default: false. */
   readonly outdated?: boolean
 }
 

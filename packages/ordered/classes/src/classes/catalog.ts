@@ -36,7 +36,7 @@ export class Catalog {
   readonly #lease: CatalogLease
   #records: Records = new Map()
   #revision = 0
-  /** Of the last read. */
+  /** The context of the last read. */
   #context: string | undefined
   /** The read in flight, and the one that follows it. */
   #reading: Promise<unknown> = Promise.resolve()

@@ -126,7 +126,7 @@ function streamWarnings(former: string, code: string): string[] {
     : []
 }
 
-/** Code that an earlier release bundled has these methods without Intl. */
+/** Code that an earlier release of Halley bundled has these methods without Intl. */
 function localeWarnings(former: string, code: string): string[] {
   return hasIntl(code) &&
     !hasIntl(former) &&
@@ -184,7 +184,7 @@ function addedEffects(before: Succeeded, after: Succeeded): string[] {
   ]
 }
 
-/** Those that the author has written. Migrations bring an onTimer for their own timer, which an upgrade clears when they are gone. */
+/** The handlers that the author has written. Migrations bring an onTimer for their own timer, which an upgrade clears when they are gone. */
 function ownHandlers({ handlers }: Succeeded, { code = '' }: Version): readonly string[] {
   return hasMigrations(code) && !/\bonTimer\(/.test(code) ? without(handlers, ['onTimer']) : handlers
 }

@@ -91,7 +91,7 @@ export class NodeClasses {
   readonly #queries: Queries
   readonly #shapes: ShapeChecks
   readonly #sweeps: Sweeps
-  /** Of the dry runs that have further pages, by class and code. */
+  /** The keys tried so far by the dry runs that have further pages, by class and code. */
   readonly #triedKeys = new LruMap<string, TriedKeys>(2)
 
   constructor(parts: ClassParts) {

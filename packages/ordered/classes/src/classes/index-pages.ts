@@ -130,7 +130,7 @@ interface Match {
 
 interface Scan {
   readonly definition: IndexDefinition
-  /** Of the entries that were scanned, in turn. */
+  /** The positions of the entries that were scanned, in turn. */
   readonly positions: readonly string[]
   readonly matches: readonly Match[]
   /** What has run out: the entries, the room for matches, or the limit of a scan. */

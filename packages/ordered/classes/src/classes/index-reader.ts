@@ -6,7 +6,7 @@ export interface IndexReader {
   /** Sees every change that was answered before it began. It fails if a group does not answer, or while the index is first built. */
   query(className: string, index: string, query?: IndexQuery): Promise<IndexPage>
   count(className: string, index: string, range?: IndexRange): Promise<number>
-  /** The same, and how many instances the index cannot hold. */
+  /** The count, and how many instances the index cannot hold. */
   countEntries(className: string, index: string, range?: IndexRange): Promise<IndexCount>
   indexes(className: string): Promise<IndexStatus[]>
   /**

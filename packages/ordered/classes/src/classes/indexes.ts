@@ -93,7 +93,7 @@ export class Indexes {
     }
   }
 
-  /** For the groups. It is the same object until the catalog changes. */
+  /** The indexes that the groups should keep. It is the same object until the catalog changes. */
   get wanted(): IndexCatalog {
     const { records, revision } = this.#catalog
     if (this.#wanted.of === records) return this.#wanted

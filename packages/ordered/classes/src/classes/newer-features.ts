@@ -17,7 +17,7 @@ type Declared = Pick<VersionView, 'indexes' | 'hasGrace'>
 
 interface Feature {
   readonly name: string
-  /** Of the deploy's error. */
+  /** The code of the deploy's error. */
   readonly code: HalleyError['code']
   isUsed(declared: Declared, source: string): boolean
 }

@@ -15,7 +15,7 @@ export interface ClassRecord
   readonly state: ClassView['state'] | 'removed'
   /** The instances that the last sweep failed to upgrade. */
   readonly failures: readonly FailedUpgrade[]
-  /** Of an unfinished sweep. Older nodes carry it into another rollout, so it names its own. */
+  /** The progress of an unfinished sweep. Older nodes carry it into another rollout, so it names its own. */
   readonly progress?: Progress & { readonly rollout: string }
   readonly stall?: Stall
   /** What the sweep of that rollout waits for. */

@@ -189,7 +189,7 @@ function stateOf(name: string, given: State, initial: State, fields: ClassFields
   const renamed = new Map(renamedFields(Object.keys(given), known))
   const entries = Object.entries(given).map(([written, value]): [string, Value] => {
     const field = renamed.get(written) ?? written
-    // It may be misspelt, and it would hide a method of that name.
+    // An unknown field may be misspelt, and it would hide a method of that name.
     if (!known.includes(field))
       throw new HalleyError(
         'VALUE_INVALID',

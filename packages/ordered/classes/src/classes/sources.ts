@@ -72,7 +72,7 @@ export class Sources {
     return typeof found === 'string' ? caughtUp(found) : found.then(caughtUp)
   }
 
-  /** Gives the bundle of an earlier release today's upgrade, if it has room for that. */
+  /** Gives the bundle of an earlier release of Halley today's upgrade, if it has room for that. */
   #forUpgrade(hash: string, source: string): string {
     const known = this.#upgrading.get(hash)
     if (known !== undefined) return known

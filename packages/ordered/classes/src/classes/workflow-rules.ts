@@ -1,5 +1,5 @@
 // Chooses the rules of a workflow's new version. Only a node can: a file that names none keeps those of the version that it replaces.
-// The choice is written into the stored code, so a rollback, a backup and a node of an earlier release all find it there.
+// The choice is written into the stored code, so a rollback, a backup and a node of an earlier release of Halley all find it there.
 
 import { HalleyError } from '@halley/local-client'
 import {
@@ -17,7 +17,7 @@ export interface RuledCode {
   readonly warnings: readonly string[]
 }
 
-/** What the loaded code exports as `rules`. A bundler of an earlier release has not read it. */
+/** What the loaded code exports as `rules`. A bundler of an earlier release of Halley has not read it. */
 export interface ExportedRules {
   readonly rules?: number | undefined
   /** Describes a value that names no revision. An earlier program may use the export for something else. */

@@ -31,7 +31,7 @@ interface Deploy {
   readonly before: ClassRecord
   /** The record as the deploy would leave it. */
   readonly after: ClassRecord
-  /** Of the instances on earlier pages. */
+  /** The keys of the instances on earlier pages. */
   readonly keys: TriedKeys
 }
 

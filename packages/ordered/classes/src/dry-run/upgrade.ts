@@ -1,4 +1,4 @@
-// Upgrades the copy of one instance, with all steps of its migrations, under the rules that its coordinator would apply.
+// Upgrades the copy of one instance, with all batches of its migrations, under the rules that its coordinator would apply.
 import { withCurrentUpgrade } from '@halley/aso/construction'
 import { ROW_BYTES, rowName } from '@halley/class-model'
 import type { HalleyError } from '@halley/local-client'
@@ -42,7 +42,7 @@ const MIGRATION_STEPS = 2_000
 /** Small handlers run on the node's main thread, which has other work too. */
 const BUSY_MS = 20
 
-/** The sum of an upgrade and the steps of its migrations. */
+/** The sum of an upgrade and the batches of its migrations. */
 export interface Upgraded {
   readonly state: EncodedValue
   readonly deleteSelf: boolean
@@ -50,7 +50,7 @@ export interface Upgraded {
   readonly attached: readonly AttachmentChange[]
   readonly timers: readonly TimerAction[]
   readonly sends: readonly Send[]
-  /** Its migrations have more steps than were tried. */
+  /** The instance's migrations have more batches than were tried. */
   readonly isUnfinished: boolean
 }
 
@@ -98,7 +98,7 @@ export class Upgrade {
     }
   }
 
-  /** Takes the steps that the migration's timer would take after the upgrade. */
+  /** Runs the batches that the migration's timer would run after the upgrade. */
   async #migrate(key: string, formerRows: Attachments, upgrade: Outcome): Promise<Upgraded | Failure> {
     if (!upgrade.ok) return upgrade.failure
     if (upgrade.decision === 'refuse') return NOT_UPGRADED

@@ -269,7 +269,7 @@ export class Queries {
     )
   }
 
-  /** Its proof is yet to be checked. @throws HalleyError unless its JWT is valid */
+  /** The caller of a query, whose proof is yet to be checked. @throws HalleyError unless its JWT is valid */
   async #callerOf(options: QueryOptions): Promise<Caller> {
     checkGuards(options, 'pin')
     const caller = callerOf(this.#parts.self, options)

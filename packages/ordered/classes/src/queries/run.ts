@@ -60,7 +60,7 @@ export interface Question {
 }
 
 export type Answer = ({ readonly value: EncodedValue } | { readonly error: HalleyError }) & {
-  /** Its price in milliseconds of CPU. */
+  /** The query's price in milliseconds of CPU. */
   readonly ms: number
 }
 
@@ -216,7 +216,7 @@ function questionOf(
 const QUERY_MS = 0.5
 const BYTE_MS = 0.000_1
 const COUNTED_MS = 0.000_5
-/** Of each further range of a list, and of an entry that a filter has read. */
+/** The prices of each further range of a list, and of an entry that a filter has read. */
 const RANGE_MS = 0.2
 const FILTERED_MS = 0.005
 

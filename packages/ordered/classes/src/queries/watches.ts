@@ -28,10 +28,10 @@ import {
 const ROUND_MS = 250
 const REPEAT_MS = 1_000
 
-/** For a function that has thrown. It may have read the clock, but usually it refuses a caller for good, and each run is logged. */
+/** The interval for a function that has thrown. It may have read the clock, but usually it refuses a caller for good, and each run is logged. */
 const REFUSED_MS = 10_000
 
-/** Of one round. A function that waits for its queries takes room in the sandbox. */
+/** Query functions that run at once in one round. A function that waits for its queries takes room in the sandbox. */
 const PARALLEL_RUNS = 32
 
 /** What a run gets from its call or its watch. The functions that it reads get the same. */
@@ -59,7 +59,7 @@ interface Watch {
   readonly id: string
   readonly call: FunctionCall
   readonly watchers: Set<Watcher>
-  /** They wait for a run that begins after they came, because a result must show every change that was answered before. */
+  /** New watchers wait for a run that begins after they came, because a result must show every change that was answered before. */
   readonly newcomers: Set<Watcher>
   /** The last result, and the queries that it depends on. */
   result: Result | undefined

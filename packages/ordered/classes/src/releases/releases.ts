@@ -13,7 +13,7 @@ import { Pieces } from './pieces.ts'
 
 const WHAT = 'the list of releases'
 
-/** As many as a class keeps versions. */
+/** As many releases are kept as a class keeps versions. */
 const KEPT = 10
 
 /** Ten deploys may take only minutes, while a tab stays open. So a page outlasts its release for this long. */
@@ -185,7 +185,7 @@ export function releasesOf(parts: ClassParts, classes: Classes): Releases {
 
 /** The list with a new release. If the list is full, another one leaves it, and its page is retired. */
 function appended(releases: readonly Release[], release: Release): Release[] {
-  // One that was rolled back is the first to go, so that a series of failed attempts keeps the last good release.
+  // A release that was rolled back is the first to go, so that a series of failed attempts keeps the last good release.
   const surplus =
     releases.length < KEPT ? undefined : (releases.find((one) => !isInForce(one)) ?? releases[0])
   const staying = releases.filter((one) => one !== surplus).map(({ retiredPages: _, ...one }) => one)

@@ -69,7 +69,7 @@ export interface ConnectionView {
 }
 
 export interface ConnectionsPage {
-  /** Of the whole room. */
+  /** The number of connections in the whole room. */
   readonly count: number
   /** The first 100, in the order of their ids. */
   readonly connections: readonly ConnectionView[]

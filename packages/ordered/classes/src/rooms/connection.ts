@@ -54,7 +54,7 @@ export function encodePresence(presence: Value | undefined): EncodedValue {
 
 export class Connection implements RoomConnection {
   readonly id: string
-  /** For the values of events. */
+  /** Decodes the values of events. */
   readonly decode: ResultDecoder
   key: Key = ''
   hasGrace = false

@@ -77,7 +77,7 @@ export class Subscription implements Upstream {
       connections.delete(id)
       this.#joining.delete(connection)
       this.#changed.delete(connection)
-      // Its join may have been committed although it has failed here.
+      // The connection's join may have been committed although it has failed here.
       if (this.#rooms.get(key)?.named.has(id)) this.#leave(key, id, connection.reason ?? 'lost')
     })
     if (!this.#isListening) void this.#listen()

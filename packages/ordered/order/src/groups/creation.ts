@@ -110,7 +110,7 @@ export class Creation {
     if (journal === undefined || this.#hasRecord) return
     if (message.type === 'pledge') return this.#pledged(from, message)
     const earlier = this.#pledgeIn(journal)
-    // Its candidate may have won, and nobody can release it. So this node abstains.
+    // The candidate of a damaged pledge may have won, and nobody can release the pledge. So this node abstains.
     if (earlier === 'damaged') return
     const isSame = earlier?.candidate === from && earlier.round === message.round
     if (message.type === 'release') return isSame ? this.#store(journal, undefined) : undefined

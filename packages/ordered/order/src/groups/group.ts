@@ -1,5 +1,6 @@
 // This node's member of one Raft group. While the node is the leader, the member also runs the group's service, which serves
-// objects, and its reconfiguration, which changes the members. After a start, the messages of elections pass through its probation.
+// objects, and its reconfiguration, which changes the members. After a start, the messages of elections pass through a check for a
+// rolled-back disk (probation.ts).
 import type { ClusterClocks, Millis, NodeId, Prng, StorageShares } from '@halley/model'
 import type { Journal, Pair } from '../disk/journal.ts'
 import { type GroupSet, groupKeys, isLocalDamage, LOST, SUSPECT } from '../disk/layout.ts'
@@ -80,7 +81,7 @@ export class Group {
     | undefined
   /** Until this member first hears from a leader. */
   #probation: Probation | undefined
-  /** The latest messages of an election that wait for the probation's verdict. */
+  /** The latest messages of an election that wait for the verdict of the check after a start. */
   readonly #ballots = new Map<string, readonly [from: MemberId, message: MessageOf<'vote' | 'voted'>]>()
 
   /** @throws Damaged */

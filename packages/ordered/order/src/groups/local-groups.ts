@@ -147,7 +147,7 @@ export class LocalGroups {
   /** Creates all groups, with this node as their only member. Nobody hears of them before they are durable. */
   create(): void {
     if (this.#groupSet !== undefined || this.#isCreating) return
-    // It may stop at any moment, and take the only members with it.
+    // A node that has left may stop at any moment, and take the only members with it.
     if (this.#init.placement.hasLeft(this.#init.self)) return
     // The record is damaged. New groups would overwrite the logs of the old ones, which `halley restore` can still read.
     if (this.#init.disk.read(GROUP_SET_KEY) !== undefined) return

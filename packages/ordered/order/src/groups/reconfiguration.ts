@@ -25,11 +25,11 @@ export interface Placement extends Topology {
     readByAll(): number
     reads(node: NodeId, form: number): boolean
   }
-  /** Whether the node has left the ring or is leaving it, or is a visitor of the overlay. */
+  /** Whether the node has left the ring or is leaving it, or is a visiting node of the overlay. */
   hasLeft(node: NodeId): boolean
   /** Whether the node is likely to stay. */
   hasProved(node: NodeId): boolean
-  /** The same for nodes that fail together. Absent: each node has a machine to itself. */
+  /** The name of the node's machine, which nodes that fail together share. Absent: each node has a machine to itself. */
   machineOf?(node: NodeId): string
   /** Whether most nodes have other settings than this one, so that its N is not the cluster's. */
   isMisfit(): boolean
@@ -209,7 +209,7 @@ export class Reconfiguration {
       counts.add('memberChanges')
       leader.reconfigure(wanted)
     }
-    // The others have no majority without this member, and it cannot give a newcomer an intact snapshot. Another leader can.
+    // The other members have no majority without this member, and it cannot give a newcomer an intact snapshot. Another leader can.
     else if (this.#isRetiring) this.#transferLeadership()
     this.#calmSince = now()
     leader.unquiesce()

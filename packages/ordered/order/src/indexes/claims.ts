@@ -33,7 +33,7 @@ export interface ClaimsInit {
 
 export interface Claim {
   readonly indexes: readonly NewKeys[]
-  /** Its keys, each after the id of its index. */
+  /** The claimed keys, each after the id of its index. */
   readonly names: ReadonlySet<string>
   isAnnounced: boolean
   pauseMs: Millis
@@ -182,7 +182,7 @@ function obstacleIn(answer: IndexAnswer | Failure): string | undefined {
   return answer.rival === undefined ? undefined : CONTESTED
 }
 
-/** It is BUSY whatever the obstacle, because clients, rooms and the outbox all retry that. */
+/** The failure is BUSY whatever the obstacle, because clients, rooms and the outbox all retry that. */
 function undecided({ indexes, obstacle }: Claim): Failure {
   const names = indexes.map(({ name }) => name).join(', ')
   const message = `nothing was changed, because the unique key (${names}) could not be checked in time: ${obstacle}`

@@ -71,7 +71,7 @@ export const HEAD = stored(
     id: ID,
     className: text(KEY_BYTES),
     definition: DEFINITION,
-    /** Of a catalog that has the index. A leader with an earlier one leaves the index alone. */
+    /** The revision of a catalog that has the index. A leader with an earlier one leaves the index alone. */
     revision: whole(),
     /** The epoch and the term of the last leader that has kept the index. */
     epoch: whole(),
@@ -108,7 +108,7 @@ export const NO_INDEX_TOTALS: IndexTotals = { entries: 0, expiring: 0, unindexed
 
 export const CENSUS_HEAD = stored(
   struct({
-    /** Of the last leader that has kept the census. */
+    /** The term of the last leader that has kept the census. */
     term: whole(),
     isComplete: BOOLEAN,
     cursor: latin1(KEY_BYTES)
@@ -178,11 +178,11 @@ export const INDEX_REQUEST = merged(
     terms: TERM_CHECKS
   }),
   flagged({
-    /** Of a count: the position after which the first group continues. */
+    /** For a count: the position after which the first group continues. */
     resume: optional(BOUND),
-    /** Those of the question. Release 0.3.0 cannot read them. */
+    /** The types of the question. Release 0.3.0 cannot read them. */
     types: optional(list(orUndefined(oneOf(INDEX_TYPES)), INDEX_LIMITS.keyFields)),
-    /** Likewise. */
+    /** The spans of the question, which release 0.3.0 cannot read either. */
     spans: optional(list(struct({ after: BOUND, before: BOUND }), INDEX_LIMITS.listed)),
     question: INDEX_QUESTION
   })
@@ -204,7 +204,7 @@ const SUMS = struct({
   missed: GROUPS,
   /** The groups that a count has not finished. `resume` says how far it is in the first. */
   rest: GROUPS,
-  /** Of a watch. */
+  /** The stamps of a watch. */
   stamps: STAMPS,
   resume: optional(BOUND)
 })
@@ -218,7 +218,7 @@ const FINDINGS = flagged({
   rival: optional(GROUP),
   /** The range has further entries. */
   hasMore: BOOLEAN,
-  /** Of a page: the first entries, in its direction. Of a status: some ids of instances that are not indexed, with the reasons. */
+  /** For a page: the first entries, in its direction. For a status: some ids of instances that are not indexed, with the reasons. */
   entries: list(pair(BOUND, view(ENTRY_VALUE_BYTES)), INDEX_LIMITS.page)
 })
 

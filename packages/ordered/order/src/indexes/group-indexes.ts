@@ -82,7 +82,7 @@ export interface Slot {
   head: Head
   totals: IndexTotals
   readonly indexer: Indexer
-  /** It is never ahead of the build, and a build that has ended has completed it, unless release 0.3.0 has led the group since. */
+  /** The census is never ahead of the build, and a build that has ended has completed it, unless release 0.3.0 has led the group since. */
   readonly census: Census
   /** The index of the last log entry that may have changed it. */
   stamp: number
@@ -96,7 +96,7 @@ export interface Slot {
 interface Checked {
   /** In bytes. */
   readonly growth: number
-  /** It needs a claim to these (claims.ts). */
+  /** The write needs a claim to these keys (claims.ts). */
   readonly newKeys: readonly NewKeys[]
   /** The most that it adds to an entry of the log. */
   readonly size?: EntrySize

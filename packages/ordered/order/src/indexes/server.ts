@@ -40,7 +40,7 @@ interface Led {
 interface Asker {
   readonly request: IndexRequest
   readonly reply: (result: Result) => void
-  /** Those of the request's groups that this node may answer for. */
+  /** The groups of the request that this node may answer for. */
   led: readonly Led[]
   until: Millis
 }

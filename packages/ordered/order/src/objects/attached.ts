@@ -26,7 +26,7 @@ function lifeKey(born: string): string {
   return Buffer.from(born, 'hex').toString('latin1')
 }
 
-/** Its methods throw Damaged. */
+/** The attachments of one life of an object. Reading them may throw Damaged. */
 export function attachmentsIn(view: Readable, born: string): Attachments {
   const start = KEYS.attached + lifeKey(born)
   return {
@@ -54,7 +54,7 @@ export function attachedBytes(view: View, born: string): number | undefined {
 }
 
 export interface Attaching {
-  /** Of the group's state. */
+  /** The changes to the group's state. */
   readonly changes: readonly Change[]
   /** By how many bytes the attachments grow. */
   readonly growth: number

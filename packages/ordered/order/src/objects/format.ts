@@ -144,7 +144,7 @@ export type Answer = TypeOf<typeof ANSWER>
 
 export const RECEIPT = stored(
   struct({
-    /** Of the request, to notice another one with the same id. */
+    /** A hash of the request, to notice another one with the same id. */
     digest: SHA_256,
     ...ANSWER.fields
   })

@@ -65,7 +65,7 @@ export class GroupClock {
   readonly #init: GroupClockInit
   /** The group's time minus the monotonic clock. Undefined until the first doubt has ended. */
   #offset: Millis | undefined
-  /** The same for the leader's wall clock, when it was last read. */
+  /** The leader's wall clock minus the monotonic clock, when they were last read. */
   #ownOffset: Millis = 0
   /** Only samples that were asked for at `since` or later can end the doubt. */
   #doubt: { readonly at: Millis; readonly since: Millis } | undefined

@@ -28,7 +28,7 @@ export class OpenEntry {
   readonly instances: Changed[] = []
   /** The indexes of the log that it takes. */
   length = 1
-  /** Of other keys than the instances. */
+  /** The changes to keys other than those of the instances. */
   changes: Map<string, Uint8Array | null> | undefined
   /** What releases the answers, once the entry is committed. */
   readonly held: (() => void)[] = []

@@ -51,7 +51,7 @@ export class ReceiptRoom {
     this.#storedBytes = current + previous
   }
 
-  /** Of this group's receipts that had not expired at the last `enter`. */
+  /** The size of this group's receipts that had not expired at the last `enter`. */
   get bytes(): number {
     return this.#current.bytes + this.#previous.bytes
   }

@@ -45,9 +45,9 @@ export interface IdentifiedRequest {
   readonly attempt: Attempt
   /** The names under which it is known while it is in progress. */
   readonly names: readonly string[]
-  /** That of its predecessor, if it names one. */
+  /** The name of the request's predecessor, if the request names one. */
   readonly after: string | undefined
-  /** Its place in a session. `session` includes the user and the scope. */
+  /** The request's place in a session. `session` includes the user and the scope. */
   readonly numbered: Numbered | undefined
 }
 
@@ -112,7 +112,7 @@ export class Receipts {
   readonly #sessions: Sessions
   /** What `record` has prepared for the next entry, besides the pages of sessions. */
   readonly #recorded = new Map<string, Uint8Array | null>()
-  /** Of new receipts. It may lag behind the group's age until the next one is recorded. */
+  /** The generation of new receipts. It may lag behind the group's age until the next one is recorded. */
   #generation = 0
   /** The oldest generation that may have receipts. */
   #oldest: number | undefined
@@ -281,7 +281,7 @@ function isFinal(response: ClientResponse): boolean {
   return !isTemporary(code) && !NOT_THE_HANDLERS_FAULT.has(code)
 }
 
-/** Such a value has no code, so no attempt at reading it has an effect. */
+/** Whether the response is a large plain value. It has no code, so no attempt at reading it has an effect. */
 function isLargeValue(response: ClientResponse): boolean {
   if (!response.ok || response.op !== 'get' || response.usage.instructions > 0) return false
   return response.replies.some(({ value }) => value.length > VALUE_BYTES)

@@ -76,7 +76,7 @@ export class Run implements OrderedEvent, Reading {
   waiting: readonly (() => void)[] = []
   /** An earlier attempt was answered without an effect, so this one must have none. */
   isRerun = false
-  /** It is in its object's mailbox, or beyond. */
+  /** The event is in its object's mailbox, or beyond. */
   hasBegun = false
   /** Why it must not run. That leaves no receipt. */
   refusal: Failure | undefined

@@ -34,7 +34,7 @@ const NUMBER_BYTES = 12
 
 interface Page {
   readonly key: string
-  /** Whether its slot is of the current generation. */
+  /** Whether the page's slot is of the current generation. */
   readonly isReusable: boolean
   readonly numbers: number[]
   highest: number
@@ -199,7 +199,7 @@ class Session {
 
 interface Cached {
   readonly session: Session
-  /** As they were last counted. */
+  /** The number of items when they were last counted. */
   items: number
   isChanging: boolean
 }

@@ -139,7 +139,7 @@ export class Store {
     return undefined
   }
 
-  /** The same without removing anything. */
+  /** Like `load`, but removes nothing. */
   peek(key: Key): Sibling | undefined {
     return this.#open?.find(key)?.after ?? versionIn(this.view, textKey(bareKey(key)))
   }
@@ -455,7 +455,7 @@ export class Store {
     const isHidden = joins && bareKey(key).startsWith(HIDDEN)
     if ((joins && !isHidden) || (staged && hasConnections(this.attachmentsOf(staged.version))))
       changes.push([roomKey(key), MARK])
-    // Its alarm stays, and is dropped when it finds no object.
+    // The object's alarm stays, and is dropped when it finds no object.
     if (staged !== undefined) changes.push([KEYS.object + textKey(bareKey(staged.key)), null])
     if (before && before.born !== after?.born && attachedBytes(this.view, before.born) !== undefined) {
       changes.push(garbageMark(before.born))
@@ -509,7 +509,7 @@ export class Store {
   }
 }
 
-/** Of a draft that changes nothing but the state and the lifetime, and keeps their size. */
+/** The growth of a draft that changes nothing but the state and the lifetime, and keeps their size. */
 const NO_GROWTH: ReadonlyMap<string, number> = new Map()
 
 /** A quick test, which may miss versions of the same size. */

@@ -2,7 +2,7 @@
 // of each sum: what it was lately, plus what its leaders have admitted since. A write that fits above the bound needs no reading.
 import { LruMap, type Millis } from '@halley/model'
 
-/** One for each owner that has written lately, and one for all. */
+/** One counter for each owner that has written lately, and one for all. */
 const COUNTERS = 1_024
 
 export class UsageBounds {

@@ -26,7 +26,7 @@ export interface GroupView {
   readonly members: readonly GroupMember[]
   /** While the members change: those before. The group needs a majority of both. */
   readonly outgoing?: readonly GroupMember[]
-  /** Of the last entry in the longest log that was found; 0 if no node has one. */
+  /** The revision of the last entry in the longest log that was found; 0 if no node has one. */
   readonly revision: number
   /** The node with that log. A recovery continues from there. */
   readonly survivor?: NodeId

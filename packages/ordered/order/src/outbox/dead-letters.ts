@@ -36,7 +36,7 @@ interface Indexed {
   readonly id: string
   readonly from: string
   readonly kind: DeadKind
-  /** Its destination, or its kind if it is no webhook. */
+  /** The send's destination, or its kind if it is no webhook. */
   readonly queue: string
   readonly failedAt: Millis
   readonly bytes: number

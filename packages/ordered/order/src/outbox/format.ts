@@ -85,7 +85,7 @@ export interface Envelope extends Pick<Send, 'kind' | 'to' | 'method'>, Extensib
   readonly bytes: number
   readonly maxAttempts: number
   readonly attempts: number
-  /** It has been delivered or given up, and only the sender's onAnswer is left. */
+  /** The send has been delivered or given up, and only the sender's onAnswer is left. */
   readonly isAnswered: boolean
   readonly error: SendError | undefined
 }
@@ -140,13 +140,13 @@ export interface Delivered {
 /** What stays with a send when it is resent, exported or kept as a dead letter. */
 export interface SendName extends Extensible {
   readonly id: string
-  /** Its sender has been told that it failed, and is not told so again. */
+  /** The sender has been told that the send failed, and is not told so again. */
   readonly wasTold?: true | undefined
 }
 
 /** A send with all that it needs to continue in another cluster. */
 export interface SavedSend extends SendName {
-  /** Its `born` has no meaning in another cluster. If the sender is gone, `wantsAnswer` is false. */
+  /** The envelope's `born` has no meaning in another cluster. If the sender is gone, `wantsAnswer` is false. */
   readonly envelope: Envelope
   readonly content: EncodedValue
   readonly context?: EncodedValue | undefined

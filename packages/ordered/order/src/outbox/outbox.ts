@@ -102,7 +102,7 @@ export class Outbox {
   readonly pending: Pending
   readonly dead: DeadLetters
   readonly #parts: OutboxParts
-  /** One for each receiving group and each destination, so that one that is down holds up no other. One more is for the answers. */
+  /** One pool for each receiving group and each destination, so that one that is down holds up no other. One more is for the answers. */
   readonly #pools = new Map<string, Lanes<Entry>>()
   readonly #timers = new Deadlines<() => void>()
   /** Committed messages without a committed answer, the oldest first. */
@@ -205,7 +205,7 @@ export class Outbox {
 
   /**
    * Puts dead letters back into the outbox, and returns how many. Each gets a new serial number, so a repeated query finds none of them.
-   * One stays if its failure still waits for onAnswer, which must not hear of the success first.
+   * A send stays if its failure still waits for onAnswer, which must not hear of the success first.
    * @throws Damaged
    */
   revive({ serials, withNewIds }: FieldsOf<'revive'>, index: () => number): number | Failure {
@@ -377,7 +377,7 @@ export class Outbox {
   #post(lane: Set<Entry>, free: Done, isSlow: boolean): void {
     const { transport, options, counts } = this.#parts
     const entry = first(lane)
-    // Its next attempt may belong to the other pool.
+    // The entry's next attempt may belong to the other pool.
     lane.delete(entry)
     if (!isSlow && this.#slow.get(paceOf(entry))) {
       this.#enqueue(entry)

@@ -25,11 +25,11 @@ import { type Answer, type Delivered, type Delivery, type Letter, sendError } fr
 
 /** One attempt at a webhook. */
 export interface Webhook extends WebhookContent {
-  /** The same for all attempts. */
+  /** The webhook's id, which is the same for all attempts. */
   readonly id: string
   /** The key of the sender. */
   readonly from: string
-  /** Its class, if it is an instance or a run. */
+  /** The sender's class, if it is an instance or a run. */
   readonly sender?: string | undefined
   readonly destination: string
   readonly method: string
@@ -71,7 +71,7 @@ export interface OutboxTransport {
   deliver(delivery: Delivery, done: (delivered: Delivered | Failure) => void): void
   /** Makes an HTTP request. Returns a function after which `done` is not called. */
   post(webhook: Webhook, done: (result: WebhookResult) => void): () => void
-  /** The same for a workflow, except that `take` is called for each event. The function closes the connection. */
+  /** Makes an HTTP request for a workflow, and calls `take` for each event. The returned function closes the connection. */
   request(request: HttpRequest, take: (event: ResponseEvent) => void): () => void
   findClass(key: Key, done: (result: ClassResult) => void, query?: QueryLetter): void
   /** For the log of the sender. */

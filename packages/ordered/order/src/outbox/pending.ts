@@ -41,7 +41,7 @@ import { idFrom, nameOfSend } from './saved.ts'
 export interface Entry {
   readonly serial: Serial
   envelope: Envelope
-  /** It no longer waits. Lanes drop it, and an attempt that is in flight has no effect on it. */
+  /** The send no longer waits. Lanes drop it, and an attempt that is in flight has no effect on it. */
   isRemoved?: true
   /** When this leader first ran its onAnswer. */
   triedSince?: Millis | undefined
@@ -114,7 +114,7 @@ export class Pending {
     return nameOfSend(this.#parts.store.view, this.#parts, serial)
   }
 
-  /** Whether it was resent after its sender was told that it had failed. */
+  /** Whether the send was resent after its sender was told that it had failed. */
   isResent(entry: Entry): boolean {
     return this.nameOf(entry).wasTold === true
   }

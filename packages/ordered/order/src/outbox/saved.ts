@@ -30,7 +30,7 @@ export interface GroupName {
   readonly group: number
 }
 
-/** The same under every leader. A message has no stored id, nor has a webhook that an earlier release accepted. */
+/** The name of a send, which is the same under every leader. A message has no stored id, nor has a webhook that an earlier release of Halley accepted. */
 export function nameOfSend(view: Readable, { actor, group }: GroupName, serial: Serial): SendName {
   const stored = view.read(OUTBOX_KEYS.id + serial)
   return (stored && unlessDamaged(() => NAME.decode(stored))) ?? { id: idFrom(`${actor} ${group} ${serial}`) }

@@ -52,7 +52,7 @@ export interface LeaderInit {
 /** What the leader knows of another member. */
 export interface Follower {
   readonly member: MemberId
-  /** It has the log up to here, durably. */
+  /** The follower has the log up to here, durably. */
   match: number
   /** The next entry to send. */
   next: number
@@ -66,9 +66,9 @@ export interface Follower {
   /** When what is in flight counts as lost, and how long that takes the next time. */
   retryAt: Millis
   retryMs: number
-  /** Its node no longer has the member, or has less than it acknowledged. */
+  /** The follower's node no longer has the member, or has less than it acknowledged. */
   isLost: boolean
-  /** It is installing a snapshot, or has not caught up since. */
+  /** The follower is installing a snapshot, or has not caught up since. */
   isCopying: boolean
   /** The last commit did not need it. */
   isSpare?: boolean
@@ -235,7 +235,7 @@ export class Leader {
     )
   }
 
-  /** The same for the followers that are catching up from a snapshot, and still answer. They need all entries since it began. */
+  /** The lowest index reached by the followers that are catching up from a snapshot, and still answer. They need all entries since it began. */
   get copied(): number {
     const since = this.#init.now() - 2 * LONGEST_RETRY_MS
     return this.#reached(({ isLost, isCopying, heardAt }) => !isLost && isCopying && heardAt > since)
@@ -280,7 +280,7 @@ export class Leader {
     this.#held.push({ index: this.#log.last.index, round: 0, release })
   }
 
-  /** The same for a read. A majority must also confirm that no later leader had been elected when it was made (section 6.4). */
+  /** Like `afterCommit`, for a read. A majority must also confirm that no later leader had been elected when it was made (section 6.4). */
   afterConfirmation(release: () => void): void {
     this.seal()
     this.unquiesce()
@@ -454,7 +454,7 @@ export class Leader {
 
   #mismatch(member: MemberId, follower: Follower, { previous, hint, round }: MessageOf<'mismatch'>): void {
     const { mode, match, next, matchRound } = follower
-    // It lacks what it had acknowledged before this round began, so its disk has gone back in time.
+    // The follower lacks what it had acknowledged before this round began, so its disk has gone back in time.
     if (previous <= match && round > matchRound) follower.isLost = true
     const isCurrent =
       previous > match && (mode === 'streaming' || (mode === 'probing' && previous === next - 1))
@@ -525,7 +525,7 @@ export class Leader {
     return true
   }
 
-  /** It names an entry that the follower is known to have, so it cannot overtake anything. Index 0 is in every log. */
+  /** A heartbeat names an entry that the follower is known to have, so it cannot overtake anything. Index 0 is in every log. */
   #heartbeat(member: MemberId, { match, isLost }: Follower, pace: Pace): void {
     if (!isLost) this.#send(member, match < this.#log.base.index ? 0 : match, [], pace)
   }

@@ -109,7 +109,7 @@ export class Log {
     return this.#base
   }
 
-  /** As the disk has it. */
+  /** The checkpoint as the disk has it. */
   get checkpoint(): Checkpoint {
     return this.#checkpoint
   }

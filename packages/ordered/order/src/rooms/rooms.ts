@@ -183,7 +183,7 @@ export class Rooms {
     if (this.#init.store.view.read(roomKey(key)) === undefined) return
     const imported = after === undefined ? [] : this.#storedIn(key).connections
     this.#init.leader.afterCommit(() => {
-      // They first hear what the event has broadcast.
+      // The connections first hear what the event has broadcast.
       this.#replaced.push(() => {
         if (this.#rooms.get(key)?.born === before) this.#endOtherLife(key, after)
         if (after === undefined || (this.#rooms.get(key)?.born ?? after) !== after) return

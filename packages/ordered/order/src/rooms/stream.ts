@@ -26,7 +26,7 @@ export class Stream {
   readonly #entries: RoomEntry[] = []
   #bytes = 0
   readonly #peers = new Map<Key, { isFirst: boolean; readonly changes: Map<string, PeerChange> }>()
-  /** It is sent again until a poll names it. */
+  /** The last page is sent again until a poll names it. */
   #last: RoomPage | undefined
   #poll: { readonly reply: (page: RoomPage) => void; readonly since: Millis } | undefined
 

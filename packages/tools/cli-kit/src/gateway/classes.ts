@@ -154,7 +154,7 @@ export function showClass(view: ClassView): string {
   ])
 }
 
-/** Those of the latest version, if it has any. */
+/** The names of the indexes of the latest version, if it has any. */
 export function indexNames({ versions }: ClassView): string | undefined {
   return Object.keys(versions.at(-1)?.indexes ?? {}).join(', ') || undefined
 }

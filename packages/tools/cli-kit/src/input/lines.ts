@@ -27,7 +27,7 @@ export function isNotText(error: unknown): boolean {
   return (error as NodeJS.ErrnoException).code === 'ERR_ENCODING_INVALID_ENCODED_DATA'
 }
 
-/** The same text in pieces of any length. @throws an error for which `isNotText` holds */
+/** Decodes the bytes as text, in pieces of any length. @throws an error for which `isNotText` holds */
 export async function* textOf(source: AsyncIterable<Uint8Array>, fatal = true): AsyncGenerator<string> {
   let decoder: InstanceType<typeof TextDecoder> | undefined
   // A pipe may deliver the byte order mark in pieces.

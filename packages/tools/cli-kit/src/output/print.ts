@@ -75,7 +75,7 @@ export function printable(text: string): string {
   return text.replace(/[^\P{C}\n\t]/gu, (character) => `\\u{${character.codePointAt(0)?.toString(16)}}`)
 }
 
-/** The same, in one line. Unicode's line ends are escaped as in JSON, so that a line of JSON stays valid. */
+/** Like `printable`, but in one line. Unicode's line ends are escaped as in JSON, so that a line of JSON stays valid. */
 export function printableLine(text: string): string {
   return printable(text)
     .replaceAll('\u2028', '\\u2028')

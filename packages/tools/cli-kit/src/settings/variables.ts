@@ -77,7 +77,7 @@ function namesOf(flag: Option): string[] {
   return [flag.name(), bare(flag.envVar ?? flag.name()), ...(PROTECTIONS[flag.name()] ?? [])]
 }
 
-/** Those of all commands, because a shell that starts a node often asks it too. */
+/** The variables of all commands, because a shell that starts a node often asks it too. */
 function knownVariables(command: Command): string[] {
   const within = ({ options, commands }: Command): string[] => [
     ...options.flatMap(({ envVar }) => envVar ?? []),

@@ -22,7 +22,7 @@ export interface NodeAddresses {
   /** For other nodes: where it listens, and what they dial. */
   readonly listen: string
   readonly dialled: string
-  /** The same for clients. */
+  /** For clients: where the node listens, and the URL that they use. */
   readonly http: string
   readonly url: string
   readonly page: { readonly at: string; readonly origins: readonly string[] } | undefined
@@ -33,7 +33,7 @@ export interface ClusterPlan extends Ports {
   /** One for each node. The nodes of one host get consecutive ports. */
   readonly hosts: readonly string[]
   readonly tls: boolean
-  /** Of pages that are served elsewhere. */
+  /** The origins of pages that are served elsewhere. */
   readonly origins: readonly string[]
   /** The classes that the token of the page may call. */
   readonly classes: readonly string[]

@@ -13,7 +13,7 @@ const NAME = /^[a-z][a-z0-9-]{0,40}$/
 
 /** The name in the template of an application. */
 const APP = 'halley-app'
-/** The same for the lab. */
+/** The name in the template of a lab. */
 const LAB = 'halley-lab'
 
 /** The template with React has the class of the plain one. */

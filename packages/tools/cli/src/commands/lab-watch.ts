@@ -48,7 +48,7 @@ interface Watcher {
 /** What one object has collected, by node. */
 interface Observations extends Pick<Watcher, 'everyMs'> {
   readonly periods: Readonly<Record<string, readonly Period[]>>
-  /** Those of the nodes that a lookup of the object's key finds. Default: all. */
+  /** Selects the nodes that a lookup of the object's key finds. Default: all. */
   readonly inSight?: ((nodes: readonly string[]) => readonly string[]) | undefined
 }
 

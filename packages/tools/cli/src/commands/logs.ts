@@ -105,7 +105,7 @@ async function showLogs(key: string, options: LogsCommand, terminal: Terminal): 
 
 interface NodeLine extends LogLine {
   readonly node: string
-  /** Of the instance. */
+  /** The id of the instance. */
   readonly id?: string
 }
 

@@ -299,7 +299,7 @@ function keepArgument(text: string): Keep {
   return { ms, bareMinutes: /^[\d.,]+\s*m$/.test(trimPasted(text)) ? ms / 60_000 : undefined }
 }
 
-/** Mistakes in flags and variables with which earlier releases started. */
+/** Mistakes in flags and variables with which earlier releases of Halley started. */
 function warningsOf(command: Command, options: StartCommand, webhooks: unknown = {}): string[] {
   const { backupEvery = BACKUP_EVERY_MS, backupKeep, config } = options
   const { ms = backupEvery, bareMinutes: minutes } = backupKeep ?? {}

@@ -28,12 +28,12 @@ interface Status {
   readonly placement: string
   /** Absent if the node is a home. */
   readonly role?: keyof typeof ROLES
-  /** Absent if the node runs the first release. */
+  /** Absent if the node runs Halley's first release. */
   readonly cluster?: Cluster
   /** Absent if the node runs an earlier version. */
   readonly reach?: Reach
   readonly quorum: { readonly n: number; readonly r: number; readonly w: number }
-  /** The versions of Halley that the nodes run. Absent if the node runs the first release. */
+  /** The versions of Halley that the nodes run. Absent if the node runs Halley's first release. */
   readonly programs?: ProgramsView
   readonly peers: number
   readonly coordinates?: {

@@ -162,7 +162,7 @@ async function tryFile(file: string, options: TryCommand, terminal: Terminal): P
   }
 }
 
-/** That of a call, or the argument of onMessage. */
+/** The payload of a call, or the argument of onMessage. */
 function payloadOf([method, ...args]: readonly [string, ...Value[]], from: string | undefined): Value {
   return from === undefined ? [method, ...args] : { from, class: from.replace(/\/.*/su, ''), method, args }
 }

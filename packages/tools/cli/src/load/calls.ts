@@ -14,11 +14,11 @@ export interface CallPattern {
 }
 
 export interface RecordCall {
-  /** Of the record, from 1. */
+  /** The number of the record, from 1. */
   readonly number: number
   readonly line: number
   readonly id: string
-  /** As JSON. */
+  /** The arguments as JSON. */
   readonly args: unknown
 }
 

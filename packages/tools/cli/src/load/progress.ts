@@ -14,7 +14,7 @@ const STATES = ['new', 'sent', 'done'] as const
 
 export interface Slot {
   readonly state: (typeof STATES)[number]
-  /** Of the call. It shows whether the record has changed since. */
+  /** A hash of the call. It shows whether the record has changed since. */
   readonly digest: string
   readonly id: string
   readonly sentAt: number

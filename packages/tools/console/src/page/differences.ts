@@ -3,7 +3,7 @@
 
 /** One place at which the values differ. */
 export interface Difference {
-  /** As in JavaScript: `rows[3].name`. Empty for the whole value. */
+  /** The path as in JavaScript: `rows[3].name`. Empty for the whole value. */
   readonly path: string
   /** What each value has there; undefined if it has nothing. */
   readonly values: readonly unknown[]

@@ -1,7 +1,7 @@
 // The console's table of the Raft groups that hold ordered objects, shown in the Network section.
 import { Card, NodeName } from './parts.tsx'
 
-/** As `GET /v1/groups` describes it. */
+/** A group, as `GET /v1/groups` describes it. */
 export interface Group {
   readonly group: number
   readonly state: 'serving' | 'forming' | 'electing' | 'lost'

@@ -2,7 +2,7 @@
 // keys ends inside such a group, the next request starts after the group. So 100,000 keys with one prefix cost one request, and do not hide
 // the keys after them.
 
-/** As `GET /v1/keys` lists it. */
+/** An object, as `GET /v1/keys` lists it. */
 export interface Listed {
   readonly key: string
   readonly versions: number

@@ -28,7 +28,7 @@ interface Version {
 }
 
 interface ObjectState {
-  /** As `GET …/inspect` answers it. */
+  /** The object, as `GET …/inspect` answers it. */
   readonly inspection: Json
   readonly context: string | undefined
   /** Undefined if the token may not read them. */

@@ -6,7 +6,7 @@ import { grouped } from './text.ts'
 
 const REFRESH_MS = 3_000
 
-/** As `GET /v1/tracker/swarms` describes it. */
+/** A swarm, as `GET /v1/tracker/swarms` describes it. */
 interface Swarm {
   readonly infoHash: string
   readonly seeds: number

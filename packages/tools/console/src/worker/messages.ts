@@ -9,7 +9,7 @@ export interface TrialRequest {
   readonly event: string
   /** The node's limits. If absent, the defaults apply. */
   readonly limits?: ObjectLimits | undefined
-  /** Those of deployed code, which apply instead if the node has them. */
+  /** The limits of deployed code, which apply instead if the node has them. */
   readonly deployedLimits?: ObjectLimits | undefined
   /** The other properties of a trial, each as JSON. */
   readonly values: Readonly<Record<string, string>>
@@ -17,7 +17,7 @@ export interface TrialRequest {
 
 export interface TrialAnswer {
   readonly id: number
-  /** As `halley try --json` prints it. */
+  /** The outcome as `halley try --json` prints it. */
   readonly outcome?: object
   readonly error?: {
     readonly code: string

@@ -41,7 +41,7 @@ export interface Part {
   readonly has: (key: string) => boolean
   /** All its keys, if they are few. */
   readonly keys?: ReadonlySet<string>
-  /** It has nothing but instances of these ordered classes, and Halley's own objects. */
+  /** The part has nothing but instances of these ordered classes, and Halley's own objects. */
   readonly classes?: readonly string[]
 }
 

@@ -32,7 +32,7 @@ const LATEST = 6
 /** The latest backups that stay at any age. After a long outage, the one before the latest is all that is left of the time before. */
 const ALWAYS_KEPT = 2
 
-/** Of the others, the first of each period is kept, up to an age. */
+/** Among the other backups, the first of each period is kept, up to an age. */
 const TIERS = [
   { periodMs: HOUR_MS, ageMs: DAY_MS },
   { periodMs: DAY_MS, ageMs: 7 * DAY_MS },

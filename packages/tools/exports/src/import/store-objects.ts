@@ -24,9 +24,9 @@ const CONCURRENCY = 128
 
 export interface ObjectToStore {
   readonly key: string
-  /** As `POST /v1/import` takes it. */
+  /** The object as `POST /v1/import` takes it. */
   readonly object: object
-  /** Its line in a file. */
+  /** The object's line in a file. */
   readonly line?: number
 }
 

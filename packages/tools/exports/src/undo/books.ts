@@ -71,7 +71,7 @@ export async function booksOf(lines: AsyncIterable<Line>, sides: Sides, retries:
   }
 }
 
-/** Whether it is a message that has not reached its receiver. */
+/** Whether the send is a message that has not reached its receiver. */
 function isInFlight(send: ExportedSend | undefined): boolean {
   return send?.kind === 'message' && send.answer === undefined && send.failure === undefined
 }
@@ -99,7 +99,7 @@ class Ledger {
   readonly sends = new Map<string, ExportedSend>()
   readonly digests = new Map<string, string>()
   readonly #isWanted: (key: string) => boolean
-  /** Of the objects whose rows have begun. */
+  /** The running hashes of the objects whose rows have begun. */
   readonly #unfinished = new Map<string, Hash>()
 
   constructor(isWanted: (key: string) => boolean) {

@@ -27,7 +27,7 @@ interface Mail extends Omit<ClassCode, 'code'> {
   readonly takesAnySender: boolean
 }
 
-/** Those of `names` that exchange messages, and all their partners. */
+/** The classes among `names` that exchange messages, and all their partners. */
 export function partnersOf(names: readonly string[], versions: readonly ClassCode[]): string[] {
   const all = versions.map(mailOf)
   const links = all.flatMap((sender) =>

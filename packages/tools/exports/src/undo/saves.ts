@@ -166,7 +166,7 @@ async function savesIn(folder: string, cluster: string): Promise<Save[]> {
   return saves.sort((a, b) => b.about.at - a.about.at)
 }
 
-/** A cluster that began with the first release has no id of its own. */
+/** A cluster that began with Halley's first release has no id of its own. */
 async function clusterOf({ node }: NodeOptions, retries: Retries): Promise<string> {
   const { cluster }: Partial<Status> = (await retries.ask({ method: 'GET', path: '/v1/status' })).body
   return cluster?.id === undefined || cluster.id === 'none' ? (cluster?.name ?? node) : cluster.id

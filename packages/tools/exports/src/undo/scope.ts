@@ -21,7 +21,7 @@ export interface Sparing {
 /** What becomes of the instances of one class. Keys are marked if they are ordered. */
 export interface ClassScope {
   readonly restored: number
-  /** Those that were created since the save. */
+  /** The instances that were created since the snapshot. */
   readonly deleted: readonly string[]
   readonly spared: readonly string[]
   has(key: string): boolean

@@ -8,7 +8,7 @@ import { baseOf, missingLinks } from '../page-base.ts'
 /** The bytes of each file, by its path. */
 export type Contents = ReadonlyMap<string, Buffer>
 
-/** As bundlers name their output. Only the bundler or the author knows whether that is a hash, so this only decides about a note. */
+/** The form in which bundlers name their output. Only the bundler or the author knows whether that is a hash, so this only decides about a note. */
 const LOOKS_HASHED =
   /(?:^|\/)(?:assets|static|_astro|immutable)\/.*[.-](?=[\w-]*[A-Z\d])(?:[\w-]{8}|[\da-f]{9,64})\.[\w.]{1,12}$/
 

@@ -13,7 +13,7 @@ import { type Contents, layOut } from './page-layout.ts'
 
 export interface Page {
   readonly files: readonly PageFile[]
-  /** As a release names it. */
+  /** The hash by which a release names the page. */
   readonly hash: string
   /** By their hashes. */
   readonly pieces: ReadonlyMap<string, Buffer>
@@ -52,7 +52,7 @@ export async function buildPage(project: string): Promise<Page | undefined> {
   }
 }
 
-/** Its output goes to standard error, which leaves standard output to the deploy. */
+/** Runs a command. Its output goes to standard error, which leaves standard output to the deploy. */
 async function run(command: string, folder: string): Promise<void> {
   const name = Object.keys(process.env).find((one) => one.toUpperCase() === 'PATH') ?? 'PATH'
   // As npm does for a script. The packages of a workspace lie further up.

@@ -63,7 +63,7 @@ export async function addRelease(target: Target, classes: readonly string[], pag
 export interface EarlierRelease {
   readonly number: number
   readonly hasOtherPage: boolean
-  /** It comes right before the current one. */
+  /** The release comes right before the current one. */
   readonly isPrevious: boolean
 }
 

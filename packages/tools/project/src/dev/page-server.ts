@@ -51,7 +51,7 @@ interface Content {
   /** The extension that stands for its media type. */
   readonly type: string
   readonly body: string | Uint8Array
-  /** Those of the `_headers` file. */
+  /** The headers from the `_headers` file. */
   readonly headers?: Readonly<Record<string, string>>
 }
 

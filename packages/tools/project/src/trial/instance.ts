@@ -11,7 +11,7 @@ import { failure } from './show.ts'
 interface Instance extends Pick<ClassView, 'ordered' | 'methods'> {
   /** The state after the constructor and onPut, overridden by the properties that the user gave. */
   readonly state: Value
-  /** The same for its rows. */
+  /** The rows after the constructor and onPut, overridden by the rows that the user gave. */
   readonly rows?: Trial['rows']
 }
 

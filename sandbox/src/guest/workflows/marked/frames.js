@@ -45,7 +45,7 @@ const STATES = 100
 /** Whether each error has come from cleanup. The first frame that sees it decides. @type {WeakMap<object, boolean>} */
 export const origins = new WeakMap()
 
-/** Whether it is the error of a cancellation, also of another run's. @type {(thrown: unknown, depth?: number) => boolean} */
+/** Whether `thrown` is the error of a cancellation, also of another run's. @type {(thrown: unknown, depth?: number) => boolean} */
 const isCancellation = (thrown, depth = 3) => {
   const { code, cause, detail } = Object(thrown)
   if (thrown instanceof AggregateError && depth > 0)
@@ -66,18 +66,18 @@ export class Frame extends Link {
   outerBlocks = 0
   /** @type {Scope | undefined} */
   scope
-  /** That of its caller. @type {Scope | undefined} */
+  /** The scope of the frame's caller. @type {Scope | undefined} */
   outerScope
-  /** Whether it has left a `try` in which the cancellation came, or is in a state that compensates. */
+  /** Whether the frame has left a `try` in which the cancellation came, or is in a state that compensates. */
   hasPassed = false
   isRepeating = false
   /** The latest error that it has seen. @type {unknown} */
   error
-  /** Whether it follows `comet.restart()`, and so has no effect. */
+  /** Whether the frame follows `comet.restart()`, and so has no effect. */
   isOver = false
   /** The site of the first `.catch` or `.finally` callback that has led here. @type {number | undefined} */
   origin
-  /** Whether it waits in a `try` statement, and so may have to clean up even if it has lost a race. */
+  /** Whether the frame waits in a `try` statement, and so may have to clean up even if it has lost a race. */
   isInTry = false
   /** Ends its current wait with an error. @type {((error: unknown) => void) | undefined} */
   interrupt
@@ -97,12 +97,12 @@ export class Frame extends Link {
     this.scope = this.outerScope = parent.scope
   }
 
-  /** Whether it is a handler, or was called by cleanup. */
+  /** Whether the frame is a handler, or was called by cleanup. */
   get isAllCleanup() {
     return this.outerBlocks > 0
   }
 
-  /** Whether it is in one handler, and that has interrupted new work. */
+  /** Whether the frame is in exactly one handler, which has interrupted new work. */
   get isInFirstHandler() {
     return this.outerBlocks + this.blocks === 1
   }
@@ -307,7 +307,7 @@ export class Frame extends Link {
       return outer
     }
     loop.hasTurned = false
-    // It has returned to its work, and would go round for ever.
+    // The function has returned to its work, and would go round for ever.
     if (execution.isCancellationThrown) for (const known of states.keys()) states.set(known, false)
     return outer
   }

@@ -19,7 +19,7 @@ export class Link {
   sources = []
   /** Whether code with effects runs when a source settles. */
   hasCode = false
-  /** Whether it only hands a value on, and so waits for nothing until something waits for it. */
+  /** Whether the link only hands a value on, and so waits for nothing until something waits for it. */
   isPassive = false
   /** What its value says about the cancellation (frames.js). */
   told = 0
@@ -61,7 +61,7 @@ export class Link {
   }
 }
 
-/** It does not recurse, because a chain of promises may be very long. @type {(...change: Change) => void} */
+/** The count does not recurse, because a chain of promises may be very long. @type {(...change: Change) => void} */
 const recount = (first, waiters, listeners) => {
   if (first.sources.length === 0) return first.count(waiters, listeners)
   /** @type {Change[]} */

@@ -18,7 +18,7 @@ class Group extends Frame {
     this.kind = kind
   }
 
-  /** One of its promises has settled. @param {Frame} member @param {boolean} isRejected @param {unknown} result */
+  /** A promise of the group has settled. @param {Frame} member @param {boolean} isRejected @param {unknown} result */
   hear({ told }, isRejected, result) {
     const { kind } = this
     // The first error hides all later ones, and so it would hide a branch whose cleanup fails.

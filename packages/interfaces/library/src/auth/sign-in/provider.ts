@@ -151,7 +151,7 @@ function audiencesOf({ aud = [], azp, client_id }: JWTPayload): unknown[] {
   return named.length === 0 || named.includes(REALM_AUDIENCE) ? [...named, azp ?? client_id] : named
 }
 
-/** It does not suggest accepting the JWT's audience, which would let in the tokens of other applications. */
+/** The message does not suggest accepting the JWT's audience, which would let in the tokens of other applications. */
 function wrongAudience({ aud, azp, client_id }: JWTPayload, expected: readonly string[]): string {
   const client = azp ?? client_id
   const issued = client === undefined ? '' : `, and it was issued to ${JSON.stringify(client)}`

@@ -89,7 +89,7 @@ export async function clusterOptions({
   // A node that has left its ring, and is started without one, may join any cluster.
   const hasLeft = chosen.placement === 'xor' && ringStatusOf(known, self) === 'left'
   const kept = (hasLeft ? undefined : read(storage)) ?? unknownCluster(!hasLeft && others.size > 0)
-  // Stored before the address book gets its first entry: from then on, a folder without this note counts as one of the first release.
+  // Stored before the address book gets its first entry: from then on, a folder without this note counts as one of Halley's first release.
   await keep(kept)
   return {
     kept,
@@ -129,7 +129,7 @@ export async function forgetMaker(storage: Storage, self: string): Promise<void>
     await storage.write([{ space: 'meta', key: KEY, value: Buffer.from(JSON.stringify(kept)) }])
 }
 
-/** A folder of the first release has addresses of other nodes, but no cluster id. */
+/** A folder of Halley's first release has addresses of other nodes, but no cluster id. */
 function unknownCluster(isOfFirstRelease: boolean): StoredCluster {
   return isOfFirstRelease
     ? { id: FIRST_RELEASE_CLUSTER_ID, former: [], isShared: true }

@@ -187,7 +187,7 @@ export function readUptime(storage: Storage): UptimeRecord | undefined {
   const uptime = { since: view.getFloat64(0), seenAt: view.getFloat64(8) }
   const text = storage.read('meta', FULL_UPTIME_KEY)
   const fullRecord = text && (JSON.parse(Buffer.from(text).toString()) as UptimeRecord)
-  // They differ if an earlier version has run since, which writes only the first entry.
+  // The two records differ if an earlier version has run since, which writes only the first entry.
   return fullRecord?.seenAt === uptime.seenAt ? fullRecord : uptime
 }
 

@@ -1,5 +1,5 @@
 // Stores the versions of the cluster's members (packages/dht/membership/src/peers/versions.ts), so that a restarted node knows what those
-// that are down can read. Earlier releases never look these entries up.
+// that are down can read. Earlier releases of Halley never look these entries up.
 import { formatPeerVersion, parsePeerVersion } from '@halley/model'
 import type { StoredVersions } from '@halley/request-path'
 import { type Storage, StorageError } from '@halley/storage'
@@ -36,7 +36,7 @@ export class VersionsFile {
   }
 }
 
-/** Before a downgrade. The earlier release would not update the versions, so they would be wrong after the next upgrade. */
+/** Before a downgrade. The earlier release of Halley would not update the versions, so they would be wrong after the next upgrade. */
 export function forgetVersions(storage: Storage): Promise<void> {
   return storage.write([{ space: 'meta', key: KEY, value: null }])
 }

@@ -71,7 +71,7 @@ import { outcomeOf, refused, usageOf, withRows } from './outcomes.ts'
 export interface NodeFacts {
   readonly id: string
   readonly address: string
-  /** Its network coordinate, if it is known. */
+  /** The node's network coordinate, if it is known. */
   readonly coordinates?: Coordinate | undefined
   /** The operators whose signed code may address other keys. Default: none. */
   readonly operators?: Operators | undefined
@@ -91,7 +91,7 @@ export interface NodeFacts {
   readonly checkTypes?: ((hasTypes: () => boolean) => Failure | undefined) | undefined
 }
 
-/** The same for translating an outcome, whose lines a batch may hold back. */
+/** The facts for translating an outcome, whose lines a batch may hold back. */
 type OutcomeFacts = Omit<NodeFacts, 'logs'> & { readonly logs?: Logs | HeldLog | undefined }
 
 /** The parts of a node that run handlers. */
@@ -216,7 +216,7 @@ interface Begun {
 
 type JobOutcomes = readonly [Outcome | Waiting, ...LaterOutcome[]]
 
-/** The same, and then the first few of the invocations `behind` it (dht/objects/src/batch.ts). */
+/** Runs an invocation as `evaluate` does, and then the first few of the invocations `behind` it (dht/objects/src/batch.ts). */
 export function evaluateJob(
   sandbox: Sandbox,
   asked: Invocation | Resumption,
@@ -270,7 +270,7 @@ class Evaluation {
   readonly #later: OutcomeFacts
   /** By the index of the invocation. */
   #transactions: RowTransaction[] | undefined
-  /** As the last successful invocation has left them. */
+  /** The state, the local state and the attachments, as the last successful invocation has left them. */
   #state: Invocation['state']
   #local: Invocation['local']
   #changed: ChangedAttachments | undefined

@@ -42,7 +42,7 @@ export interface OverlayInit {
   readonly options: OverlayOptions
   readonly agenda: Agenda
   readonly roundTrip: RoundTrip
-  /** The visitors that are connected to this node. */
+  /** The visiting nodes that are connected to this node. */
   readonly visitorsOf: (node: NodeId) => readonly NodeId[]
   /** A lookup has brought two nodes together that did not know each other. */
   readonly onMet: (node: NodeId, peer: NodeId) => void
@@ -71,7 +71,7 @@ export class Overlay {
     this.#init = init
   }
 
-  /** The node has started, and joins. @param stores false for a node that is a visitor for good */
+  /** The node has started, and joins. @param stores false for a node that is a visiting node for good */
   start(node: NodeId, stores: boolean): void {
     const { options, agenda, visitorsOf } = this.#init
     const { k, alpha, timeoutMs, refreshMs = 0 } = options
@@ -139,7 +139,7 @@ export class Overlay {
     if (member.roster.dialFailed(peer, now)) member.listed = undefined
   }
 
-  /** A visitor enters no roster, and is on none of its own lists. */
+  /** A visiting node enters no roster, and is on none of its own lists. */
   setVisitor(node: NodeId, isVisitor: boolean): void {
     this.#member(node).roster.hasSelf = !isVisitor
   }

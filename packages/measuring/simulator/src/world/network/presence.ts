@@ -96,7 +96,7 @@ export class Presence {
     this.connect(a, b)
   }
 
-  /** The connection stays, although one of its nodes has become a visitor. */
+  /** The connection stays, although one of its nodes has become a visiting node. */
   keep(a: NodeId, b: NodeId): void {
     this.#kept.set(a, [...(this.#kept.get(a) ?? []), b])
     this.#kept.set(b, [...(this.#kept.get(b) ?? []), a])
@@ -205,7 +205,7 @@ export class Presence {
     return this.#hosts.get(id)
   }
 
-  /** The visitors that are connected to this node. */
+  /** The visiting nodes that are connected to this node. */
   visitorsOf(id: NodeId): NodeId[] {
     return (this.#kept.get(id) ?? []).filter((peer) => this.#overlay.isVisitor(peer))
   }

@@ -48,7 +48,7 @@ export class Roles {
       const own = role.claimFor(first)
       const quorums = own.role === 'newcomer' ? votes.joined(id, first) : {}
       role.greeted({ ...own, ...quorums }, { ...this.#roles.get(first)?.claimFor(id), ...quorums })
-      // A visitor enters no roster, so only its connection lets the first lookup ask it.
+      // A visiting node enters no roster, so only its connection lets the first lookup ask it.
       if (overlay.isVisitor(first)) this.#init.presence.keep(id, first)
     }
     if (role.isVisitor) host.take({ type: 'placement.role', node: id, stores: false })

@@ -75,7 +75,7 @@ class Marker {
     this.#hasNativePromise = hasNativePromise
   }
 
-  /** It does not recurse, because libraries have very deep expressions. */
+  /** The walk does not recurse, because libraries have very deep expressions. */
   markAll(root: Node, place: Place): void {
     const waiting: ([Node, Place] | Edit)[] = [[root, place]]
     for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {

@@ -11,7 +11,7 @@ export interface Named {
 
 /** A loop that chooses its steps by a variable. */
 export interface Machine {
-  /** Such as `state` or `this.state.kind`. */
+  /** The variable, such as `state` or `this.state.kind`. */
   readonly path: string
   /** The statements that depend on it. */
   readonly branches: readonly Node[]
@@ -51,7 +51,7 @@ function isWithin(node: Node, outer: Node): boolean {
   return (node.start ?? 0) >= (outer.start ?? 0) && (node.end ?? 0) <= (outer.end ?? 0)
 }
 
-/** Whether it is a block that ends with `return`, `throw` or `break`. */
+/** Whether the node is a block that ends with `return`, `throw` or `break`. */
 export function leaves(node: Node): boolean {
   return (
     node.type === 'BlockStatement' && /^(?:Return|Throw|Break)Statement$/.test(node.body.at(-1)?.type ?? '')
@@ -83,7 +83,7 @@ export function retriesIn(handler: Node, within: Named | undefined): Node[] {
   )
 }
 
-/** Whether it is a call of `comet.sleep` or `comet.receive`. */
+/** Whether the node is a call of `comet.sleep` or `comet.receive`. */
 export function isWait(node: Node): boolean {
   if (node.type === 'AwaitExpression') return isWait(node.argument)
   return node.type === 'CallExpression' && /\.(?:sleep|receive)$/.test(pathOf(node.callee) ?? '')
@@ -123,7 +123,7 @@ function isText(node: Node): boolean {
   return node.type === 'StringLiteral'
 }
 
-/** Whether it is an `if`, a `switch` or a `? :` that tests the variable. */
+/** Whether the node is an `if`, a `switch` or a `? :` that tests the variable. */
 function branchesOn(node: Node, path: string): boolean {
   if (node.type === 'SwitchStatement') return mentions(node.discriminant, path)
   return (node.type === 'IfStatement' || node.type === 'ConditionalExpression') && mentions(node.test, path)

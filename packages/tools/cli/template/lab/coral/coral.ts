@@ -28,7 +28,7 @@ interface Cluster {
 
 type Walk = Lookup<{ level?: number }>
 
-/** Those of level 1. Each run has its own variables. */
+/** The clusters of level 1. Each run has its own variables. */
 const regions: Cluster[] = []
 
 export default class Coral extends Kademlia {
