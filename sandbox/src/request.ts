@@ -12,7 +12,6 @@ import { CREATING_EVENTS, PURE_EVENTS } from './machine/handlers.ts'
 import { EVENT_TYPES } from './pool/jobs.ts'
 import { rowChannel } from './rows.ts'
 import { encode, encodeParts, type Messages, type Part } from './values/encode.ts'
-import { allocate } from './values/sink.ts'
 import { encodedSize } from './values/size.ts'
 import { isPlainObject, SizeError, ValueError } from './values/value.ts'
 
@@ -163,7 +162,7 @@ function writeArgument(messages: Messages, argument: Argument, event: SandboxEve
 }
 
 function concatenated(first: Uint8Array, second: Uint8Array): Uint8Array {
-  const whole = allocate(first.length + second.length)
+  const whole = new Uint8Array(first.length + second.length)
   whole.set(first)
   whole.set(second, first.length)
   return whole

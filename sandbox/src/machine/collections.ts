@@ -5,7 +5,7 @@
 //
 // Neither way runs any of the object's code.
 import { FIXED_LENGTH, TAG, UINT8_ARRAY, VERSION } from '../values/format.ts'
-import { allocate, Sink } from '../values/sink.ts'
+import { Sink } from '../values/sink.ts'
 import { VALUE_DEPTH } from '../values/value.ts'
 import {
   BIGINT,
@@ -109,7 +109,7 @@ class Writer {
     head.byte(VERSION)
     head.unsigned(this.#atoms.size)
     head.append(names)
-    const bytes = allocate(head.length + body.length)
+    const bytes = new Uint8Array(head.length + body.length)
     head.bytes.copy(bytes, 0, 0, head.length)
     body.bytes.copy(bytes, head.length, 0, body.length)
     return bytes

@@ -13,7 +13,6 @@
 //               [result…]
 import { TAG, VERSION } from '../values/format.ts'
 import { bodyStart } from '../values/outline.ts'
-import { allocate } from '../values/sink.ts'
 
 /** Each message but the last is prefixed with its length. */
 export function joinMessages(
@@ -22,7 +21,7 @@ export function joinMessages(
   third?: Uint8Array
 ): Uint8Array<ArrayBuffer> {
   const secondAt = 4 + first.length + (third === undefined ? 0 : 4)
-  const joined = allocate(secondAt + second.length + (third?.length ?? 0))
+  const joined = new Uint8Array(secondAt + second.length + (third?.length ?? 0))
   writeLength(joined, 0, first.length)
   joined.set(first, 4)
   joined.set(second, secondAt)
@@ -58,7 +57,7 @@ const STATELESS_BYTES = NO_STATE.length
 export function withState(frame: Uint8Array, state: Uint8Array): Uint8Array {
   const lengthAt = bodyStart(state) + 1
   if (state[lengthAt] !== 1) return joinMessages(state, frame.subarray(endOfMessage(frame, 0)))
-  const joined = allocate(frame.length - STATELESS_BYTES + state.length)
+  const joined = new Uint8Array(frame.length - STATELESS_BYTES + state.length)
   writeLength(joined, 0, endOfMessage(frame, 0) - 4 - STATELESS_BYTES + state.length)
   joined.set(state, 4)
   joined[4 + lengthAt] = frame[4 + STATELESS_BYTES - 2]!

@@ -4,7 +4,6 @@
 import { copyBytes } from '@halley/model'
 import { guestScript } from '../guest/scripts.ts'
 import { withArrays } from '../values/collections.ts'
-import { allocate } from '../values/sink.ts'
 import { markWritten } from '../wasm/marks.ts'
 import { BOOTSTRAP, HOST, MAX_ACTIONS, MAX_TEXT } from './bootstrap.ts'
 import { serialiseCollections } from './collections.ts'
@@ -273,7 +272,7 @@ export function serialise(interpreter: Interpreter, value: Pointer): Uint8Array 
   if (hasThrown(interpreter, buffer)) return serialiseCollections(instance, interpreter.heap, value)
   const at = native.getArrayBuffer(context, buffer)
   const length = native.getArrayBufferLength(context, buffer)
-  const bytes = allocate(length)
+  const bytes = new Uint8Array(length)
   copyBytes(memory, at, at + length, bytes, 0)
   native.freeValue(context, buffer)
   return bytes

@@ -5,7 +5,6 @@
 import { LRUCache } from 'lru-cache'
 import type { Limits } from '../limits.ts'
 import type { EventType, FollowingEvent, MachineRequest, RequestType } from '../machine/outcome.ts'
-import { allocate } from '../values/sink.ts'
 import { INLINE_BYTES, type RingEnds, RingReader, RingWriter } from './ring.ts'
 
 export const EVENT_TYPES: readonly EventType[] = [
@@ -167,7 +166,9 @@ export class JobSender {
 const EVENT = { type: 0, time: 1, seed: 9, frameBytes: 17, frame: 21 } as const
 
 function withFollowing(first: Uint8Array, following: readonly FollowingEvent[]): Uint8Array {
-  const bytes = allocate(following.reduce((sum, { frame }) => sum + EVENT.frame + frame.length, first.length))
+  const bytes = new Uint8Array(
+    following.reduce((sum, { frame }) => sum + EVENT.frame + frame.length, first.length)
+  )
   const view = new DataView(bytes.buffer, bytes.byteOffset)
   bytes.set(first)
   let at = first.length

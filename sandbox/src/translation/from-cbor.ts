@@ -4,7 +4,7 @@
 import { isUtf8 } from 'node:buffer'
 import { copyBytes } from '@halley/model'
 import { FIXED_LENGTH, TAG, UINT8_ARRAY, VERSION } from '../values/format.ts'
-import { allocate, Sink } from '../values/sink.ts'
+import { Sink } from '../values/sink.ts'
 import { BIGINT_BYTES, VALUE_DEPTH } from '../values/value.ts'
 import {
   arrayIndex,
@@ -84,7 +84,7 @@ class Translation {
     head.byte(VERSION)
     head.unsigned(this.#names)
     head.append(names)
-    const message = allocate(head.length + body.length)
+    const message = new Uint8Array(head.length + body.length)
     copyBytes(head.bytes, 0, head.length, message, 0)
     copyBytes(body.bytes, 0, body.length, message, head.length)
     return message

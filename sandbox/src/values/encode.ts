@@ -5,7 +5,7 @@ import { types } from 'node:util'
 import { FIXED_LENGTH, TAG, UINT8_ARRAY, VERSION } from './format.ts'
 import { bodyStart } from './outline.ts'
 import { type Path, showPath } from './path.ts'
-import { allocate, Sink } from './sink.ts'
+import { Sink } from './sink.ts'
 import {
   BIGINT_BYTES,
   type Collection,
@@ -50,11 +50,7 @@ export type Messages = typeof MESSAGES
 /** Writes such arrays part by part, without an object for each. Each gets its length in front, as in a frame (machine/frame.ts). */
 const MESSAGES = {
   begin(parts: number): void {
-    if (lastName > KEPT_NAMES || names.length > KEPT_NAME_BYTES) {
-      numbers.clear()
-      lastName = 0
-    }
-    earlierNames = lastName
+    numbers.clear()
     body.length = 0
     names.length = 0
     body.byte(TAG.array)
@@ -101,7 +97,7 @@ export function encode<Given>(
   try {
     frame.length = 0
     writeAll(MESSAGES, given)
-    const bytes = allocate(frame.length)
+    const bytes = new Uint8Array(frame.length)
     frame.bytes.copy(bytes, 0, 0, frame.length)
     return bytes
   } catch (error) {
@@ -114,7 +110,7 @@ export function encode<Given>(
 
 function appendMessage(): void {
   frame.byte(VERSION)
-  frame.unsigned(lastName - earlierNames)
+  frame.unsigned(numbers.size)
   frame.append(names)
   frame.append(body)
 }
@@ -124,12 +120,8 @@ let encoding = false
 const frame = new Sink()
 const names = new Sink()
 const body = new Sink()
-/** Numbers the names of the last few messages, because clearing a Map allocates. Those above `earlierNames` are in the current one. */
+/** The numbers of the names in the current message, from 1. */
 const numbers = new Map<string, number>()
-let lastName = 0
-let earlierNames = 0
-const KEPT_NAMES = 512
-const KEPT_NAME_BYTES = 1_024
 let spent = 0
 const current = { name: '', maxBytes: 0, without: undefined as string | undefined, wrapping: 0 }
 /** The step that has led to each depth. */
@@ -331,18 +323,18 @@ function nameIndex(key: string): number {
     const number = Number(key)
     if (number <= 0x3fffffff) return number * 2 + 1
   }
-  let number = numbers.get(key) ?? 0
-  if (number <= earlierNames) {
+  let number = numbers.get(key)
+  if (number === undefined) {
     if (!key.isWellFormed())
       throw new ValueError(
         `the property name ${JSON.stringify(key)}`,
         'has half a surrogate pair, which no value may'
       )
-    number = ++lastName
+    number = numbers.size + 1
     numbers.set(key, number)
     names.text(key)
   }
-  return (number - earlierNames) * 2
+  return number * 2
 }
 
 const INTEGER_NAME = /^(?:0|[1-9]\d{0,9})$/

@@ -86,23 +86,3 @@ function isWide(text: string): boolean {
   for (let index = 0; index < text.length; index++) if (text.charCodeAt(index) > 0xff) return true
   return false
 }
-
-/**
- * Allocates uninitialised bytes, which the caller must fill. Small allocations share a pool, because a separate buffer would cost each
- * message about 0.9 µs, and as much again to collect. It is not the model's pool, whose slabs a log keeps for seconds.
- */
-export function allocate(length: number): Uint8Array<ArrayBuffer> {
-  if (length > POOL_BYTES / 8) return new Uint8Array(length)
-  if (taken + length > POOL_BYTES) {
-    pool = new ArrayBuffer(POOL_BYTES)
-    taken = 0
-  }
-  const bytes = new Uint8Array(pool, taken, length)
-  taken += length
-  return bytes
-}
-
-const POOL_BYTES = 32_768
-
-let pool = new ArrayBuffer(POOL_BYTES)
-let taken = 0
