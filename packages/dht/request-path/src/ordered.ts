@@ -147,18 +147,21 @@ export class Ordered {
 
   /** Starts a request from one of this node's clients or watchers. */
   start(id: number, request: ClientRequest, caller: Caller): void {
-    this.#requests.set(id, this.order.request(request, caller, this.#answer, id))
+    this.#requests.set(
+      id,
+      this.order.request(request, caller, (response) => this.#answer(response, id))
+    )
   }
 
-  readonly #answer = (response: ClientResponse, id: number): void => {
+  #answer(response: ClientResponse, id: number): void {
     this.#requests.delete(id)
     this.#init.answer(id, response)
   }
 
   abandon(id: number): void {
-    const started = this.#requests.get(id)
-    if (started === undefined) return
-    started.cancel()
+    const cancel = this.#requests.get(id)
+    if (cancel === undefined) return
+    cancel()
     this.#answer(ABANDONED, id)
   }
 

@@ -52,7 +52,7 @@ import type { AnyIndexQuestion, IndexAnswer, IndexCatalog } from './indexes/form
 import { IndexServer } from './indexes/server.ts'
 import type { OrderedEvent } from './objects/run.ts'
 import { ORDER_COUNTS, type OrderOptions } from './options.ts'
-import { type Cancellable, ClientRequests, type Done } from './origin/client-requests.ts'
+import { ClientRequests } from './origin/client-requests.ts'
 import { failureOf, Router } from './origin/router.ts'
 import { type GroupView, StatusPoll } from './origin/status-poll.ts'
 import { Watches } from './origin/watchers.ts'
@@ -226,14 +226,9 @@ export class Order {
 
   // ── clients and operators ──
 
-  /** A request of this node's client. @param client is passed to `done`, which spares the caller a closure */
-  request<Client = void>(
-    request: ClientRequest,
-    caller: Caller,
-    done: Done<Client>,
-    client?: Client
-  ): Cancellable {
-    return this.#requests.start(request, caller, done, client as Client)
+  /** A request of this node's client. Returns a function that cancels it. */
+  request(...request: Parameters<ClientRequests['start']>): () => void {
+    return this.#requests.start(...request)
   }
 
   /** Asks the leader of a group a question (questions.ts), or the leaders of all groups about an index. */

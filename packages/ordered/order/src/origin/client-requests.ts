@@ -8,14 +8,13 @@ import {
   type ClientResponse,
   type Key,
   type Millis,
-  type Mutable,
   type NodeId,
   Numbering,
   sha256
 } from '@halley/model'
 import { groupOf } from '../groups/group-of.ts'
 import type { OrderCounts } from '../options.ts'
-import { type Asker, failureOf, type Outcome, type Pending, type Router } from './router.ts'
+import { failureOf, type Router } from './router.ts'
 
 export interface ClientRequestsInit {
   readonly self: NodeId
@@ -28,13 +27,6 @@ export interface ClientRequestsInit {
   readonly wall: () => Millis
 }
 
-export type Done<Client> = (response: ClientResponse, client: Client) => void
-
-export interface Cancellable {
-  /** The request gets no response. */
-  cancel(): void
-}
-
 export class ClientRequests {
   readonly #init: ClientRequestsInit
   readonly #sessions = new Map<number, Numbering>()
@@ -44,26 +36,31 @@ export class ClientRequests {
     this.#init = init
   }
 
-  start<Client>(request: ClientRequest, given: Caller, done: Done<Client>, client: Client): Cancellable {
+  /** Returns a function that cancels the request. It gets no response then. */
+  start(request: ClientRequest, given: Caller, done: (response: ClientResponse) => void): () => void {
     // An emitted call is never retried, so it needs no id.
     const isEmit = given.connection?.event === 'emit'
-    const started = new Started(this.#init, isEmit, done, client)
-    const attempt = isEmit
-      ? undefined
-      : this.#withLifetime(given.attempt ?? this.#ownAttempt(request.key, started), request)
-    const caller = attempt === undefined || attempt === given.attempt ? given : withAttempt(given, attempt)
-    started.pending = this.#init.router.begin({ kind: 'request', request, caller }, request.key, started)
-    return started
+    const own = isEmit || given.attempt !== undefined ? undefined : this.#ownAttempt(request.key)
+    const attempt = isEmit ? undefined : (given.attempt ?? own?.attempt)
+    const caller = attempt === undefined ? given : { ...given, attempt: this.#withLifetime(attempt, request) }
+    const cancel = this.#init.router.ask({ kind: 'request', request, caller }, request.key, (outcome) => {
+      own?.finish?.()
+      if ('code' in outcome && !isEmit) this.#init.counts.add('orderedRefusals')
+      done('response' in outcome ? outcome.response : { ok: false, failure: failureOf(outcome) })
+    })
+    return () => {
+      cancel()
+      own?.finish?.()
+    }
   }
 
-  #ownAttempt(key: Key, numbered: Pick<Started<unknown>, 'session' | 'number'>): Attempt {
+  #ownAttempt(key: Key): { readonly attempt: Attempt; readonly finish?: () => void } {
     const { self: scope, boot } = this.#init
     const groups = this.#init.groups()
-    if (groups === undefined) return { id: `${boot} ${this.#count++}`, scope, elapsedMs: 0 }
-    numbered.session = this.#sessionOf(groupOf(key, groups))
-    const { id, number } = numbered.session.begin()
-    numbered.number = number
-    return { id, scope, elapsedMs: 0 }
+    if (groups === undefined) return { attempt: { id: `${boot} ${this.#count++}`, scope, elapsedMs: 0 } }
+    const session = this.#sessionOf(groupOf(key, groups))
+    const { id, number } = session.begin()
+    return { attempt: { id, scope, elapsedMs: 0 }, finish: () => session.finish(number) }
   }
 
   #sessionOf(group: number): Numbering {
@@ -78,43 +75,5 @@ export class ClientRequests {
   #withLifetime(attempt: Attempt, request: ClientRequest): Attempt {
     if (request.op !== 'put' || request.expiresAt === undefined) return attempt
     return { ttlMs: Math.max(1, Math.round(request.expiresAt - this.#init.wall())), ...attempt }
-  }
-}
-
-function withAttempt(caller: Caller, attempt: Attempt): Caller {
-  const attempting: Mutable<Caller> = Object.assign({}, caller)
-  attempting.attempt = attempt
-  return attempting
-}
-
-class Started<Client> implements Asker, Cancellable {
-  pending!: Pending
-  /** If this node has numbered the request. */
-  session: Numbering | undefined
-  number = 0
-  readonly #init: ClientRequestsInit
-  readonly #isEmit: boolean
-  readonly #done: Done<Client>
-  readonly #client: Client
-
-  constructor(init: ClientRequestsInit, isEmit: boolean, done: Done<Client>, client: Client) {
-    this.#init = init
-    this.#isEmit = isEmit
-    this.#done = done
-    this.#client = client
-  }
-
-  answered(outcome: Outcome): void {
-    this.session?.finish(this.number)
-    if ('code' in outcome && !this.#isEmit) this.#init.counts.add('orderedRefusals')
-    this.#done(
-      'response' in outcome ? outcome.response : { ok: false, failure: failureOf(outcome) },
-      this.#client
-    )
-  }
-
-  cancel(): void {
-    this.#init.router.cancel(this.pending)
-    this.session?.finish(this.number)
   }
 }

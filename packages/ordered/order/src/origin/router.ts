@@ -52,11 +52,6 @@ export interface RouterInit {
 
 export type Outcome = Exclude<Result, { readonly kind: 'elsewhere' }> | Failure
 
-/** Waits for the answer to a query. */
-export interface Asker {
-  answered(outcome: Outcome): void
-}
-
 /** A query that waits for its answer. */
 export interface Pending {
   readonly number: number
@@ -64,7 +59,7 @@ export interface Pending {
   /** The key of an object in the group, or the group's number. */
   readonly where: Key | number
   readonly since: Millis
-  readonly asker: Asker
+  readonly done: (outcome: Outcome) => void
   route: Route
   /** Each sending has an id of its own. */
   ids: readonly number[]
@@ -138,13 +133,7 @@ export class Router {
   }
 
   /** Returns a function that cancels the query. `done` is not called then. */
-  ask(query: Query, where: Pending['where'], done: Asker['answered']): () => void {
-    const pending = this.begin(query, where, { answered: done })
-    return () => this.cancel(pending)
-  }
-
-  /** Like `ask`, for an asker that keeps the query to cancel it. */
-  begin(query: Query, where: Pending['where'], asker: Asker): Pending {
+  ask(query: Query, where: Pending['where'], done: Pending['done']): () => void {
     const { groupSet, now } = this.#init
     // Until the group set is known, all queries wait at the first group.
     const route = this.#route(groupAt(where, groupSet()?.groups ?? 1))
@@ -153,7 +142,7 @@ export class Router {
       query,
       where,
       since: now(),
-      asker,
+      done,
       route,
       ids: [],
       inDoubt: 0,
@@ -163,7 +152,7 @@ export class Router {
     route.pending.set(pending.number, pending)
     this.#send(pending)
     this.#checkBy(route.via === undefined ? route.findAt : now() + (isLongPoll(query) ? IDLE_MS : SILENCE_MS))
-    return pending
+    return () => this.#cancel(pending)
   }
 
   /** The group set is known now. */
@@ -470,11 +459,11 @@ export class Router {
   }
 
   #end(pending: Pending, outcome: Outcome): void {
-    this.cancel(pending)
-    pending.asker.answered(outcome)
+    this.#cancel(pending)
+    pending.done(outcome)
   }
 
-  cancel(pending: Pending): void {
+  #cancel(pending: Pending): void {
     pending.route.pending.delete(pending.number)
     for (const id of pending.ids) this.#byId.delete(id)
   }
