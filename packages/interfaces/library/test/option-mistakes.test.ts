@@ -36,6 +36,12 @@ test('any other unknown option is logged with the nearest name, and the node sta
   assert.match(closed.warnings.join(), /no option "secret".* "secrets"$/)
 })
 
+test('stop warns of a misspelt option, and of a value that is no boolean', async (t) => {
+  const { node, warnings } = await start(t, {})
+  await node.stop({ leav: true, leave: 0 } as object)
+  assert.match(warnings.join(), /no option "leav".* "leave".*takes true or false$/)
+})
+
 test('without a log, the warning goes to the console', async (t) => {
   const warn = t.mock.method(console, 'warn', () => {})
   await start(t, { log: undefined, placment: 'ring' })

@@ -53,6 +53,7 @@ import {
   REPLICAS,
   type Value
 } from '@halley/model'
+import { optionWarnings } from '@halley/model/spelling'
 import type { Network, NodeLibp2p } from '@halley/network'
 import type { Input, Node } from '@halley/request-path'
 import type { Storage } from '@halley/storage'
@@ -104,6 +105,13 @@ export interface Parts {
   readonly limits: ObjectLimits
   readonly deployedLimits?: ObjectLimits | undefined
   readonly close: (leave?: boolean) => Promise<void>
+}
+
+function stopWarnings(options: StopOptions): string[] {
+  const warnings = optionWarnings('stop', options, { leave: true })
+  if (typeof (options.leave ?? false) !== 'boolean')
+    warnings.push('the option "leave" of stop takes true or false')
+  return warnings
 }
 
 export class RunningNode implements HalleyNode {
@@ -379,7 +387,9 @@ export class RunningNode implements HalleyNode {
   }
 
   stop(options?: StopOptions): Promise<void> {
-    const { node, close } = this.#parts
+    const { node, close, health } = this.#parts
+    for (const message of stopWarnings(options ?? {}))
+      health.log({ level: 'warn', event: 'option-mistaken', message })
     const leavesRing = options?.leave === true && node.membership !== undefined
     this.#stopping ??= leavesRing ? this.leave().finally(close) : close(options?.leave)
     return this.#stopping
