@@ -131,16 +131,24 @@ function showCosts(costs: readonly Cost[]): string[] {
   ]
 }
 
+/** Leaves out the rates that the table of costs has. */
 function showRates(rows: readonly Row[]): string[] {
   if (rows.length === 0) return []
+  const nameOf = (system: Row['system']): string =>
+    system === 'workerd' || system === 'etcd' ? system : `Halley, ${system}`
+  const further = rows.filter(({ system, rttMs }) => system === 'always-writable' || rttMs > 0)
+  const pauses = rows.flatMap(({ system, rttMs, pauseMs }) =>
+    pauseMs === null ? [] : [[nameOf(system), rttMs, pauseMs]]
+  )
   return [
-    'This table has the changes a second of both kinds of class:',
+    'These are the changes a second of other setups:',
     table(
-      ['', 'nodes', 'round trip, ms', ...COLUMNS, 'failed', 'ms until a killed leader is replaced'],
-      rows.map(({ system, nodes, rttMs, perSecond, failed, pauseMs }) => [
-        system === 'workerd' || system === 'etcd' ? system : `Halley, ${system}`,
-        ...[nodes, nodes === 1 ? null : rttMs, ...perSecond, failed, pauseMs]
+      ['', 'nodes', 'round trip, ms', ...COLUMNS, 'failed'],
+      further.map(({ system, nodes, rttMs, perSecond, failed }) => [
+        nameOf(system),
+        ...[nodes, nodes === 1 ? null : rttMs, ...perSecond, failed]
       ])
-    )
+    ),
+    table(['', 'round trip, ms', 'ms until a killed leader is replaced'], pauses)
   ]
 }
