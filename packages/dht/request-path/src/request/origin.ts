@@ -464,7 +464,12 @@ export class Origin {
     const allowed = this.#init.options.requestTimeoutMs
     const tried = route.tried.size
     this.#init.replication.counts.add('requestsTimedOut')
-    const message = `no answer within ${allowed} ms (${tried} ${tried === 1 ? 'coordinator' : 'coordinators'} tried); a write may or may not have been made`
+    const asked = tried === 0 ? '' : ` (${tried} ${tried === 1 ? 'coordinator' : 'coordinators'} tried)`
+    const doubt =
+      route.request.op === 'get'
+        ? 'if the object has an onGet, it may have run'
+        : 'a write may or may not have been made'
+    const message = `no answer within ${allowed} ms${asked}; ${doubt}`
     this.#fail(route, { code: 'TIMEOUT', message, details: { allowed, tried } })
   }
 

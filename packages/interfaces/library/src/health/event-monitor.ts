@@ -84,8 +84,9 @@ const PEERS = 4_096
 const MISSED_QUORUMS = ['readQuorumsUnmet', 'writeQuorumsUnmet', 'replicasAbsent'] as const
 
 const TOO_FEW_NODES = {
-  message: 'requests fail, because too few nodes answer',
-  remedy: 'See which nodes are down or slow: "halley peers", "halley status"'
+  message: 'requests fail, because too few nodes answer in time',
+  remedy:
+    'See which nodes are down or slow: "halley peers", "halley status". If all are up, look for a busy CPU or a full link'
 }
 
 /** One instance with long calls is enough for a timeout, while all nodes are well. */
