@@ -16,6 +16,7 @@ import { Gate, type GateEvents } from './cluster/gate.ts'
 import type { ClusterOptions } from './cluster/greeting.ts'
 import { watchStreams } from './faults.ts'
 import { parsePrivateKey } from './identity.ts'
+import { onBytesOf } from './libp2p/heartbeats.ts'
 import { createHost, type Host, startHost } from './libp2p/host.ts'
 import { Inbound } from './libp2p/inbound.ts'
 import { ProgramServices } from './libp2p/services.ts'
@@ -237,6 +238,10 @@ class Libp2pNetwork implements Network {
     inbound.watch(host, (connection) => this.#gate.decisionOn(connection))
     const probe = cluster?.probe && new Probe(cluster.probe, (to, frame) => this.#links.send(to, frame))
     this.#silence = new Silence(host, tuning.dialTimeoutMs)
+    host.addEventListener('connection:open', ({ detail: connection }) => {
+      const peer = connection.remotePeer.toString()
+      if (!connection.direct) onBytesOf(connection, () => events.onRelayed?.(peer))
+    })
     const linkEvents: LinkEvents = {
       onFrame: (from, frame) => {
         this.#silence.heard(from)

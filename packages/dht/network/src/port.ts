@@ -150,6 +150,8 @@ export interface NetworkEvents {
   onUndeliverable(peer: NodeId, frames: number, reason: NetworkError): void
   /** Another part of a large frame was sent to the peer, or received from it. */
   onProgress?(peer: NodeId): void
+  /** Bytes of any stream have arrived from the peer through a relay. Its frames may wait there behind more of them. */
+  onRelayed?(peer: NodeId): void
   /** The TCP ports on which the node listens, in the order of the addresses in `listen`. Called once, before any peer is connected. */
   onListening?(ports: readonly number[]): void
   /** A bootstrap address that has never answered has failed again, and this node is still alone. Called once for each address. */

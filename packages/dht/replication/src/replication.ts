@@ -335,6 +335,12 @@ export class Replication {
     this.#rpcs.postpone(node, now + this.#options.replicaTimeoutMs)
   }
 
+  /** The answers of a node, or of all, are delayed through no fault of theirs. Their RPCs are extended, for as long as a request may take. */
+  delayed(node: NodeId | undefined, now: Millis): void {
+    this.#now = now
+    this.#rpcs.postpone(node, now + this.#options.replicaTimeoutMs, this.#options.requestTimeoutMs)
+  }
+
   /** A node is up, or up again. */
   up(node: NodeId, now: Millis): void {
     this.#now = now

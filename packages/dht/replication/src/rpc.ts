@@ -122,14 +122,19 @@ export class Rpcs {
     return true
   }
 
-  /** Extends the deadlines of the node's pending RPCs to at least `until`. */
-  postpone(node: NodeId, until: Millis): void {
-    for (const id of this.#byNode.get(node) ?? []) {
-      const rpc = this.#pending.get(id)
-      if (rpc === undefined || rpc.until >= until) continue
+  /**
+   * Extends the deadlines of the pending RPCs to a node, or to all nodes, to at least `to`.
+   * @param longestMs no RPC is extended beyond this age
+   */
+  postpone(node: NodeId | undefined, to: Millis, longestMs = Number.POSITIVE_INFINITY): void {
+    const byNode = node === undefined ? this.#byNode.values() : [this.#byNode.get(node) ?? []]
+    for (const id of [...byNode].flatMap((ids) => [...ids])) {
+      const rpc = this.#pending.get(id) as PendingRpc
+      const until = Math.min(to, rpc.askedAt + longestMs)
+      if (rpc.until >= until) continue
       rpc.cancel()
       rpc.until = until
-      rpc.cancel = this.#deadlines.set(until, 'an answer is late after a large message', id)
+      rpc.cancel = this.#deadlines.set(until, 'a delayed answer times out', id)
     }
   }
 

@@ -71,6 +71,15 @@ describe('rpcs', () => {
     assert.equal(rpcs.deadline(), undefined)
   })
 
+  it('are extended for one node or for all, but not beyond the given age', () => {
+    const { rpcs, ask } = setUp()
+    ask('B', 'k', 9)
+    ask('C', 'k', 9)
+    rpcs.postpone(undefined, 50, 20)
+    rpcs.postpone('C', 30)
+    assert.deepEqual([rpcs.expire(19), rpcs.expire(20), rpcs.expire(30)], [[], ['B'], ['C']])
+  })
+
   it('can only be answered by the node that was asked', () => {
     const { rpcs, heard, ask } = setUp()
     ask('B', 'k', 9)

@@ -62,6 +62,8 @@ export type Input =
   | { readonly type: 'peer.lost'; readonly peer: NodeId; readonly isDisconnected?: boolean }
   /** A large message is being transferred to or from the peer, so the peer's answers will be late. */
   | { readonly type: 'peer.transferring'; readonly peer: NodeId }
+  /** Answers may be late although the peer is well: they queue at a relay. Without a peer, this node itself is too slow to read them. */
+  | { readonly type: 'peer.delayed'; readonly peer?: NodeId }
   /** Cluster mismatch: for this reason, other nodes would not see this node's writes. Undefined if the mismatch is over. */
   | {
       readonly type: 'cluster.misfit'

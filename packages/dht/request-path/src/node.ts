@@ -488,6 +488,8 @@ export class Node {
         return replication.lost(input.peer, now)
       case 'peer.transferring':
         return replication.transferring(input.peer, now)
+      case 'peer.delayed':
+        return replication.delayed(input.peer, now)
       case 'cluster.misfit':
         this.#clusterMismatch = input.reason
         return this.standing?.outvoted(input.outvotedBy)

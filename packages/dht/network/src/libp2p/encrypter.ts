@@ -1,7 +1,9 @@
 // The encryption of connections: libp2p's Noise with Node's ciphers (ciphers.ts), and a limit on unsent bytes.
 import { noise } from '@chainsafe/libp2p-noise'
 import type { ConnectionEncrypter, MessageStream, SecuredConnection } from '@libp2p/interface'
+import { StreamConnection } from '../reach/stream-connection.ts'
 import { channelCrypto } from './ciphers.ts'
+import { relayedConnections } from './muxer.ts'
 import type { Components } from './types.ts'
 
 /**
@@ -24,5 +26,6 @@ function limited(raw: MessageStream, secured: SecuredConnection): SecuredConnect
   const send = raw.send.bind(raw)
   raw.send = (message) => send(message.subarray())
   secured.connection.maxWriteBufferLength = UNSENT_BYTES
+  if (raw instanceof StreamConnection) relayedConnections.add(secured.connection)
   return secured
 }

@@ -42,15 +42,21 @@ export async function ping(connection: Connection, timeoutMs: number, onBytes?: 
     timer = wait()
     onBytes?.()
   }
-  const below = connectionBelow.get(muxer)
-  below?.addEventListener('message', heard)
+  const stopListening = onBytesOf(connection, heard)
   try {
     const { signal } = silent
     await (muxer.ping === undefined ? openStream(connection, signal) : muxer.ping({ signal }))
   } finally {
     clearTimeout(timer)
-    below?.removeEventListener('message', heard)
+    stopListening()
   }
+}
+
+/** Calls the listener whenever anything arrives on the connection. Returns a function that ends this. */
+export function onBytesOf(connection: Connection, listener: () => void): () => void {
+  const below = connectionBelow.get((connection as unknown as WithMuxer).muxer)
+  below?.addEventListener('message', listener)
+  return () => below?.removeEventListener('message', listener)
 }
 
 /** A transport such as QUIC has a multiplexer of its own, without pings. Agreeing on the protocol of a stream takes a round trip, too. */

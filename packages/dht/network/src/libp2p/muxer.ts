@@ -18,13 +18,20 @@ const UPDATE = { bytes: 12, start: 0x00_01_0000, streamAt: 4, roomAt: 8 }
 /** The connection below each multiplexer, which libp2p does not show. */
 export const connectionBelow = new WeakMap<StreamMuxer, MessageStream>()
 
+/** The encrypted connections that lead through a relay. */
+export const relayedConnections = new WeakSet<MessageStream>()
+
+/** The smallest window. All that the windows allow queues at a throttled relay, in front of Halley's messages. */
+const RELAYED_WINDOW_BYTES = 256 * 1024
+
 export function muxer(init: YamuxMuxerInit): () => StreamMuxerFactory {
   const plain = yamux(init)()
+  const narrow = yamux({ ...init, streamOptions: { maxStreamWindowSize: RELAYED_WINDOW_BYTES } })()
   return () => ({
     ...plain,
     createStreamMuxer(connection) {
       connection.send = withFewerUpdates(connection.send.bind(connection))
-      const created = plain.createStreamMuxer(connection)
+      const created = (relayedConnections.has(connection) ? narrow : plain).createStreamMuxer(connection)
       connectionBelow.set(created, connection)
       return created
     }

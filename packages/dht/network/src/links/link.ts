@@ -324,7 +324,7 @@ function writeRest({ stream, unwritten }: Channel): void {
 }
 
 /** Takes at most this many bytes from the beginning of the list. */
-function cut(list: Uint8ArrayList, max: number): Uint8ArrayList {
+export function cut(list: Uint8ArrayList, max: number): Uint8ArrayList {
   const piece = list.sublist(0, Math.min(max, list.byteLength))
   list.consume(piece.byteLength)
   return piece

@@ -15,7 +15,9 @@
 import { steadyMs } from '@halley/clock'
 import { TokenBucket } from '@halley/model'
 import type { Connection, Stream } from '@libp2p/interface'
+import { Uint8ArrayList } from 'uint8arraylist'
 import { forwardedError } from '../faults.ts'
+import { cut, PIECE_BYTES } from '../links/link.ts'
 import type { NodeId, RelayView } from '../port.ts'
 import { RELAYED_PROTOCOL } from '../protocol.ts'
 import { holdersOf, Shares, sourceOf } from '../shares.ts'
@@ -158,11 +160,17 @@ export class Relay {
     from.addEventListener('message', ({ data }) =>
       guarded(() => {
         if (to.writeStatus !== 'writable') return
-        this.#bytes += data.byteLength
-        const waitMs = pace(data.byteLength, 2 * this.#connections.taken, steadyMs())
-        const isFull = !to.send(data)
-        if ((isFull || waitMs > 0) && from.readStatus === 'readable') from.pause()
-        if (waitMs > 0 && !isOverdrawn) wait(waitMs)
+        // A paused stream hands over its whole window at once. Forwarding that would be followed by seconds of silence.
+        const rest = new Uint8ArrayList(data)
+        while (rest.byteLength > 0 && from.readStatus !== 'paused') {
+          const piece = cut(rest, PIECE_BYTES)
+          this.#bytes += piece.byteLength
+          const waitMs = pace(piece.byteLength, 2 * this.#connections.taken, steadyMs())
+          const isFull = !to.send(piece)
+          if ((isFull || waitMs > 0) && from.readStatus === 'readable') from.pause()
+          if (waitMs > 0 && !isOverdrawn) wait(waitMs)
+        }
+        if (rest.byteLength > 0) from.unshift(rest)
       })
     )
     // Unlike `remoteCloseWrite`, this follows the bytes that a paused stream still holds. A stream that was cut off also ends.

@@ -110,8 +110,8 @@ export class Driver {
   readonly #validators = new Validators({ invoke: (run) => this.#init.sandbox.invoke(run) }, steadyMs)
   readonly #stopWatchingClock: () => void
   readonly #tracer: RequestTracer
-  /** For each peer, when the node was last told that a large message is being transferred. */
-  readonly #progressAt = new LruMap<NodeId, number>(PEERS)
+  /** For each peer and each reason, when the node was last told that answers will be late. */
+  readonly #progressAt = new LruMap<string, number>(PEERS)
   /** The RPCs that requests wait for, and when each was sent. */
   readonly #pendingRpcs = new TransitMap<MessageId, { readonly type: Message['type']; readonly at: number }>()
 
@@ -121,7 +121,8 @@ export class Driver {
     this.#alarm = new Alarm(
       init.node,
       () => this.feed({ type: 'time.reached' }),
-      () => this.#endTurn()
+      () => this.#endTurn(),
+      () => this.feed({ type: 'peer.delayed' })
     )
     this.#stopWatchingClock = watchWallClock(() => this.feed({ type: 'time.reached' }))
   }
@@ -135,7 +136,8 @@ export class Driver {
     },
     onDisconnected: (peer) => this.#peerChanged({ type: 'peer.lost', peer, isDisconnected: true }),
     onUndeliverable: (peer) => this.feed({ type: 'peer.lost', peer }),
-    onProgress: (peer) => this.#progressed(peer),
+    onProgress: (peer) => this.#progressed('peer.transferring', peer),
+    onRelayed: (peer) => this.#progressed('peer.delayed', peer),
     onMismatch: ({ clash, message, remedy }) =>
       this.#init.log?.({
         level: 'warn',
@@ -303,11 +305,11 @@ export class Driver {
     this.#init.counters.timings.add('peer', rpc.type, steadyMs() - rpc.at)
   }
 
-  #progressed(peer: NodeId): void {
-    const now = steadyNow()
-    if (now - (this.#progressAt.get(peer) ?? 0) < PROGRESS_MS) return
-    this.#progressAt.set(peer, now)
-    this.feed({ type: 'peer.transferring', peer })
+  #progressed(type: 'peer.transferring' | 'peer.delayed', peer: NodeId): void {
+    const [now, key] = [steadyNow(), `${type} ${peer}`]
+    if (now - (this.#progressAt.get(key) ?? 0) < PROGRESS_MS) return
+    this.#progressAt.set(key, now)
+    this.feed({ type, peer })
   }
 
   #peerChanged(input: Input): void {
@@ -547,7 +549,7 @@ type RunEffect = Extract<Effect, { readonly type: 'sandbox.invoke' | 'sandbox.re
 
 const END_OF_TURN: Input = { type: 'batch', inputs: [] }
 
-/** While a large message is being transferred, the node is told at most this often. */
+/** While a peer's answers are late, the node is told at most this often. */
 const PROGRESS_MS = 200
 /** Peers for which that time is remembered. */
 const PEERS = 1_024
