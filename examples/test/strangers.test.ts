@@ -9,6 +9,7 @@ const password = await readObject(new URL('../password/password.aso.js', import.
 const accessLog = await readObject(new URL('../access-log/access-log.aso.js', import.meta.url))
 const oneTime = await readObject(new URL('../one-time/one-time.aso.js', import.meta.url))
 const SAFE = { code: password, value: { password: 'sesame', secret: 'the map' } }
+const OPEN = { open: true }
 
 /** Puts an object, and cuts a stranger off from its homes. */
 async function splitAfter(t: TestContext, object: PutOptions, options: TestNetworkOptions = {}) {
@@ -49,15 +50,15 @@ test('a stranger’s access log is not merged with the real one, even with a for
   assert.deepEqual(await answersTo(''), ['a fake', 'real'])
 })
 
-test('a stranger’s code beside an object does not see its local', async (t) => {
-  const { stranger, answersTo } = await splitAfter(t, { code: accessLog, value: { value: 'real' } })
+test('on an open network, a stranger’s code beside an object does not see its local', async (t) => {
+  const { stranger, answersTo } = await splitAfter(t, { code: accessLog, value: { value: 'real' } }, OPEN)
   await stranger.put('k', { code: 'export default { onGet() { return local.log?.[0].who ?? "nobody" } }' })
   await answersTo('')
   assert.deepEqual(await answersTo(''), ['nobody', 'real'])
 })
 
-test('of two versions with different code, a get uses up both', async (t) => {
-  const { stranger, answersTo } = await splitAfter(t, { code: oneTime, value: { value: 'once' } })
+test('on an open network, of two versions with different code, a get uses up both', async (t) => {
+  const { stranger, answersTo } = await splitAfter(t, { code: oneTime, value: { value: 'once' } }, OPEN)
   await stranger.put('k', { code: `${oneTime}// other`, value: { value: 'once' } })
   assert.deepEqual(await answersTo(''), ['once', 'once'])
   assert.deepEqual(await answersTo(''), [null, null])
