@@ -41,12 +41,12 @@ export const SANDBOX_ERRORS = {
   STATE_TOO_LARGE: {
     means: 'the state, `local` or the reply is larger than the limit; details: limit, used, allowed (bytes)',
     advice:
-      'Move what grows into [rows](../build/rows.md), or spread it over several objects. Deployed code already has the highest [limit](limits.md#calls-and-handlers), unless `static limits` or a flag lowers it. For other code, an operator can raise `--max-state`.'
+      'Move what grows into [rows](../build/rows.md), or spread it over several objects. Deployed code already has the highest [limit](limits.md#calls-and-handlers), unless `static limits` or a flag lowers it. For other code, an operator can raise `--max-state`. A full object can still be read, shrunk, merged and given new code, and a get may return twice the size of the state.'
   },
   HANDLER_THREW: {
     means:
       'a handler threw an error that it did not catch, or a class left a rejected promise unhandled; details: handler, file (in a bundle), line, column, thrown (its code), thrownMessage, and, if a put brings new code, `whose` handler it was: `stored` or `new`',
-    advice: 'Correct the object. `halley try FILE` runs the handler without a network.'
+    advice: 'Correct the object. `halley try FILE` runs the handler without a network. `thrown` is set only for a code of at most 64 capitals, digits and underscores.'
   },
   CODE_INVALID: {
     means:
@@ -64,7 +64,7 @@ export const SANDBOX_ERRORS = {
   },
   PROMISE_PENDING: {
     means: 'a handler waits for a promise that nothing will settle',
-    advice: 'Await only promises of `comet`.'
+    advice: 'Await only promises of `comet`. In a cancelled run, let `comet.signal` reject the promise.'
   },
   CHAIN_LOST: {
     means: 'the worker thread of a handler that waited for an answer was lost',

@@ -11,7 +11,7 @@ export const LIBRARY_ERRORS = {
     means:
       'a node that was to leave for good has stopped, but no other node has taken some of its copies or places in groups; details: left',
     advice:
-      'Keep its data folder. Start it again, and let it leave while at least N other nodes are up and have room.'
+      'Keep its data folder. Start it again, and let it leave while at least N other nodes are up and have room. A node gives up when nothing has moved for a minute, or for 4 s with fewer than N other homes. One that is not leaving for good gives up after 10 s, and only logs it.'
   },
   PLACEMENT_INVALID: {
     means:
@@ -80,7 +80,7 @@ export const LIBRARY_ERRORS = {
   },
   RUN_UNKNOWN: {
     means: 'the workflow has no run with this id: it was never started, or has expired',
-    advice: 'Check the id, and start the run before you signal it.'
+    advice: 'Check the id, and start the run before you signal it. A run that a method starts appears a moment later, so a handle waits a second for it, and `result()` ten.'
   },
   RUN_FORBIDDEN: {
     means: 'the workflow does not let this caller start, signal, follow or cancel the run',
@@ -103,12 +103,12 @@ export const LIBRARY_ERRORS = {
   CLEANUP_ABANDONED: {
     means:
       'a forced or a second cancellation has ended the run before its cleanup had finished, a step that followed the cancellation was refused, as one is outside of `comet.cleanup`, or work that a cleanup did not await has not succeeded. This is its `cleanupError`',
-    advice: '`halley run show` lists the steps that it has made. Undo the rest by hand.'
+    advice: '`halley run show` lists the steps that it has made. Undo the rest by hand. A cleanup that throws `RUN_CANCELLED` also gives this code.'
   },
   REQUEST_UNANSWERED: {
     means:
       'a request of a cancelled run has got no response, so it may have taken effect, even after the cleanup. This is its `cleanupError`',
-    advice: 'The status lists the request under `unanswered`. Ask its destination what has become of it.'
+    advice: 'The status lists the request under `unanswered`. Ask its destination what has become of it. An aborted request counts too, but not a `GET`, `HEAD` or `OPTIONS`.'
   },
   RUN_NOT_FAILED: {
     means: 'only a run that has failed can be resumed',
@@ -121,7 +121,7 @@ export const LIBRARY_ERRORS = {
   },
   REPLAY_DIFFERS: {
     means: 'the code does not begin the steps that the journal of the run has; nothing was sent',
-    advice: 'Deploy code that repeats those steps and resume the run, or cancel it.'
+    advice: 'Deploy code that repeats those steps and resume the run, or cancel it. The steps, including those of a `finally` block, need the same order, arguments, URLs and bodies. Headers and unfinished sleeps may change. A refused `resume()` changes nothing.'
   },
   JOURNAL_FULL: {
     means: 'the journal of a run has reached its limit, so the run has failed',

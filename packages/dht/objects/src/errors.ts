@@ -87,7 +87,7 @@ export const CALL_ERRORS = {
     means:
       'for a workflow’s `fetch`: the last attempt got no response, or the body of the response broke off',
     advice:
-      'The destination may have acted nevertheless. If you repeat the request, give both the same `Idempotency-Key`.',
+      'The destination may have acted nevertheless. If you repeat the request, give both the same `Idempotency-Key`. `halley logs WORKFLOW/ID --ordered` shows the failed requests. If an SDK keeps this error as its `cause`, a failed run names both.',
     retry: false
   },
   WEBHOOK_FAILED: {

@@ -81,19 +81,19 @@ export const CLI_ERRORS = {
     means:
       '`halley export` has written what it found, but objects may be missing, because nodes did not answer, copies could not be read, or its own check failed; details: objects, silent, unread',
     advice:
-      'Start the nodes that are down, and export again. Nodes without a secret answer only if they were started with `--allow-export`.',
+      'Start the nodes that are down, and export again. Nodes without a secret answer only if they were started with `--allow-export`. The previous file is kept, and the result is in `FILE.incomplete`, whose import fails at its end. Fewer than W silent nodes only give a warning, because only objects with a lower W can be missing. The export is checked against the keys of the node that was asked, so outside a ring it cannot notice the absence of nodes that this node does not know. The consistent snapshot is lost if the command is stopped for ten minutes, four other snapshots begin, or the former values of one event do not fit into its log entry. `halley backup` then warns, and its restore ends with `IMPORT_INCOMPLETE`.',
     retry: true
   },
   IMPORT_INCOMPLETE: {
     means:
       '`halley import` or `restore` has stored what was there, but data may be missing, or revisions too low; details: imported',
-    advice: 'The message says what. Use a backup of all nodes, or a complete export.',
+    advice: 'The message says what. Use a backup of all nodes, or a complete export. The causes are a missing group, copies that may lag, N missing nodes, messages that may be lost, and [revisions](../operate/backup.md#revisions) that stay lower than at the source.',
     retry: false
   },
   LOAD_INCOMPLETE: {
     means:
       '`halley call --each` has read its whole file, but calls were refused, or may not have run; details: called, skipped, refused, unknown',
-    advice: 'The lines before this one say which. Correct those records, and repeat the command.',
+    advice: 'The lines before this one say which. Correct those records, and repeat the command. A call whose response was lost is retried with its id. After ten minutes the cluster may have forgotten whether it ran, so the command repeats it only with `--repeat-unknown`.',
     retry: false
   },
   CLASSES_ABSENT: {
@@ -139,7 +139,7 @@ export const CLI_ERRORS = {
     means:
       '`halley downgrade` has found [runs](../operate/upgrading.md#the-rules-of-workflows) that version 0.3.0 may replay differently, classes that use [what it lacks](../operate/upgrading.md), or objects that versions below [protocol level](../operate/upgrading.md) 20 would remove as damaged, and nothing was changed; details: keys',
     advice:
-      'Let the runs end, or cancel them, and deploy the classes without what is listed. Version 0.3.0 keeps the objects, so add `--force` to go back to it. To go back further, first export the objects, and delete or shrink them.',
+      'Let the runs end, or cancel them, and deploy the classes without what is listed. Version 0.3.0 keeps the objects, so add `--force` to go back to it. To go back further, first export the objects, and delete or shrink them. The only later run that is accepted is an uncancelled run of 0.4 whose code is one function without callbacks, streams, other runs, progress, locales, random numbers, lists of signals, or globals that throw a `DOMException`.',
     retry: false
   },
   STOP_UNSAFE: {

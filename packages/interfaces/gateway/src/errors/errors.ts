@@ -16,7 +16,7 @@ export const GATEWAY_ERRORS = {
   HOST_FOREIGN: {
     means: 'the Host header names neither this machine nor a name given with `--http-host`; details: host',
     advice:
-      'Use the node’s IP address, or start it with `--tokens`, or with `--http-host` and that name. This also applies behind a proxy.'
+      'Use the node’s IP address, or start it with `--tokens`, or with `--http-host` and that name. This also applies behind a proxy. The node checks `Host` and `X-Forwarded-Host`, and also accepts IP addresses and names without a dot there.'
   },
   ORIGIN_FOREIGN: {
     means: 'a web page sent the request, and the node does not allow its origin; details: origin',
@@ -26,7 +26,7 @@ export const GATEWAY_ERRORS = {
   TOKEN_INVALID: {
     means: 'the request has no token, or one that the node does not know',
     advice:
-      'Send the header `Authorization: Bearer TOKEN`. Commands take the token from `--token` or `HALLEY_TOKEN`.'
+      'Send the header `Authorization: Bearer TOKEN`. Commands take the token from `--token` or `HALLEY_TOKEN`. Removing a token or lowering its scope ends the watches, waiting requests and transfers that it no longer allows, but writes in flight are answered. The WebSockets of a removed token close, and 5 s later its idle HTTP connections.'
   },
   RIGHT_MISSING: {
     means: 'the token does not allow this request; details: right, needed',
