@@ -203,7 +203,7 @@ function followingIn(bytes: Uint8Array): FollowingEvent[] {
 export interface KeptCode {
   readonly hash: string
   readonly source: string
-  /** Whether its handler names have been sent to the caller's thread. */
+  /** Whether the code's handler names have been sent to the caller's thread. */
   hasSentHandlers: boolean
 }
 
@@ -213,7 +213,7 @@ export interface ReceivedJob {
   readonly expected: number
   readonly round: number
   readonly hasRows: boolean
-  /** Its frame is valid only until `done`. */
+  /** The request's frame is valid only until `done`. */
   readonly request: MachineRequest
 }
 

@@ -140,7 +140,7 @@ const MAX_INSERTED = 64
 export class ChangedAttachments implements Attachments {
   readonly #base: Attachments
   readonly #changes = new SortedChanges<{ readonly value: Uint8Array | null }>()
-  /** Of the tables whose totals were asked for. Computing them reads each changed name. */
+  /** The totals of the tables for which they were asked. Computing them reads each changed name. */
   readonly #totals = new Map<string, Totals>()
 
   constructor(base: Attachments, changes: Iterable<AttachmentChange> = []) {

@@ -48,7 +48,7 @@ export function fingerprintOf(caller: Caller, attempt: Attempt): number {
 
 /**
  * The same for all attempts at a request. Each gateway counts the lifetime from another moment, so the digest covers the lifetime's length,
- * not its end. Groups store the digest, so it is that of the form which all releases write.
+ * not its end. Groups store the digest, so it is that of the form which all releases of Halley write.
  */
 export function digestOfRequest(request: ClientRequest, attempt: Attempt): string {
   const hasLifetime = request.op === 'put' && request.expiresAt !== undefined

@@ -108,7 +108,7 @@ export const WARNING_PREFIX = 'halley warning: '
 
 /** What the bundler has to tell the author. It is a comment in the bundle, so that every way to deploy can report it, and only once. */
 export interface BundleWarning {
-  /** A `change` says that an earlier release compiled the same files differently. It concerns only those who have deployed them before. */
+  /** A `change` says that an earlier release of Halley compiled the same files differently. It concerns only those who have deployed them before. */
   readonly kind: 'warning' | 'change'
   readonly message: string
 }

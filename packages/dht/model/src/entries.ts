@@ -18,7 +18,7 @@ export interface SignedEntry {
   readonly kind: (typeof KINDS)[number]
   /** JSON for `value` and `rules`, base64url for `encrypted`, and empty for `deleted`. */
   readonly body: string
-  /** Of `signedText`, in base64url. */
+  /** The signature of `signedText`, in base64url. */
   readonly signature: string
 }
 
@@ -191,7 +191,7 @@ export function rulesOf(entries: readonly SignedEntry[]): SignedRules {
   return (latest && parseRules(latest.body)) ?? {}
 }
 
-// Earlier releases take rules with an unknown property for a forgery. So `guestBytes` is signed as a comment at the end of the validator.
+// Earlier releases of Halley take rules with an unknown property for a forgery. So `guestBytes` is signed as a comment at the end of the validator.
 const GUEST_BYTES = /\n\/\/ guestBytes: (\d{1,16})$/
 
 /** Rules in the form in which they are signed. */

@@ -46,7 +46,7 @@ export type RequestAnswer = ResponsePart & { readonly kind: 'request'; readonly 
 /** The size limit for the body of a request, and for that of a response. */
 export const BODY_BYTES = 1024 * 1024
 
-/** The same for a stream of events, in which each word of a model takes some 250 bytes. */
+/** The size limit for a stream of events, in which each word of a model takes some 250 bytes. */
 export const STREAM_BYTES = 8 * BODY_BYTES
 
 /** The size limit for all headers of a request, and for those of a response. */
@@ -102,7 +102,7 @@ export function isHeaderList(given: unknown): given is HeaderList {
   return Array.isArray(given) && given.every(isHeader) && sizeOfHeaders(given) <= HEADERS_BYTES
 }
 
-/** As HTTP/1.1 writes them. */
+/** The size of the headers as HTTP/1.1 writes them. */
 export function sizeOfHeaders(headers: HeaderList): number {
   return headers.reduce((sum, [name, value]) => sum + name.length + value.length + 4, 0)
 }

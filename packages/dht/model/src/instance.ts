@@ -31,7 +31,7 @@ export const UNSTORED: Dot = { actor: '0'.repeat(16), counter: 1 }
 /** The largest source of a class in a cluster that strangers can join, in UTF-8 bytes. It fits into one plain value. */
 export const CLASS_BYTES = 1024 * 1024
 
-/** The same in a private cluster. */
+/** The largest source of a class in a private cluster. */
 export const DEPLOYED_CLASS_BYTES = 4 * CLASS_BYTES
 
 const CLASS_NAME = /^[a-z][\w-]{0,63}$/i

@@ -42,7 +42,7 @@ export function isOrdered(key: Key): boolean {
   return key[0] === ORDERED
 }
 
-/** Whether it is one of Halley's own objects, which no client can name. */
+/** Whether the key names one of Halley's own objects, which no client can name. */
 export function isOwnKey(key: Key): boolean {
   return isOrdered(key) && key.startsWith(RESERVED_PREFIX, 1) && !key.startsWith(TRACKER_PREFIX, 1)
 }

@@ -63,10 +63,10 @@ export const SIBLINGS_BYTES = 4 * (CODE_BYTES + VALUE_BYTES)
 /** Largest encoded record, in bytes: the siblings that four separated coordinators may accept, and the vector. */
 export const RECORD_BYTES = 4 * SIBLINGS_BYTES + 64 * KiB
 
-/** The same as SIBLINGS_BYTES, if one of the siblings is larger than VALUE_BYTES: four of the largest values. */
+/** Takes the place of SIBLINGS_BYTES if one of the siblings is larger than VALUE_BYTES: four of the largest values. */
 export const LARGE_SIBLINGS_BYTES = 4 * (PLAIN_VALUE_BYTES + KiB)
 
-/** The same as RECORD_BYTES for such a record: the siblings that both sides of a split network may accept, and the vector. */
+/** Takes the place of RECORD_BYTES for such a record: the siblings that both sides of a split network may accept, and the vector. */
 export const LARGE_RECORD_BYTES = 2 * LARGE_SIBLINGS_BYTES + 64 * KiB
 
 /** Largest value on the disk, in bytes. The largest record has 8.1 MiB. */

@@ -18,7 +18,7 @@ export interface Send {
   readonly context?: EncodedValue | undefined
   /** A webhook is given up after this many attempts. */
   readonly attempts?: number | undefined
-  /** It is not sent, but closes the sender's requests with this context, or all of them if it has none. */
+  /** An abort is not sent, but closes the sender's requests with this context, or all of them if it has none. */
   readonly isAbort?: true
 }
 
@@ -106,7 +106,7 @@ export interface SendSummary extends Pick<Send, 'kind' | 'to' | 'method'> {
   readonly sentAt: Millis
   /** Attempts that have failed: to deliver it or, once it has an answer, to run onAnswer. */
   readonly attempts: number
-  /** It has an answer, which waits for the sender's onAnswer. */
+  /** The send has an answer, which waits for the sender's onAnswer. */
   readonly isAnswered: boolean
   /** Why the last attempt failed. */
   readonly error?: SendError | undefined

@@ -13,7 +13,7 @@ export interface Member {
   readonly status: MemberStatus
   /** The record's version. The member increments it itself; so does another node at which an operator removes the member. */
   readonly stamp: number
-  /** Its share of the keys compared with other members: an integer from 1 to MEMBER_WEIGHT. */
+  /** The member's share of the keys compared with other members: an integer from 1 to MEMBER_WEIGHT. */
   readonly weight: number
   /** The failure domain, such as a rack, a room or a datacenter. */
   readonly zone?: string

@@ -34,7 +34,7 @@ export const HIGHEST_OBJECT_LIMITS: ObjectLimits = {
   // One or two seconds. A coordinator has six to answer.
   instructions: 200_000_000,
   memoryBytes: 64_000_000,
-  // The same as for a value without code, which fits into records and frames.
+  // The limit of a value without code, which fits into records and frames.
   stateBytes: 1_048_576,
   // At this size, three concurrent versions of an object with a usual state still fit into a record.
   codeBytes: CLASS_BYTES
@@ -61,7 +61,7 @@ export function deployedSandboxLimits(limits: ObjectLimits) {
 
 /** Four times LARGE_CODE_LIMITS, as the code may be four times as long, and as many instructions as a handler. Some 5,000 nested calls. */
 const DEPLOYED_CODE_LIMITS = {
-  // A node adds today's upgrade to the bundle of an earlier release.
+  // A node adds today's upgrade to the bundle of an earlier release of Halley.
   sourceBytes: DEPLOYED_CLASS_BYTES + CODE_BYTES,
   loadInstructions: 200_000_000,
   loadSteps: 400_000_000,
@@ -130,7 +130,7 @@ const BUNDLE_LIMITS = Object.freeze({
   loadMemoryBytes: 4_000_000
 })
 
-/** The same for code of more than 64 KiB. zod takes 40 steps and 7 bytes of heap per byte, and code of tiny functions over twice as much. */
+/** The limits for code of more than 64 KiB. zod takes 40 steps and 7 bytes of heap per byte, and code of tiny functions over twice as much. */
 const LARGE_CODE_LIMITS = Object.freeze({
   sourceBytes: CLASS_BYTES,
   loadInstructions: 10_000_000,

@@ -29,7 +29,7 @@ export interface RowUsage {
 }
 
 export type ExportedRow<T = Value> = Row<T> & {
-  /** It is a connection, and its key is the letter of its table and its id. */
+  /** The row is a connection, and its key is the letter of its table and its id. */
   readonly connection?: true | undefined
 }
 
@@ -63,7 +63,7 @@ export function hasRunHandlers(handlers: readonly string[] | undefined): boolean
 /** Before the method of a message, it makes the message a run's call of that public method. */
 export const RUN_CALL = 'await '
 
-/** The same for a query function. The key of such a message only names the class, and chooses the group whose leader runs the function. */
+/** The prefix for a run's call of a query function. The key of such a message only names the class, and chooses the group whose leader runs the function. */
 export const RUN_QUERY = `${RUN_CALL}static `
 
 /** What one event of a run may read and write of its rows. An entry of its journal may be as large as the limit of other objects. */

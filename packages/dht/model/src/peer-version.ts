@@ -20,7 +20,7 @@ export const OLDEST_PEER: PeerVersion = { version: '0.3.0', forms: 35 }
 
 /** The protocol level that introduced a feature. */
 export const FORMS = {
-  /** Ordered objects. Only the command line asks, because it also talks to the nodes of earlier releases. */
+  /** Ordered objects. Only the command line asks, because it also talks to the nodes of earlier releases of Halley. */
   ordered: 14,
   /** Tagged optional fields in records and messages. This is the level of release 0.4.0. */
   fields: 36,
@@ -45,7 +45,7 @@ export function formatPeerVersion({ version, forms }: PeerVersion): string {
   return `halley/${version} forms/${forms}`
 }
 
-/** Reads what `formatPeerVersion` wrote. A node that says anything else counts as one of the first release. */
+/** Reads what `formatPeerVersion` wrote. A node that says anything else counts as one of Halley's first release. */
 export function parsePeerVersion(text: string): PeerVersion {
   const [, version, forms] = /^halley\/([\w.+-]{1,64}) forms\/(\d{1,9})$/.exec(text) ?? []
   return version === undefined ? FIRST_RELEASE : { version, forms: Number(forms) }

@@ -45,7 +45,7 @@ export interface ReadObject {
   readonly at?: Millis
   /** For an ordered object: the term of its leader. Only within a term does a revision always name the same content. */
   readonly term?: number | undefined
-  /** For an ordered object. They may be read until the event ends. */
+  /** The attachments of an ordered object. They may be read until the event ends. */
   readonly attachments?: Attachments | undefined
 }
 
@@ -75,6 +75,6 @@ export interface Commit {
   readonly broadcasts?: readonly Broadcast[]
   /** The replica-local state. Null deletes it. */
   readonly local?: EncodedValue | null
-  /** For an ordered object. Of two changes of a name the later one counts. They are dropped if the edits delete the object. */
+  /** Only for an ordered object. Of two changes of a name the later one counts. They are dropped if the edits delete the object. */
   readonly attached?: readonly AttachmentChange[]
 }

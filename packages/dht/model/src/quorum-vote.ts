@@ -6,7 +6,7 @@
 //   2. A quorum counts only if there are enough nodes to meet it. Otherwise nobody would serve.
 //   3. In an open network, or if it can serve alone (R = W = 1), a node yields only to a majority that includes a trusted node.
 //   4. A newcomer to an open network is told the quorum that the homes have agreed on, and follows it for as long as one of them has it. If
-//      its own differs, it abstains, and stays a visitor (dht/membership/src/overlay/standing.ts).
+//      its own differs, it abstains, and stays a visiting node (dht/membership/src/overlay/standing.ts).
 import type { Quorum } from './quorum.ts'
 import type { NodeId } from './request.ts'
 
@@ -54,7 +54,7 @@ export class QuorumVote {
 
   /**
    * @param others one vote for each connected home
-   * @param isHome whether this node is one. A visitor may not have met the homes that it follows yet.
+   * @param isHome whether this node is one. A visiting node may not have met the homes that it follows yet.
    */
   count(others: readonly Vote[], isHome: boolean): void {
     const [own, told] = [this.#own.quorum, this.#told]

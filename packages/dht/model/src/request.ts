@@ -146,7 +146,7 @@ export interface GetRequest extends Extensible {
 
 /**
  * A call of a method of a class. It is answered with a GetResponse, whose reply is the result. Between nodes, and in a user's proof, it has
- * the form of a get with a payload, which is how all releases send it.
+ * the form of a get with a payload, which is how all releases of Halley send it.
  */
 export interface CallRequest extends Extensible {
   readonly op: 'call'
@@ -246,7 +246,7 @@ export interface InstanceRead {
 export interface SeenRead extends InstanceRead {
   /** SHA-256 of the result, or of the error. */
   readonly digest: string
-  /** Of the instance that gave the result. 0 for an error. */
+  /** The revision of the instance that gave the result. 0 for an error. */
   readonly revision: number
 }
 
@@ -366,7 +366,7 @@ export function parsePin(text: unknown): string {
 // and nobody can guess it.
 //
 //   da7e 6ac1f0b2 91c0…               until when the client waits, in seconds since 1970, and 80 random bits
-//   128 random bits                   from nodes of the first release, which do not say until when
+//   128 random bits                   from nodes of Halley's first release, which do not say until when
 //
 // The deadline lets an object forget clients that have stopped waiting. The sandbox's `comet.isWaiting` reads the same format.
 

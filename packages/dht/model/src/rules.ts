@@ -44,7 +44,7 @@ export function withRules(code: string, rules: number): string {
   return declaredRules(code) === rules ? code : code.replace(DECLARATION, `// halley rules: ${rules}\n`)
 }
 
-/** Earlier releases would begin a run under their own rules, in which it could not clean up. This keeps them from loading the code. */
+/** Earlier releases of Halley would begin a run under their own rules, in which it could not clean up. This keeps them from loading the code. */
 const GUARD = `if(!globalThis[Symbol.for("halley.run")].comet.cleanup)throw new Error("a workflow with rules = '0.5' needs Halley 0.5.0 or later");\n`
 
 /** A workflow's bundle as it is deployed with these rules. */

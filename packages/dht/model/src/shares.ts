@@ -100,11 +100,11 @@ export const METHOD_RUNS = 'halley:method-run'
 
 export interface MethodRun {
   readonly node: string
-  /** Of the client. */
+  /** The address of the client. */
   readonly address: string
   /** `CLASS/ID/METHOD`, or `CLASS/FUNCTION` for a query function. */
   readonly path: string
   readonly isWatch: boolean
-  /** Its price in milliseconds of CPU. */
+  /** The price of the run in milliseconds of CPU. */
   readonly ms: number
 }

@@ -1,4 +1,4 @@
-// Finds unknown options, and the name that was meant. They get warnings, because earlier releases accepted them.
+// Finds unknown options, and the name that was meant. They get warnings, because earlier releases of Halley accepted them.
 //
 // This file imports nothing, because the client for browsers uses it.
 

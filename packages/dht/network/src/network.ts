@@ -1,6 +1,6 @@
 // The network over libp2p: implements the `Network` interface (port.ts) by putting these parts together.
 //
-//     cluster/   admits only nodes of the same cluster, and tells homes from visitors
+//     cluster/   admits only nodes of the same cluster, and tells homes from visiting nodes
 //     libp2p/    the host: libp2p with Halley's settings, encryption, limits on inbound connections, and what a program adds
 //     links/     sends frames, through one long-lived stream for each pair of nodes
 //     reach/     whether others can dial this node; relays for nodes that nobody can dial, and between IPv4 and IPv6

@@ -53,7 +53,7 @@ export interface Network {
    */
   neighbours(): { readonly id: NodeId; readonly position: Uint8Array; readonly machine?: string }[]
 
-  /** Makes this node a home, or a visitor, which `closest` and `neighbours` leave out at all nodes. Absent for a network in memory. */
+  /** Makes this node a home, or a visiting node, which `closest` and `neighbours` leave out at all nodes. Absent for a network in memory. */
   setStoring?(stores: boolean): void
 
   /** Looks for nodes that have joined near this one without telling it. Absent for a network in memory. */
@@ -86,7 +86,7 @@ export interface PeerView {
 }
 
 export interface ClusterView {
-  /** Undefined until the node has met others, or has given up waiting for them. `none`: the cluster began with the first release. */
+  /** Undefined until the node has met others, or has given up waiting for them. `none`: the cluster began with Halley's first release. */
   readonly id?: string
   readonly name?: string
   /** Whether other nodes have to know the secret. Undefined if this node has none. */
@@ -144,7 +144,7 @@ export interface NetworkEvents {
   onConnected(peer: NodeId, agent: string): void
   /** The last connection to the peer is gone. */
   onDisconnected(peer: NodeId): void
-  /** A connected peer, or this node, has become a home or a visitor. Also called when a visitor connects. */
+  /** A connected peer, or this node, has become a home or a visiting node. Also called when a visiting node connects. */
   onRole?(node: NodeId, stores: boolean): void
   /** This many frames to this peer were not sent. `reason` is that of the last one. */
   onUndeliverable(peer: NodeId, frames: number, reason: NetworkError): void

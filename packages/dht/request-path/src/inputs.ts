@@ -74,7 +74,7 @@ export type Input =
   | { readonly type: 'placement.found'; readonly key: Key; readonly list: PreferenceList }
   /** Nodes joined or left the overlay, so cached preference lists may be outdated. With `lost`, nodes only left. */
   | { readonly type: 'placement.changed'; readonly lost?: boolean }
-  /** A node of the overlay, perhaps this one, has declared that it is a home or a visitor. */
+  /** A node of the overlay, perhaps this one, has declared that it is a home or a visiting node. */
   | { readonly type: 'placement.role'; readonly node: NodeId; readonly stores: boolean }
   /** This node is about to stop, and may not come back, or with `forGood` will not. Answered by `placement.left`. */
   | { readonly type: 'placement.leave'; readonly forGood?: boolean }

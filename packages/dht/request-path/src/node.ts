@@ -103,7 +103,7 @@ export interface NodeInit {
   readonly indexes?: () => IndexCatalog | undefined
 }
 
-/** A coordinator keeps a copy of what it writes. So neither a node that is handing over its last copies nor a visitor coordinates. */
+/** A coordinator keeps a copy of what it writes. So neither a node that is handing over its last copies nor a visiting node coordinates. */
 const LEAVING: Failure = { code: 'STOPPING', message: 'this node is leaving the ring' }
 const VISITOR: Failure = { code: 'STOPPING', message: 'this node is a visitor, and stores nothing' }
 
@@ -587,7 +587,7 @@ export class Node {
   #roleDeclared(node: NodeId, stores: boolean): void {
     const wasHome = this.standing?.isHome(node) === true
     this.standing?.declared(node, stores)
-    // Most visitors never were on a list.
+    // Most visiting nodes never were on a list.
     if (stores || wasHome) this.#replication.placementMoved()
     if (!stores && wasHome) this.#ordered.order.leaves(node)
   }
@@ -614,7 +614,7 @@ export class Node {
     if (this.membership !== undefined)
       return this.#replication.located(key, this.membership.ring.list(key), this.#now)
     const { isVisitor, guardsCopies, quorum } = this.#options
-    // A visitor of an open network may read no copies, and so needs only a coordinator (request/plan.ts).
+    // A visiting node of an open network may read no copies, and so needs only a coordinator (request/plan.ts).
     const onlyForwards = isVisitor && guardsCopies && !isOwned(key) && !isGroupName(key)
     this.#emit({ ...effect, type: 'placement.find', ...(onlyForwards && { exact: quorum.n }) })
   }

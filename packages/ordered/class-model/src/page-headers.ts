@@ -11,7 +11,7 @@ export const HEADERS_FILE = '_headers'
 const MOST_RULES = 1_000
 const LINE_LENGTH = 8_192
 
-/** They describe the connection or the bytes of one answer, which only the server knows. */
+/** These headers describe the connection or the bytes of one answer, which only the server knows. */
 const RESERVED =
   /^(?:accept-ranges|connection|content-(?:encoding|length|range)|date|etag|keep-alive|location|trailer|transfer-encoding|upgrade)$/
 

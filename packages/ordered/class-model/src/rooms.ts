@@ -24,10 +24,10 @@ export const ROOM_LIMITS = {
   connections: 20_000,
   /** Encoded bytes of a connection's presence, and of what `onJoin` returns. */
   presenceBytes: 4_096,
-  /** Of an event, with its name and its audience. The sandbox limits it as it does a row. */
+  /** The size of an event, with its name and its audience. The sandbox limits it as it does a row. */
   eventBytes: 65_536,
   nameBytes: 256,
-  /** Of the message that `disconnect` gives the client. */
+  /** The size of the message that `disconnect` gives the client. */
   messageBytes: 1_024,
   /** The longest grace period, and the connections of a room that has one. A join there reads them all. */
   graceMs: 600_000,
@@ -156,7 +156,7 @@ export class RoomTransaction {
   }
 }
 
-/** As for a row. The largest claims take half of it. */
+/** The size limit of a row. The largest claims take half of it. */
 const STORED_BYTES = 65_536
 
 /** @throws ModelError */

@@ -303,7 +303,7 @@ export class Order {
     if (this.#informed.take(node)) this.#inform(node)
   }
 
-  /** A node has become a visitor, and waits to be replaced. */
+  /** A node has become a visiting node, and waits to be replaced. */
   leaves(node: NodeId): void {
     this.#members?.wake(node)
   }
@@ -586,7 +586,7 @@ export class Order {
   }
 }
 
-/** It only carries the group set, as every packet does. No member has this name, so its receiver ignores the message itself. */
+/** A greeting only carries the group set, as every packet does. No member has this name, so its receiver ignores the message itself. */
 const GREETING: GroupMessage = {
   type: 'dismiss',
   group: 0,

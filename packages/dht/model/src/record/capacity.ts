@@ -39,7 +39,7 @@ function codeBytes(code: Code): number {
   )
 }
 
-/** The same in a message to a node that has the code already (sources.ts). */
+/** The size of a version in a message to a node that has the code already (sources.ts). */
 export function sentBytes(content: Content): number {
   const { code } = content
   const isShared = code !== undefined && code.source.length >= SHARED_CODE_CHARACTERS
@@ -65,23 +65,23 @@ export function recordOverflow({ context, siblings }: ObjectRecord): string | un
   return undefined
 }
 
-/** For the numbers of entries and siblings, and for what the disk adds to a record. */
+/** Bytes for the numbers of entries and siblings, and for what the disk adds to a record. */
 const RECORD_OVERHEAD = 64
 
-/** For the length of a handler's name. */
+/** Bytes for the length of a handler's name. */
 const NAME_OVERHEAD = 3
 
-/** For the times and flags of a timer. They take less than this, also in the old form of two entries. */
+/** Bytes for the times and flags of a timer. They take less than this, also in the old form of two entries. */
 const TIMER_OVERHEAD = 80
 
 /**
- * For a sibling's metadata (about 60 bytes: dot, times, quorum, `born` and lengths), for the object's entry in the index of keys
+ * Bytes for a sibling's metadata (about 60 bytes: dot, times, quorum, `born` and lengths), for the object's entry in the index of keys
  * (../stored/index-entry.ts), and for the database's own overhead.
  */
 const SIBLING_OVERHEAD = 256
 
-/** For the flags and lengths of code, and for its hash, which is only in memory. */
+/** Bytes for the flags and lengths of code, and for its hash, which is only in memory. */
 const CODE_OVERHEAD = 128
 
-/** For an entry of the vector: the actor, its counter and its time take at most 21 bytes. */
+/** Bytes for an entry of the vector: the actor, its counter and its time take at most 21 bytes. */
 const ENTRY_BYTES = 32

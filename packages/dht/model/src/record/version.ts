@@ -52,7 +52,7 @@ export function actorOf(database: Actor, epoch: number): Actor {
   return epoch === 0 ? database : derived(database, `${database}/${epoch}`)
 }
 
-/** As `actorOf`, in the first release. */
+/** As `actorOf`, in Halley's first release. */
 export function firstReleaseActorOf(database: Actor, epoch: number): Actor {
   return epoch === 0 ? database : sha256(`${database}/${epoch}`).slice(0, 16)
 }

@@ -13,7 +13,7 @@ import { Writer } from './writer.ts'
 
 /** A value whose format has tagged fields. */
 export interface Extensible {
-  /** The tagged fields of later releases, as they were read, in hex. */
+  /** The tagged fields of later releases of Halley, as they were read, in hex. */
   readonly unknownFields?: string
 }
 

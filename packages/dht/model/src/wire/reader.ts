@@ -137,7 +137,7 @@ export class Reader {
     return items
   }
 
-  /** One of these, written as its index. */
+  /** Reads one of the allowed values, written as its index. */
   oneOf<T>(name: string, allowed: readonly T[]): T {
     const index = this.byte()
     const found = allowed[index]
@@ -161,7 +161,7 @@ export class Reader {
   }
 }
 
-/** For the ids of nodes and the names of handlers. */
+/** A cache for the ids of nodes and the names of handlers. */
 const TEXTS = new TextCache(1_024)
 
 const FLOAT = new DataView(new ArrayBuffer(8))

@@ -1,5 +1,5 @@
 // Guards the progress of an instance's migrations, so that each runs once. It is a field of the state (dht/objects/src/events/migration-progress.ts), which a
-// handler may replace, and which the code of 0.3.0 drops at a rollback. So the node lets only the steps of migrations change it, and lets
+// handler may replace, and which the code of 0.3.0 drops at a rollback. So the node lets only the batches of migrations change it, and lets
 // nothing remove a migration from it.
 import { type EncodedValue, encodeValue, parseStub, type Sibling } from '@halley/model'
 import { hasSideEffects, type Invocation, type Outcome } from '../invocation.ts'
@@ -24,7 +24,7 @@ export function withProgressKept({ event, source, state, timer }: Invocation, ou
   return before === undefined && !isUpdate ? outcome : withProgress(outcome, before)
 }
 
-/** The outcome of an upgrade or a step. It keeps the progress of the migrations that its code does not declare. */
+/** The outcome of an upgrade or a batch. It keeps the progress of the migrations that its code does not declare. */
 export function withEarlierProgress(state: EncodedValue, outcome: Outcome): Outcome {
   const before = migrationProgressOf(state)
   if (!outcome.ok || before === undefined) return outcome

@@ -49,7 +49,7 @@ export type UpgradePlan = {
   readonly lost: string[]
   /** The fields that were accessors. The same holds for these. */
   readonly converted: string[]
-  /** Those of both lists whose values no field can have taken over. Unless rows may have, they get their initial values, with a warning. */
+  /** The fields in `lost` and `converted` whose values no field can have taken over. Unless rows may have, they get their initial values, with a warning. */
   readonly unkept: string[]
 }
 

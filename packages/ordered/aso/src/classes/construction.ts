@@ -1,4 +1,4 @@
-// Gives the classes that earlier releases have compiled today's way to construct and upgrade their state (../guest/upgrade.js).
+// Gives the classes that earlier releases of Halley have compiled today's way to construct and upgrade their state (../guest/upgrade.js).
 
 import { linkScript } from '@halley/model'
 import { hasMigrations, isEarlierClass, TRIAL_PAYLOAD } from '@halley/objects'
@@ -8,7 +8,7 @@ import { readGuestFile } from '../guest/files.ts'
 /** The globals of that code. A finished bundle may hide them with names of its own, so they are taken from `globalThis`. */
 const GLOBALS = 'Array, Date, Error, Function, Map, Object, Promise, Proxy, Set, Symbol, Uint8Array'
 
-/** How the bundles of earlier releases end: with their optional fields, the name of their object, and the source map. */
+/** How the bundles of earlier releases of Halley end: with their optional fields, the name of their object, and the source map. */
 const EARLIER_END =
   /,(\[(?:"[^"]*",?)*\])\);export\{([\w$]+) as default\};\n(?=\/\/# sourceMappingURL=\S*\n$)/
 
@@ -20,7 +20,7 @@ const EMPTIES_A_FIELD =
 const MIGRATES_AS_0_3 = '"halley.migrations")]?.adapt('
 const EXPORT = /export\{([\w$]+) as default\};\n(?=\/\/# sourceMappingURL=\S*\n$)/
 
-/** A class that an earlier release has compiled, with the onUpgrade of this one. Any other code is returned as it is. */
+/** A class that an earlier release of Halley has compiled, with the onUpgrade of this one. Any other code is returned as it is. */
 export function withCurrentUpgrade(code: string): string {
   if (hasMigrations(code) && code.includes(MIGRATES_AS_0_3)) return withMigrationsInTrial(code)
   if (!isEarlierClass(code)) return code

@@ -35,22 +35,22 @@ export interface IndexDefinition {
 export type IndexDefinitions = Readonly<Record<string, IndexDefinition>>
 
 export const INDEX_LIMITS = {
-  /** Of one version of a class. */
+  /** Indexes of one version of a class. */
   indexes: 16,
   keyFields: 8,
   /** In `where`, and in `with`. */
   otherFields: 16,
-  /** Of a field's name with its dots, and of a text in `where`. */
+  /** The length of a field's name with its dots, and of a text in `where`. */
   nameCharacters: 128,
-  /** Of all fields of a key together. */
+  /** The size of all fields of a key together. */
   keyBytes: 768,
-  /** Of the fields in `with` together. */
+  /** The size of the fields in `with` together. */
   withBytes: 4_096,
-  /** Of one instance in one index. */
+  /** Entries of one instance in one index. */
   entries: 1_000,
-  /** Of all these entries together. */
+  /** The size of all these entries together. */
   entriesBytes: 256 * 1_024,
-  /** Of one instance in all indexes together. */
+  /** Entries of one instance in all indexes together. */
   allEntries: 2_500,
   allEntriesBytes: 1_024 * 1_024,
   /** Items of a page. */
@@ -58,7 +58,7 @@ export const INDEX_LIMITS = {
   defaultPage: 100,
   /** Values of a list, and combinations of the lists in `where`. */
   listed: 100,
-  /** Of a filter. */
+  /** Conditions of a filter. */
   conditions: 64,
   /** Entries that a page, or a count with a filter, may read. */
   scanned: 10_000,
@@ -108,7 +108,7 @@ export interface IndexQuery extends IndexRange {
 }
 
 export interface IndexItem {
-  /** Of the instance. Entries with equal keys are in the order of their ids. */
+  /** The id of the instance. Entries with equal keys are in the order of their ids. */
   readonly id: string
   /** The fields of the key and of `with`, by their names in the definition. A list in the key is represented by the entry's item. */
   readonly fields: Readonly<Record<string, Value>>
@@ -151,7 +151,7 @@ export interface IndexStatus {
   readonly failures: readonly { readonly id: string; readonly reason: string }[]
   /** On an open network: the groups that refused this node, as `group 3`. The state and the counts are those of the others. */
   readonly silent?: readonly string[]
-  /** Of a unique index that is built, and only in the status of its class. */
+  /** The duplicates in a unique index that all groups have built. Only in the status of its class. */
   readonly duplicates?: Duplicates
 }
 

@@ -38,7 +38,7 @@ export interface Indexed {
   readonly bytes: number
   /** The instance has a lifetime. */
   readonly isExpiring?: boolean
-  /** Of each field of the key, unless it is null. */
+  /** The type of each field of the key, unless it is null. */
   readonly types: readonly (IndexType | undefined)[]
   /** Why the index cannot hold the instance. It has no entries then. */
   readonly failure?: string
@@ -54,7 +54,7 @@ export const POSITION_BYTES = INDEX_LIMITS.keyBytes + ID_BYTES + HASH_DIGITS
 
 export const ENTRY_VALUE_BYTES = INDEX_LIMITS.withBytes + KEY_BYTES + 16
 
-/** The same for all definitions of a class that give the same entries. */
+/** The id of an index. All definitions of a class that give the same entries have the same id. */
 export function indexId(className: string, { key, where, with: carried = [] }: IndexDefinition): string {
   const condition = typeof where === 'object' ? Object.entries(where).sort() : where
   return sha256(JSON.stringify([className, key, condition, carried])).slice(0, 16)

@@ -18,7 +18,7 @@ import { failureOf, type Router } from './router.ts'
 
 export interface ClientRequestsInit {
   readonly self: NodeId
-  /** Both differ from start to start. */
+  /** `boot` and `secret` differ from start to start. */
   readonly boot: number
   readonly secret: string
   readonly router: Router

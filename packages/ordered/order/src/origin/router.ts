@@ -79,7 +79,7 @@ interface Route {
   readonly group: number
   readonly pending: TransitMap<number, Pending>
   epoch: number
-  /** Of the latest leader that was heard of. */
+  /** The term of the latest leader that was heard of. */
   term: number
   members: readonly NodeId[]
   /** The voters of that term, and when each last answered. */
@@ -554,7 +554,7 @@ function isLongPoll(query: Query): boolean {
   )
 }
 
-/** It leaves no receipt, so it is never sent twice. */
+/** An emit leaves no receipt, so it is never sent twice. */
 function isEmit(query: Query): boolean {
   return query.kind === 'request' && query.caller.connection?.event === 'emit'
 }
