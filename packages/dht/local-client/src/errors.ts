@@ -80,7 +80,8 @@ export const LIBRARY_ERRORS = {
   },
   RUN_UNKNOWN: {
     means: 'the workflow has no run with this id: it was never started, or has expired',
-    advice: 'Check the id, and start the run before you signal it. A run that a method starts appears a moment later, so a handle waits a second for it, and `result()` ten.'
+    advice:
+      'Check the id, and start the run before you signal it. A run that a method starts appears a moment later, so a handle waits a second for it, and `result()` ten.'
   },
   RUN_FORBIDDEN: {
     means: 'the workflow does not let this caller start, signal, follow or cancel the run',
@@ -103,12 +104,14 @@ export const LIBRARY_ERRORS = {
   CLEANUP_ABANDONED: {
     means:
       'a forced or a second cancellation has ended the run before its cleanup had finished, a step that followed the cancellation was refused, as one is outside of `comet.cleanup`, or work that a cleanup did not await has not succeeded. This is its `cleanupError`',
-    advice: '`halley run show` lists the steps that it has made. Undo the rest by hand. A cleanup that throws `RUN_CANCELLED` also gives this code.'
+    advice:
+      '`halley run show` lists the steps that it has made. Undo the rest by hand. A cleanup that throws `RUN_CANCELLED` also gives this code.'
   },
   REQUEST_UNANSWERED: {
     means:
       'a request of a cancelled run has got no response, so it may have taken effect, even after the cleanup. This is its `cleanupError`',
-    advice: 'The status lists the request under `unanswered`. Ask its destination what has become of it. An aborted request counts too, but not a `GET`, `HEAD` or `OPTIONS`.'
+    advice:
+      'The status lists the request under `unanswered`. Ask its destination what has become of it. An aborted request counts too, but not a `GET`, `HEAD` or `OPTIONS`.'
   },
   RUN_NOT_FAILED: {
     means: 'only a run that has failed can be resumed',
@@ -121,7 +124,8 @@ export const LIBRARY_ERRORS = {
   },
   REPLAY_DIFFERS: {
     means: 'the code does not begin the steps that the journal of the run has; nothing was sent',
-    advice: 'Deploy code that repeats those steps and resume the run, or cancel it. The steps, including those of a `finally` block, need the same order, arguments, URLs and bodies. Headers and unfinished sleeps may change. A refused `resume()` changes nothing.'
+    advice:
+      'Deploy code that repeats those steps and resume the run, or cancel it. The steps, including those of a `finally` block, need the same order, arguments, URLs and bodies. Headers and unfinished sleeps may change. A refused `resume()` changes nothing.'
   },
   JOURNAL_FULL: {
     means: 'the journal of a run has reached its limit, so the run has failed',

@@ -17,7 +17,8 @@ export const FAILURES = {
   OWN_COPY_UNAVAILABLE: {
     means:
       'a get with `ownCopy` cannot be answered by this node; the object may exist all the same; details: reason (`absent`: the node has no live copy; `changes`: the get would change the object)',
-    advice: 'Ask another node, or get the object without `ownCopy` when enough nodes are up. With `ownCopy`, an `onGet` cannot call other nodes. It gets no `payload` and no `wait`, because it could not count wrong guesses of a password.'
+    advice:
+      'Ask another node, or get the object without `ownCopy` when enough nodes are up. With `ownCopy`, an `onGet` cannot call other nodes. It gets no `payload` and no `wait`, because it could not count wrong guesses of a password.'
   },
   WRITE_QUORUM_UNMET: {
     means: 'fewer than W nodes made a durable copy; the write may still become visible; details: need, got',
@@ -48,12 +49,14 @@ export const FAILURES = {
   STORAGE_FAILED: {
     means:
       'the disk of the responsible node does not read or write, or the node was away for a long time and does not know yet whether its copy is valid; details: reason, an error code of the disk',
-    advice: 'Check the free space and the health of the node’s disk. For an ordered object: the disks of its group are [full](../operate/failures.md#a-full-or-broken-disk), so only reads and deletions continue. Or the disk of this node refuses writes, and the group cannot elect a leader without it.'
+    advice:
+      'Check the free space and the health of the node’s disk. For an ordered object: the disks of its group are [full](../operate/failures.md#a-full-or-broken-disk), so only reads and deletions continue. Or the disk of this node refuses writes, and the group cannot elect a leader without it.'
   },
   CLOCK_OFF: {
     means:
       'the clock of the node differs by more than a minute from those of most nodes, so other nodes have to run the handlers, and to serve objects with lifetimes and timers; details: aheadMs',
-    advice: 'Set the clock of the node, preferably with NTP. A node that cannot reach most others distrusts its clock for up to ten minutes after a jump that no peer has confirmed, and for up to a minute after its start if the only peer that has responded shows another time. It then trusts the clock again. With N = 1, timers wait until the clock of the only home is right, and without a cluster secret no other node can serve the object meanwhile.'
+    advice:
+      'Set the clock of the node, preferably with NTP. A node that cannot reach most others distrusts its clock for up to ten minutes after a jump that no peer has confirmed, and for up to a minute after its start if the only peer that has responded shows another time. It then trusts the clock again. With N = 1, timers wait until the clock of the only home is right, and without a cluster secret no other node can serve the object meanwhile.'
   },
   CLUSTER_MISMATCH: {
     means:
@@ -67,7 +70,8 @@ export const FAILURES = {
   },
   NOT_AN_INSTANCE: {
     means: 'an object that does not belong to the class is stored under the key `CLASS/ID`',
-    advice: 'Delete that object, or use another id. An object that had its key before the class was deployed keeps working by that key.'
+    advice:
+      'Delete that object, or use another id. An object that had its key before the class was deployed keeps working by that key.'
   },
   METHOD_WRITES: {
     means:
@@ -85,7 +89,8 @@ export const FAILURES = {
   },
   INSTANCE_UNREACHABLE: {
     means: 'an instance that the method or the query function reads has not answered; nothing was changed',
-    advice: 'Try again. The message names the instance, and `halley health` the nodes that are down. A call waits at most 4 s for all its reads. Queued calls that need the same instance then fail at once.'
+    advice:
+      'Try again. The message names the instance, and `halley health` the nodes that are down. A call waits at most 4 s for all its reads. Queued calls that need the same instance then fail at once.'
   },
   TOO_MANY_INSTANCES: {
     means: 'a client with the scope `call` creates instances too fast; details: retryAfterMs',
@@ -121,7 +126,8 @@ export const FAILURES = {
   },
   FOUNDER_UNREACHABLE: {
     means: 'the cluster has no groups for ordered objects yet, and too few nodes are up to create them',
-    advice: 'Start the other nodes, and retry. If half of the nodes, or the creating node, are gone for good, `halley recover` [creates the groups](../internals/raft.md#group-creation). Creating them takes a majority of the members of a ring, or in the overlay of the nodes that this node has met. It stops counting one that is gone only while it reaches most of the rest. A node that has lost its database cannot know whether groups exist, so it counts only if all nodes respond, including those whose ids are in its `--bootstrap`. If all nodes have lost their databases, the cluster begins empty.'
+    advice:
+      'Start the other nodes, and retry. If half of the nodes, or the creating node, are gone for good, `halley recover` [creates the groups](../internals/raft.md#group-creation). Creating them takes a majority of the members of a ring, or in the overlay of the nodes that this node has met. It stops counting one that is gone only while it reaches most of the rest. A node that has lost its database cannot know whether groups exist, so it counts only if all nodes respond, including those whose ids are in its `--bootstrap`. If all nodes have lost their databases, the cluster begins empty.'
   },
   ORDERED_UNSUPPORTED: {
     means:
@@ -190,7 +196,8 @@ export const FAILURES = {
   SENDS_EXCEEDED: {
     means:
       'the messages and webhooks that one request or tick has caused are used up; details: used, allowed',
-    advice: 'Look for a loop. Long work continues in a timer, whose tick has a new budget. An event divides what is left of the 10,000 among its sends. If the sender has an `onAnswer`, a receiver that sends further messages gets half, so a chain of such objects has at most 13 messages.'
+    advice:
+      'Look for a loop. Long work continues in a timer, whose tick has a new budget. An event divides what is left of the 10,000 among its sends. If the sender has an `onAnswer`, a receiver that sends further messages gets half, so a chain of such objects has at most 13 messages.'
   },
   DESTINATION_UNKNOWN: {
     means:
@@ -269,11 +276,13 @@ export const FAILURES = {
   STORAGE_EXCEEDED: {
     means:
       'the objects of one owner, or all, have reached their storage limit; details: used, allowed (bytes)',
-    advice: 'Delete objects. An operator can raise `--owner-storage` and `--storage`. If a retry on an always-writable object fails in this way, its outcome is unknown, because the first attempt may still reach a coordinator with room, even after `READ_QUORUM_UNMET`.'
+    advice:
+      'Delete objects. An operator can raise `--owner-storage` and `--storage`. If a retry on an always-writable object fails in this way, its outcome is unknown, because the first attempt may still reach a coordinator with room, even after `READ_QUORUM_UNMET`.'
   },
   NO_REPLY: {
     means: 'a get with `wait` was taken by the object, which sent no reply in that time',
-    advice: 'Get again, or wait longer. The reply of an ordered object is also lost if its leader dies between committing and sending it.'
+    advice:
+      'Get again, or wait longer. The reply of an ordered object is also lost if its leader dies between committing and sending it.'
   },
   // the input
   REQUEST_INVALID: {
@@ -282,7 +291,8 @@ export const FAILURES = {
   },
   IDEMPOTENCY_KEY_REUSED: {
     means: 'another request has used the same `Idempotency-Key`; nothing was done',
-    advice: 'Give each request a key of its own, and send a retry exactly as the first attempt. Among ordered objects, the mistake is noticed only within one group. An import does not clear the kept responses.'
+    advice:
+      'Give each request a key of its own, and send a retry exactly as the first attempt. Among ordered objects, the mistake is noticed only within one group. An import does not clear the kept responses.'
   },
   PROOF_INVALID: {
     means:
@@ -296,7 +306,8 @@ export const FAILURES = {
   },
   JWT_INVALID: {
     means: 'the JWT is malformed or too long, or has the wrong signature, issuer or audience; details: claim',
-    advice: 'The message says which. Compare the JWT with the [options of the node](../build/sign-in.md). The signature must be RSA, ECDSA or Ed25519. `iss` must equal `--jwt-issuer` exactly, including a final `/`, and there must be a `sub`. `aud` must include a `--jwt-audience`; if there is no `aud`, or it has Keycloak’s `account`, then `azp` or `client_id` counts too. `exp` is required, and has no tolerance. `nbf` may be up to a minute ahead.'
+    advice:
+      'The message says which. Compare the JWT with the [options of the node](../build/sign-in.md). The signature must be RSA, ECDSA or Ed25519. `iss` must equal `--jwt-issuer` exactly, including a final `/`, and there must be a `sub`. `aud` must include a `--jwt-audience`; if there is no `aud`, or it has Keycloak’s `account`, then `azp` or `client_id` counts too. `exp` is required, and has no tolerance. `nbf` may be up to a minute ahead.'
   },
   JWT_EXPIRED: {
     means: 'the JWT has expired; details: seconds',
@@ -305,7 +316,8 @@ export const FAILURES = {
   JWT_KEYS_UNAVAILABLE: {
     means:
       'the node does not have the key of this JWT, and cannot reach the identity provider; nothing was done',
-    advice: 'Try again, or ask another node. The log of the node has the cause. The node asks the provider at most every two seconds. Meanwhile it warns, and keeps the keys that it has.'
+    advice:
+      'Try again, or ask another node. The log of the node has the cause. The node asks the provider at most every two seconds. Meanwhile it warns, and keeps the keys that it has.'
   },
   SIGN_IN_UNSUPPORTED: {
     means: 'the node has no identity provider; nothing was done',

@@ -6,7 +6,8 @@ import type { Failed } from '@halley/model/recovery'
 export const CLIENT_ERRORS = {
   ANSWER_INVALID: {
     means: 'the gateway has sent an answer that no node would send',
-    advice: 'Check that `nodes` names nodes of Halley, and that no proxy changes their answers. Only this request fails, and a watch continues.'
+    advice:
+      'Check that `nodes` names nodes of Halley, and that no proxy changes their answers. Only this request fails, and a watch continues.'
   },
   CLASSES_ABSENT: {
     means: 'the node runs a version without classes',
@@ -19,7 +20,8 @@ export const CLIENT_ERRORS = {
   DECRYPTION_FAILED: {
     means:
       'the value of an owned key is [encrypted](../build/owned.md#private-values), and the `secret` is missing or wrong',
-    advice: 'Pass the secret that the value was put with. A get fails only if the secret does not open the entries of the owner, or opens nothing.'
+    advice:
+      'Pass the secret that the value was put with. A get fails only if the secret does not open the entries of the owner, or opens nothing.'
   },
   JWT_UNAVAILABLE: {
     means: 'the function `jwt` has failed, so watches and joins wait until it works again',

@@ -87,13 +87,15 @@ export const CLI_ERRORS = {
   IMPORT_INCOMPLETE: {
     means:
       '`halley import` or `restore` has stored what was there, but data may be missing, or revisions too low; details: imported',
-    advice: 'The message says what. Use a backup of all nodes, or a complete export. The causes are a missing group, copies that may lag, N missing nodes, messages that may be lost, and [revisions](../operate/backup.md#revisions) that stay lower than at the source.',
+    advice:
+      'The message says what. Use a backup of all nodes, or a complete export. The causes are a missing group, copies that may lag, N missing nodes, messages that may be lost, and [revisions](../operate/backup.md#revisions) that stay lower than at the source.',
     retry: false
   },
   LOAD_INCOMPLETE: {
     means:
       '`halley call --each` has read its whole file, but calls were refused, or may not have run; details: called, skipped, refused, unknown',
-    advice: 'The lines before this one say which. Correct those records, and repeat the command. A call whose response was lost is retried with its id. After ten minutes the cluster may have forgotten whether it ran, so the command repeats it only with `--repeat-unknown`.',
+    advice:
+      'The lines before this one say which. Correct those records, and repeat the command. A call whose response was lost is retried with its id. After ten minutes the cluster may have forgotten whether it ran, so the command repeats it only with `--repeat-unknown`.',
     retry: false
   },
   CLASSES_ABSENT: {
