@@ -5,6 +5,9 @@
 // A home that misses versions receives the copy, and is asked again. If it still does not vouch, it has pruned entries of the version
 // vector that this copy still has. This node then merges that home's copy and prunes the same entries, so that the next attempt succeeds.
 //
+// Among strangers, the former homes of an object that has lowered its N refuse outdated copies. So a home beyond the default N that refuses
+// the copy need not vouch, if another home is ahead.
+//
 // A record that may be purged (replica/grace.ts) counts as no record. So a home that has dropped it already, or never had it, vouches.
 //
 // A record older than the grace time may belong to an object whose tombstone has been purged. All homes are asked what they know
@@ -36,6 +39,8 @@ import { type SurveyInit, surveyHomes, WITNESSES } from './survey.ts'
 
 export interface VouchingInit extends SurveyInit {
   readonly options: PeerRules
+  /** The default N. */
+  readonly n: number
   readonly replica: Replica
   readonly remote: RemoteCopies
   readonly isPurgeable: (record: ObjectRecord) => boolean
@@ -44,6 +49,9 @@ export interface VouchingInit extends SurveyInit {
 
 /** A home's answer. `ahead`: it vouches, and knows of later writes. */
 export type Confirmation = 'no' | 'yes' | 'ahead'
+
+/** `refused`: the home does not take the copy from this node. */
+type Answer = Confirmation | 'refused'
 
 /** Which homes are sent the copy if they miss versions: all, only those that have a record of the key, or none (it was just sent). */
 type SendTo = 'all' | 'knowing' | 'none'
@@ -86,12 +94,13 @@ export class Vouching {
     sendTo: SendTo,
     done: (confirmation: Confirmation) => void
   ): void {
-    const answers: Confirmation[] = []
+    const answers: Answer[] = []
     if (homes.length === 0) return done('yes')
-    for (const home of homes) {
-      this.#ask(home, n, key, record, sendTo, (confirmation) => {
-        if (answers.push(confirmation) < homes.length) return
-        done(answers.includes('no') ? 'no' : answers.includes('ahead') ? 'ahead' : 'yes')
+    for (const [rank, home] of homes.entries()) {
+      this.#ask(home, n, key, record, sendTo, (answer) => {
+        if (answers.push(answer === 'refused' && rank < this.#init.n ? 'no' : answer) < homes.length) return
+        if (answers.includes('no')) done('no')
+        else done(answers.includes('ahead') ? 'ahead' : answers.includes('refused') ? 'no' : 'yes')
       })
     }
   }
@@ -102,7 +111,7 @@ export class Vouching {
     key: Key,
     record: ObjectRecord,
     sendTo: SendTo,
-    done: (confirmation: Confirmation) => void
+    done: (answer: Answer) => void
   ): void {
     const { rpcs, remote, rpcDeadline, isPurgeable } = this.#init
     rpcs.ask(home, rpcDeadline(), (id) => ({ type: 'versions', id, n, key }), {
@@ -118,7 +127,7 @@ export class Vouching {
           if (sendTo === 'knowing' && isEmptyRecord(known)) return done('no')
           remote.write(home, { key, record }, Number.POSITIVE_INFINITY, {
             stored: () => this.#ask(home, n, key, record, 'none', done),
-            failed: () => done('no')
+            failed: (failure) => done(failure?.code === 'NOT_A_HOME' ? 'refused' : 'no')
           })
         }
         if (sendTo === 'knowing' && !includes(record, known)) this.#learnFrom(home, key, done, compare)
