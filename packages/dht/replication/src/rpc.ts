@@ -43,7 +43,7 @@ interface PendingRpc {
   cancel: Cancel
 }
 
-/** How many failed RPCs, and how many slow nodes, are remembered. */
+/** How many failed RPCs, and how many nodes' last answers, are remembered. */
 const REMEMBERED = 256
 
 export interface RpcsInit {
@@ -60,7 +60,7 @@ export interface RpcsInit {
 export class Rpcs {
   readonly #init: RpcsInit
   readonly #failed = new LruMap<MessageId, Pick<PendingRpc, 'to' | 'askedAt' | 'isRequest'>>(REMEMBERED)
-  readonly #slow = new LruMap<NodeId, true>(REMEMBERED)
+  readonly #slow = new LruMap<NodeId, boolean>(REMEMBERED)
   readonly #pending = new TransitMap<MessageId, PendingRpc>()
   readonly #byNode = new Map<NodeId, Set<MessageId>>()
   readonly #deadlines = new Deadlines<MessageId>()
@@ -75,6 +75,11 @@ export class Rpcs {
   /** Whether the node's last answer was late. Unlike silence, that shows that it is there. */
   isSlow(node: NodeId): boolean {
     return this.#slow.get(node) === true
+  }
+
+  /** Whether the node's last answer came in time. A node that has not been asked is neither prompt nor slow. */
+  isPrompt(node: NodeId): boolean {
+    return this.#slow.get(node) === false
   }
 
   /** Sends the message that `message` builds for the RPC's id, and waits for the answer until `until`. */
@@ -103,8 +108,8 @@ export class Rpcs {
     const rpc = this.#pending.get(answer.id)
     const asked = rpc ?? this.#failed.get(answer.id)
     if (asked?.to !== from) return
-    if (this.#init.now() - asked.askedAt <= this.#init.slowMs) this.#slow.delete(from)
-    else if (!asked.isRequest) this.#slow.set(from, true)
+    const isLate = this.#init.now() - asked.askedAt > this.#init.slowMs
+    if (!(isLate && asked.isRequest) && this.#slow.peek(from) !== isLate) this.#slow.set(from, isLate)
     if (rpc === undefined) return
     this.#close(rpc)
     rpc.caller.answered(answer)

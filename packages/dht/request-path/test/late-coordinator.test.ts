@@ -35,6 +35,10 @@ function forwarded(request: ClientRequest, list: readonly string[], down?: strin
   assert.deepEqual(step({ type: 'placement.found', key: 'k', list }), ['request to B'])
   return {
     node,
+    again: (list: readonly string[]) => {
+      step({ type: 'client.request', id: 2, request: { ...request, key: 'l' }, caller: { id: 'A' } })
+      return step({ type: 'placement.found', key: 'l', list })
+    },
     at: (ms: number) => {
       now = ms
       return step({ type: 'time.reached' })
@@ -58,7 +62,7 @@ describe('a coordinator that is late', () => {
   for (const request of [GET, { op: 'delete', key: 'k' } as const]) {
     it(`gets one ping, and no other node gets the same ${request.op}`, () => {
       const { node, at, answer } = forwarded(request, ['B', 'C'])
-      assert.deepEqual([at(249), at(250), at(1_200)], [[], ['ping to B'], []])
+      assert.deepEqual([at(249), at(250), at(1_200)], [[], ['ping to B'], ['ping to C']])
       assert.deepEqual(answer('B'), ['answer'])
       assert.equal(node.load.routes, 0)
     })
@@ -72,6 +76,28 @@ describe('a coordinator that is late', () => {
       ['request to C']
     )
     assert.deepEqual([confirm('B'), answer('B'), answer('C')], [['failed to B'], [], ['answer']])
+  })
+
+  it('is skipped together with the other homes that are silent', () => {
+    const { at } = forwarded(GET, ['B', 'C', 'D', 'E'])
+    assert.deepEqual([at(250), at(500)], [['ping to B'], ['ping to C', 'ping to D']])
+    const requests = [...at(1_250), ...at(1_500)].filter((line) => line.startsWith('request'))
+    assert.equal(requests.at(-1), 'request to E')
+  })
+
+  it('casts no suspicion on a home whose last answer came in time', () => {
+    const { at, answer, again } = forwarded(GET, ['B', 'C', 'D'])
+    at(250)
+    assert.deepEqual(
+      at(1_250).filter((line) => line.startsWith('request')),
+      ['request to C']
+    )
+    answer('C')
+    assert.deepEqual(again(['E', 'C', 'F']), ['request to E'])
+    assert.deepEqual(
+      [at(1_500), at(1_750)].map((sent) => sent.filter((line) => line !== 'ping to B')),
+      [['ping to E'], ['ping to F']]
+    )
   })
 
   it('gets no ping once it has permission to write, which is given once', () => {

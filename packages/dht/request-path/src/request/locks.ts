@@ -183,7 +183,10 @@ export class Locks {
       }
     })
     // The lender may take long to answer. If the ping times out, the lender is suspected, and that ends the wait (Rpcs.silent).
-    this.#ping(lender, () => {})
+    // Later lenders that are known to be slow are pinged now too, so that they do not take a second each.
+    for (const node of earlier)
+      if (node === lender || (!isDown(node) && replication.shared.rpcs.isSlow(node)))
+        this.#ping(node, () => {})
   }
 
   #giveBack(held: Held): void {

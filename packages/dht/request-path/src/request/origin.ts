@@ -8,6 +8,7 @@
 //                 └──┘ the coordinator is lost, silent or unable to serve: the next one is asked
 //
 // A coordinator that is late gets a ping. If it does not answer that either, the next one is asked long before the request times out.
+// If the ping is late too, the other homes that may be slow get one, so that all slow homes are skipped together.
 // In the state `permitted`, the origin waits for its coordinator, and asks no other unless that one declines (permission.ts,
 // declining.ts).
 //
@@ -95,7 +96,7 @@ interface Route extends Progress {
 
 interface Due {
   readonly id: number
-  readonly what: 'timeout' | 'ping' | 'second home'
+  readonly what: 'timeout' | 'ping' | 'ping homes' | 'second home'
 }
 
 /** A coordinator gets a ping if it has not answered within this time. */
@@ -307,13 +308,34 @@ export class Origin {
     return isInDoubt(route) ? { ...caller, isInDoubt: true } : caller
   }
 
+  #pingCoordinator(route: Route): void {
+    const { replication, now, self } = this.#init
+    const { id, asked } = route
+    if (route.state !== 'asking' || asked === undefined || asked === self) return
+    if (!this.#pinged.has(asked)) replication.counts.add('coordinatorsChecked')
+    this.#ping(route, asked)
+    route.cancelPing = this.#deadlines.set(now() + PING_AFTER_MS, 'a ping is late', {
+      id,
+      what: 'ping homes'
+    })
+  }
+
+  // Prompt homes get no ping: on a lossy link it would make them suspects, and the additional coordinators would write siblings.
+  #pingHomes(route: Route): void {
+    const { replication, options, self } = this.#init
+    const { state, asked, list, tried } = route
+    if (state !== 'asking' || asked === undefined || !this.#pinged.has(asked)) return
+    for (const home of list.slice(0, options.quorum.n)) {
+      const isNext = home !== self && !tried.has(home) && !this.#view.isDown(home)
+      if (isNext && !replication.shared.rpcs.isPrompt(home)) this.#ping(route, home)
+    }
+  }
+
   // If the ping times out, the node is suspected, and every request that waits for it moves on (Rpcs.silent).
-  #ping(route: Route): void {
-    const { replication, options, now, self } = this.#init
-    const to = route.asked
-    if (route.state !== 'asking' || to === undefined || to === self || this.#pinged.has(to)) return
+  #ping(route: Route, to: NodeId): void {
+    const { replication, options, now } = this.#init
+    if (this.#pinged.has(to)) return
     this.#pinged.add(to)
-    replication.counts.add('coordinatorsChecked')
     replication.shared.rpcs.ask(to, now() + options.replicaTimeoutMs, (id) => ({ type: 'ping', id }), {
       background: true,
       answered: () => this.#pinged.delete(to),
@@ -542,7 +564,8 @@ export class Origin {
       const route = this.#routes.get(id)
       if (route === undefined) continue
       if (what === 'timeout') this.#timeOut(route)
-      else if (what === 'ping') this.#ping(route)
+      else if (what === 'ping') this.#pingCoordinator(route)
+      else if (what === 'ping homes') this.#pingHomes(route)
       else if (route.check !== undefined && this.#checks.giveUp(route.check))
         this.#compare(route, route.check)
     }
