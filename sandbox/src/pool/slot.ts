@@ -81,7 +81,7 @@ export class Slot {
     return this.#state === 'running' && this.#dispatched.length === 0
   }
 
-  /** May it be given another job? */
+  /** Whether the slot may be given another job. */
   get hasRoom(): boolean {
     const { aheadPerWorker, aheadMicroseconds } = SANDBOX_LIMITS
     return (

@@ -32,7 +32,7 @@ export type MemberState = TypeOf<typeof MEMBER_STATE>
 const LEADER_STATUS = struct({
   /** Whether the leader takes requests. */
   isServing: BOOLEAN,
-  /** False just after the group was quiescent: the states may be as old as that lasted. */
+  /** False just after the group was quiescent, because the states may date from before that time. */
   isFresh: BOOLEAN,
   /** The state of each voter, in the order of `allVoters`. */
   states: list(MEMBER_STATE, 2 * REPLICAS),

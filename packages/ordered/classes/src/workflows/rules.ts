@@ -1,5 +1,5 @@
 // Chooses the rules under which an event of a run is executed (packages/dht/model/src/rules.ts). A journal only replays under the rules that
-// have written it, so a round of a run keeps its own, whatever code it is resumed with.
+// have written it, so a run keeps its rules until it restarts, whatever code it is resumed with.
 import {
   declaredRules,
   decodeBoxed,
@@ -11,7 +11,7 @@ import {
 } from '@halley/model'
 import type { Invocation } from '@halley/objects'
 
-/** By the hash of the code, which may have megabytes. */
+/** A cache by the hash of the code, which may have megabytes. */
 const declared = new LruMap<string, number>(1_024)
 const revised = new LruMap<string, string>(64)
 

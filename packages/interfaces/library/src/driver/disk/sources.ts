@@ -47,7 +47,7 @@ class DiskSources implements StoredSources {
     return this.#hasSharedCode && source.length >= SHARED_CODE_CHARACTERS && this.read(hash) !== undefined
   }
 
-  /** Undefined also if it cannot be read: a peer then sends it. */
+  /** Undefined also if the source cannot be read: a peer then sends it. */
   read(hash: string): string | undefined {
     return this.#cache.get(hash) ?? this.#loadIfReadable(hash)
   }
