@@ -4,7 +4,7 @@
 //     libp2p/    the host: libp2p with Halley's settings, encryption, limits on inbound connections, and what a program adds
 //     links/     sends frames, through one long-lived stream for each pair of nodes
 //     reach/     whether others can dial this node; relays for nodes that nobody can dial, and between IPv4 and IPv6
-//     peers/     presence: who is connected, and redials lost peers · directory: their addresses
+//     peers/     presence: who is connected, and redials lost peers · directory: their addresses · idle: closes unused connections
 //     overlay/   finds the nodes nearest to a key
 
 import { ALWAYS_HOME, type ClosestOptions, OwnRole, type RoleOptions, Roster } from '@halley/membership'
@@ -29,6 +29,7 @@ import { askNearestBy, routingTableOf } from './overlay/kad-dht.ts'
 import { nodePosition } from './overlay/nearest.ts'
 import { Overlay } from './overlay/overlay.ts'
 import { Directory } from './peers/directory.ts'
+import { IdleConnections } from './peers/idle.ts'
 import { machineOf } from './peers/machine.ts'
 import { Presence } from './peers/presence.ts'
 import { Probe } from './peers/probe.ts'
@@ -40,6 +41,7 @@ import {
   HALLEY_PROTOCOL,
   LARGE_PROTOCOL,
   MOVED_PROTOCOL,
+  PARTING_PROTOCOL,
   RELAY_PROTOCOL,
   STREAMS_PER_CONNECTION,
   streamLimit
@@ -54,6 +56,7 @@ import { isDirect, Reachability } from './reach/reachability.ts'
 import { Relay } from './reach/relay.ts'
 import { Upnp } from './reach/upnp.ts'
 
+const AGENT = 'halley'
 /** How long a stop waits for the orderly end of connections, in milliseconds. */
 const CLOSE_MS = 300
 /** How long a peer has to answer the probe before it is asked again, in milliseconds. */
@@ -122,7 +125,7 @@ export async function createLibp2pNetwork(
     announced: (addresses) => reachability?.announce(addresses) ?? addresses,
     isVisitor: (): boolean => network.isVisitor,
     gater: { ...dialBack.gater, ...inbound.gater },
-    agent: options.agent ?? 'halley',
+    agent: options.agent ?? AGENT,
     bootstrap: pinned,
     mdns: options.mdns === true,
     transports: options.transports ?? [],
@@ -166,6 +169,7 @@ class Libp2pNetwork implements Network {
   readonly #links: Lanes
   readonly #silence: Silence
   readonly #presence: Presence
+  readonly #idle: IdleConnections
   readonly #overlay: Overlay
   readonly #dialBack: DialBack
   readonly #reachability: Reachability
@@ -181,7 +185,7 @@ class Libp2pNetwork implements Network {
   constructor(
     host: Host,
     tuning: NetworkTuning,
-    { events, cluster, role = ALWAYS_HOME }: Libp2pNetworkOptions,
+    { events, cluster, role = ALWAYS_HOME, agent = AGENT }: Libp2pNetworkOptions,
     dialBack: DialBack,
     reachability: Reachability,
     inbound: Inbound,
@@ -234,7 +238,7 @@ class Libp2pNetwork implements Network {
       onExcluded: (...why) => events.onExcluded?.(...why),
       onRole: (connection) => this.#presence.roleChanged(connection)
     }
-    this.#gate = new Gate(host, tuning, gateEvents, this.#role, cluster)
+    this.#gate = new Gate(host, tuning, gateEvents, this.#role, agent, cluster)
     inbound.watch(host, (connection) => this.#gate.decisionOn(connection))
     const probe = cluster?.probe && new Probe(cluster.probe, (to, frame) => this.#links.send(to, frame))
     this.#silence = new Silence(host, tuning.dialTimeoutMs)
@@ -242,15 +246,22 @@ class Libp2pNetwork implements Network {
       const peer = connection.remotePeer.toString()
       if (!connection.direct) onBytesOf(connection, () => events.onRelayed?.(peer))
     })
+    this.#idle = new IdleConnections(host, tuning, {
+      homes: () => this.#presence.connected().filter((peer) => this.#roster.has(peer)),
+      // Others could not dial an unreachable node again, except through a relay.
+      mayPart: (peer) => cluster?.isOpen === true && this.#presence.mayPart(peer) && !reachability.isClosed
+    })
     const linkEvents: LinkEvents = {
       onFrame: (from, frame) => {
         this.#silence.heard(from)
+        this.#idle.use(from)
         if (probe?.takes(from, frame) !== true) events.onFrame(from, frame)
       },
       onUndeliverable: (peer, frames, reason) => events.onUndeliverable(peer, frames, reason),
       onProgress: (peer) => {
         // On a slow link, a ping waits behind the pieces of a large frame.
         this.#silence.heard(peer)
+        this.#idle.use(peer)
         events.onProgress?.(peer)
       }
     }
@@ -277,6 +288,8 @@ class Libp2pNetwork implements Network {
         shortcuts.onAdmitted(connection, identified)
         this.#moves.onAdmitted(connection)
       },
+      hasParted: (peer) => this.#idle.hasParted(peer),
+      onExpired: (peer) => this.#overlay.onEvicted(peer),
       onNewNode: (peer) => this.#overlay.onNewNode(peer),
       onJoined: () => {
         void this.#overlay.join().then(() => this.#firstJoin?.())
@@ -302,7 +315,10 @@ class Libp2pNetwork implements Network {
         bound?.rangeOf(host.getConnections(peerIdFromString(peer))[0]?.remoteAddr.toString() ?? ''),
       table: routingTableOf(dht),
       contact: this.#presence,
-      ask: askNearestBy(dht),
+      ask: (peer, key, signal) => {
+        this.#idle.use(peer)
+        return askNearestBy(dht)(peer, key, signal)
+      },
       tuning
     })
   }
@@ -345,6 +361,7 @@ class Libp2pNetwork implements Network {
     await host.handle([HALLEY_PROTOCOL, LARGE_PROTOCOL], (...from) => this.#links.accept(...from), few)
     await host.handle(DIAL_BACK_PROTOCOL, (...from) => this.#dialBack.accept(host, ...from), few)
     await host.handle(MOVED_PROTOCOL, (...from) => this.#moves.accept(...from), few)
+    await host.handle(PARTING_PROTOCOL, (...from) => this.#idle.accept(...from), few)
     // How much this node relays says nothing about how many peers it reaches through another relay.
     const many = streamLimit(this.#tuning.maxConnections)
     if (this.#tuning.relayConnections > 0)
@@ -394,6 +411,7 @@ class Libp2pNetwork implements Network {
   send(to: NodeId, frame: Uint8Array, rest?: Uint8Array): boolean {
     if (to !== this.self) {
       this.#silence.sent(to)
+      this.#idle.use(to)
       return this.#links.send(to, frame, rest)
     }
     const whole = rest === undefined ? frame : Buffer.concat([frame, rest])
@@ -428,11 +446,13 @@ class Libp2pNetwork implements Network {
       const rttMs = rtts.get(id)
       const first = dialled.get(id)
       const addresses = [...new Set(first === undefined ? known : [first, ...known])]
+      const idle = this.#presence.hasParted(id)
       const relayed = connected && !direct.has(id)
       return {
         id,
         addresses,
-        connected,
+        connected: connected || idle,
+        ...(idle ? { idle } : {}),
         ...(relayed ? { relayed } : {}),
         ...(rttMs === undefined ? {} : { rttMs })
       }
@@ -479,6 +499,7 @@ class Libp2pNetwork implements Network {
     this.#overlay.stop()
     this.#presence.stop()
     this.#silence.stop()
+    this.#idle.stop()
     await this.#links.stop()
     // Without a limit libp2p would wait half a second for each connection that the other side has ended already.
     const signal = AbortSignal.timeout(CLOSE_MS)

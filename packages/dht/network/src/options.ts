@@ -82,6 +82,13 @@ export const NETWORK_OPTIONS = {
     meaning:
       'most connections, of which one address may open four fifths; libp2p closes some if there are more'
   },
+  keptConnections: {
+    default: 48,
+    min: 0,
+    max: 65_535,
+    meaning: 'in an open network, idle connections are closed while there are more than this many'
+  },
+  idleMs: { default: 15_000, min: 50, max: 86_400_000, meaning: 'a connection is idle after this long' },
   maxInboundPerSecond: {
     default: 1_000,
     min: 1,

@@ -77,6 +77,8 @@ export interface PeerView {
   /** If this node has dialled the peer, the address at which it answered comes first. */
   readonly addresses: string[]
   readonly connected: boolean
+  /** Both nodes have closed their unused connection. The peer still counts as connected, and the next message opens another. */
+  readonly idle?: true
   /** The connection goes through another node, because neither of the two can dial the other. */
   readonly relayed?: true
   /** The peer takes part without storing. */
@@ -140,10 +142,12 @@ export interface NetworkEvents {
    * each frame keeps its whole buffer in memory: copy small frames that you keep for long.
    */
   onFrame(from: NodeId, frame: Uint8Array): void
-  /** A peer that speaks Halley is connected. Called once until the matching `onDisconnected`. `agent` is its agent string. */
+  /** A peer that speaks Halley is connected. Called once until the matching `onDisconnected` or `onParted`. `agent` is its agent string. */
   onConnected(peer: NodeId, agent: string): void
   /** The last connection to the peer is gone. */
   onDisconnected(peer: NodeId): void
+  /** Called instead of `onDisconnected` if both nodes have closed their connection as idle. The next frame opens another. */
+  onParted?(peer: NodeId): void
   /** A connected peer, or this node, has become a home or a visiting node. Also called when a visiting node connects. */
   onRole?(node: NodeId, stores: boolean): void
   /** This many frames to this peer were not sent. `reason` is that of the last one. */

@@ -11,6 +11,12 @@ export const LARGE_PROTOCOL = '/halley/large/1.0.0'
 /** The protocol by which two nodes find out whether they belong to one cluster (cluster/gate.ts). */
 export const HANDSHAKE_PROTOCOL = '/halley/meeting/1.0.0'
 
+/** The same, with an introduction before the greetings (cluster/introduction.ts). */
+export const INTRODUCTION_PROTOCOL = '/halley/meeting/2.0.0'
+
+/** The protocol by which two nodes agree to close an idle connection (peers/idle.ts). */
+export const PARTING_PROTOCOL = '/halley/parting/1.0.0'
+
 /** The protocol of the overlay. Its name keeps it apart from the public network of IPFS. */
 export const KAD_PROTOCOL = '/halley/kad/1.0.0'
 
@@ -66,7 +72,8 @@ export const DIAL_BACK_PROTOCOL = '/halley/dial-back/1.0.0'
 export const OPEN_PROTOCOLS: ReadonlySet<string> = new Set([
   '/ipfs/id/1.0.0',
   '/ipfs/id/push/1.0.0',
-  HANDSHAKE_PROTOCOL
+  HANDSHAKE_PROTOCOL,
+  INTRODUCTION_PROTOCOL
 ])
 
 const GUARDED_PROTOCOLS: ReadonlySet<string> = new Set([
@@ -76,6 +83,7 @@ const GUARDED_PROTOCOLS: ReadonlySet<string> = new Set([
   PING_PROTOCOL,
   DIAL_BACK_PROTOCOL,
   MOVED_PROTOCOL,
+  PARTING_PROTOCOL,
   PUNCH_PROTOCOL,
   RELAY_PROTOCOL,
   RELAYED_PROTOCOL

@@ -9,18 +9,14 @@ import { plainHost, startNode, stopAll } from './world.ts'
 
 after(stopAll)
 
-/** A host that answers one protocol only when it is asked again. */
-async function slowAt(t: TestContext, which: 'identify' | 'ping'): Promise<{ host: Host; asked(): number }> {
+/** A host that answers identify only when it is asked again. */
+async function slowHost(t: TestContext): Promise<{ host: Host; asked(): number }> {
   const host = await plainHost()
   t.after(() => host.stop())
   await host.handle(HALLEY_PROTOCOL, () => {})
   await host.start()
-  const service = host.services[which] as unknown as {
-    protocol: string
-    handleProtocol?: StreamHandler
-    handlePing?: StreamHandler
-  }
-  const answer = (service.handleProtocol ?? service.handlePing) as StreamHandler
+  const service = host.services.identify as unknown as { protocol: string; handleProtocol: StreamHandler }
+  const answer = service.handleProtocol
   let asked = 0
   await host.unhandle(service.protocol)
   await host.handle(service.protocol, (stream, connection) => {
@@ -30,14 +26,12 @@ async function slowAt(t: TestContext, which: 'identify' | 'ping'): Promise<{ hos
   return { host, asked: () => asked }
 }
 
-for (const which of ['identify', 'ping'] as const) {
-  test(`a peer that did not answer the first ${which} becomes a neighbour all the same`, async (t) => {
-    const { host, asked } = await slowAt(t, which)
-    const recorder = new Recorder()
-    const bootstrap = host.getMultiaddrs().map(String)
-    const node = await startNode(recorder, { bootstrap, redialFirstMs: 20 })
-    assert.ok(asked() >= 2)
-    assert.ok(recorder.connected.has(host.peerId.toString()))
-    assert.deepEqual(new Set(await node.closest('key', 3)), new Set([node.self, host.peerId.toString()]))
-  })
-}
+test('a peer that did not answer the first identify becomes a neighbour all the same', async (t) => {
+  const { host, asked } = await slowHost(t)
+  const recorder = new Recorder()
+  const bootstrap = host.getMultiaddrs().map(String)
+  const node = await startNode(recorder, { bootstrap, redialFirstMs: 20 })
+  assert.ok(asked() >= 2)
+  assert.ok(recorder.connected.has(host.peerId.toString()))
+  assert.deepEqual(new Set(await node.closest('key', 3)), new Set([node.self, host.peerId.toString()]))
+})

@@ -13,6 +13,8 @@ import {
   DIAL_BACK_PROTOCOL,
   HALLEY_PROTOCOL,
   HANDSHAKE_PROTOCOL,
+  INTRODUCTION_PROTOCOL,
+  PARTING_PROTOCOL,
   RELAY_PROTOCOL,
   RELAYED_PROTOCOL
 } from '../src/protocol.ts'
@@ -60,6 +62,8 @@ describe('an invalid request ends its connection', () => {
     ['a long message', RELAY_PROTOCOL, talking({ to: 'x'.repeat(5_000) })],
     ['a sender that is no peer', RELAYED_PROTOCOL, talking({ from: '12/../x' })],
     ['a greeting that is null', HANDSHAKE_PROTOCOL, framing(null)],
+    ['an introduction without addresses', INTRODUCTION_PROTOCOL, framing({ agent: 'halley', protocols: [] })],
+    ['an offer to part that is a list', PARTING_PROTOCOL, talking([])],
     ['greetings without end', HANDSHAKE_PROTOCOL, framing(GREETING, GREETING, GREETING)]
   ] as const)
     it(what, async (t) => {

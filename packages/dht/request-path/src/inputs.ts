@@ -60,6 +60,8 @@ export type Input =
   | { readonly type: 'peer.connected'; readonly peer: NodeId; readonly version: PeerVersion }
   /** The channel broke, or could not be set up. What was sent may not have arrived. Without `isDisconnected`, the connection may remain. */
   | { readonly type: 'peer.lost'; readonly peer: NodeId; readonly isDisconnected?: boolean }
+  /** Both nodes have closed their idle connection. The peer is not down, and the next message opens another. */
+  | { readonly type: 'peer.parted'; readonly peer: NodeId }
   /** A large message is being transferred to or from the peer, so the peer's answers will be late. */
   | { readonly type: 'peer.transferring'; readonly peer: NodeId }
   /** Answers may be late although the peer is well: they queue at a relay. Without a peer, this node itself is too slow to read them. */

@@ -486,6 +486,9 @@ export class Node {
         this.standing?.disconnected(input.peer)
         this.#ordered.order.lost(input.peer)
         return replication.lost(input.peer, now)
+      case 'peer.parted':
+        this.standing?.disconnected(input.peer)
+        return this.peers.parted(input.peer, now)
       case 'peer.transferring':
         return replication.transferring(input.peer, now)
       case 'peer.delayed':

@@ -61,6 +61,13 @@ export class Peers {
     this.clocks.lost(peer)
   }
 
+  /** The idle channel was closed. Measuring the peer would only open another. */
+  parted(peer: NodeId, now: Millis): void {
+    this.coordinates.lost(peer)
+    this.clocks.lost(peer)
+    this.versions.lost(peer, now)
+  }
+
   /** A message from the peer arrived. Returns whether it was a ping or a pong. */
   receive(from: NodeId, message: Message, now: Millis): boolean {
     this.liveness.heard(from)

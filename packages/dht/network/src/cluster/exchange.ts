@@ -16,10 +16,12 @@ export class Exchange {
   #isOver = false
   #wake = (): void => {}
 
-  constructor(stream: Stream) {
+  /** @param before the number of messages that come before the greeting */
+  constructor(stream: Stream, before = 0) {
+    const most = before + MESSAGES
     this.#stream = stream
     const onFrame = (frame: Uint8Array): void => {
-      if (this.#received.length === MESSAGES) throw violation(`a meeting has only ${MESSAGES} messages`)
+      if (this.#received.length === most) throw violation(`a meeting has only ${most} messages`)
       this.#received.push(Buffer.from(frame).toString())
       this.#wake()
     }

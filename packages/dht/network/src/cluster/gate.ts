@@ -11,10 +11,10 @@
 //
 // The protocols of a program wait only if the node requires a secret. Without one, any plain libp2p peer is admitted anyway.
 //
-// Admission only opens the streams. A peer influences this node's cluster id and settings only after it has answered the probe, a test read
-// that shows that it stores objects (`enrol`, ../peers/probe.ts, dht/model/src/quorum-vote.ts).
+// Admission only opens the streams. A peer influences this node's cluster id and settings only after it has introduced itself
+// or answered the probe, which shows that it is a node (`enrol`, introduction.ts, ../peers/probe.ts, dht/model/src/quorum-vote.ts).
 //
-// No greeting is sent before identify has told the peer's version. A Halley node that is too old is refused without one, so it cannot take
+// No greeting is sent before the introduction or identify has told the peer's version. A Halley node that is too old is refused without one, so it cannot take
 // this node for a member. A libp2p peer without the handshake is admitted as a stranger, unless this node requires a secret.
 //
 // When this node's cluster id changes, it repeats the handshake with its peers. So the nodes of a new cluster converge on one id, in
@@ -24,7 +24,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import { isVisitorBy, type OwnRole } from '@halley/membership'
 import { type QuorumSettings, QuorumVote, quorumsDiffer, type Vote } from '@halley/model'
-import type { Connection, PeerId, Stream } from '@libp2p/interface'
+import type { Connection, IdentifyResult, PeerId, Stream } from '@libp2p/interface'
 import { hangUp } from '../faults.ts'
 import type { Host } from '../libp2p/host.ts'
 import type { NetworkTuning } from '../options.ts'
@@ -32,6 +32,7 @@ import type { ClusterClash, ClusterView, NetworkEvents, NodeId } from '../port.t
 import {
   HALLEY_PROTOCOL,
   HANDSHAKE_PROTOCOL,
+  INTRODUCTION_PROTOCOL,
   isOwnProtocol,
   OPEN_PROTOCOLS,
   STREAMS_PER_CONNECTION,
@@ -54,6 +55,7 @@ import {
   type StoredCluster,
   showQuorum
 } from './greeting.ts'
+import { type Introduced, Introductions } from './introduction.ts'
 import { isProven, keyOf, prove, readProofs, type Transcript } from './secret.ts'
 
 export interface GateEvents extends Required<Pick<NetworkEvents, 'onMismatch' | 'onExcluded'>> {
@@ -95,6 +97,8 @@ interface PeerState {
   readonly speaksHalley: PromiseWithResolvers<boolean>
   /** Whether the peer is admitted. */
   verdict?: boolean
+  /** The stream of this node's introduction, until the handshake begins on it. */
+  introduced?: Introduced | undefined
   /** The peer's greeting. Undefined if it has not sent one. */
   greeting?: Greeting
   /** Whether the peer has proved that it knows the secret. */
@@ -117,6 +121,7 @@ export class Gate {
   readonly #options: ClusterOptions
   readonly #events: GateEvents
   readonly #role: OwnRole
+  readonly #introductions: Introductions
   readonly #keys: readonly Uint8Array[]
   /** Undefined if the node has no quorum. */
   readonly #vote: QuorumVote | undefined
@@ -145,9 +150,11 @@ export class Gate {
     tuning: NetworkTuning,
     events: GateEvents,
     role: OwnRole,
+    agent: string,
     options: ClusterOptions = ANY_CLUSTER
   ) {
     this.#role = role
+    this.#introductions = new Introductions(host, agent, tuning.dialTimeoutMs)
     this.#host = host
     this.#self = host.peerId.toString()
     this.#founder = this.#self
@@ -172,9 +179,20 @@ export class Gate {
       if (stream.readStatus === 'paused') stream.resume()
       next(stream, connection)
     })
+    const few = streamLimit(STREAMS_PER_CONNECTION)
     const handshake = (stream: Stream, connection: Connection): Promise<void> =>
       this.#handshake(stream, connection, 1)
-    await this.#host.handle(HANDSHAKE_PROTOCOL, handshake, streamLimit(STREAMS_PER_CONNECTION))
+    await this.#host.handle(HANDSHAKE_PROTOCOL, handshake, few)
+    const introduction = async (stream: Stream, connection: Connection): Promise<void> =>
+      this.#handshake(stream, connection, 1, (await this.#introductions.accept(stream, connection)).exchange)
+    await this.#host.handle(INTRODUCTION_PROTOCOL, introduction, few)
+  }
+
+  /** Resolves to what a new peer says of itself in its introduction, or to undefined if identify has to ask it. */
+  async introduce(connection: Connection): Promise<IdentifyResult | undefined> {
+    const introduced = await this.#introductions.begin(connection)
+    if (connection.direction === 'outbound') this.#stateOf(connection).introduced = introduced
+    return introduced?.identified
   }
 
   #guards(protocol: string): boolean {
@@ -313,13 +331,23 @@ export class Gate {
   // ── the handshake ──
 
   async #startHandshake(connection: Connection): Promise<void> {
+    const peerState = this.#stateOf(connection)
+    const { introduced } = peerState
+    peerState.introduced = undefined
+    if (introduced !== undefined)
+      return this.#handshake(introduced.stream, connection, 0, introduced.exchange)
     const signal = AbortSignal.timeout(this.#tuning.dialTimeoutMs)
     const stream = await connection.newStream(HANDSHAKE_PROTOCOL, { signal })
     await this.#handshake(stream, connection, 0)
   }
 
   /** @param side 0 if this node started the handshake */
-  async #handshake(stream: Stream, connection: Connection, side: 0 | 1): Promise<void> {
+  async #handshake(
+    stream: Stream,
+    connection: Connection,
+    side: 0 | 1,
+    exchange = new Exchange(stream)
+  ): Promise<void> {
     const late = setTimeout(
       () => stream.abort(new Error('the handshake took too long')),
       this.#tuning.dialTimeoutMs
@@ -328,7 +356,6 @@ export class Gate {
       const peerState = this.#stateOf(connection)
       peerState.hasHandshake = true
       const peer = connection.remotePeer.toString()
-      const exchange = new Exchange(stream)
       const speaksHalley = await peerState.speaksHalley.promise
       if (peerState.verdict === false) return
       const before = this.#stored

@@ -49,6 +49,7 @@ export type Host = Libp2p<{
   transportManager: Components['transportManager']
   connectionManager: Components['connectionManager']
   datastore: Datastore
+  events: Components['events']
 }>
 
 /** The part of libp2p's datastore that Halley changes. The peer store keeps its entries there. */
@@ -182,6 +183,8 @@ export async function createHost(settings: HostSettings): Promise<Host> {
       // Every dial goes through the connection manager, whichever module asks for it (reach/bridges.ts).
       connectionManager: ({ connectionManager }: Components) => connectionManager,
       transportManager: ({ transportManager }: Components) => transportManager,
+      // An introduction is reported like the result of identify (cluster/introduction.ts).
+      events: ({ events }: Components) => events,
       datastore: ({ datastore }: { readonly datastore: Datastore }) => copyValues(datastore),
       dht: overlayDht(tuning, named)
     }),

@@ -45,7 +45,9 @@ export class RangeBound {
   /** Undefined if the bound does not apply. The nodes of one cluster often share a range, so it does not apply to this node's own. */
   rangeOf(address: string): string | undefined {
     const range = rangeOf(address)
-    return this.#ownAddresses().some((own) => rangeOf(own) === range) ? undefined : range
+    return range === undefined || this.#ownAddresses().some((own) => rangeOf(own) === range)
+      ? undefined
+      : range
   }
 
   release(id: NodeId): void {

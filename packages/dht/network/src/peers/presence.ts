@@ -1,12 +1,13 @@
 // Keeps track of which peers are connected and which of them speak Halley, and tells the other parts when that changes.
 //
-// A new peer counts as connected when it has reported its protocols and addresses (libp2p's identify protocol), belongs to the same cluster
-// (cluster/gate.ts), and has answered a test read (probe.ts). A peer without addresses can send and receive frames, but it does not enter
-// the roster (roster.ts), the list of nodes that may store objects, because nobody could dial it. Nor does a visiting node
+// A new peer counts as connected when it has reported its protocols and addresses, and belongs to the same cluster (cluster/gate.ts). One that
+// has not introduced itself (cluster/introduction.ts) must also answer a test read (probe.ts). A peer without addresses can send and receive
+// frames, but it does not enter the roster (roster.ts), the list of nodes that may store objects, because nobody could dial it. Nor does a visiting node
 // (membership/src/overlay/roles.ts).
 //
 // A lost peer is redialled by both nodes: at once by the node with the smaller id, and a moment later by the other one. So a short
-// interruption does not lead to two connections.
+// interruption does not lead to two connections. A peer whose connection was closed as idle (idle.ts) has parted, and is not lost: it stays
+// in the roster and the routing table until a dial fails, or for `abandonAfterMs`.
 import { setTimeout as pause } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import type { Roster } from '@halley/membership'
@@ -32,6 +33,10 @@ export interface PresenceOwner {
   onConnection(peer: NodeId): void
   /** Resolves to whether a peer that speaks Halley answers the probe. */
   probe(peer: NodeId): Promise<boolean>
+  /** Whether the connection to the peer has ended by agreement. */
+  hasParted(peer: NodeId): boolean
+  /** A node that had parted was removed from the roster, because it may be gone by now. */
+  onExpired(peer: NodeId): void
   /** A node entered the roster. */
   onNewNode(peer: NodeId): void
   /** A peer of the same cluster is connected, whichever protocols it supports. */
@@ -62,6 +67,8 @@ export class Presence {
   readonly #awaitingIdentify = new Map<NodeId, Set<() => void>>()
   /** Peers that are probably still there if their connection ends: it goes through a relay, or this machine has moved. */
   readonly #expected = new Set<NodeId>()
+  /** The nodes of the roster that have parted, each with the timer of its expiry. */
+  readonly #parted = new Map<NodeId, NodeJS.Timeout>()
   /** For each peer that was found at a bootstrap address: that address. */
   readonly #bootstrapOf = new Map<NodeId, string>()
   /** Bootstrap addresses that were not dialled yet. */
@@ -109,6 +116,15 @@ export class Presence {
     return !this.#roster.has(id) && this.#gate.isVisitor(peerIdFromString(id))
   }
 
+  hasParted(id: NodeId): boolean {
+    return this.#parted.has(id)
+  }
+
+  /** A bootstrap node stays connected, because it is the way back after a partition. */
+  mayPart(id: NodeId): boolean {
+    return this.#identified.get(id) !== undefined && !this.#bootstrapOf.has(id)
+  }
+
   /** Dials each of these addresses until a node answers there, and again whenever that node is lost. */
   keepDialingBootstrap(addresses: readonly string[]): void {
     for (const address of addresses) {
@@ -152,6 +168,8 @@ export class Presence {
 
   /** A peer could not be dialled. The roster decides whether it is forgotten; if so, it also leaves the routing table. */
   dialFailed(id: NodeId): void {
+    if (this.#endParting(id))
+      this.#redialer.redial(id, false, this.#tuning.redialFirstMs, this.#roster.get(id)?.source)
     if (this.#roster.dialFailed(id, steadyMs())) void this.#routingTable.remove(peerIdFromString(id))
   }
 
@@ -171,6 +189,7 @@ export class Presence {
   stop(): void {
     this.#stopped = true
     this.#redialer.stop()
+    for (const id of this.#parted.keys()) this.#endParting(id)
   }
 
   /**
@@ -179,7 +198,8 @@ export class Presence {
    */
   async #greet(connection: Connection): Promise<void> {
     const { remotePeer } = connection
-    const identified = await this.#retry(connection, () => this.#identify(connection))
+    const introduced = await this.#retry(connection, () => this.#gate.introduce(connection))
+    const identified = introduced ?? (await this.#retry(connection, () => this.#identify(connection)))
     if (identified === undefined) return
     const { protocols, agentVersion = '' } = identified
     const listenAddrs = usable(identified.listenAddrs)
@@ -192,7 +212,7 @@ export class Presence {
     const agent = agentVersion.slice(0, AGENT_CHARACTERS)
     const isNode =
       protocols.includes(HALLEY_PROTOCOL) &&
-      (await this.#retry(connection, () => this.#requireProbe(connection)))
+      (introduced !== undefined || (await this.#retry(connection, () => this.#requireProbe(connection))))
     if (protocols.includes(KAD_PROTOCOL) && !protocols.includes(HALLEY_PROTOCOL))
       this.#plainRouters.add(connection)
     this.#onIdentified(connection, isNode === true ? agent : undefined)
@@ -249,6 +269,7 @@ export class Presence {
     const wasAlone = this.#roster.size === 0
     this.#enterRoster(connection)
     this.#redialer.found(id)
+    this.#endParting(id)
     // A different agent under the same id: the peer's process was replaced before we noticed that the old connection was dead.
     if (before !== undefined && before !== agent) this.#owner.events.onDisconnected(id)
     if (before !== agent) this.#owner.events.onConnected(id, agent)
@@ -322,6 +343,7 @@ export class Presence {
     this.#identified.delete(id)
     if (this.#stopped) return
     this.#roster.lost(id, steadyMs())
+    if (this.#owner.hasParted(id)) return this.#onParted(id)
     if (agent !== undefined) this.#owner.events.onDisconnected(id)
     const bootstrap = this.#bootstrapOf.get(id)
     const delayMs = this.#roster.self < id ? 0 : this.#tuning.redialFirstMs
@@ -332,6 +354,23 @@ export class Presence {
     // Nothing redials a plain kad-dht node, and lookups would keep waiting for them.
     if (known === undefined) void this.#routingTable.remove(peerIdFromString(id))
     else if (!isNearLimit) this.#redialer.redial(id, false, delayMs, known.source)
+  }
+
+  #onParted(id: NodeId): void {
+    this.#owner.events.onParted?.(id)
+    if (!this.#roster.has(id)) return
+    const expire = (): void => {
+      this.#parted.delete(id)
+      this.#roster.remove(id)
+      this.#owner.onExpired(id)
+    }
+    this.#parted.set(id, setTimeout(expire, this.#tuning.abandonAfterMs).unref())
+  }
+
+  /** Returns whether the node had parted. */
+  #endParting(id: NodeId): boolean {
+    clearTimeout(this.#parted.get(id))
+    return this.#parted.delete(id)
   }
 
   /** Dials a peer id or a bootstrap address. Rejects if that fails, and the redialer tries again later. */

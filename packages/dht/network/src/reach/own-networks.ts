@@ -2,12 +2,18 @@
 // when the machine has moved to another network.
 import { BlockList } from 'node:net'
 import { networkInterfaces } from 'node:os'
+import { LruMap } from '@halley/model'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Endpoint } from './messages.ts'
+
+/** As many as a node usually may have connections. */
+const CACHED = 1_024
 
 export class OwnNetworks {
   /** The subnet of each address of this machine. */
   readonly #networks = new Map<string, BlockList>()
+  /** The results of `towards`. Every peer is checked again and again, and each check of a subnet parses the address. */
+  readonly #towards = new LruMap<string, { readonly own: string | undefined }>(CACHED)
   #fingerprint = ''
 
   constructor(interfaces: ReturnType<typeof networkInterfaces> = networkInterfaces()) {
@@ -38,7 +44,11 @@ export class OwnNetworks {
   /** The address of this machine in the same network. */
   towards(ip: string): string | undefined {
     const family = ip.includes(':') ? 'ipv6' : 'ipv4'
-    return [...this.#networks].find(([, neighbours]) => neighbours.check(ip, family))?.[0]
+    const found = this.#towards.get(ip) ?? {
+      own: [...this.#networks].find(([, neighbours]) => neighbours.check(ip, family))?.[0]
+    }
+    this.#towards.set(ip, found)
+    return found.own
   }
 
   /** Changes when the machine moves to another network, even if it has the same address there. */

@@ -135,6 +135,7 @@ export class Driver {
       this.#announceTo(peer)
     },
     onDisconnected: (peer) => this.#peerChanged({ type: 'peer.lost', peer, isDisconnected: true }),
+    onParted: (peer) => this.feed({ type: 'peer.parted', peer }),
     onUndeliverable: (peer) => this.feed({ type: 'peer.lost', peer }),
     onProgress: (peer) => this.#progressed('peer.transferring', peer),
     onRelayed: (peer) => this.#progressed('peer.delayed', peer),
@@ -243,7 +244,8 @@ export class Driver {
 
   /** Tells the connected peers which revision of the catalog of classes this node has. */
   announce(): void {
-    for (const { id, connected } of this.#network?.peers() ?? []) if (connected) this.#announceTo(id)
+    for (const { id, connected, idle } of this.#network?.peers() ?? [])
+      if (connected && !idle) this.#announceTo(id)
   }
 
   /** Sends a message of which the cores know nothing, and which has no tagged fields. */

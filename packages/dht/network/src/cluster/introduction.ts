@@ -1,0 +1,130 @@
+// The introduction, with which two nodes begin their handshake (gate.ts). It says what libp2p's identify would, and saves two streams, two
+// signatures and their checks, and four updates of the peer store.
+//
+//   A ── opens /halley/meeting/2.0.0 ──► B
+//   A ◄──────── introductions ─────────► B        both at once; the greetings follow on the same stream
+//
+// Identify is still used with a peer that lacks this protocol, and if either node runs protocols of a program, whose services may need all
+// that identify tells.
+import type { Connection, IdentifyResult, Stream } from '@libp2p/interface'
+import { CODE_P2P, multiaddr } from '@multiformats/multiaddr'
+import { withinLimit } from '../addresses.ts'
+import { isUnsupportedProtocol } from '../errors.ts'
+import type { Host } from '../libp2p/host.ts'
+import { INTRODUCTION_PROTOCOL, isOwnProtocol } from '../protocol.ts'
+import { Exchange } from './exchange.ts'
+
+/** How long a node waits for the dialler to open any stream, before it identifies the dialler itself. */
+const WAIT_MS = 1_000
+
+/** The stream of an introduction, on which the handshake continues. */
+export interface Introduced {
+  readonly stream: Stream
+  readonly exchange: Exchange
+  /** Undefined if identify has to run as well. */
+  readonly identified: IdentifyResult | undefined
+}
+
+export class Introductions {
+  readonly #host: Host
+  readonly #agent: string
+  readonly #timeoutMs: number
+  /** For each inbound connection: resolves to its introduction, or to undefined if none is coming. */
+  readonly #awaited = new WeakMap<Connection, PromiseWithResolvers<Introduced | undefined>>()
+
+  constructor(host: Host, agent: string, timeoutMs: number) {
+    this.#host = host
+    this.#agent = agent
+    this.#timeoutMs = timeoutMs
+    // A dialler that has the protocol opens it first.
+    host.use((stream, connection, next) => {
+      if (!connection.streams.some(({ protocol }) => protocol === INTRODUCTION_PROTOCOL))
+        this.#awaited.get(connection)?.resolve(undefined)
+      next(stream, connection)
+    })
+  }
+
+  /** To be called when a connection opens. Resolves to undefined if the peer does not introduce itself. */
+  async begin(connection: Connection): Promise<Introduced | undefined> {
+    if (connection.direction === 'inbound') {
+      if (!this.#awaited.has(connection)) this.#awaited.set(connection, Promise.withResolvers())
+      const { promise, resolve } = this.#awaited.get(connection)!
+      const late = setTimeout(resolve, WAIT_MS, undefined).unref()
+      return promise.finally(() => {
+        clearTimeout(late)
+        this.#awaited.delete(connection)
+      })
+    }
+    try {
+      const signal = AbortSignal.timeout(this.#timeoutMs)
+      return await this.#exchange(await connection.newStream(INTRODUCTION_PROTOCOL, { signal }), connection)
+    } catch (error) {
+      if (isUnsupportedProtocol(error)) return undefined
+      throw error
+    }
+  }
+
+  /** Handles the stream of a dialler. */
+  async accept(stream: Stream, connection: Connection): Promise<Introduced> {
+    const introduced = await this.#exchange(stream, connection)
+    this.#awaited.get(connection)?.resolve(introduced)
+    return introduced
+  }
+
+  async #exchange(stream: Stream, connection: Connection): Promise<Introduced> {
+    const late = setTimeout(() => stream.abort(new Error('the introduction took too long')), this.#timeoutMs)
+    try {
+      const exchange = new Exchange(stream, 1)
+      const protocols = this.#host.getProtocols()
+      const addresses = this.#ownAddresses()
+      const hasMore = !protocols.every(isOwnProtocol)
+      const observed = connection.remoteAddr.toString()
+      exchange.send({
+        agent: this.#agent,
+        protocols: protocols.filter(isOwnProtocol),
+        hasMore,
+        addresses,
+        observed
+      })
+      const other = await exchange.receive(readIntroduction)
+      if (hasMore || other.hasMore) return { stream, exchange, identified: undefined }
+      const identified = { ...other.told, peerId: connection.remotePeer, connection }
+      this.#host.services.events.safeDispatchEvent('peer:identify', { detail: identified })
+      // A visitor has left this peer out of a push so far (libp2p/identify.ts).
+      if (this.#ownAddresses().join() !== addresses.join()) void this.#host.services.push.push()
+      return { stream, exchange, identified }
+    } finally {
+      clearTimeout(late)
+    }
+  }
+
+  #ownAddresses(): string[] {
+    return withinLimit(this.#host.getMultiaddrs()).map((address) =>
+      address.decapsulateCode(CODE_P2P).toString()
+    )
+  }
+}
+
+/** @throws Error if it is invalid */
+function readIntroduction(text: string) {
+  const { agent, protocols, hasMore, addresses, observed } = JSON.parse(text) as Record<string, unknown>
+  if (typeof agent !== 'string' || !isTexts(protocols) || !isTexts(addresses) || typeof observed !== 'string')
+    throw new Error('the introduction is incomplete')
+  const [observedAddr] = parsed(observed)
+  const listenAddrs = withinLimit(addresses).flatMap(parsed)
+  const told = { agentVersion: agent, protocols, listenAddrs, ...(observedAddr && { observedAddr }) }
+  return { told, hasMore: hasMore === true }
+}
+
+function isTexts(value: unknown): value is string[] {
+  return Array.isArray(value) && value.every((item) => typeof item === 'string')
+}
+
+/** A peer may have addresses of transports that this version of libp2p cannot parse. */
+function parsed(address: string) {
+  try {
+    return [multiaddr(address)]
+  } catch {
+    return []
+  }
+}

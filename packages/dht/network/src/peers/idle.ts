@@ -1,0 +1,127 @@
+// Closes idle connections, so that their number grows only with the logarithm of an open network.
+//
+// A node with more than `keptConnections` offers to close those that it has not used for `idleMs`, except those to its k nearest neighbours
+// and to two nodes at each greater distance. The peer agrees if it does not need the connection either. Both then know that the other is
+// not down, and dial again when they have something to send.
+//
+//     A ── {} ──► B        A ◄── {} or { refusal } ── B        A closes the connection
+import { every, steadyMs } from '@halley/clock'
+import { BUCKET_CONTACTS, BUCKET_SIZE, compareDistance, sharedPrefixBits } from '@halley/membership'
+import type { Connection, Libp2p, Stream } from '@libp2p/interface'
+import type { NetworkTuning } from '../options.ts'
+import { nodePosition } from '../overlay/nearest.ts'
+import type { NodeId } from '../port.ts'
+import { HALLEY_PROTOCOL, KAD_PROTOCOL, LARGE_PROTOCOL, PARTING_PROTOCOL } from '../protocol.ts'
+import { JsonChannel } from '../reach/json-channel.ts'
+import { readRefusal } from '../reach/messages.ts'
+
+/** With more than half of `maxConnections`, a connection is idle after this long. */
+const CROWDED_MS = 2_000
+/** A peer that has refused, or lacks the protocol, is asked again after this many times `idleMs`. */
+const ASK_AGAIN = 8
+/** The streams of these protocols stay open while they are idle. */
+const LASTING = [HALLEY_PROTOCOL, LARGE_PROTOCOL, KAD_PROTOCOL, PARTING_PROTOCOL]
+
+export interface IdleOwner {
+  /** The connected homes. */
+  homes(): readonly NodeId[]
+  /** False if the node has another reason to stay connected. */
+  mayPart(peer: NodeId): boolean
+}
+
+export class IdleConnections {
+  readonly stop: () => void
+  readonly #host: Libp2p
+  readonly #tuning: NetworkTuning
+  readonly #owner: IdleOwner
+  /** The peers that were used since the last sweep, and before it. Sets cost each frame less than a clock would. */
+  #used = new Set<NodeId>()
+  #usedBefore = new Set<NodeId>()
+  #sweptAt = steadyMs()
+  readonly #askedAt = new WeakMap<Connection, number>()
+  /** The peers with which this node has agreed to close the connection, and when. */
+  readonly #agreedAt = new Map<NodeId, number>()
+
+  constructor(host: Libp2p, tuning: NetworkTuning, owner: IdleOwner) {
+    this.#host = host
+    this.#tuning = tuning
+    this.#owner = owner
+    host.addEventListener('connection:open', ({ detail }) => this.use(detail.remotePeer.toString()))
+    this.stop = every(Math.min(CROWDED_MS, tuning.idleMs), () => this.#sweep())
+  }
+
+  use(peer: NodeId): void {
+    this.#used.add(peer)
+  }
+
+  /** Whether the peer's connection has ended by agreement. To be called once, when it has ended. */
+  hasParted(peer: NodeId): boolean {
+    const agreedAt = this.#agreedAt.get(peer) ?? Number.NEGATIVE_INFINITY
+    this.#agreedAt.delete(peer)
+    return steadyMs() - agreedAt < this.#tuning.dialTimeoutMs
+  }
+
+  /** Handles a peer's offer. */
+  async accept(stream: Stream, connection: Connection): Promise<void> {
+    const channel = new JsonChannel(stream, this.#tuning.dialTimeoutMs)
+    await channel.receive(() => undefined)
+    const isSpare = this.#isIdle(connection) && !this.#neighbours().has(connection.remotePeer.toString())
+    if (isSpare) this.#agreedAt.set(connection.remotePeer.toString(), steadyMs())
+    await channel.send(isSpare ? {} : { refusal: 'in use' })
+    await stream.close()
+  }
+
+  #sweep(): void {
+    const { idleMs, maxConnections } = this.#tuning
+    const [now, connections] = [steadyMs(), this.#host.getConnections()]
+    const isCrowded = connections.length > maxConnections / 2
+    if (now - this.#sweptAt < idleMs && !isCrowded) return
+    this.#sweptAt = now
+    this.#usedBefore = this.#used
+    this.#used = new Set()
+    const excess = connections.length - this.#tuning.keptConnections
+    if (excess <= 0) return
+    const neighbours = this.#neighbours()
+    const spare = connections.filter(
+      (one) =>
+        now - (this.#askedAt.get(one) ?? Number.NEGATIVE_INFINITY) >= ASK_AGAIN * idleMs &&
+        !neighbours.has(one.remotePeer.toString()) &&
+        this.#isIdle(one)
+    )
+    for (const connection of spare.slice(0, excess)) {
+      this.#askedAt.set(connection, now)
+      this.#offer(connection).catch((error: unknown) => connection.log('no parting - %e', error))
+    }
+  }
+
+  async #offer(connection: Connection): Promise<void> {
+    const { dialTimeoutMs } = this.#tuning
+    const stream = await connection.newStream(PARTING_PROTOCOL, {
+      signal: AbortSignal.timeout(dialTimeoutMs)
+    })
+    const channel = new JsonChannel(stream, dialTimeoutMs)
+    await channel.send({})
+    const refusal = await channel.receive(readRefusal)
+    if (refusal !== undefined || !this.#isIdle(connection)) return stream.close()
+    this.#agreedAt.set(connection.remotePeer.toString(), steadyMs())
+    await connection.close()
+  }
+
+  #isIdle({ remotePeer, direct, streams }: Connection): boolean {
+    const peer = remotePeer.toString()
+    if (!direct || this.#used.has(peer) || this.#usedBefore.has(peer)) return false
+    return streams.every(({ protocol }) => LASTING.includes(protocol)) && this.#owner.mayPart(peer)
+  }
+
+  #neighbours(): Set<NodeId> {
+    return neighboursOf(nodePosition(this.#host.peerId.toString()), this.#owner.homes())
+  }
+}
+
+/** The k nodes nearest to a position, and the nearest two at each greater distance. */
+export function neighboursOf(own: Uint8Array, nodes: readonly NodeId[]): Set<NodeId> {
+  const sorted = nodes.toSorted((a, b) => compareDistance(own, nodePosition(a), nodePosition(b)))
+  const buckets = Map.groupBy(sorted, (node) => sharedPrefixBits(own, nodePosition(node)))
+  const contacts = [...buckets.values()].flatMap((bucket) => bucket.slice(0, BUCKET_CONTACTS))
+  return new Set([...sorted.slice(0, BUCKET_SIZE), ...contacts])
+}

@@ -1,0 +1,78 @@
+// What connections cost: how two nodes meet, and when they part.
+import assert from 'node:assert/strict'
+import { after, it } from 'node:test'
+import { until } from '../../../../test/support/wait.ts'
+import type { ClusterOptions } from '../src/cluster/greeting.ts'
+import type { NodeLibp2p } from '../src/libp2p/types.ts'
+import { nodePosition } from '../src/overlay/nearest.ts'
+import { neighboursOf } from '../src/peers/idle.ts'
+import type { Network } from '../src/port.ts'
+import { INTRODUCTION_PROTOCOL } from '../src/protocol.ts'
+import { bytes, Recorder } from './recorder.ts'
+import { addressOf, startNode, stopAll, type Tuning } from './world.ts'
+
+after(stopAll)
+
+const OPEN: ClusterOptions = {
+  kept: { id: 'own', former: [], isShared: true },
+  placement: 'xor',
+  isOpen: true,
+  known: new Set(),
+  isEmpty: () => true,
+  keep: () => {}
+}
+const VISITOR = { stores: false, isNewcomer: () => false, isEstablished: () => false }
+
+async function start(options: Tuning = {}) {
+  const recorder = new Recorder()
+  const parted: string[] = []
+  const events = Object.assign(recorder, { onParted: (peer: string) => void parted.push(peer) })
+  const network = await startNode(events, { cluster: OPEN, idleMs: 100, keptConnections: 0, ...options })
+  return { network, recorder, parted, libp2p: (network as Network & { libp2p: NodeLibp2p }).libp2p }
+}
+
+it('a node keeps its 20 nearest neighbours, and two nodes at each greater distance', () => {
+  const nodes = Array.from({ length: 4_000 }, (_, at) => `node ${at}`)
+  const [few, many] = [250, 4_000].map(
+    (count) => neighboursOf(nodePosition('own'), nodes.slice(0, count)).size
+  )
+  assert.ok(few! > 20 && many! > few! && many! <= 20 + 2 * 8, `${few}, ${many}`)
+})
+
+it('a node parts from all but its neighbours, counts none as down, and notices later that one is gone', async () => {
+  const node = await start({ role: VISITOR, forgetAfterMs: 100 })
+  const homes = new Map<string, Awaited<ReturnType<typeof start>>>()
+  const spare = (): string[] => {
+    const neighbours = neighboursOf(nodePosition(node.network.self), [...homes.keys()])
+    return [...homes.keys()].filter((id) => !neighbours.has(id)).sort()
+  }
+  while (spare().length < 2) {
+    const home = await start()
+    homes.set(home.network.self, home)
+    await node.libp2p.dial(addressOf(home.network))
+  }
+  const idle = () => node.network.peers().filter((peer) => peer.idle && peer.connected)
+  await until(() => idle().length === spare().length, 'the partings')
+  assert.deepEqual(node.parted.toSorted(), spare())
+  assert.equal(node.libp2p.getConnections().length, homes.size - spare().length)
+  assert.equal(node.recorder.connected.size, homes.size, 'no peer was reported as lost')
+  assert.equal(node.network.neighbours().length, homes.size, 'all are still homes')
+
+  const [back, gone] = [homes.get(spare()[0]!)!, homes.get(spare()[1]!)!]
+  const streams: string[] = []
+  back.libp2p.use((stream, connection, next) => {
+    streams.push(stream.protocol)
+    next(stream, connection)
+  })
+  // The recorder refuses a peer that connects twice.
+  node.recorder.connected.clear()
+  back.recorder.connected.clear()
+  node.network.send(back.network.self, bytes('again'))
+  await back.recorder.until('the frame', () => back.recorder.texts().includes('again'))
+  assert.equal(streams[0], INTRODUCTION_PROTOCOL)
+  assert.ok(!streams.includes('/ipfs/id/1.0.0'))
+
+  await gone.network.stop()
+  node.network.send(gone.network.self, bytes('anybody?'))
+  await until(() => !node.network.peers().some(({ id }) => id === gone.network.self), 'the node is forgotten')
+})
