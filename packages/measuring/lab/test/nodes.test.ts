@@ -182,7 +182,7 @@ describe('what a file asks for and its nodes cannot do', () => {
       '4: overlay.replicas is not possible with depth: nodes: quorum.n says how many copies an object has'
     ])
     assert.deepEqual(faults('nodes: 10000', 'local'), [
-      '1: nodes is 10000; with --on local at most 100 are possible'
+      '1: nodes is 10000; with --on local at most 300 are possible'
     ])
     assert.deepEqual(faults('depth: nodes\nworkload: { objects: 5, size: 1 MB }\nprogram: a.js', 'sim'), [
       '2: workload.size: an object with a program has at most 100 kB'

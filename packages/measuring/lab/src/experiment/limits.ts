@@ -31,7 +31,7 @@ const ALTERNATIVES: Readonly<Record<string, string>> = {
 /** The routing tables that fit in memory. */
 const MAX_TABLES = 100_000
 const DEFAULT_COPIES = 3
-const MAX_NODES = { sim: 1_000, local: 100 } as const
+const MAX_NODES = { sim: 1_000, local: 300 } as const
 
 const ALWAYS = Object.fromEntries(
   [
