@@ -177,6 +177,8 @@ class Libp2pNetwork implements Network {
   readonly #bridges: Bridges
   readonly #moves: Moves
   readonly #punch: Punch
+  /** The address of each connection that this node has dialled directly. `peers` is called too often to parse it each time. */
+  readonly #dialledAt = new WeakMap<Connection, string>()
   #upnp: Upnp | undefined
   #stopped: Promise<void> | undefined
   #firstJoin: (() => void) | undefined
@@ -245,6 +247,8 @@ class Libp2pNetwork implements Network {
     host.addEventListener('connection:open', ({ detail: connection }) => {
       const peer = connection.remotePeer.toString()
       if (!connection.direct) onBytesOf(connection, () => events.onRelayed?.(peer))
+      if (connection.direction === 'outbound' && isDirect(connection))
+        this.#dialledAt.set(connection, connection.remoteAddr.decapsulateCode(CODE_P2P).toString())
     })
     this.#idle = new IdleConnections(host, tuning, {
       homes: () => this.#presence.connected().filter((peer) => this.#roster.has(peer)),
@@ -434,11 +438,11 @@ class Libp2pNetwork implements Network {
     const dialled = new Map<NodeId, string>()
     const direct = new Set<NodeId>()
     for (const connection of this.#host.getConnections()) {
-      const { remotePeer, remoteAddr, direction, rtt } = connection
+      const { remotePeer, rtt } = connection
       const id = remotePeer.toString()
       if (connection.direct) direct.add(id)
-      if (direction === 'outbound' && isDirect(connection))
-        dialled.set(id, remoteAddr.decapsulateCode(CODE_P2P).toString())
+      const address = this.#dialledAt.get(connection)
+      if (address !== undefined) dialled.set(id, address)
       // libp2p measures by the wall clock, so a value may be nonsense if that clock was set in the meantime.
       if (rtt !== undefined && rtt >= 0 && rtt <= this.#tuning.dialTimeoutMs) rtts.set(id, rtt)
     }

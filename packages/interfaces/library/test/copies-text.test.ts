@@ -62,3 +62,13 @@ test('the nodes of a larger network count less often, and not together', () => {
   })
   assert.deepEqual([...new Set(due)].sort(), ['false,false,true', 'false,true,true'])
 })
+
+test('a join hastens the count among few nodes, but not among many', () => {
+  const isDueAfterJoin = (peers: number): boolean => {
+    const times = new CountTimes()
+    times.ended({ short: [], unknown: 0 }, 0, peers)
+    times.joined(1_000)
+    return times.isDue(3_000, 0)
+  }
+  assert.deepEqual([2, 20].map(isDueAfterJoin), [true, false])
+})

@@ -38,6 +38,18 @@ test('groups in good order are not surveyed, so that they can rest', () => {
   assert.equal(surveys(1_200_000, false), 2, 'after a node has gone')
 })
 
+test('without groups, a node among many polls when one goes, but not for each that joins', () => {
+  const monitor = new GroupsMonitor()
+  const polls = (count: number, now: number): boolean => {
+    const peers = Array.from({ length: count }, (_, at) => ({ id: `${at}`, up: true, connected: true }))
+    return monitor.begins({ peers }, false, now)
+  }
+  assert.deepEqual(
+    [polls(20, 0), polls(20, 4_000), polls(21, 8_000), polls(22, 70_000), polls(21, 74_000)],
+    [true, true, false, false, true]
+  )
+})
+
 for (const [limit, counter] of [
   ['storageBytes', 'storageFull'],
   ['ownerStorageBytes', 'ownersFull']

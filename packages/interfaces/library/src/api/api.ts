@@ -338,6 +338,8 @@ export interface PeerView {
   readonly connected: boolean
   /** The connection goes through another node, because neither of the two can dial the other. */
   readonly relayed?: true
+  /** Both nodes have closed their unused connection. The peer still counts as connected, and the next message opens another. */
+  readonly idle?: true
   /** The peer stores nothing: it is a [visitor](../operate/open-network.md#visitors), is on probation, or is leaving. */
   readonly visitor?: true
   /** The round-trip time, as measured on the connection. */

@@ -109,10 +109,17 @@ export class CountTimes {
   #writes = 0
   /** Until when the last count holds if there are no writes. */
   #holdsUntil: Millis = 0
+  #peers = 0
 
   /** Nodes that come and go may change the number of copies. */
   changed(now: Millis): void {
     this.#nextAt = Math.min(this.#nextAt, now + COUNT_SOON_MS)
+    this.#holdsUntil = 0
+  }
+
+  /** A new node takes no copy away. Among many nodes it waits for the next count, or each join would make all of them ask all others. */
+  joined(now: Millis): void {
+    if (this.#peers <= FEW_PEERS) this.changed(now)
     this.#holdsUntil = 0
   }
 
@@ -129,6 +136,7 @@ export class CountTimes {
   /** @param peers how many other nodes are known */
   ended(copies: Pick<CopiesView, 'short' | 'unknown' | 'refusing'>, now: Millis, peers = 0): void {
     const { short } = copies
+    this.#peers = peers
     const isComplete = isFullyReplicated(copies) && this.#nextAt === Number.POSITIVE_INFINITY
     this.#holdsUntil = isComplete ? now + COUNT_AT_REST_MS : 0
     const intervalMs = short.length > 0 ? COUNT_WHILE_MISSING_MS : COUNT_MS
@@ -137,7 +145,7 @@ export class CountTimes {
 }
 
 /** With more peers than this, the intervals grow in proportion, up to the longest stretch. */
-const FEW_PEERS = 5
+export const FEW_PEERS = 5
 const MAX_STRETCH = 4
 
 /**

@@ -6,6 +6,7 @@
 import type { Millis } from '@halley/model'
 import type { GroupView } from '@halley/request-path'
 import type { GroupCounts } from '../api/api.ts'
+import { FEW_PEERS } from './copies.ts'
 import type { Snapshot } from './event-monitor.ts'
 
 /** The shortest time between the starts of two automatic polls. */
@@ -17,7 +18,7 @@ const INTERVAL_MS_PER_GROUP = 15
 /** A leader takes this long to notice that its majority is gone, so an earlier status poll is not the last word. */
 const NOTICE_MS = 3_000
 
-/** A node that knows of no groups asks this often whether there are any. Otherwise it would not notice their loss. */
+/** A node that knows of no groups asks this often whether there are any, and less often among many peers. Otherwise it would not notice their loss. */
 const DISCOVERY_MS = 60_000
 
 /** In a larger network nodes come and go all the time. A node there polls only when its own groups are in trouble. */
@@ -27,7 +28,8 @@ export class GroupsMonitor {
   /** The counts as of the last status poll. */
   counts: GroupCounts = { serving: 0, forming: 0, electing: 0, lost: 0 }
   #begunAt = Number.NEGATIVE_INFINITY
-  #peers = ''
+  /** Those that were up at the last check. */
+  #peers = new Set<string>()
   #changedAt = Number.NEGATIVE_INFINITY
 
   get unavailable(): number {
@@ -48,18 +50,17 @@ export class GroupsMonitor {
     groups = 0
   ): boolean {
     const isSmall = peers.length <= MAX_PEERS
-    const states = isSmall
-      ? peers
-          .flatMap(({ id, up }) => (up === false ? [] : id))
-          .sort()
-          .join()
-      : ''
-    if (states !== this.#peers) this.#changedAt = now
-    this.#peers = states
+    const before = this.#peers
+    this.#peers = new Set(isSmall ? peers.flatMap(({ id, up }) => (up === false ? [] : id)) : [])
+    const hasGone = !before.isSubsetOf(this.#peers)
+    const hasCome = !this.#peers.isSubsetOf(before)
+    // A node that joins many others brings no groups of which they do not know.
+    if (hasGone || (hasCome && (hasGroups || before.size <= FEW_PEERS))) this.#changedAt = now
     const isStale = this.#begunAt < this.#changedAt + NOTICE_MS
+    const discoveryMs = DISCOVERY_MS * Math.max(1, peers.length / FEW_PEERS)
     const isWanted = hasGroups
       ? isStale || leaderless + this.unavailable > 0 || (isSmall && this.counts.serving === 0)
-      : isSmall && (isStale || now - this.#begunAt >= DISCOVERY_MS)
+      : isSmall && (isStale || now - this.#begunAt >= discoveryMs)
     const intervalMs = Math.max(INTERVAL_MS, INTERVAL_MS_PER_GROUP * groups)
     if (!isWanted || now - this.#begunAt < intervalMs) return false
     this.#begunAt = now

@@ -75,7 +75,8 @@ export class Health {
       log({ at: wallMs(), ...entry })
     }
     this.#monitor = new EventMonitor((entry) => {
-      if (entry.event.startsWith('node-')) this.#countSchedule.changed(steadyNow())
+      if (entry.event === 'node-joined') this.#countSchedule.joined(steadyNow())
+      else if (entry.event.startsWith('node-')) this.#countSchedule.changed(steadyNow())
       this.log(entry)
     })
   }
