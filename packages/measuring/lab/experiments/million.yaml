@@ -6,7 +6,7 @@ about: >
 duration: 10 min
 workload.lookups: 500
 overlay: { halley: true, paths: 4, k: 20, replicas: 10, refresh: 0, handshake: 3, timeout: 2 s }
-seeds: 1
+seeds: 2
 sweep:
   nodes: [10000, 1000000]
 measure: [requests.mean, latency.p50, found.all]
