@@ -229,6 +229,18 @@ it('a lookup gets past liars of one address range, although they have captured a
   assert.ok(lookup.isOver && lookup.respondents.includes(21))
 })
 
+it('lookups find honest nodes while half of the nodes name only each other', () => {
+  const network = new Network(300)
+  network.pass(30_000)
+  const liars = keys(300, 'node').filter((_, at) => at % 2 === 1)
+  for (const id of liars) network.odd.set(id, (position) => nearestTo(position, liars, positionOf, K))
+  const missed = keys(200).filter((key, at) => {
+    const { list } = network.closest(`node ${260 + 2 * (at % 20)}`, key)
+    return !list.includes(network.truth(key, K).find((id) => !liars.includes(id))!)
+  })
+  assert.deepEqual(missed, [])
+})
+
 describe('bad peers', () => {
   const network = new Network(150)
   network.pass(30_000)

@@ -6,6 +6,8 @@
 //   2. A path asks its nearest candidate, until that names nobody nearer. For each node that is late or fails, it asks one more at a time.
 //   3. The path then asks the `width` nearest nodes that it has heard of, except those that are known or that another path has asked.
 //   4. If more than two nodes of one address range answer, one attacker may run them all. The paths then continue past them.
+//   5. Liars hide honest nodes by naming only each other. So the lookup ends with probes of the nodes that no nearer node has named: those
+//      among the k nearest, and up to k farther ones if it is wary. It becomes wary when a node next to the target hides its neighbours.
 //
 // A lookup that finds nothing new therefore costs one request for each path.
 
@@ -20,6 +22,9 @@ const ALPHA = 4
 
 /** How many nodes of one address range may answer before all of them are distrusted. */
 const PER_RANGE = 2
+
+/** A node is taken for a liar if it hides this many neighbours. An honest one may meet one or two just after it has answered. */
+const HIDDEN = 3
 
 /** A path asks at most this multiple of k nodes, however many nearer ones a liar invents. */
 const REQUESTS_PER_PATH = 2
@@ -45,6 +50,8 @@ export interface LookupInit<Id> {
   readonly paths: number
   /** The size of an honest answer. */
   readonly k: number
+  /** An earlier lookup has met liars. */
+  readonly isWary?: boolean
 }
 
 interface Path {
@@ -52,6 +59,7 @@ interface Path {
   requests: number
   /** How many of its requests were late or have failed. */
   setbacks: number
+  probes: number
 }
 
 interface Candidate<Id> {
@@ -61,12 +69,19 @@ interface Candidate<Id> {
   acquaintance: Acquaintance
   /** The bits of the paths that have heard of it. */
   heardBy: number
+  /** Whether a node that is nearer to the target has named it. */
+  isConfirmed?: true
+  isProbed?: true
   askedBy?: Path
+  /** Its answer, if it is a home. */
+  named?: readonly Id[]
   range?: string | number | undefined
 }
 
 export class Lookup<Id> {
   isOver = false
+  /** Whether a node next to the target has hidden its neighbours. */
+  hasMetLiars = false
   readonly #init: LookupInit<Id>
   readonly #paths: Path[]
   /** The nearest first. */
@@ -75,7 +90,12 @@ export class Lookup<Id> {
 
   constructor(init: LookupInit<Id>) {
     this.#init = init
-    this.#paths = Array.from({ length: init.paths }, (_, at) => ({ bit: 1 << at, requests: 0, setbacks: 0 }))
+    this.#paths = Array.from({ length: init.paths }, (_, at) => ({
+      bit: 1 << at,
+      requests: 0,
+      setbacks: 0,
+      probes: 0
+    }))
     for (const id of init.seeds) this.#hear(id, 0)
     for (const [at, seed] of this.#candidates.entries()) seed.heardBy = 1 << (at % init.paths)
   }
@@ -102,6 +122,9 @@ export class Lookup<Id> {
       pursue(path, heads)
     }
     for (const path of arrived) pursue(path, this.#soughtBy(path))
+    if (!this.isOver) return toAsk
+    this.hasMetLiars ||= this.#areNeighboursHidden()
+    for (const path of arrived) pursue(path, this.#probesOf(path))
     return toAsk
   }
 
@@ -117,7 +140,12 @@ export class Lookup<Id> {
     let heardBy = candidate.askedBy!.bit
     for (const path of this.#paths) if (!this.#candidates.some((one) => isOn(path, one))) heardBy |= path.bit
     // kad-dht may add the node whose id is the key.
-    for (const other of named.slice(0, this.#init.k + 1)) this.#hear(other, heardBy)
+    const answer = named.slice(0, this.#init.k + 1)
+    if (isHome) candidate.named = answer
+    for (const other of answer) {
+      const one = this.#hear(other, heardBy)
+      if (one !== undefined && one.distance > candidate.distance) one.isConfirmed = true
+    }
     if (range === undefined) return
     candidate.range = range
     const crowd = this.#candidates.filter((one) => one.range === range)
@@ -181,13 +209,44 @@ export class Lookup<Id> {
     return sought
   }
 
-  #hear(id: Id, heardBy: number): void {
+  /** The probe for which the path waits, or else its next one. A late probe is not awaited, because nobody names a dead node either. */
+  #probesOf(path: Path): Candidate<Id>[] {
+    const { k, paths, isWary } = this.#init
+    const awaited = this.#candidates.filter(
+      (one) => one.isProbed && one.askedBy === path && one.state === 'asked'
+    )
+    if (awaited.length > 0) return awaited
+    const at = this.#candidates.findIndex((one) => one.state === 'new' && !one.isConfirmed && isOn(path, one))
+    const mayGoFar = (isWary || this.hasMetLiars) && path.probes < k / paths
+    const probe = this.#candidates[at]
+    if (probe === undefined || (at >= k && !mayGoFar)) return []
+    probe.isProbed = true
+    path.probes++
+    return [probe]
+  }
+
+  /**
+   * The nodes that share more bits with the target than the k-th does are among each other's k nearest. Two of them that have met must
+   * therefore name each other.
+   */
+  #areNeighboursHidden(): boolean {
+    const last = this.#candidates[this.#init.k - 1]
+    if (last === undefined) return false
+    const radius = 2 ** Math.floor(Math.log2(last.distance))
+    const near = this.#candidates.filter((one) => one.distance < radius && one.named !== undefined)
+    const names = (one: Candidate<Id>, other: Candidate<Id>): boolean => one.named!.includes(other.id)
+    return near.some(
+      (one) => near.filter((other) => names(other, one) && !names(one, other)).length >= HIDDEN
+    )
+  }
+
+  #hear(id: Id, heardBy: number): Candidate<Id> | undefined {
     const { self, distanceOf, acquaintanceOf } = this.#init
-    if (id === self) return
+    if (id === self) return undefined
     const known = this.#byId.get(id)
     if (known !== undefined) {
       known.heardBy |= heardBy
-      return
+      return known
     }
     const [distance, acquaintance] = [distanceOf(id), acquaintanceOf(id)]
     const state = acquaintance === 'silent' ? 'failed' : 'new'
@@ -198,6 +257,7 @@ export class Lookup<Id> {
       candidate
     )
     this.#byId.set(id, candidate)
+    return candidate
   }
 }
 

@@ -70,6 +70,9 @@ const CONTACT_MS = 3_600_000
 /** Finding a key in bucket b takes 2^(b + 1) hashes. With a million nodes, the k nearest fill all further buckets. */
 const FILLED_BUCKETS = 16
 
+/** How long lookups stay wary (lookup.ts) after one has met liars. */
+export const WARY_MS = 3_600_000
+
 /** Lookups that renew regions start only while fewer than this many run, so that they do not delay those that a caller waits for. */
 const BACKGROUND_LOOKUPS = 2
 /** The limit on lookups that run or wait. Beyond that a caller gets an answer from the roster at once. */
@@ -114,6 +117,7 @@ export class Overlay {
   readonly #bucketTargets = new Map<number, Target | undefined>()
   /** Each join ends the checks of the one before. */
   #joins = 0
+  #waryUntil = Number.NEGATIVE_INFINITY
   #isStopped = false
 
   constructor(init: OverlayInit) {
@@ -255,7 +259,7 @@ export class Overlay {
   }
 
   #run({ target, width, isFull, until }: Search, done: OnSearched): void {
-    const { roster, options, positionOf, after } = this.#init
+    const { roster, options, positionOf, after, now } = this.#init
     const lookup = new Lookup<NodeId>({
       seeds: this.#seedsFor(target.position),
       self: roster.self,
@@ -263,7 +267,8 @@ export class Overlay {
       acquaintanceOf: (id) => (isFull ? undefined : this.#acquaintanceOf(id)),
       width,
       paths: until === undefined ? options.paths : 1,
-      k: options.k
+      k: options.k,
+      isWary: now() < this.#waryUntil
     })
     let isEnded = false
     const end: OnSearched = (bits) => {
@@ -274,6 +279,7 @@ export class Overlay {
     const advance = (): void => {
       if (isEnded || this.#isStopped || until?.()) return end()
       const toAsk = lookup.next()
+      if (lookup.hasMetLiars) this.#waryUntil = now() + WARY_MS
       if (lookup.isOver) return end(until === undefined ? this.#learn(target, lookup) : undefined)
       if (toAsk.length === 0) return
       for (const id of toAsk)

@@ -1,6 +1,6 @@
 // Kademlia with the lookup that Halley's nodes run (membership/src/overlay/lookup.ts), for the setting `overlay.halley`. A node fills its
 // first table only when it needs it, so a million nodes fit in memory.
-import { BUCKET_CONTACTS, EXACT, LATE_AFTER, Lookup as Paths } from '@halley/membership'
+import { BUCKET_CONTACTS, EXACT, LATE_AFTER, Lookup as Paths, WARY_MS } from '@halley/membership'
 import type { Ids } from '../overlay/ids.ts'
 import { Kademlia } from './kademlia.ts'
 import type { Lookup } from './peer.ts'
@@ -8,6 +8,7 @@ import type { Lookup } from './peer.ts'
 export class Halley extends Kademlia {
   /** Until the table is filled: the nodes to fill it from. */
   #all: Ids | undefined
+  #waryUntil = Number.NEGATIVE_INFINITY
 
   override fill(all: Ids): void {
     this.#all = all
@@ -35,12 +36,14 @@ export class Halley extends Kademlia {
       acquaintanceOf: () => undefined,
       width: isWalk ? BUCKET_CONTACTS : purpose === 'join' ? k : Math.max(replicas, Math.ceil(EXACT * k)),
       paths: isWalk ? 1 : paths,
-      k
+      k,
+      isWary: this.now < this.#waryUntil
     })
     const advance = (): void => {
       if (!lookup.isRunning) return
       if (isWalk && this.bucket(key).length >= BUCKET_CONTACTS) return lookup.end()
       const toAsk = core.next()
+      if (core.hasMetLiars) this.#waryUntil = this.now + WARY_MS
       if (core.isOver) return lookup.end(this.#resultOf(key, core.respondents))
       for (const id of toAsk) {
         this.ask(id, {
