@@ -1,0 +1,219 @@
+// The lease on a node's copy of the catalog of classes. Once `deploy` returns, every node uses the new revision, although calls only read
+// their node's copy. This core decides; ordered/classes/src/classes/catalog-lease.ts and the simulator carry out its effects.
+//
+// 1. A node uses its copy for LEASE_MS after it last began to check it. While it serves calls, it renews this lease in the background.
+//    A call waits only if the lease has run out, as after a restart, a pause or a partition, or if a peer has announced a later revision.
+// 2. A deploy returns when all nodes have announced its revision, or else when every earlier lease has run out.
+//
+// If the catalog cannot be read, a call fails, with two exceptions:
+//
+// - An always-writable class has to work without a majority, so its calls use the copy after a short wait, the grace.
+// - One lost Raft group must not stop the instances in all others. A node that reaches most nodes and most groups would have heard of a
+//   deploy from them, so it uses its copy too.
+import { type Failure, LruMap, type Millis, type NodeId } from '@halley/model'
+
+/** The longest that a node which is down delays a deploy. Calls wait for the catalog's group if it takes longer to elect a leader. */
+const LEASE_MS = 3_000
+/** Clocks run at slightly different rates. */
+const DRIFT_MS = 100
+const RENEW_MS = 1_000
+/** A node that has had no call for this long stops renewing, so that the catalog's group can quiesce. */
+const IDLE_MS = 30_000
+/** How long the calls of always-writable classes wait for a check. */
+const GRACE_MS = 1_000
+/** A check that takes longer than the lease proves nothing about the calls that came meanwhile, so it is repeated. */
+const CHECKS = 3
+/** A bucket of the overlay holds this many peers. A node that has as many may not know all others. */
+const BUCKET = 20
+
+/** Both clocks, because the monotonic one stops while a machine is suspended, and the wall clock can be set back. */
+export interface LeaseTime {
+  readonly steady: Millis
+  readonly wall: Millis
+}
+
+/** A deploy that waits until its revision is in use everywhere. */
+export interface Spreading {
+  readonly revision: number
+  readonly peers: readonly NodeId[]
+}
+
+type Timer = { readonly of: 'renewal' | 'grace' } | { readonly of: 'deploy'; readonly deploy: Spreading }
+
+export type LeaseEffect =
+  /** Bring the copy up to date. Report a success to `renewed`, and then either outcome to `checked`. */
+  | { readonly type: 'check'; readonly isForCalls: boolean }
+  /** Pass the timer to `fired` after this time. */
+  | { readonly type: 'timer'; readonly ms: Millis; readonly timer: Timer }
+  /** The waiting calls of ordered or of always-writable classes use the copy now, or fail. */
+  | { readonly type: 'release'; readonly isOrdered: boolean; readonly failure?: Failure | undefined }
+  /** The deploy may return. */
+  | { readonly type: 'spread'; readonly deploy: Spreading }
+
+export interface LeaseInit {
+  /** The revision of this node's copy. */
+  readonly revision: () => number
+  /** The other nodes that this one knows, and whether each is up. */
+  readonly others: () => ReadonlyMap<NodeId, boolean>
+  readonly emit: (effect: LeaseEffect) => void
+}
+
+export interface FailedCheck {
+  readonly failure: Failure
+  /** Whether most nodes were up after the failure, and most groups had a leader. */
+  readonly reachesMost: boolean
+}
+
+export class Lease {
+  readonly #init: LeaseInit
+  #end: LeaseTime = { steady: Number.NEGATIVE_INFINITY, wall: Number.NEGATIVE_INFINITY }
+  #usedAt = Number.NEGATIVE_INFINITY
+  #isRenewing = false
+  /** A peer's claim of a later revision. It stands until a check that began after it has ended. */
+  #claim: { readonly revision: number; readonly at: Millis } | undefined
+  /** The last check has failed, although this node reaches most of the cluster. */
+  #isOnlyCatalogLost = false
+  /** How many checks in a row have begun for the calls that wait. 0 if none is in flight. */
+  #checks = 0
+  /** The timer of the grace for which calls wait. */
+  #grace: Timer | undefined
+  #isGraceOver = false
+  /** The revision that each peer has announced last. */
+  readonly #announced = new LruMap<NodeId, number>(4 * BUCKET)
+  readonly #deploys = new Set<Spreading>()
+
+  constructor(init: LeaseInit) {
+    this.#init = init
+  }
+
+  /** A call wants the copy. Returns whether it has to wait for a `release`. It never overtakes calls of its kind that wait. */
+  called(isOrdered: boolean, now: LeaseTime): boolean {
+    this.#usedAt = now.steady
+    if (!this.#isRenewing) this.#beginRenewing(now)
+    if (isOrdered ? this.#checks > 0 : this.#grace !== undefined) return true
+    if (this.#isCurrent(now) || (isOrdered ? this.#mayDoWithout : this.#isGraceOver)) return false
+    if (this.#checks === 0) this.#checkForCalls()
+    if (isOrdered) return true
+    this.#grace = { of: 'grace' }
+    this.#init.emit({ type: 'timer', ms: GRACE_MS, timer: this.#grace })
+    return true
+  }
+
+  /** A read of the catalog has succeeded, whoever asked for it. */
+  renewed(began: LeaseTime): void {
+    if (began.steady + LEASE_MS >= this.#end.steady)
+      this.#end = { steady: began.steady + LEASE_MS, wall: began.wall + LEASE_MS }
+    if (this.#claim !== undefined && this.#claim.at <= began.steady) this.#claim = undefined
+    this.#endExceptions()
+  }
+
+  /** A `check` has ended. A failure in the background is left to the calls, which meet it once the lease has run out. */
+  checked(isForCalls: boolean, failed: FailedCheck | undefined, now: LeaseTime): void {
+    if (failed !== undefined) this.#isOnlyCatalogLost = failed.reachesMost
+    if (!isForCalls) this.#renewLater()
+    else if (this.#mayDoWithout || this.#isCurrent(now)) this.#release(undefined, now)
+    else if (failed !== undefined) this.#release(failed.failure, now)
+    else if (this.#checks < CHECKS) this.#checkForCalls()
+    // A stranger may claim later revisions without end, so a valid lease is enough now.
+    else this.#release(this.#isValid(now) ? undefined : TOO_SLOW, now)
+  }
+
+  /** A peer has announced the revision of its copy. */
+  heard(revision: number, from: NodeId | undefined, now: LeaseTime): void {
+    if (from !== undefined) this.#announced.set(from, revision)
+    for (const deploy of this.#deploys) if (this.#isEverywhere(deploy)) this.#spread(deploy)
+    if (revision <= this.#init.revision()) return
+    this.#claim = { revision, at: now.steady }
+    this.#isGraceOver = false
+  }
+
+  /** This node has stored a deploy. Returns what a later `spread` will name, or undefined if the deploy may return at once. */
+  deployed(): Spreading | undefined {
+    const deploy = { revision: this.#init.revision(), peers: [...this.#init.others().keys()] }
+    if (this.#isEverywhere(deploy)) return undefined
+    this.#deploys.add(deploy)
+    this.#init.emit({ type: 'timer', ms: LEASE_MS + DRIFT_MS, timer: { of: 'deploy', deploy } })
+    return deploy
+  }
+
+  fired(timer: Timer, now: LeaseTime): void {
+    if (timer.of === 'deploy') this.#spread(timer.deploy)
+    else if (timer.of === 'renewal') this.#renew(now)
+    // If the copy is known to be outdated and a majority is within reach, the grace lasts until the check has ended.
+    else if (timer === this.#grace && !(this.#isBehind && this.reachesMostNodes())) this.#endGrace(now)
+  }
+
+  reachesMostNodes(): boolean {
+    const areUp = [true, ...this.#init.others().values()]
+    return 2 * areUp.filter((isUp) => isUp).length > areUp.length
+  }
+
+  #isValid({ steady, wall }: LeaseTime): boolean {
+    return steady < this.#end.steady && wall < this.#end.wall
+  }
+
+  #isCurrent(now: LeaseTime): boolean {
+    return this.#isValid(now) && !this.#isBehind
+  }
+
+  get #isBehind(): boolean {
+    return this.#claim !== undefined && this.#claim.revision > this.#init.revision()
+  }
+
+  get #mayDoWithout(): boolean {
+    return this.#isOnlyCatalogLost && !this.#isBehind
+  }
+
+  #checkForCalls(): void {
+    this.#checks++
+    this.#init.emit({ type: 'check', isForCalls: true })
+  }
+
+  #release(failure: Failure | undefined, now: LeaseTime): void {
+    this.#checks = 0
+    this.#init.emit({ type: 'release', isOrdered: true, failure })
+    if (this.#grace !== undefined) this.#endGrace(now)
+  }
+
+  #endGrace(now: LeaseTime): void {
+    this.#grace = undefined
+    this.#isGraceOver = !this.#isCurrent(now)
+    this.#init.emit({ type: 'release', isOrdered: false })
+  }
+
+  #endExceptions(): void {
+    this.#isOnlyCatalogLost = false
+    this.#isGraceOver = false
+  }
+
+  #beginRenewing(now: LeaseTime): void {
+    this.#isRenewing = true
+    // Without a lease, the call itself checks.
+    const isAging = this.#isValid(now) && this.#end.steady - now.steady < LEASE_MS - RENEW_MS
+    if (isAging) this.#renew(now)
+    else this.#renewLater()
+  }
+
+  #renewLater(): void {
+    this.#init.emit({ type: 'timer', ms: RENEW_MS, timer: { of: 'renewal' } })
+  }
+
+  #renew(now: LeaseTime): void {
+    this.#isRenewing = now.steady - this.#usedAt < IDLE_MS
+    if (this.#isRenewing) this.#init.emit({ type: 'check', isForCalls: false })
+    else this.#endExceptions()
+  }
+
+  #isEverywhere({ revision, peers }: Spreading): boolean {
+    return peers.length < BUCKET && peers.every((peer) => (this.#announced.get(peer) ?? 0) >= revision)
+  }
+
+  #spread(deploy: Spreading): void {
+    if (this.#deploys.delete(deploy)) this.#init.emit({ type: 'spread', deploy })
+  }
+}
+
+const TOO_SLOW: Failure = {
+  code: 'CLASS_UNAVAILABLE',
+  message: 'the catalog of classes answers too slowly; nothing was done'
+}
