@@ -115,6 +115,7 @@ export function causeOf(failed: Failed): Cause | undefined {
   return rowOf(failed)?.[0]
 }
 
+/** Whether a retry of a request that has failed with this error can help: within seconds, later, or not until something is changed. */
 export function retryOf(failed: Failed): 'now' | 'later' | 'no' {
   const cause = causeOf(failed)
   return cause === undefined ? 'no' : CAUSES[cause]

@@ -95,6 +95,7 @@ export {
 } from '@halley/local-client'
 export type { Coordinate, SignedEntry, Usage, Value } from '@halley/model'
 export { distance, fromJson, parseDuration, parseJson, showDot, toJson } from '@halley/model'
+export { retryOf } from '@halley/model/retries'
 export type { GroupMember, GroupView } from '@halley/request-path'
 export type {
   BudgetsView,

@@ -4,7 +4,14 @@ import { randomUUID } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
 import { networkInterfaces } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { HalleyError, HalleyNode, Remote, Storable, Watched } from 'halley-dht'
+import {
+  type HalleyError,
+  type HalleyNode,
+  type Remote,
+  retryOf,
+  type Storable,
+  type Watched
+} from 'halley-dht'
 
 /** The interval and the timeout for polling the node's readiness. */
 const READY_MS = 200
@@ -13,8 +20,8 @@ const READY_WITHIN_MS = 20_000
 /** About 40 s in total. A dead node is replaced within 20 s. */
 const ATTEMPTS = 15
 const LONGEST_PAUSE_MS = 4_000
-const TRANSIENT =
-  /^(BUDGET_EXCEEDED|BUSY|CHAIN_LOST|CLASS_UNAVAILABLE|CLOCK_OFF|FOUNDER_UNREACHABLE|NO_MAJORITY|NO_REPLICA|(READ|WRITE)_QUORUM_UNMET|STORAGE_FAILED|TIMEOUT|WALL_CLOCK_EXCEEDED)$/
+/** A retry at the same node cannot help after these errors: the node stops, the handler has run, or the client has had its share. */
+const FINAL_HERE = ['STOPPING', 'CLOSED', 'NO_REPLY', 'TOO_MANY_INSTANCES']
 
 /**
  * Passes a value to an object's onUpdate, retrying transient errors. Creates the object first if it does not exist.
@@ -114,8 +121,8 @@ export async function notReadyReasons(node: HalleyNode): Promise<readonly string
 }
 
 /** Whether an error is transient. */
-export function isTransient({ code }: HalleyError): boolean {
-  return TRANSIENT.test(code)
+export function isTransient(error: HalleyError): boolean {
+  return retryOf(error) !== 'no' && !FINAL_HERE.includes(error.code)
 }
 
 /** Retries transient errors. @param also another error code to retry */

@@ -5,18 +5,14 @@ import {
   checkAnswer,
   decodeBoxed,
   encodeValue,
-  NOT_THE_HANDLERS_FAULT,
   RUN_QUERY,
   SEND_BYTES,
   unmarkUndefined,
   type Value
 } from '@halley/model'
+import { retryOf } from '@halley/model/retries'
 import type { ClassResult, QueryLetter } from '@halley/request-path'
 import type { Queries } from './queries.ts'
-
-/** After these errors of Halley's own, the run's outbox asks again. */
-const PASSING =
-  /^(NO_MAJORITY|FOUNDER_UNREACHABLE|TIMEOUT|STOPPING|STORAGE_FAILED|INDEX_BUILDING|CHAIN_TIMEOUT|WALL_CLOCK_EXCEEDED)$/
 
 export async function answerStep(
   queries: Queries,
@@ -33,8 +29,8 @@ export async function answerStep(
     return { answer: { value: encoded } }
   } catch (error) {
     if (!(error instanceof CodedError)) throw error
-    const { code, message, details } = error
-    const isPassing = details.method === undefined && (PASSING.test(code) || NOT_THE_HANDLERS_FAULT.has(code))
-    return isPassing ? { code, message } : { answer: { error: { code, message } } }
+    const { code, message } = error
+    // After a failure without an answer, the run's outbox asks again.
+    return retryOf(error) === 'no' ? { answer: { error: { code, message } } } : { code, message }
   }
 }

@@ -22,6 +22,7 @@ import {
   sourceOf,
   TokenBucket
 } from '@halley/model'
+import { retryOf } from '@halley/model/retries'
 import { groupOf } from '@halley/request-path'
 import { usable } from '../calls/calls.ts'
 import { afterReads } from '../calls/reads.ts'
@@ -41,10 +42,6 @@ const VISITORS = { connections: 1_000, joins: { size: 1_000, gain: 50, everyMs: 
 
 /** Joins and checks of one node that are in flight for a group. Others wait here, so that the calls of those who have joined find room. */
 const JOINS_IN_FLIGHT = 64
-
-/** Failures of a join that another attempt may not meet. */
-const PASSING =
-  /^(BUSY|TIMEOUT|STOPPING|NO_MAJORITY|STORAGE_FAILED|CLASS_UNAVAILABLE|INSTANCE_UNREACHABLE|FOUNDER_UNREACHABLE|BUDGET_EXCEEDED|TOO_MANY_INSTANCES|JWT_KEYS_UNAVAILABLE|WALL_CLOCK_EXCEEDED|SANDBOX_FAULT)$/
 
 interface Group {
   readonly subscription: Subscription
@@ -110,7 +107,7 @@ export class NodeRooms implements RoomCommands {
     }
     run().catch((error: unknown) => {
       if (!(error instanceof HalleyError)) throw error
-      const isPassing = error.details.method === undefined && PASSING.test(error.code)
+      const isPassing = retryOf(error) !== 'no'
       if (access.reads.length > 0) this.#refusals.set(sessionOf(id), access.reads)
       connection.end(isPassing ? 'lost' : 'refused', afterReads(joinError(error, name), access.reads.length))
     })

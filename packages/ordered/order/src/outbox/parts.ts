@@ -1,22 +1,22 @@
 // The interfaces that the outbox (outbox.ts) and the inbox (inbox.ts) of a Raft group need from the rest of the node: the log, the objects'
 // handlers, and a way to reach other groups and HTTP servers.
-import {
-  type Caller,
-  type ClassVersion,
-  type ClientResponse,
-  type EncodedValue,
-  type Failure,
-  type GetRequest,
-  type Key,
-  type Millis,
-  type MissingBody,
-  NOT_THE_HANDLERS_FAULT,
-  type NodeId,
-  type RequestContent,
-  type ResponseHead,
-  type SendError,
-  type WebhookContent
+import type {
+  Caller,
+  ClassVersion,
+  ClientResponse,
+  EncodedValue,
+  Failure,
+  GetRequest,
+  Key,
+  Millis,
+  MissingBody,
+  NodeId,
+  RequestContent,
+  ResponseHead,
+  SendError,
+  WebhookContent
 } from '@halley/model'
+import { retryOf } from '@halley/model/retries'
 import type { Change } from '../disk/journal.ts'
 import type { Store } from '../objects/store.ts'
 import type { OrderCounts, OrderOptions } from '../options.ts'
@@ -114,17 +114,12 @@ export interface OutboxParts {
   readonly touched: () => void
 }
 
-const PASSING: ReadonlySet<string> = new Set([
-  ...NOT_THE_HANDLERS_FAULT,
-  'BUDGET_EXCEEDED',
-  'NO_MAJORITY',
-  'STORAGE_FAILED',
-  'WALL_CLOCK_EXCEEDED'
-])
-
-/** Whether the failure is transient: the event failed for a reason that has nothing to do with its message or answer. */
-export function isPassing({ code }: Failure): boolean {
-  return PASSING.has(code)
+/**
+ * Whether the failure is transient: the event failed for a reason that has nothing to do with its message or answer. A handler that
+ * overfills its outbox or keeps calling has failed by itself, and retrying it would block the messages behind it.
+ */
+export function isPassing(failure: Failure): boolean {
+  return retryOf(failure) !== 'no' && failure.code !== 'OUTBOX_FULL' && failure.code !== 'CHAIN_TIMEOUT'
 }
 
 /** An error that a handler threw keeps its own code and message. */
