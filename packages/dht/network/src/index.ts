@@ -12,7 +12,6 @@ export type {
   ServiceMap,
   TransportFactory
 } from './libp2p/types.ts'
-export { createMemoryNetwork, type MemoryHub } from './memory.ts'
 export { createLibp2pNetwork, type Libp2pNetworkOptions } from './network.ts'
 export { nearest } from './overlay/nearest.ts'
 export type {

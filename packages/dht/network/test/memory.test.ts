@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { createMemoryNetwork } from '../src/memory.ts'
 import { conformance } from './conformance.ts'
+import { createMemoryNetwork } from './memory.ts'
 import { bytes, Recorder } from './recorder.ts'
 
 conformance('memory', async () => {

@@ -1,4 +1,4 @@
-// A network in memory: nodes in one process that implement the `Network` interface (port.ts), for tests and demonstrations.
+// A network in memory: nodes in one process that implement the `Network` interface (../src/port.ts).
 //
 //     const hub = createMemoryNetwork()
 //     const a = hub.createNode({ id: 'a', events })
@@ -7,10 +7,10 @@
 //
 // It keeps the guarantees of that interface: frames arrive in order and never during `send`, the limits hold, and `closest` is exact. It
 // does not imitate latency, loss or reordering; the simulator (packages/measuring/simulator) does that.
-import { NetworkError } from './errors.ts'
-import { NETWORK_OPTIONS } from './options.ts'
-import { nearest, nodePosition } from './overlay/nearest.ts'
-import type { Network, NetworkEvents, NodeId } from './port.ts'
+import { NetworkError } from '../src/errors.ts'
+import { NETWORK_OPTIONS } from '../src/options.ts'
+import { nearest, nodePosition } from '../src/overlay/nearest.ts'
+import type { Network, NetworkEvents, NodeId } from '../src/port.ts'
 
 export interface MemoryNodeOptions {
   readonly id: NodeId
