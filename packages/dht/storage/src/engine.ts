@@ -1,6 +1,8 @@
 // The interface of a storage engine, the layer below storage.ts: ordered maps, and commits that are atomic and durable, one at a time.
 // There are three engines: LMDB, LMDB behind a write-ahead log, and one in memory. Limits, checksums, group commit and scans are in
 // storage.ts, so that all engines share them.
+import type { TextSpan } from '@halley/model'
+import { toText } from './keys.ts'
 import type { Change, Entry, Room, Space } from './port.ts'
 
 /** A key range with exclusive bounds. `undefined` means no bound on that side. */
@@ -9,6 +11,10 @@ export interface Span {
   readonly before: Uint8Array | undefined
   /** From the last key to the first. */
   readonly reverse?: boolean | undefined
+}
+
+export function spanAsText({ after, before, reverse }: Span): TextSpan {
+  return { after: after && toText(after), before: before && toText(before), reverse }
 }
 
 /** What is left of a span once it has been read up to a key. */

@@ -7,11 +7,11 @@
 //   storage.crash()                              // a power cut: what was not acknowledged is lost
 //   const again = createMemoryStorage({ disk })  // the same node after a restart
 import { createHash } from 'node:crypto'
-import type { Engine, Span } from './engine.ts'
+import { SortedMap } from '@halley/model'
+import { type Engine, type Span, spanAsText } from './engine.ts'
 import { StorageError } from './errors.ts'
 import { toText } from './keys.ts'
 import { type Change, type Entry, SPACES, type Space, type Storage } from './port.ts'
-import { SortedMap } from './sorted-map.ts'
 import { createStorage } from './storage.ts'
 
 /** What survives a crash. */
@@ -163,7 +163,7 @@ function apply(disk: MemoryDisk, changes: readonly Change[]): void {
 function readChunk(values: SortedMap<Uint8Array>, span: Span, entries: number, bytes: number): Entry[] {
   const found: Entry[] = []
   let left = bytes
-  for (const text of values.keys(span, entries)) {
+  for (const text of values.keys(spanAsText(span), entries)) {
     if (left <= 0) break
     const value = new Uint8Array(values.get(text)!)
     found.push({ key: new Uint8Array(Buffer.from(text, 'latin1')), value })

@@ -4,11 +4,11 @@
 // There are two generations, one for each segment of the log. While the older one is being written to the database, new changes go into the
 // newer one. It is harmless that the database already has a part of the older generation: the pending changes hide it.
 import assert from 'node:assert/strict'
-import { type Span, spanBeyond } from '../engine.ts'
+import { SortedMap } from '@halley/model'
+import { type Span, spanAsText, spanBeyond } from '../engine.ts'
 import { borrowBytes, toText } from '../keys.ts'
 import { addWriteSize, emptyWriteSize, type WriteSize } from '../lmdb/room.ts'
 import { type Change, type Entry, SPACES, type Space } from '../port.ts'
-import { SortedMap } from '../sorted-map.ts'
 
 const EVERYTHING: Span = { after: undefined, before: undefined }
 
@@ -58,8 +58,7 @@ export class Generation {
 
   /** All changes in the order of the database, so that neighbours share its pages. */
   *ordered(): Generator<Change> {
-    for (const changes of this.#spaces.values())
-      for (const key of changes.keys(EVERYTHING)) yield changes.get(key)!
+    for (const changes of this.#spaces.values()) for (const key of changes.keys({})) yield changes.get(key)!
   }
 }
 
@@ -126,8 +125,8 @@ export class PendingChanges {
 
   /** The changes within the span, in the order of their keys, one for each key. */
   within(space: Space, span: Span = EVERYTHING): Change[] {
-    const newer = this.#newer.in(space).keys(span)
-    const older = this.#older?.in(space).keys(span) ?? []
+    const newer = this.#newer.in(space).keys(spanAsText(span))
+    const older = this.#older?.in(space).keys(spanAsText(span)) ?? []
     const keys = older.length === 0 ? newer : [...new Set([...older, ...newer])].sort()
     if (span.reverse && older.length > 0) keys.reverse()
     return keys.map((key) => this.#find(space, key)!)

@@ -18,7 +18,7 @@ import {
 import type { Agenda } from './agenda.ts'
 import { KeyIndex, TimerIndex } from './disk-indexes.ts'
 import { draw, type Latency, steady } from './latency.ts'
-import { OrderMap } from './order-disk.ts'
+import { SimulatedOrderDisk } from './order-disk.ts'
 import type { Trace } from './trace.ts'
 
 export interface DiskOptions {
@@ -74,7 +74,7 @@ export class Disk {
   readonly #prng: Prng
   index = new KeyIndex()
   timers = new TimerIndex()
-  order = new OrderMap()
+  order = new SimulatedOrderDisk()
   /** Whether the disk was restored from a backup, or replaced by an empty one. */
   isReplaced = false
   /** When the node last recorded that it was up. */

@@ -1,8 +1,8 @@
 // The map sorts its keys only now and then. Scans must not show when.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createPrng } from '@halley/model'
-import { SortedMap } from '../src/sorted-map.ts'
+import { SortedMap } from '../src/collections/sorted-map.ts'
+import { createPrng } from '../src/prng.ts'
 
 test('scans between writes and removals find the same keys as in a sorted list', () => {
   for (let seed = 1; seed <= 10; seed++) {
@@ -10,7 +10,6 @@ test('scans between writes and removals find the same keys as in a sorted list',
     const below = (limit: number): number => Math.floor(prng.next() * limit)
     const anyKey = (): string => String.fromCharCode(below(8 * seed), 250 + below(6))
     const anyBound = (): string | undefined => (below(5) === 0 ? undefined : anyKey())
-    const bytesOf = (text?: string) => (text === undefined ? undefined : Buffer.from(text, 'latin1'))
     const [map, model] = [new SortedMap<true>(), new Set<string>()]
     for (let step = 0; step < 1_000; step++) {
       const key = anyKey()
@@ -27,7 +26,7 @@ test('scans between writes and removals find the same keys as in a sorted list',
       const max = below(3) === 0 ? undefined : 1 + below(8)
       const expected = [...model].filter((one) => one > (after ?? '') && one < (before ?? '\xff')).sort()
       assert.deepEqual(
-        map.keys({ after: bytesOf(after), before: bytesOf(before), reverse }, max),
+        map.keys({ after, before, reverse }, max),
         (reverse ? expected.reverse() : expected).slice(0, max),
         `seed ${seed}, step ${step}`
       )

@@ -1,9 +1,13 @@
-// A map ordered by byte keys, as in a database. It holds the data of the in-memory storage, and the log's changes that are not in the
-// database yet.
-import type { Span } from './engine.ts'
-import { toText } from './keys.ts'
+// A map ordered by its keys, as in a database. It holds the data of the in-memory storage, the log's changes that are not in the database
+// yet, and the simulator's disks. Keys of bytes are given as Latin-1 text.
 
-/** The keys are given as text; see keys.ts. */
+/** The keys between two bounds, which are excluded. */
+export interface TextSpan {
+  readonly after?: string | undefined
+  readonly before?: string | undefined
+  readonly reverse?: boolean | undefined
+}
+
 export class SortedMap<V> {
   readonly #values = new Map<string, V>()
   /** The keys in order, without those in `#added`. Undefined until the order is needed. */
@@ -48,10 +52,9 @@ export class SortedMap<V> {
    * The first `max` keys within the span, in order. Scans alternate with writes, and most want few keys. So they search the keys that are not
    * in order yet, until that has cost as much as sorting them in.
    */
-  keys({ after, before, reverse }: Span, max = Number.POSITIVE_INFINITY): string[] {
+  keys({ after: low, before: high, reverse }: TextSpan, max = Number.POSITIVE_INFINITY): string[] {
     if (this.#sorted === undefined) [this.#sorted, this.#added] = [[], [...this.#values.keys()]]
     if (this.#searched > SORTING_COST * this.#values.size) this.#sort(this.#sorted)
-    const [low, high] = [after && toText(after), before && toText(before)]
     const sorted = this.#sorted
     const from = low === undefined ? 0 : firstAbove(sorted, low, true)
     const to = high === undefined ? sorted.length : firstAbove(sorted, high, false)
