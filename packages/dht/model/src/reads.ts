@@ -17,6 +17,7 @@ export function requestOfRead({ key, payload }: InstanceRead, { version, hash }:
   }
 }
 
+/** Nodes of 0.4.0 send reads in this form and no other, so a mark of their own could not replace this test. */
 export function isRead(request: { readonly op: string; readonly watching?: true }, caller: Caller): boolean {
   return caller.object !== undefined && request.watching === true
 }

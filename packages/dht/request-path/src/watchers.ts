@@ -226,29 +226,24 @@ export class Watchers {
     if (get === undefined) return false
     this.#now = now
     this.#gets.delete(id)
-    this.#take(get, response, now)
+    this.#distribute(get, response, now)
     return true
   }
 
-  #take({ watched, watcher, order, known }: Get, response: ClientResponse, now: Millis): void {
-    const isOutage = !response.ok && isTemporary(response.failure.code)
-    const ranNoHandler = response.ok && response.usage.instructions === 0
+  /** Gives the response to the watcher whose get it was, and to all others for whom it is valid. */
+  #distribute(get: Get, response: ClientResponse, now: Millis): void {
+    const { watched, watcher, known } = get
+    const isOutage = isFailing(response)
     watched.gets--
-    if (isOutage) watched.failingSince ??= now
-    else {
-      watched.failingSince = undefined
-      watched.isActive = !ranNoHandler
-    }
+    watched.failingSince = isOutage ? (watched.failingSince ?? now) : undefined
+    if (!isOutage) watched.isActive = !ranNoHandler(response)
+    // A failure names no versions, so it stands for those that the homes had reported when the get began.
     const seen: WatchCursor = response.ok
       ? { response, context: response.context, versions: storedVersions(response) }
       : { response, ...known }
-    const sharesAnswer = (other: Watcher): boolean =>
-      other.since < order &&
-      (isOutage || (other.request.pin === watcher.request.pin && other.request.instance === undefined))
-    const others = ranNoHandler || isOutage ? [...watched.behind].filter(sharesAnswer) : []
     const isUpToDate = !isOutage && this.#changeSince(watched, seen) === 'none'
     watched.emptyRounds = isUpToDate ? 0 : watched.emptyRounds + 1
-    for (const one of [watcher, ...others]) {
+    for (const one of [watcher, ...othersServedBy(get, response)]) {
       watched.behind.delete(one)
       for (const each of [one, ...one.riders.splice(0)]) if (!each.isGone) this.#serve(watched, each, seen)
     }
@@ -411,6 +406,23 @@ function viewOf({ request: { payload, pin, instance }, caller, seen }: Watcher):
   const { address, user, proof, login, object } = caller
   const bytes = [payload, login?.claims].map((value) => value && Buffer.from(value).toString('base64'))
   return JSON.stringify([bytes, pin, instance, address, user, proof, object])
+}
+
+/**
+ * The other watchers for whom the response to a get is valid too. They must have come before the get began. An outage concerns all of
+ * them, a stored value those who ask for it in the same way, and the result of a handler none, because it may depend on the caller.
+ */
+function othersServedBy({ watched, watcher, order }: Get, response: ClientResponse): Watcher[] {
+  if (!isFailing(response) && !ranNoHandler(response)) return []
+  const earlier = [...watched.behind].filter(({ since }) => since < order)
+  if (isFailing(response)) return earlier
+  return earlier.filter(
+    ({ request }) => request.pin === watcher.request.pin && request.instance === undefined
+  )
+}
+
+function ranNoHandler(response: ClientResponse): boolean {
+  return response.ok && response.usage.instructions === 0
 }
 
 function withoutAddress({ address: _, ...caller }: Caller): Caller {

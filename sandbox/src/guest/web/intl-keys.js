@@ -4,6 +4,7 @@ import { collate, host, needLocales } from '../host.js'
 
 /** @typedef {Record<string, unknown>} Options */
 
+/** The options that any formatter knows. Only these go into a key, so that equal formatters share one. */
 const OPTIONS = new Set(
   `localeMatcher calendar numberingSystem timeZone hour12 hourCycle formatMatcher dateStyle timeStyle weekday era year month day dayPeriod
   hour minute second fractionalSecondDigits timeZoneName style currency currencyDisplay currencySign unit unitDisplay notation compactDisplay
@@ -13,6 +14,7 @@ const OPTIONS = new Set(
     /\s+/
   )
 )
+/** The units of a duration. Each is also an option of `Intl.DurationFormat`. */
 export const UNITS =
   'years months weeks days hours minutes seconds milliseconds microseconds nanoseconds'.split(' ')
 for (const unit of UNITS) OPTIONS.add(unit).add(unit + 'Display')
@@ -20,7 +22,7 @@ for (const unit of UNITS) OPTIONS.add(unit).add(unit + 'Display')
 /** The host has a lower limit. This one keeps a huge text from being copied first. */
 const LONGEST = 4096
 
-/** @type {(object: object, members: object) => object} */
+/** Adds members that are not enumerable, as those of built-ins are. @type {(object: object, members: object) => object} */
 export const hide = (object, members) => {
   for (const name of Reflect.ownKeys(members))
     Object.defineProperty(object, name, {
@@ -30,33 +32,38 @@ export const hide = (object, members) => {
   return object
 }
 
-/** @param {object} object @param {string} value */
+/** Sets the name that `Object.prototype.toString` shows. @param {object} object @param {string} value */
 export const tagged = (object, value) =>
   Object.defineProperty(object, Symbol.toStringTag, { value, configurable: true })
 
-/** @param {unknown} value */
+// ── operands: each function converts an argument to a value that can be copied to the host ──
+
+/** Text of any length. @param {unknown} value */
 export const text = (value) => `${value}`.toWellFormed()
 
-/** @param {unknown} value */
+/** The text of a locale or an option, whose length is limited. @param {unknown} value */
 export const short = (value) => {
   const found = `${value}`
   if (found.length <= LONGEST) return found.toWellFormed()
   throw new RangeError('a locale or an option of Intl has ' + found.length + ' characters, which is too long')
 }
+
 /** NaN, the infinities and -0 cannot be copied to the host, which reads them from text instead. @param {unknown} value */
 export const number = (value) => {
   const found = +(/** @type {number} */ (value))
   return found - found !== 0 ? `${found}` : Object.is(found, -0) ? '-0' : found
 }
 
-/** @param {unknown} value */
+/** A number to format. Text and BigInts stay text, which keeps all their digits. @param {unknown} value */
 export const decimal = (value) =>
   typeof value === 'string' || typeof value === 'bigint' ? short(value) : number(value)
 
-/** @param {unknown} value */
+/** A time to format, in milliseconds. Default: now. @param {unknown} value */
 export const instant = (value) => (value === undefined ? Date.now() : number(value))
 
-/** @param {unknown} locales @returns {string[]} */
+// ── keys ──
+
+/** The argument `locales` as a list of tags. @param {unknown} locales @returns {string[]} */
 export const localesOf = (locales) => {
   if (locales === undefined) return []
   if (typeof locales === 'string' || locales instanceof Locale) return [short(locales)]
@@ -66,7 +73,7 @@ export const localesOf = (locales) => {
   })
 }
 
-/** @param {Options} [options] */
+/** The known options, with values that JSON can hold. @param {Options} [options] */
 export const optionsOf = (options) => {
   if (options === null) throw new TypeError('the options of Intl must be an object')
   /** @type {Options} */
@@ -79,6 +86,8 @@ export const optionsOf = (options) => {
   }
   return found
 }
+
+/** The key of a formatter without locales and options. */
 export const DEFAULT_KEY = '[[],{}]'
 
 /** @param {unknown} [locales] @param {Options} [options] @returns {string} */
@@ -87,7 +96,12 @@ export const keyOf = (locales, options) =>
     ? DEFAULT_KEY
     : JSON.stringify([localesOf(locales), optionsOf(options)])
 
-/** @type {<Result>(kind: string, key: string, method: string, ...operands: unknown[]) => Result} */
+// ── asking the host ──
+
+/**
+ * Calls a method of the host's formatter of this kind, such as `NumberFormat`, and throws its errors here.
+ * @type {<Result>(kind: string, key: string, method: string, ...operands: unknown[]) => Result}
+ */
 export const ask = (kind, key, method, ...operands) => {
   needLocales(method !== 'check')
   const { value, error, message } = host('intl', kind, key, method, operands)
@@ -101,6 +115,7 @@ export const ask = (kind, key, method, ...operands) => {
  */
 export const compare = (key, a, b) => collate(key, a, b) ?? ask('Collator', key, 'compare', text(a), text(b))
 
+/** `Intl.Locale`. Its getters read parts that the host has parsed once, and methods such as `getWeekInfo` ask the host each time. */
 export class Locale {
   /** @type {string} */
   #key

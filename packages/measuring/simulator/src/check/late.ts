@@ -1,0 +1,61 @@
+// A put that reaches a paused node is not executed when the node resumes, if the client has had its answer by then. Puts are recognised by
+// their unique text (tags.ts). Objects with handlers are left out, because their later versions may contain the same tag.
+import type { Key, Millis, NodeId } from '@halley/model'
+import type { Checker, Operation, Violation } from './story.ts'
+import { tagOf, tagsIn } from './tags.ts'
+import { nameOf, VersionAuthors } from './versions.ts'
+
+export const late: Checker = ({ only, operations, byCall }, plan) => {
+  const plainKeys = new Set(plan.keys.filter(({ program }) => program === undefined).map(({ key }) => key))
+  const answeredAt = new Map<string, Millis>()
+  for (const { request, answers } of operations) {
+    const tag = tagOf(request)
+    if (tag !== undefined && plainKeys.has(request.key) && answers[0] !== undefined)
+      answeredAt.set(`${request.key} ${tag}`, answers[0].at)
+  }
+  const resumesAt = new Map<NodeId, Millis>()
+  /** For each put that was waiting at a paused node, by `node key tag`: when that node resumed. */
+  const waitedUntil = new Map<string, Millis>()
+  const authors = new VersionAuthors()
+  /** The versions that were checked already. */
+  const checked = new Set<string>()
+  const violations: Violation[] = []
+  /** A node has stored a version of its own with this tag, and began that write at `askedAt`. */
+  const checkWrite = (node: NodeId, key: Key, tag: string, askedAt: Millis): void => {
+    const answered = answeredAt.get(`${key} ${tag}`)
+    const resumed = waitedUntil.get(`${node} ${key} ${tag}`)
+    if (answered === undefined || resumed === undefined || answered >= resumed || askedAt < resumed) return
+    // The write may be that of a first attempt at this very node, whose client is still connected. Only its retry was answered.
+    const isAwaited = ({ node: origin, request, answers }: Operation): boolean =>
+      origin === node &&
+      request.key === key &&
+      tagOf(request) === tag &&
+      (answers[0]?.at ?? Number.POSITIVE_INFINITY) > askedAt
+    if (byCall.values().some(isAwaited)) return
+    const message = `${node} was paused, and then makes ${tag} under ${key}, though its client had been answered`
+    violations.push({ check: 'late', message, at: askedAt })
+  }
+  for (const event of only('paused', 'crashed', 'phase', 'sent', 'received', 'stored')) {
+    const { node, at } = event
+    authors.note(event)
+    if (event.type === 'paused') resumesAt.set(node, Math.max(resumesAt.get(node) ?? 0, at + event.ms))
+    else if (event.type === 'crashed') resumesAt.delete(node)
+    // All stalls end with the faults.
+    else if (event.type === 'phase' && event.name === 'healed') break
+    else if (event.type === 'received' && event.message.type === 'request') {
+      const { request } = event.message
+      const name = `${node} ${request.key} ${tagOf(request)}`
+      // If a message arrives twice, the first one counts.
+      const until = resumesAt.get(node) ?? 0
+      if (!waitedUntil.has(name)) waitedUntil.set(name, at < until ? until : Number.POSITIVE_INFINITY)
+    } else if (event.type === 'stored') {
+      for (const { dot, state } of event.record?.siblings ?? []) {
+        const name = nameOf(event.key, dot)
+        if (checked.has(name) || authors.of(name) !== node) continue
+        checked.add(name)
+        for (const tag of tagsIn(state)) checkWrite(node, event.key, tag, event.askedAt)
+      }
+    }
+  }
+  return violations
+}
