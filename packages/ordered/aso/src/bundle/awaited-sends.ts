@@ -1,7 +1,8 @@
 // Finds the places where a class uses the value of `await comet.webhook(…)` or `await comet.send(…).method(…)`. A send returns nothing, so
 // such code continues with `undefined` in place of the answer that its author expects. An `await` whose value is dropped does no harm.
 import type { Node } from '@babel/types'
-import { contains, walk } from './module.ts'
+import { walk } from './module.ts'
+import { followerOf } from './scopes.ts'
 
 export const AWAITED_SEND =
   'a send returns nothing, so awaiting it gives undefined: a method is a transaction, and the answer goes to onAnswer. Read it there, or wait for the answer in a workflow (docs/build/workflows.md)'
@@ -9,19 +10,14 @@ export const AWAITED_SEND =
 /** @param program a bundle, in which `comet` may have a number after its name */
 export function awaitedSends(program: Node): Node[] {
   const awaited: (Node & { type: 'AwaitExpression' })[] = []
-  const receivers: { readonly name: string; readonly scope: Node }[] = []
   const unused = new Set<Node | null | undefined>()
-  walk(program, (node, scope) => {
+  walk(program, (node) => {
     for (const part of droppedParts(node, unused.has(node))) unused.add(part)
     if (node.type === 'AwaitExpression' && !unused.has(node)) awaited.push(node)
-    if (node.type !== 'VariableDeclaration' || scope === undefined) return
-    for (const { id, init } of node.declarations)
-      if (id.type === 'Identifier' && isCallOf(init, 'send')) receivers.push({ name: id.name, scope })
   })
-  const isReceiver = (node: Node): boolean =>
-    isCallOf(node, 'send') ||
-    (node.type === 'Identifier' &&
-      receivers.some(({ name, scope }) => name === node.name && contains(scope, node)))
+  const follows = followerOf(program)
+  const isSend = (node: Node): boolean => isCallOf(node, 'send')
+  const isReceiver = (node: Node): boolean => isSend(node) || follows(node, isSend)
   return awaited.filter(
     ({ argument }) =>
       isCallOf(argument, 'webhook') ||

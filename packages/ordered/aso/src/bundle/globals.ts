@@ -2,7 +2,7 @@
 // because they would change the meaning of code that is deployed already: `typeof Intl` would no longer be 'undefined', and `localeCompare` would sort differently.
 import type { Node } from '@babel/types'
 import { walk } from './module.ts'
-import { declaredIn } from './sections.ts'
+import { declaredIn } from './scopes.ts'
 
 /** The methods that follow a locale. */
 export const LOCALE_METHODS = /^(?:localeCompare|toLocale(?:(?:Date|Time)?String|(?:Lower|Upper)Case))$/

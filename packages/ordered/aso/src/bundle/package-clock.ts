@@ -6,7 +6,8 @@ import type { Node } from '@babel/types'
 import MagicString from 'magic-string'
 import { packageOf } from '../files.ts'
 import { walk } from './module.ts'
-import { declaredIn, type Section } from './sections.ts'
+import { declaredIn } from './scopes.ts'
+import type { Section } from './sections.ts'
 
 const SWITCH = '__halley_starting'
 

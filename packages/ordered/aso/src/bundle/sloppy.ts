@@ -2,7 +2,8 @@
 // module, and so all of it is strict. What is a syntax error there, such as `with`, is refused by esbuild.
 import type { Function as FunctionNode, Node } from '@babel/types'
 import { childrenOf } from './module.ts'
-import { declaredIn, namesIn, type Section } from './sections.ts'
+import { declaredIn, namesIn } from './scopes.ts'
+import type { Section } from './sections.ts'
 
 /** The nearest function that is no arrow function, and what its code does. */
 interface Frame {

@@ -11,7 +11,8 @@ import type { CallExpression, Function as FunctionNode, Loop, Node, TryStatement
 import { type Edit, edited } from '../../bundle/edits.ts'
 import { childrenOf, keyOf, parseOutput } from '../../bundle/module.ts'
 import { impliedName } from '../../bundle/names.ts'
-import { declaredIn, sectionsOf } from '../../bundle/sections.ts'
+import { declaredIn } from '../../bundle/scopes.ts'
+import { sectionsOf } from '../../bundle/sections.ts'
 import { RUN } from '../compile.ts'
 import {
   awaits,
