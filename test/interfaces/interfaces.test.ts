@@ -6,7 +6,7 @@ import { basename, join } from 'node:path'
 import { describe, it } from 'node:test'
 import { added, broken } from './compare.ts'
 import { makePages } from './pages/pages.ts'
-import { makeReport, REPORT, survey } from './report.ts'
+import { makeReport, promised, REPORT, survey } from './report.ts'
 
 /** Changes since a release that break no program, with the reason. Correcting a wrong result is not a breaking change. */
 const CORRECTED: Readonly<Record<string, string>> = {
@@ -51,7 +51,7 @@ describe('interfaces', async () => {
     const faults = broken(before, now)
     const advice = 'If no release had it and that is intended: `npm run interfaces -- --broken`.'
     if (faults.length > 0) assert.fail(`\n${faults.join('\n')}\n${advice}\n`)
-    const news = added(before, now)
+    const news = added(before, promised(now))
     if (news.length > 0) t.diagnostic(`new, and kept once \`npm run interfaces\` has run: ${news.join('; ')}`)
   })
 
@@ -68,7 +68,7 @@ describe('interfaces', async () => {
 })
 
 describe('reference pages', async () => {
-  for (const { path, text } of makePages(await made, await surveyed))
+  for (const { path, text } of makePages(promised(await made), await surveyed))
     it(`${basename(path)} is as the code has it`, () => {
       const isCurrent = existsSync(path) && readFileSync(path, 'utf8') === text
       assert.ok(isCurrent, `${path} is out of date: \`npm run interfaces\` regenerates it`)

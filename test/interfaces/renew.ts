@@ -7,13 +7,13 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { added, broken } from './compare.ts'
 import { DECLARATIONS } from './pages/declarations.ts'
 import { makePages } from './pages/pages.ts'
-import { makeReport, REPORT, survey } from './report.ts'
+import { makeReport, promised, REPORT, survey } from './report.ts'
 
 const before = readFileSync(REPORT, 'utf8')
 // The survey reads these declarations.
 writeFileSync(DECLARATIONS.path, DECLARATIONS.text)
 const found = await survey()
-const now = await makeReport(found)
+const now = promised(await makeReport(found))
 for (const { path, text } of makePages(now, found)) writeFileSync(path, text)
 const faults = broken(before, now)
 const news = added(before, now).map((line) => `new: ${line}`)

@@ -25,6 +25,15 @@ export async function survey(): Promise<Survey> {
   return { declared: declared(), gateway: await surveyGateway() }
 }
 
+/** The exports that the library marks as internal. They keep what f6bb5149 has released of them, and promise nothing that came later. */
+const INTERNAL =
+  /^halley (?:Asked|ClassParts|Logs|NodeClasses|Operators|Recollections|evaluate|evaluateJob|orderedObjects)\b/
+
+/** The part of a report that later versions must keep. */
+export function promised(report: string): string {
+  return report.replace(/^.*\n/gm, (line) => (INTERNAL.test(line) ? '' : line))
+}
+
 export async function makeReport({ declared, gateway }: Survey): Promise<string> {
   const { libraries, errorCodes } = declared
   const codes = new Set([...errorCodes, ...thrownCodes()])

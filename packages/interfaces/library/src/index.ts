@@ -150,7 +150,7 @@ export type { CreateNodeOptions } from './start/options.ts'
 
 // ── internal ──
 // The test network and the console assemble nodes from these parts. They are no part of the documented API, but they have been released,
-// so they stay.
+// so they stay. What is added to them is not promised (test/interfaces/report.ts).
 
 export type { ClassParts } from '@halley/classes'
 export { NodeClasses, objectOf, queriesOf, roomOf, workflowOf } from '@halley/classes'
