@@ -7,7 +7,17 @@ import { type Access, type ApiError, ask, may } from './api.ts'
 import { linkTo, useLoaded } from './hooks.ts'
 import { Indexes } from './indexes.tsx'
 import { bareKey, isOrdered } from './keys.ts'
-import { Card, Dialog, Level, Name, NodeName, PartialView, Problem } from './parts.tsx'
+import {
+  BackToObjects,
+  Card,
+  Dialog,
+  Level,
+  Name,
+  NodeName,
+  OpenById,
+  PartialView,
+  Problem
+} from './parts.tsx'
 import { Runs } from './runs.tsx'
 import { grouped, plural, printable, relative } from './text.ts'
 
@@ -45,9 +55,7 @@ export function ClassPage({ view, access, reload }: Props) {
   return (
     <article>
       <header class="title">
-        <a class="back" href={linkTo('objects')}>
-          Objects
-        </a>
+        <BackToObjects />
         <h2>
           <Name text={view.name} />
           <span class="badge">class</span>
@@ -110,9 +118,7 @@ function WorkflowPage({ view, access, reload }: Props) {
   return (
     <article>
       <header class="title">
-        <a class="back" href={linkTo('objects')}>
-          Objects
-        </a>
+        <BackToObjects />
         <h2>
           <Name text={view.name} />
           <span class="badge">workflow</span>
@@ -296,23 +302,7 @@ function Instances({ view, access }: Omit<Props, 'reload'>) {
   const [outdated, setOutdated] = useState(false)
   return (
     <Card title="Instances">
-      <form
-        class="row"
-        onSubmit={(event) => {
-          event.preventDefault()
-          location.hash = linkToInstance(view, String(new FormData(event.currentTarget).get('id')))
-        }}
-      >
-        <input
-          name="id"
-          aria-label="Id"
-          placeholder="Any id"
-          required
-          autocomplete="off"
-          spellcheck={false}
-        />
-        <button type="submit">Open</button>
-      </form>
+      <OpenById placeholder="Any id" linkOf={(id) => linkToInstance(view, id)} />
       {may(access, 'operate') ? (
         <div>
           {view.versions.length > 1 && (

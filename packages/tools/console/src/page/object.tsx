@@ -15,7 +15,18 @@ import { linkTo, linkToClass, useLoaded } from './hooks.ts'
 import { isOrdered } from './keys.ts'
 import { Methods } from './methods.tsx'
 import { Outbox } from './outbox.tsx'
-import { Card, Dialog, KeyName, Level, Meter, Name, NodeName, PartialView, Problem } from './parts.tsx'
+import {
+  BackToObjects,
+  Card,
+  Dialog,
+  KeyName,
+  Level,
+  Meter,
+  Name,
+  NodeName,
+  PartialView,
+  Problem
+} from './parts.tsx'
 import { PutDialog } from './put-dialog.tsx'
 import { Rows } from './rows.tsx'
 import { bytes, duration, grouped, jsonText, printable, relative } from './text.ts'
@@ -72,9 +83,7 @@ export function ObjectView(props: {
   return (
     <article>
       <header class="title">
-        <a class="back" href={linkTo('objects')}>
-          Objects
-        </a>
+        <BackToObjects />
         <h2>
           <KeyName name={name} />
         </h2>

@@ -1,8 +1,10 @@
 // UI components shared by the console's sections.
+
 import type { SvgElement } from '@halley/drawing'
 import { type ComponentChildren, createContext, Fragment, h, type VNode } from 'preact'
 import { useContext, useEffect, useRef } from 'preact/hooks'
 import type { ApiError } from './api.ts'
+import { linkTo } from './hooks.ts'
 import { bareKey, isOrdered } from './keys.ts'
 import { grouped, printable, shortId } from './text.ts'
 
@@ -156,5 +158,36 @@ export function Card(props: {
       </header>
       {props.children}
     </section>
+  )
+}
+
+export function BackToObjects() {
+  return (
+    <a class="back" href={linkTo('objects')}>
+      Objects
+    </a>
+  )
+}
+
+/** A form that goes to the page of the instance or run whose id is entered. */
+export function OpenById({ placeholder, linkOf }: { placeholder: string; linkOf: (id: string) => string }) {
+  return (
+    <form
+      class="row"
+      onSubmit={(event) => {
+        event.preventDefault()
+        location.hash = linkOf(String(new FormData(event.currentTarget).get('id')))
+      }}
+    >
+      <input
+        name="id"
+        aria-label="Id"
+        placeholder={placeholder}
+        required
+        autocomplete="off"
+        spellcheck={false}
+      />
+      <button type="submit">Open</button>
+    </form>
   )
 }

@@ -7,7 +7,7 @@ import { asUser } from './acting.tsx'
 import { type Access, type ApiError, ask, type Json, jsonOf, may, segmentOf } from './api.ts'
 import { linkTo, linkToClass, useLoaded } from './hooks.ts'
 import { keyIn } from './keys.ts'
-import { Card, Dialog, Level, Name, Problem } from './parts.tsx'
+import { BackToObjects, Card, Dialog, Level, Name, OpenById, Problem } from './parts.tsx'
 import { duration, grouped, plural, printable, relative } from './text.ts'
 import { Value } from './value.tsx'
 import './runs.css'
@@ -42,23 +42,7 @@ export function Runs({ workflow, access }: { readonly workflow: string; readonly
   return (
     <Card title="Runs">
       <div class="stack">
-        <form
-          class="row"
-          onSubmit={(event) => {
-            event.preventDefault()
-            location.hash = linkToRun(workflow, String(new FormData(event.currentTarget).get('id')))
-          }}
-        >
-          <input
-            name="id"
-            aria-label="Id"
-            placeholder="Id of a run"
-            required
-            autocomplete="off"
-            spellcheck={false}
-          />
-          <button type="submit">Open</button>
-        </form>
+        <OpenById placeholder="Id of a run" linkOf={(id) => linkToRun(workflow, id)} />
         <Problem error={error} />
         {!mayList && <p class="quiet">Listing them needs the right “operate”.</p>}
         {counts !== undefined && (
@@ -182,9 +166,7 @@ export function RunPage({ workflow, id, access }: RunProps) {
   return (
     <article>
       <header class="title">
-        <a class="back" href={linkTo('objects')}>
-          Objects
-        </a>
+        <BackToObjects />
         <h2>
           <Name text={`${workflow}/${id}`} />
           {status !== undefined && <State state={status.state} />}
