@@ -4,7 +4,7 @@ import type { ClassStatus, ClassView, InstancesPage } from 'halley'
 import { useState } from 'preact/hooks'
 import { Activity, linkToInstance } from './activity.tsx'
 import { type Access, type ApiError, ask, may } from './api.ts'
-import { linkTo, useLoaded } from './hooks.ts'
+import { useLoaded } from './hooks.ts'
 import { Indexes } from './indexes.tsx'
 import { bareKey, isOrdered } from './keys.ts'
 import {
