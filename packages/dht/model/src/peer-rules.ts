@@ -1,6 +1,6 @@
 // How far a node trusts its peers with copies. The rules follow from how it was started (packages/interfaces/library/src/start/options.ts):
 //
-//   the node                                   limitsCopies   guardsCopies
+//   the node                                   limitsCopies   isOpenNetwork
 //   requires a secret                          no             no
 //   has none, but stays on loopback            yes            no
 //   has none, and strangers can reach it       yes            yes
@@ -9,12 +9,12 @@ import type { NodeId } from './request.ts'
 export interface PeerRules {
   /** Copies from peers are accepted only for keys that this node should hold, and within its storage limits. */
   readonly limitsCopies?: boolean
-  /** Only their homes may list, read and replace copies. Other nodes are assumed to do the same. */
-  readonly guardsCopies?: boolean
+  /** Strangers can run nodes, so only the homes of a copy may list, read and replace it. Other nodes are assumed to do the same. */
+  readonly isOpenNetwork?: boolean
   /** These nodes may list, read and replace all copies nevertheless. `*` stands for all nodes. */
   readonly exporters?: readonly NodeId[]
 }
 
-export function mayExport({ guardsCopies, exporters = [] }: PeerRules, peer: NodeId): boolean {
-  return guardsCopies !== true || exporters.includes(peer) || exporters.includes('*')
+export function mayExport({ isOpenNetwork, exporters = [] }: PeerRules, peer: NodeId): boolean {
+  return isOpenNetwork !== true || exporters.includes(peer) || exporters.includes('*')
 }

@@ -18,7 +18,7 @@ export interface ObjectsOptions extends ChainsOptions, SpendingOptions, TimersOp
   /** No stranger can run a node of the cluster, so each class and each deploy is an operator's. */
   readonly isPrivate?: boolean
   /** Strangers can run nodes, and only these are exempt from the rules for them (dht/model/src/peer-rules.ts). */
-  readonly guardsCopies?: boolean
+  readonly isOpenNetwork?: boolean
   readonly exporters?: readonly string[]
   readonly destinations?: DestinationUsers
 }

@@ -22,11 +22,11 @@ import type { Outcome } from './invocation.ts'
 /** What the functions need of an event's context (step.ts). */
 interface Versions {
   readonly live: readonly Sibling[]
-  readonly options: Pick<PeerRules, 'guardsCopies'>
+  readonly options: Pick<PeerRules, 'isOpenNetwork'>
 }
 
 export function hasRivals({ live, options }: Versions): boolean {
-  if (live.length < 2 || options.guardsCopies !== true) return false
+  if (live.length < 2 || options.isOpenNetwork !== true) return false
   const [first, ...others] = live.filter(({ code }) => code !== undefined)
   return others.some(({ born }) => born !== first?.born)
 }
@@ -62,10 +62,10 @@ export function overruled(
 export function asHeirOf<Version extends Pick<Sibling, 'born' | 'owner'>>(
   heir: Version,
   versions: readonly Sibling[],
-  { guardsCopies }: Versions['options']
+  { isOpenNetwork }: Versions['options']
 ): Version {
   const borns = [...new Set(versions.map(({ born }) => born))].sort()
-  if (guardsCopies !== true || borns.length < 2) return heir
+  if (isOpenNetwork !== true || borns.length < 2) return heir
   const { owner: _, ...unowned } = heir
   const isOwned = versions.every(({ owner }) => owner === versions[0]?.owner)
   return { ...(isOwned ? heir : unowned), born: sha256(borns.join()).slice(0, heir.born.length) } as Version

@@ -65,7 +65,7 @@ export interface EventContext<Request extends TurnRequest = TurnRequest> {
       readonly deployedLimits?: ObjectLimits
       readonly isClosed?: boolean
       readonly isPrivate?: boolean
-      readonly guardsCopies?: boolean
+      readonly isOpenNetwork?: boolean
     }
   /**
    * If the key belongs to a class, the version that this node's catalog names for it. Absent in the call of a method, which names the

@@ -157,7 +157,7 @@ export class Background {
       options,
       (ranges, now, all) => {
         this.rangesChanged(ranges, now, all)
-        if (options.guardsCopies) this.#vigil.rangesChanged([ranges, all], now)
+        if (options.isOpenNetwork) this.#vigil.rangesChanged([ranges, all], now)
       },
       (up, settledAt) => this.outages.update(up, settledAt)
     )

@@ -38,7 +38,7 @@ const FORGED: Record<string, ObjectRecord> = {
 }
 
 function started(held: Record<string, ObjectRecord>, options: HomesOptions = {}): Homes {
-  const homes = new Homes('ABCDE', { guardsCopies: true, limitsCopies: true, ...options })
+  const homes = new Homes('ABCDE', { isOpenNetwork: true, limitsCopies: true, ...options })
   for (const [names, copy] of Object.entries(held)) for (const name of names) homes.hold(name, KEY, copy)
   // An object with five homes makes all nodes compare their copies.
   for (const name of 'ABCDE')

@@ -616,9 +616,9 @@ export class Node {
     const { key } = effect
     if (this.membership !== undefined)
       return this.#replication.located(key, this.membership.ring.list(key), this.#now)
-    const { isVisitor, guardsCopies, quorum } = this.#options
+    const { isVisitor, isOpenNetwork, quorum } = this.#options
     // A visiting node of an open network may read no copies, and so needs only a coordinator (request/plan.ts).
-    const onlyForwards = isVisitor && guardsCopies && !isOwned(key) && !isGroupName(key)
+    const onlyForwards = isVisitor && isOpenNetwork && !isOwned(key) && !isGroupName(key)
     this.#emit({ ...effect, type: 'placement.find', ...(onlyForwards && { exact: quorum.n }) })
   }
 

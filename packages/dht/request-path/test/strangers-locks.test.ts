@@ -5,7 +5,7 @@ import { Cluster } from '../../../../test/support/cluster.ts'
 import { told } from './words.ts'
 
 it('a node that is no replica delays one write, and is then lent no lock', () => {
-  const cluster = new Cluster('ABCDE', { guardsCopies: true })
+  const cluster = new Cluster('ABCDE', { isOpenNetwork: true })
   const waits = [1, 2, 3].map((id) => {
     cluster.forge('E', 'A', { type: 'lock', id, key: 'k' })
     cluster.rest(10)

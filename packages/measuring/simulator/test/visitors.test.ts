@@ -20,7 +20,7 @@ function network(seed: string, build?: Build) {
     seed,
     build,
     reach: 'near',
-    node: { guardsCopies: true, limitsCopies: true, probationMs, orderedGroups: 8 },
+    node: { isOpenNetwork: true, limitsCopies: true, probationMs, orderedGroups: 8 },
     overlay: { refreshMs: 60_000 },
     presence: { forgetAfterMs: 60_000 },
     listen: (event) => event.type === 'broken' && problems.push(event.message)

@@ -179,7 +179,7 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
   const { open = false, allowExport = [] } = options
   const probationMs = options.probationMs ? checkDuration(options.probationMs) : 0
   const exporters = allowExport.map((name) => (name === '*' ? name : known('allowExport', name, names)))
-  const trust = { isPrivate: !open, limitsCopies: open, guardsCopies: open, exporters }
+  const trust = { isPrivate: !open, limitsCopies: open, isOpenNetwork: open, exporters }
   const addressOf = (id: string): string => simulation.machine(id).address
   const drops = createPrng(`${seed} caches`)
   const dropsCache = (): boolean => drops.chance(options.cacheLoss ?? 0.1)

@@ -337,7 +337,7 @@ export class Standing {
   }
 
   get #isOpen(): boolean {
-    return this.#init.options.guardsCopies === true
+    return this.#init.options.isOpenNetwork === true
   }
 
   get #homesUp(): NodeId[] {

@@ -210,7 +210,7 @@ export class Reads {
       return [...ordered.filter((node) => !isBehind(node)), ...ordered.filter(isBehind)]
     }
     read.list = list
-    if (this.#init.options.guardsCopies && !isOwned(read.key)) read.screening = new Screening(list, isDown)
+    if (this.#init.options.isOpenNetwork && !isOwned(read.key)) read.screening = new Screening(list, isDown)
     read.quorumRead = new QuorumRead({
       self,
       list,

@@ -145,7 +145,7 @@ export class Vouching {
     const fail = (): void => done('no')
     remote.read(home, key, Number.POSITIVE_INFINITY, {
       onCopy: (record) => replica.write(key, { record }, { stored: fail, refused: fail }),
-      failed: () => (this.#init.options.guardsCopies === true ? instead() : fail())
+      failed: () => (this.#init.options.isOpenNetwork === true ? instead() : fail())
     })
   }
 }

@@ -87,7 +87,7 @@ export class Subscribers {
     const summary = summarize(record, wall())
     const bytes = record.siblings.reduce((sum, sibling) => sum + sentBytes(sibling), 0)
     // Any node may subscribe, but not every node may read the copy (replica/roles.ts).
-    const mayAttach = isOwn && this.#init.options?.guardsCopies !== true && bytes <= MAX_ATTACHED_BYTES
+    const mayAttach = isOwn && this.#init.options?.isOpenNetwork !== true && bytes <= MAX_ATTACHED_BYTES
     for (const [node, subscription] of subscribers) {
       const { id, until, copiedAt } = subscription
       if (until <= now()) {

@@ -323,7 +323,7 @@ export class Coordinator {
     if (code === 'BUSY') return details?.retryAfterMs === undefined && objects.eventsOf(key) > 0
     // Among strangers, each node fills up by itself, and then refuses copies too.
     const isFull = code === 'STORAGE_EXCEEDED' && details?.allowed === options.storageBytes
-    return isLimit(failure) && !(isFull && options.guardsCopies)
+    return isLimit(failure) && !(isFull && options.isOpenNetwork)
   }
 
   #reply(to: NodeId, id: MessageId, response: ClientResponse): void {

@@ -153,7 +153,7 @@ export class Origin {
     this.#view = {
       self,
       quorum: options.quorum,
-      guardsCopies: options.guardsCopies,
+      isOpenNetwork: options.isOpenNetwork,
       hints,
       isDown: replication.shared.isDown,
       fastest: (homes) => this.#checks.fastest(homes),

@@ -66,7 +66,7 @@ export interface OriginView {
   readonly self: NodeId
   readonly quorum: Quorum
   /** Homes show their copies only to each other (replication/replica/roles.ts). */
-  readonly guardsCopies?: boolean | undefined
+  readonly isOpenNetwork?: boolean | undefined
   readonly hints: Pick<KeyHints, 'has'>
   readonly isDown: (node: NodeId) => boolean
   readonly fastest: (nodes: readonly NodeId[]) => NodeId | undefined
@@ -108,20 +108,23 @@ export function plan(progress: Progress, view: OriginView, redirect?: NodeId): D
     const savesRead = (isWrite || getsAnswer(request)) && quorum.r > 1
     return { via: savesRead ? 'with-copy' : 'forwarded', to }
   }
-  if (view.guardsCopies || !homes.includes(to) || !mayBeChecked(progress, view))
+  if (view.isOpenNetwork || !homes.includes(to) || !mayBeChecked(progress, view))
     return { via: 'forwarded', to }
   const isSample = (view.checkable + 1) % UNCHECKED_EVERY === 0
   const second = isSample ? undefined : view.fastest(homes.filter((home) => home !== to && !isDown(home)))
   return second === undefined ? { via: 'forwarded', to, isCheckable: true } : { via: 'checked', to, second }
 }
 
-function mayGoDirect(progress: Progress, { self, quorum, guardsCopies, hints, isDown }: OriginView): boolean {
+function mayGoDirect(
+  progress: Progress,
+  { self, quorum, isOpenNetwork, hints, isDown }: OriginView
+): boolean {
   const { request, caller, list, triedDirect, tried } = progress
   if (triedDirect || tried.size > 0 || needsCoordinator(request, caller)) return false
   const { n, r, w } = (request.op === 'put' ? request.quorum : undefined) ?? quorum
   // If quorums do not overlap, only the coordinator is sure to see the latest write.
   if (r + w <= n) return false
-  if (guardsCopies && !list.slice(0, quorum.n).includes(self)) return false
+  if (isOpenNetwork && !list.slice(0, quorum.n).includes(self)) return false
   const isPlainPut = request.op === 'put' && request.code === undefined && list.slice(0, n).includes(self)
   if (!getsAnswer(request) && !isPlainPut) return false
   return list.find((node) => !isDown(node)) !== self && !hints.has(request.key, declinedHint(request))

@@ -306,7 +306,7 @@ async function connect(
     self: identity.id,
     options,
     chosen: settings,
-    isOpen: trust.guardsCopies,
+    isOpen: trust.isOpenNetwork,
     storage,
     book: addressBook,
     known: storedRing,
@@ -323,7 +323,7 @@ async function connect(
   let neighbours: Neighbours | undefined
   const role = {
     stores: !settings.isVisitor,
-    isNewcomer: () => standing !== undefined && trust.guardsCopies && countHeld() === 0,
+    isNewcomer: () => standing !== undefined && trust.isOpenNetwork && countHeld() === 0,
     isEstablished: () => standing?.isEstablished === true
   }
   const onRole = (id: string, stores: boolean): void => {

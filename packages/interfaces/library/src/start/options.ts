@@ -158,9 +158,9 @@ export function trustOf(
   options: CreateNodeOptions,
   remembered: readonly string[]
 ): Required<PeerRules> & Pick<NodeOptions, 'isPrivate'> {
-  const guardsCopies = !isPrivate(options, remembered)
+  const isOpenNetwork = !isPrivate(options, remembered)
   const exporters = [options.allowExport ?? []].flat().map((id) => id.trim())
-  return { isPrivate: !guardsCopies, limitsCopies: !isClosed(options), guardsCopies, exporters }
+  return { isPrivate: !isOpenNetwork, limitsCopies: !isClosed(options), isOpenNetwork, exporters }
 }
 
 /** Whether only programs on this machine can use the address. A WebSocket on loopback is also reached by a proxy, and by any web page. */

@@ -52,7 +52,7 @@ const SILENT = {
   forgetAfterMs: 60_000
 }
 /** The overlay runs without a secret. */
-const OPEN_NETWORK = { placement: 'xor', limitsCopies: true, guardsCopies: true } as const
+const OPEN_NETWORK = { placement: 'xor', limitsCopies: true, isOpenNetwork: true } as const
 /** How well relays connect nodes behind NAT, as measured on real nodes by `npm run nat`. */
 const RELAYS = { connects: 0.9, punches: 0.7 }
 

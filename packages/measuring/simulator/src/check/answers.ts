@@ -100,7 +100,7 @@ export const available: Checker = (story, plan) => {
     if (code === 'READ_QUORUM_UNMET' && Math.min(own.n - gone, live) < own.r) return []
     // In an open network only homes may read copies. If the only home has a wrong clock, no node can serve what depends on the time.
     const isUnserved =
-      plan.world.node.guardsCopies && quorumOf(plan, request.key).n === 1 && hasClockJump(plan)
+      plan.world.node.isOpenNetwork && quorumOf(plan, request.key).n === 1 && hasClockJump(plan)
     if (code === 'READ_QUORUM_UNMET' && isUnserved) return []
     const message = `call ${call}, a ${request.op} of ${request.key} at ${node}, failed with ${code}, though nothing is wrong`
     return [{ check: 'available', message, at: first.at }]

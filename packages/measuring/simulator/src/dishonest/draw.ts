@@ -58,7 +58,7 @@ export function drawDishonestPlan(seed: string, fair: boolean): Plan {
         storageBytes,
         ownerStorageBytes,
         limitsCopies: isOpen,
-        guardsCopies: isOpen
+        isOpenNetwork: isOpen
       }
     },
     keys,

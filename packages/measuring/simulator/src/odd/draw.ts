@@ -52,7 +52,7 @@ export function drawOddPlan(seed: string, fair: boolean): Plan {
         probationMs: NODE_DEFAULTS.probationMs,
         coordinatesEveryMs: NODE_DEFAULTS.coordinatesEveryMs,
         orderedGroups: 4,
-        ...{ isPrivate: !isOpen, limitsCopies: isOpen, guardsCopies: isOpen }
+        ...{ isPrivate: !isOpen, limitsCopies: isOpen, isOpenNetwork: isOpen }
       },
       links: { ...calm.links, latency: { ...exactly(1), spreadMs: 50 }, farthest: 2, duplication: 0 },
       overlay: { ...OVERLAY_DEFAULTS, timeoutMs: 5_000, refreshMs: 60_000 },

@@ -5,6 +5,9 @@ import { hasSmallQuotas, type Plan } from '../plan.ts'
 export function withPeerRules(prng: Prng, plan: Plan): Plan {
   if (!prng.chance(0.3)) return plan
   // Nodes on loopback let each other read, so gets take more ways around full homes.
-  const guardsCopies = !hasSmallQuotas(plan) || prng.chance(0.5)
-  return { ...plan, world: { ...plan.world, node: { ...plan.world.node, limitsCopies: true, guardsCopies } } }
+  const isOpenNetwork = !hasSmallQuotas(plan) || prng.chance(0.5)
+  return {
+    ...plan,
+    world: { ...plan.world, node: { ...plan.world.node, limitsCopies: true, isOpenNetwork } }
+  }
 }

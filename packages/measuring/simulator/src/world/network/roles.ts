@@ -35,7 +35,7 @@ export class Roles {
     const role: OwnRole = new OwnRole(
       {
         stores: !host.isVisitor,
-        isNewcomer: () => options.guardsCopies === true && disk.state.keys + membersOn(disk.order) === 0,
+        isNewcomer: () => options.isOpenNetwork === true && disk.state.keys + membersOn(disk.order) === 0,
         isEstablished: () => host.isEstablished
       },
       (peer) => overlay.knows(id, peer),
