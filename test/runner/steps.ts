@@ -20,8 +20,8 @@ export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
     // Code that runs inside the sandbox has the types of neither Node.js nor browsers.
     step('types guest', `${TSC} -p tsconfig.guest.json`, 5),
     step('lint', 'node node_modules/@biomejs/biome/bin/biome check --error-on-warnings', 5),
-    simulation('plain', 1, 8),
-    simulation('ordered', 1, 8),
+    simulation('plain', 1, 4),
+    simulation('ordered', 1, 4),
     simulation('dishonest', 1, 2)
   ],
   long: [
@@ -33,8 +33,8 @@ export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
     step('package', 'node test/package.ts --tarball', 20),
     ...partsOf('interop'),
     ...partsOf('nat'),
-    simulation('plain', 9, 100),
-    simulation('ordered', 9, 150),
+    simulation('plain', 5, 100),
+    simulation('ordered', 5, 150),
     simulation('dishonest', 3, 30),
     simulation('odd', 1, 10)
   ],
