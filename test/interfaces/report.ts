@@ -5,6 +5,7 @@
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { statusOf } from '@halley/gateway'
+import { LIBRARY_ERRORS } from '../../packages/dht/local-client/src/errors.ts'
 import { commandLines } from './commands.ts'
 import { type GatewaySurvey, surveyGateway } from './gateway.ts'
 import { objectLines } from './objects.ts'
@@ -36,7 +37,7 @@ export function promised(report: string): string {
 
 export async function makeReport({ declared, gateway }: Survey): Promise<string> {
   const { libraries, errorCodes } = declared
-  const codes = new Set([...errorCodes, ...thrownCodes()])
+  const codes = new Set([...errorCodes, ...Object.keys(LIBRARY_ERRORS), ...thrownCodes()])
   const lines = [
     ...libraries,
     ...commandLines(),

@@ -67,8 +67,9 @@ test('every code', { concurrency: true }, async (t) => {
       const { client } = await scripted(t)
       await each(async (code) => {
         const room = client.room('game', `ok,${failing(code)}`)
-        await until(() => room.id === 'recovered' || room.status === 'left', code)
-        assert.equal(room.error?.code, DELIBERATE.includes(code) ? code : undefined)
+        const isFinal = DELIBERATE.includes(code)
+        await until(() => (isFinal ? room.status === 'left' : room.id === 'recovered'), code)
+        assert.equal(room.error?.code, isFinal ? code : undefined)
         while (room.id !== 'recovered') {
           room.rejoin()
           await room.ready.catch((error) => assert.equal(error.code, code))
