@@ -54,7 +54,7 @@ it('a node parts from all but its neighbours, counts none as down, and notices l
   const idle = () => node.network.peers().filter((peer) => peer.idle && peer.connected)
   await until(() => idle().length === spare().length, 'the partings')
   assert.deepEqual(node.parted.toSorted(), spare())
-  assert.equal(node.libp2p.getConnections().length, homes.size - spare().length)
+  assert.equal(node.libp2p.getPeers().length, homes.size - spare().length)
   assert.equal(node.recorder.connected.size, homes.size, 'no peer was reported as lost')
   assert.equal(node.network.neighbours().length, homes.size, 'all are still homes')
 
@@ -65,7 +65,7 @@ it('a node parts from all but its neighbours, counts none as down, and notices l
     next(stream, connection)
   })
   // The recorder refuses a peer that connects twice.
-  node.recorder.connected.clear()
+  node.recorder.connected.delete(back.network.self)
   back.recorder.connected.clear()
   node.network.send(back.network.self, bytes('again'))
   await back.recorder.until('the frame', () => back.recorder.texts().includes('again'))
