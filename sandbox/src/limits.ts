@@ -189,8 +189,10 @@ export function withRoomForStreams(limits: RunLimits): RunLimits {
 }
 
 /**
- * The limits of a workflow with the marks of the rules of 0.4.0. A call of an async function then holds about four times the memory, so a
- * batch that has fitted without marks still does. It also takes up to twelve times the steps, for which their counter has no room.
+ * The limits of a workflow with the marks of the rules of 0.4.0. They are higher, so that code which has fitted without marks still does. An
+ * awaited call of an async function takes up to fifty times the instructions, twelve times the steps and four times the memory.
+ *
+ * The steps end at three times the default of deployed code, which is as long as a coordinator waits.
  */
 export function withRoomForMarks(limits: RunLimits): RunLimits {
   // A stranger's code could pose as a workflow.
@@ -198,8 +200,8 @@ export function withRoomForMarks(limits: RunLimits): RunLimits {
   const { instructions, steps, memoryBytes } = limits
   return {
     ...limits,
-    instructions: Math.min(4 * instructions, MAXIMAL_LIMITS.instructions),
-    steps: Math.min(3 * steps, MAXIMAL_LIMITS.steps),
+    instructions: Math.min(64 * instructions, MAXIMAL_LIMITS.instructions),
+    steps: Math.max(steps, Math.min(16 * steps, 3 * sandboxLimits(HIGHEST_OBJECT_LIMITS).steps)),
     memoryBytes: 4 * memoryBytes
   }
 }

@@ -1,6 +1,8 @@
 // One slot of the sandbox's pool. It supervises one worker thread, and replaces it if it crashes or hangs. The slot keeps each job until it
 // is answered.
+
 import { MessageChannel, Worker } from 'node:worker_threads'
+import { hasWorkflowMarks } from '@halley/model'
 import { INPUT, SANDBOX_LIMITS } from '../limits.ts'
 import type { MachineReply } from '../machine/outcome.ts'
 import type { RowExchange } from '../rows.ts'
@@ -210,13 +212,13 @@ export class Slot {
   /** Milliseconds that the running job may take. */
   get #timeoutMs(): number | undefined {
     const request = this.#dispatched.first?.job.request
-    return (
-      request &&
-      request.limits.wallClockMs *
-        (1 +
-          Math.floor(request.frame.length / INPUT.wallClockBytes) +
-          Math.floor(request.code.length / INPUT.wallClockCharacters))
-    )
+    if (request === undefined) return undefined
+    const { limits, frame, code } = request
+    const forInput = Math.floor(frame.length / INPUT.wallClockBytes)
+    const forCode = Math.floor(code.length / INPUT.wallClockCharacters)
+    // Marked code has many times the steps (`withRoomForMarks`).
+    const forMarks = limits.isDeployed === true && hasWorkflowMarks(code) ? 4 : 0
+    return limits.wallClockMs * (1 + forInput + forCode + forMarks)
   }
 
   #stuck(): void {

@@ -302,12 +302,16 @@ for (const rules of ['0.3', '0.4', '0.5'])
     )
   })
 
-test('the marks of 0.4 leave room for what fits without them', async (t) => {
+test('the marks of 0.4 leave room for a batch and for a loop that fit without them', async (t) => {
   const body = `const price = async (row) => row * 2
-    return (await Promise.all(Array.from({ length: input }, async (_, row) => await price(row)))).length`
-  const { node, deploy } = await startFlow(t, body, { limits: { memoryBytes: 4_000_000 } })
+    if (input === 'loop') for (let row = 0; row < 9_000; row++) await price(row)
+    else await Promise.all(Array.from({ length: 3_000 }, async (_, row) => await price(row)))
+    return input`
+  const limits = { instructions: 200_000, memoryBytes: 4_000_000 }
+  const { node, deploy } = await startFlow(t, body, { limits })
   for (const rules of ['0.3', '0.4', '0.5']) {
     await deploy(body, rules)
-    assert.equal(await node.workflow('flow', rules).run(3_000), 3_000)
+    for (const shape of ['batch', 'loop'])
+      assert.equal(await node.workflow('flow', `${shape}-${rules}`).run(shape), shape)
   }
 })
