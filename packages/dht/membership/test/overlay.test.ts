@@ -23,6 +23,8 @@ class Network {
   readonly nodes = new Map<string, { roster: Roster; overlay: Overlay; asked: string[] }>()
   /** Nodes that give other answers than the truth. Undefined is no answer. */
   readonly odd = new Map<string, (position: Uint8Array) => string[] | undefined>()
+  /** The round trips of nodes that take longer. */
+  readonly slow = new Map<string, number>()
   /** Nodes that answer lookups, but are no homes. */
   readonly plain = new Set<string>()
   readonly #timers = new Deadlines<() => void>()
@@ -48,13 +50,15 @@ class Network {
       positionOf,
       table: (position) => this.#nearest(self, position, self),
       connected: () => [],
-      ask: (id, key, done) => {
+      ask: (id, key, done, timeoutMs) => {
         asked.push(id)
-        this.#after(10, () => {
+        const ms = this.slow.get(id) ?? 10
+        if (ms > timeoutMs) return this.#after(timeoutMs, () => done(undefined))
+        this.#after(ms, () => {
           const { position } = targetOf(key)
           const named = this.odd.has(id) ? this.odd.get(id)!(position) : this.#nearest(id, position, self)
           if (named === undefined || !this.nodes.has(id))
-            return this.#after(OPTIONS.askTimeoutMs - 10, () => done(undefined))
+            return this.#after(timeoutMs - ms, () => done(undefined))
           this.#meet(self, id)
           this.#meet(id, self)
           done(named)
@@ -302,3 +306,13 @@ describe('bad peers', () => {
     for (const key of keys(5)) assert.deepEqual(network.closest('guest', key, 5).list, network.truth(key, 5))
   })
 })
+
+for (const stores of [true, false])
+  it(`a ${stores ? 'home' : 'visiting node'} whose only contact is too slow for a lookup still finds the others`, () => {
+    const network = new Network(12)
+    network.slow.set('node 5', OPTIONS.askTimeoutMs + 200)
+    network.add('newcomer', { stores, via: 'node 5' })
+    network.closest('newcomer', 'first')
+    network.pass(10_000)
+    assert.deepEqual(network.closest('newcomer', 'key', 3).list, network.truth('key', 3))
+  })

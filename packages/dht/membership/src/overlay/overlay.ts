@@ -47,9 +47,14 @@ export interface OverlayInit {
   readonly connected: () => readonly NodeId[]
   /**
    * Sends FIND_NODE, and lets the node enter the roster if it is a home. Calls `done` after that, and never at once: with the nodes that it
-   * has named, or with undefined if it has not answered within `askTimeoutMs`.
+   * has named, or with undefined if it has not answered within `timeoutMs`.
    */
-  readonly ask: (id: NodeId, key: Uint8Array, done: (named: readonly NodeId[] | undefined) => void) => void
+  readonly ask: (
+    id: NodeId,
+    key: Uint8Array,
+    done: (named: readonly NodeId[] | undefined) => void,
+    timeoutMs: Millis
+  ) => void
   readonly after: (ms: Millis, run: () => void) => void
   readonly now: () => Millis
 }
@@ -91,6 +96,8 @@ interface Search {
   readonly target: Target
   readonly width: number
   readonly isFull?: boolean
+  /** Each request may take as long as the whole lookup. */
+  readonly isPatient?: boolean
   /** Checked when the search leaves the queue, because an earlier one may have made it unnecessary. */
   readonly isNeeded?: () => boolean
   /** Makes it a walk: a single path that proves nothing about a region, and ends as soon as this is true. */
@@ -118,6 +125,8 @@ export class Overlay {
   /** Each join ends the checks of the one before. */
   #joins = 0
   #waryUntil = Number.NEGATIVE_INFINITY
+  /** Whether any node has answered a request. */
+  #isAnswered = false
   #isStopped = false
 
   constructor(init: OverlayInit) {
@@ -258,7 +267,7 @@ export class Overlay {
     for (const done of callers) done(bits)
   }
 
-  #run({ target, width, isFull, until }: Search, done: OnSearched): void {
+  #run({ target, width, isFull, isPatient, until }: Search, done: OnSearched): void {
     const { roster, options, positionOf, after, now } = this.#init
     const lookup = new Lookup<NodeId>({
       seeds: this.#seedsFor(target.position),
@@ -270,11 +279,15 @@ export class Overlay {
       k: options.k,
       isWary: now() < this.#waryUntil
     })
+    const timeoutMs = isPatient ? options.lookupTimeoutMs : options.askTimeoutMs
     let isEnded = false
     const end: OnSearched = (bits) => {
       if (isEnded) return
       isEnded = true
       done(bits)
+      // The only contact may be too slow for a lookup. This node would then never learn of any other.
+      if (!this.#isAnswered && !isPatient && lookup.heard.length > 0)
+        this.#search({ target: this.#own, width: options.k, isFull: true, isPatient: true })
     }
     const advance = (): void => {
       if (isEnded || this.#isStopped || until?.()) return end()
@@ -283,7 +296,7 @@ export class Overlay {
       if (lookup.isOver) return end(until === undefined ? this.#learn(target, lookup) : undefined)
       if (toAsk.length === 0) return
       for (const id of toAsk)
-        this.#ask(id, target, (named) => {
+        this.#ask(id, target, timeoutMs, (named) => {
           if (named === undefined) lookup.failed(id)
           else lookup.answered(id, named, roster.has(id), this.#init.rangeOf?.(id))
           advance()
@@ -308,12 +321,14 @@ export class Overlay {
   #ask(
     id: NodeId,
     target: Target,
+    timeoutMs: Millis,
     done: (named: readonly NodeId[] | undefined) => void,
     retries = this.#outsiderOf(id) === 'silent' || this.#asking.has(id) ? [] : REACH_AGAIN_MS
   ): void {
     const { roster, ask, after, now } = this.#init
     this.#asking.set(id, (this.#asking.get(id) ?? 0) + 1)
-    ask(id, target.bytes, (named) => {
+    const answered = (named: readonly NodeId[] | undefined): void => {
+      this.#isAnswered ||= named !== undefined
       const others = this.#asking.get(id)! - 1
       if (others > 0) this.#asking.set(id, others)
       else this.#asking.delete(id)
@@ -325,9 +340,13 @@ export class Overlay {
       // the homes of some keys than everybody else does, and miss their writes. Nodes of the roster are redialled anyway.
       const [pauseMs, ...later] = retries
       if (peer === undefined && named === undefined && pauseMs !== undefined)
-        after(pauseMs, () => this.#isStopped || roster.has(id) || this.#ask(id, target, () => {}, later))
+        after(
+          pauseMs,
+          () => this.#isStopped || roster.has(id) || this.#ask(id, target, timeoutMs, () => {}, later)
+        )
       done(named)
-    })
+    }
+    ask(id, target.bytes, answered, timeoutMs)
   }
 
   /**

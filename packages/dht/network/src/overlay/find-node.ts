@@ -23,10 +23,15 @@ export const RESPONSE_BYTES = 512 * 1024
  *
  * Resolves to up to k nodes, without the one that was asked and without this one; to undefined if there is no answer. Never rejects.
  */
-export type AskNearest = (peer: NodeId, key: Uint8Array, signal: AbortSignal) => Promise<NodeId[] | undefined>
+export type AskNearest = (
+  peer: NodeId,
+  key: Uint8Array,
+  signal: AbortSignal,
+  timeoutMs?: number
+) => Promise<NodeId[] | undefined>
 
-/** @param timeoutMs for the dial and the response together */
-export function askOnOpenStreams(components: Components, named: NamedNodes, timeoutMs: number): AskNearest {
+/** @param usualMs the default timeout, for the dial and the response together */
+export function askOnOpenStreams(components: Components, named: NamedNodes, usualMs: number): AskNearest {
   const self = components.peerId.toString()
   const dial: Libp2p['dial'] = (...target) => components.connectionManager.openConnection(...target)
   const channels = new WeakMap<Connection, Channel>()
@@ -41,7 +46,7 @@ export function askOnOpenStreams(components: Components, named: NamedNodes, time
     return channels.get(connection)!.request(key, signal)
   }
 
-  return (peer, key, signal) =>
+  return (peer, key, signal, timeoutMs = usualMs) =>
     new Promise((resolve) => {
       if (signal.aborted) return resolve(undefined)
       // A caller that loses interest leaves the request running. Ending it would break the stream for all other requests.

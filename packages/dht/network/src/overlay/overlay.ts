@@ -56,7 +56,7 @@ export class Overlay {
       rangeOf: init.rangeOf,
       table: (position) => table.nearest(position, BUCKET_SIZE),
       connected: () => contact.connected(),
-      ask: (id, key, done) => void this.#ask(id, key).then(done),
+      ask: (id, key, done, timeoutMs) => void this.#ask(id, key, timeoutMs).then(done),
       after: (ms, run) => {
         const timer = setTimeout(() => this.#timers.delete(timer) && run(), ms).unref()
         this.#timers.add(timer)
@@ -93,15 +93,15 @@ export class Overlay {
     for (const request of this.#requests) request.abort()
   }
 
-  async #ask(id: NodeId, key: Uint8Array): Promise<NodeId[] | undefined> {
-    const { ask, contact, tuning } = this.#init
+  async #ask(id: NodeId, key: Uint8Array, timeoutMs: number): Promise<NodeId[] | undefined> {
+    const { ask, contact } = this.#init
     const request = new AbortController()
     const { signal } = request
-    const timer = setTimeout(() => request.abort(), peerTimeoutMs(tuning.lookupTimeoutMs)).unref()
+    const timer = setTimeout(() => request.abort(), timeoutMs).unref()
     this.#requests.add(request)
     try {
       const [named] = await Promise.all([
-        ask(id, key, signal),
+        ask(id, key, signal, timeoutMs),
         contact.reach(peerIdFromString(id), { signal })
       ])
       return named

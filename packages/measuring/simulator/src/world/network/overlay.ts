@@ -93,7 +93,7 @@ export class Overlay {
       positionOf,
       table: (position) => this.#nearestKnownTo(node, position, node),
       connected: () => visitorsOf(node),
-      ask: (peer, key, done) => this.#ask(node, peer, key, done, whileUp),
+      ask: (peer, key, done, ms) => this.#ask(node, peer, key, ms, done, whileUp),
       after: whileUp,
       now: () => agenda.now
     })
@@ -170,15 +170,16 @@ export class Overlay {
     node: NodeId,
     peer: NodeId,
     key: Uint8Array,
+    timeoutMs: Millis,
     done: (named: readonly NodeId[] | undefined) => void,
     after: (ms: Millis, run: () => void) => void
   ): void {
-    const { options, roundTrip, onMet } = this.#init
+    const { roundTrip, onMet } = this.#init
     const took = roundTrip(node, peer) ?? Number.POSITIVE_INFINITY
-    if (took > options.timeoutMs) {
+    if (took > timeoutMs) {
       // A node that is merely slow keeps its connection.
       if (took === Number.POSITIVE_INFINITY) this.fail(node, peer)
-      return after(options.timeoutMs, () => done(undefined))
+      return after(timeoutMs, () => done(undefined))
     }
     const wereStrangers = !this.knows(node, peer) && !this.knows(peer, node)
     const named = this.#nearestKnownTo(peer, targetOf(key).position, node)
