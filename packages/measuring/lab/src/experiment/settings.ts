@@ -617,7 +617,9 @@ export interface Phase extends ValuesOf<typeof PHASE_FIELDS> {
   readonly name: string
 }
 
-export interface Settings extends Omit<ValuesOf<typeof FIELDS>, 'parameters' | 'odd'> {
+export interface Settings extends Omit<ValuesOf<typeof FIELDS>, 'parameters' | 'odd' | 'overlay'> {
+  /** The settings of earlier releases lack `halley`. */
+  readonly overlay: Omit<ValuesOf<typeof FIELDS.overlay>, 'halley'> & { readonly halley?: boolean }
   /** Absent in the settings of earlier releases of Halley. */
   readonly odd?: ValuesOf<typeof FIELDS.odd>
   /** The parameters of a user's protocol that the experiment sets. */
