@@ -593,8 +593,8 @@ const ANTI_ENTROPY: readonly Mutation[] = [
     what: 'drops its copy before the last home has answered',
     caughtBy: 'sent-to-a-sleeper.txt',
     file: 'dht/replication/src/repair/vouching.ts',
-    find: 'if (answers.push(confirmation) < homes.length) return',
-    replace: 'if (answers.push(confirmation) !== Math.max(1, homes.length - 1)) return'
+    find: '< homes.length) return',
+    replace: '!== Math.max(1, homes.length - 1)) return'
   },
   {
     what: 'drops a copy for which it has a hint',
