@@ -1,10 +1,12 @@
-// Query functions while a deploy changes the fields of an index: when they answer, and how they fail (docs/build/indexes.md).
+// Query functions while a deploy changes the fields of an index: they keep answering, and show nothing that the new code hides
+// (docs/build/indexes.md).
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { FORMS, sha256 } from '@halley/model'
+import { FORMS, isInShare, sha256 } from '@halley/model'
 import { createTestNetwork, type TestNode } from '@halley/testing'
 import { PeerVersions } from '../../packages/dht/membership/src/peers/versions.ts'
 import { Catalog } from '../../packages/ordered/classes/src/classes/catalog.ts'
+import { LISTED } from '../../packages/ordered/classes/src/classes/index-copies.ts'
 import { classCode } from '../support/class-code.ts'
 
 const NOTES = 20
@@ -51,39 +53,84 @@ async function start(t: TestContext) {
   return { network, node, other, deploy, list, swept }
 }
 
-const blocked = (message: RegExp) => ({ code: 'INDEX_BUILDING', message })
+const idsOf = async (node: TestNode, limit: number) => {
+  const ids: string[] = []
+  for (let after: string | undefined; ; ) {
+    const { items, next } = await node.classes.query('note', 'all', { limit, reverse: true, after })
+    ids.push(...items.map(({ id }) => id))
+    if (next === undefined) return ids.reverse()
+    after = next
+  }
+}
 
-test('after a rename, a query waits for the upgrades, and shows no private note', async (t) => {
-  const { deploy, list } = await start(t)
-  const { warnings } = await deploy(RENAMED)
-  assert.match(warnings?.join() ?? '', /index all fail until all instances are upgraded/)
-  assert.deepEqual(await list(), publicNotes({ isHidden: false }))
-})
+const ALL = Array.from({ length: NOTES }, (_, at) => `n${at}`)
 
-test('while a share has the renamed field, queries and watches fail with the reason', async (t) => {
-  const { network, node, deploy, list, swept } = await start(t)
+test('while a share has a renamed field, queries, counts and watches follow all instances', async (t) => {
+  const { network, node, other, deploy, list, swept } = await start(t)
   await using watch = node.classes.watchQuery('note', 'list')
   await watch.next()
-  assert.match((await deploy(RENAMED, 50)).warnings?.join() ?? '', /for as long as only a share/)
-  await swept()
-  await network.advance('5s')
-  const reason = /some instances have version 1, and version 2 adds the field isHidden/
-  await assert.rejects(list(), blocked(reason))
-  await assert.rejects(node.classes.count('note', 'all'), blocked(reason))
-  assert.match((await watch.next()).value?.error?.message ?? '', reason)
-  assert.match((await node.classes.indexes('note'))[0]?.blocked ?? '', reason)
-  await deploy(RENAMED)
+  assert.doesNotMatch((await deploy(RENAMED, 50)).warnings?.join() ?? '', /queries/)
+  assert.deepEqual(await list(), publicNotes({ isHidden: false }))
   await swept()
   await network.advance('5s')
   assert.deepEqual((await watch.next()).value, { value: publicNotes({ isHidden: false }) })
+  assert.deepEqual(await idsOf(other, 7), ALL)
+  assert.equal(await node.classes.count('note', 'all', { where: { rank: { gt: 5 } } }), NOTES - 5)
+  assert.equal(await node.classes.count('note', 'all', { filter: { isHidden: true } }), NOTES / 2)
+  for (const id of ALL) await node.classes.call('note', id, 'save', [1])
+  assert.deepEqual(await list(other), [])
+  await network.advance('5s')
+  assert.deepEqual((await watch.next()).value, { value: [] })
 })
 
-test('a rollback of a rename does not read the instances that cannot go back', async (t) => {
+test('a share shows what its onUpgrade does, however that is written', async (t) => {
+  const { deploy, list } = await start(t)
+  const steps = 'static steps = [(note: Note) => { note.isPrivate ||= note.rank > 4 }]'
+  await deploy(await note('isPrivate', `${steps}; onUpgrade() { for (const step of Note.steps) step(this) }`), 30)
+  assert.deepEqual(await list(), publicNotes({ isPrivate: false }).slice(0, 2))
+})
+
+const FAILS_ONCE = await note('isPrivate', `onUpgrade() { if (this.rank === 2) throw new Error('no'); this.rank *= 100 }`)
+
+test('an instance whose upgrade fails is left out, and named', async (t) => {
+  const { node, deploy, swept } = await start(t)
+  assert.match((await deploy(FAILS_ONCE)).warnings?.join() ?? '', /fails for 1 of 20 .* such as n1\./)
+  await swept()
+  assert.deepEqual(await idsOf(node, 100), ALL.toSpliced(1, 1))
+  assert.deepEqual(await node.classes.countEntries('note', 'all'), { count: NOTES - 1, unindexed: 1 })
+  assert.match(JSON.stringify((await node.classes.indexes('note'))[0]?.failures), /"n1".*its upgrade fails/)
+})
+
+test('a class that is too large to copy answers without its failed upgrades, and says why a share cannot', async (t) => {
   const { node, deploy, list, swept } = await start(t)
+  t.mock.property(LISTED, 'instances', 5)
+  await deploy(FAILS_ONCE)
+  await swept()
+  assert.deepEqual(await idsOf(node, 1), ALL.toSpliced(1, 1))
+  assert.deepEqual(await node.classes.countEntries('note', 'all'), { count: NOTES - 1, unindexed: 1 })
+  assert.match((await deploy(RENAMED, 50)).warnings?.join() ?? '', /fail if the class has over 5 instances/)
+  await assert.rejects(list(), { code: 'INDEX_BUILDING', message: /version 3 may change rank/ })
+})
+
+test('a large class is not copied if the trial of the deploy has changed no entry', async (t) => {
+  const { node, deploy } = await start(t)
+  await Promise.all(Array.from({ length: 1_000 }, (_, at) => node.classes.call('note', `m${at}`, 'save', [1])))
+  const code = await note('isPrivate', "theme = ''; onUpgrade() { Object.assign(this, { theme: 'dark' }) }")
+  assert.deepEqual((await deploy(code, 1)).warnings, [])
+  t.mock.property(LISTED, 'instances', 5)
+  assert.equal(await node.classes.count('note', 'all'), NOTES + 1_000)
+})
+
+test('the earlier code answers while the upgrade fails for most instances, as after the rollback of a rename', async (t) => {
+  const { network, node, deploy, list, swept } = await start(t)
+  await deploy(await note('isPrivate', `onUpgrade() { throw new Error('no') }`))
+  await node.classes.call('note', 'new', 'save', [1])
+  assert.deepEqual(await list(), publicNotes({ isPrivate: false }))
   await deploy(RENAMED)
   await swept()
-  await node.classes.rollback('note')
-  await assert.rejects(list(), blocked(/have version 2, and version 3 .* changed isPrivate/))
+  await node.classes.rollback('note', 1)
+  await network.advance('1m')
+  assert.deepEqual(await list(), publicNotes({ isHidden: false }))
 })
 
 test('a rollback warns that it does not convert a field back', async (t) => {
@@ -97,7 +144,21 @@ test('a rollback warns that it does not convert a field back', async (t) => {
   assert.match(warnings.join(), /from before an onUpgrade changed rank; .* "halley undo"/)
 })
 
-test('an import of an instance from before the rename is not read until it is upgraded', async (t) => {
+test('a function that reads a method of a share falls back to its earlier code outside the share', async (t) => {
+  const { node, deploy } = await start(t)
+  const reading = (method: string) =>
+    note('isPrivate', `${method}() { return '${method}' }
+    static async of(id: string) { return (globalThis as any).comet.object('note', id).${method}() }`)
+  await deploy(await reading('early'))
+  await deploy(await reading('late'), 50)
+  const results = await Promise.all(ALL.map((id) => node.classes.callQuery('note', 'of', [id])))
+  assert.deepEqual(
+    results.map(({ value }) => value),
+    ALL.map((id) => (isInShare(`note/${id}`, 50) ? 'late' : 'early'))
+  )
+})
+
+test('an import of an instance from before the rename is read as the new code would have it', async (t) => {
   const { network, node, deploy, list, swept } = await start(t)
   const { versions } = (await node.ordered.exportOne('note/n0')).objects[0]!
   await deploy(RENAMED)
@@ -132,18 +193,17 @@ test('beside a node of 0.3.0, the catalog says which versions the instances have
   assert.ok(next?.startsWith(sha256(JSON.stringify(['note', ['rank']])).slice(0, 8)))
   await deploy(RENAMED, 50)
   await swept()
-  await assert.rejects(list(), blocked(/adds the field isHidden/))
-  await deploy(RENAMED)
   assert.deepEqual(await list(), publicNotes({ isHidden: false }))
 })
 
-test('a share fails queries only if its upgrade would change entries', async (t) => {
-  const { node, deploy, list, swept } = await start(t)
+test('instances outside a share have the initial values of new fields', async (t) => {
+  const { deploy, list, swept } = await start(t)
   const carried = (field: string) => `key: ['rank'], with: ['isPrivate', '${field}']`
   const fitting: [members: string, index: string | undefined, added: object][] = [
     ['views = 0; onUpgrade() { this.views = this.rank }', undefined, {}],
     ["views = 0; color = 'red'", carried('color'), { color: 'red' }],
-    ["views = 0; color = 'red'; due?: Date", carried('due'), { due: null }]
+    ["views = 0; color = 'red'; due?: Date", carried('due'), { due: null }],
+    ['size = 1', "key: ['size', 'rank'], with: ['isPrivate']", { size: 1 }]
   ]
   for (const [members, index, added] of fitting) {
     const { warnings = [] } = await deploy(await note('isPrivate', members, index), 10)
@@ -151,49 +211,4 @@ test('a share fails queries only if its upgrade would change entries', async (t)
     assert.deepEqual(await list(), publicNotes({ isPrivate: false, ...added }), members)
     await swept()
   }
-  const kept = "views = 0; color = 'red'; due?: Date"
-  const misfitting: [members: string, index: string | undefined, reason: RegExp][] = [
-    ['onUpgrade() { this.rank *= 100 }', undefined, /changes rank in onUpgrade/],
-    ['onUpgrade() { this.#up() } #up() { Object.assign(this, { rank: 1 }) }', undefined, /changes rank in/],
-    ['size = 1', "key: ['size']", /adds the field size/],
-    ['isOpen = true', "key: ['rank'], where: 'isOpen'", /adds the field isOpen/],
-    ['since = Date.now()', carried('since'), /adds the field since/]
-  ]
-  for (const [members, index, reason] of misfitting) {
-    const code = await note('isPrivate', `${kept}; ${members}`, index)
-    const { warnings = [] } = await node.classes.deploy('note', { code, percent: 10, dryRun: true })
-    assert.match(warnings.join(), reason)
-  }
-})
-
-test('an onUpgrade that cannot be followed fails the queries of a share, also if only its helper is edited', async (t) => {
-  const { node, deploy, list, swept } = await start(t)
-  const stepping = (step: string) =>
-    note('isPrivate', `static steps = [${step}]; onUpgrade() { for (const step of Note.steps) step(this) }`)
-  await deploy(await stepping(''))
-  assert.deepEqual(await list(), publicNotes({ isPrivate: false }))
-  await swept()
-  const { warnings = [] } = await deploy(await stepping('(note: Note) => { note.isPrivate = true }'), 30)
-  assert.match(warnings.join(), /only a share .* cannot follow; to avoid that, set each field by name/)
-  await assert.rejects(list(), blocked(/version 3 may change rank in a part of onUpgrade/))
-  const passing = await note('isPrivate', 'onUpgrade() { Object.freeze(this.rank) }')
-  const tried = await node.classes.deploy('note', { code: passing, dryRun: true })
-  assert.deepEqual(tried.warnings ?? [], [], 'a number that is passed on stays as it is')
-})
-
-test('a rename in three deploys keeps queries answering, also for shares', async (t) => {
-  const { deploy, list, swept } = await start(t)
-  const copy = 'if (previous.isPrivate !== undefined) this.isHidden = previous.isPrivate'
-  const steps = [
-    ['isPrivate', `isHidden = false; onUpgrade(previous: any) { ${copy} }`],
-    ['isHidden', `isPrivate = false; onUpgrade(previous: any) { ${copy} }`],
-    ['isHidden', `onUpgrade(previous: any) { ${copy}; delete (this as any).isPrivate }`]
-  ] as const
-  for (const [hidden, members] of steps)
-    for (const percent of [50, 100]) {
-      const { warnings = [] } = await deploy(await note(hidden, members), percent)
-      assert.doesNotMatch(warnings.join(), /queries/)
-      assert.deepEqual(await list(), publicNotes({ [hidden]: false }))
-      await swept()
-    }
 })

@@ -71,7 +71,7 @@ async function simulate(seed: number): Promise<{ faults: string[]; seen: Set<str
   /** Halley's own errors are allowed, and noted. */
   const noted = (error: unknown): undefined => {
     if (!(error instanceof HalleyError) || error.details.method !== undefined) throw error
-    seen.add(error.details.version === undefined ? error.code : 'blocked')
+    seen.add(error.code)
   }
   const save = async (node: TestNode): Promise<void> => {
     const euros = ++lots
@@ -140,7 +140,7 @@ async function assertRight(seeds: readonly number[]): Promise<void> {
     assert.deepEqual(faults, [])
     for (const one of seen) all.add(one)
   }
-  for (const one of ['deploy', 'share', 'rollback', 'import', 'answered', 'blocked'])
+  for (const one of ['deploy', 'share', 'rollback', 'import', 'answered'])
     assert.ok(all.has(one), one)
 }
 

@@ -40,37 +40,6 @@ export function classLimitsOf(code: string): ClassLimits | undefined {
   )
 }
 
-/** What the source shows about the `onUpgrade` of a class. Nodes compare this between versions, to learn which fields an upgrade changes. */
-export interface UpgradeNotes {
-  /** A hash of its text. */
-  readonly digest: string
-  /** Each expression that changes a property: the path as far as the text names it, such as `address.city`, and a hash of the expression. */
-  readonly writes: readonly (readonly [path: string, digest: string])[]
-}
-
-/** Ends the path of a write that names no property: `*` may change any field, and `tags.*` anything inside that field. */
-export const ANY_PROPERTY = '*'
-
-/** Takes the place of the hash if a write depends on code that was not read. No earlier version is known to have made the same write. */
-export const UNSEEN_CODE = 'unseen'
-
-/** A comment for the bundle of a class that has an `onUpgrade`. */
-export function upgradeLine(notes: UpgradeNotes | undefined): string {
-  if (notes === undefined) return ''
-  const writes = notes.writes.map(([path, digest]) => ` ${Buffer.from(path).toString('base64url')}=${digest}`)
-  return `// halley upgrade: ${notes.digest}${writes.join('')}\n`
-}
-
-/** Reads what `upgradeLine` wrote. Releases before 0.4.0 wrote no such line. */
-export function upgradeNotesOf(code: string): UpgradeNotes | undefined {
-  const [digest, ...pairs] = /^\/\/ halley upgrade: (.+)$/m.exec(code)?.[1]?.split(' ') ?? []
-  const writes = pairs.map((pair) => {
-    const [path = '', hash = ''] = pair.split('=')
-    return [Buffer.from(path, 'base64url').toString(), hash] as const
-  })
-  return digest === undefined ? undefined : { digest, writes }
-}
-
 /** A comment for the bundle of a class whose queries have a filter or a list of values, which release 0.3.0 cannot run. */
 export const FILTERS_LINE = '// halley filters\n'
 

@@ -27,6 +27,7 @@ export function testClasses(
     | 'announce'
     | 'clients'
     | 'scanOrdered'
+    | 'findOrdered'
     | 'listRows'
     | 'eventRules'
     | 'hasGroups'

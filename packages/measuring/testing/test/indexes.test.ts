@@ -265,7 +265,7 @@ test('an index follows upgrades, failed upgrades, imports and the end of a lifet
     `onUpgrade() { this.price = -this.price; if (this.price === -2) throw new Error('no') }`
   )
   await world.network.until(async () => (await world.a.classes.status('lot')).state === 'current')
-  await assert.rejects(world.ids('price'), { code: 'INDEX_BUILDING', message: /changes price in onUpgrade/ })
+  assert.deepEqual(await world.ids('price'), ['l3', 'l1', 'l0'])
   assert.equal(await world.b.classes.count('lot', 'tags'), 0)
   await world.set('l2', { price: -2 })
   await world.call('l2', 'read')

@@ -159,14 +159,24 @@ export class OrderedListing {
       return { objects: [], silent: [`group ${group}`], next }
     }
     const { objects, unread, next } = page
-    const found = objects.map(({ key, codeHash = '', record }) => ({
-      key,
-      codeHashes: [codeHash],
-      ...(record && { codes: record.siblings.flatMap(({ code }) => code?.source ?? []) }),
-      versions: record?.siblings ?? [],
-      timers: record?.siblings[0]?.timers ?? []
-    }))
+    const found = objects.map(scanned)
     return { objects: [...found, ...unread.map((key) => ({ key, codeHashes: [] }))], silent: [], next }
+  }
+
+  async find(key: string) {
+    const group = groupOf(orderedKey(key), await this.#groupCount())
+    const { objects } = await this.#list(group, { prefix: key, after: '', limit: 1, withRecords: true })
+    return objects.filter((one) => one.key === key).map(scanned)
+  }
+}
+
+function scanned({ key, codeHash = '', record }: Listed) {
+  return {
+    key,
+    codeHashes: [codeHash],
+    ...(record && { codes: record.siblings.flatMap(({ code }) => code?.source ?? []) }),
+    versions: record?.siblings ?? [],
+    timers: record?.siblings[0]?.timers ?? []
   }
 }
 

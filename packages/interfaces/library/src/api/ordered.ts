@@ -65,7 +65,7 @@ export function orderedApi({
   groups: knownGroupCount
 }: OrderedParts): { readonly api: OrderedObjects } & Pick<
   ClassParts,
-  'scanOrdered' | 'listRows' | 'hasGroups' | 'reachesMostGroups'
+  'scanOrdered' | 'findOrdered' | 'listRows' | 'hasGroups' | 'reachesMostGroups'
 > {
   const ask = throwingFailures(askLeader)
   const client = clientWith(unreserved)
@@ -161,7 +161,8 @@ export function orderedApi({
     const all = await groups()
     return 2 * all.filter(({ state }) => state === 'serving').length > all.length
   }
-  return { api, scanOrdered, listRows: api.rows, hasGroups, reachesMostGroups }
+  const findOrdered = (key: string) => listing.find(key)
+  return { api, scanOrdered, findOrdered, listRows: api.rows, hasGroups, reachesMostGroups }
 }
 
 function checkedOrderedKey(key: string): Key {

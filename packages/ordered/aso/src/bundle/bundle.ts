@@ -21,7 +21,6 @@ import {
   limitsLine,
   linkScript,
   RULES,
-  upgradeLine,
   warningLines,
   withRules,
   workflowUnder
@@ -105,7 +104,7 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
       if (workflow !== undefined) return workflow.entry
       const compiled = await compileClass(sources, bundler)
       className = compiled?.name
-      classLines = limitsLine(compiled?.limits ?? {}) + upgradeLine(compiled?.upgrade)
+      classLines = limitsLine(compiled?.limits ?? {})
       if (compiled?.hasFilters) classLines += FILTERS_LINE
       return compiled?.entry ?? "export { default } from 'halley:main'"
     })

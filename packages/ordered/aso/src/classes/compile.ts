@@ -2,7 +2,7 @@
 // the files, because visibility and types exist only in the source: from them come the table of public methods, and the checks of their
 // arguments.
 import { basename } from 'node:path'
-import type { ClassLimits, UpgradeNotes } from '@halley/model'
+import type { ClassLimits } from '@halley/model'
 import type { PluginBuild } from 'esbuild'
 import { type Binding, keyOf, type Module } from '../bundle/module.ts'
 import type { Sources } from '../bundle/sources.ts'
@@ -17,7 +17,6 @@ import { declaredLimits } from './limits.ts'
 import { changesPrevious } from './previous.ts'
 import { surprisesIn } from './surprises.ts'
 import { TypeNames } from './types.ts'
-import { upgradeNotes } from './upgrade-notes.ts'
 import { publicMethods } from './visibility.ts'
 import { catchVoided } from './voided.ts'
 
@@ -26,7 +25,6 @@ export interface CompiledClass {
   /** The module that the bundle starts from. */
   readonly entry: string
   readonly limits: ClassLimits
-  readonly upgrade: UpgradeNotes | undefined
   readonly hasFilters: boolean
 }
 
@@ -86,7 +84,6 @@ export async function compileClass(
     name,
     entry,
     limits: declaredLimits(chain),
-    upgrade: upgradeNotes(chain),
     hasFilters: usesFilters(chain)
   }
 }

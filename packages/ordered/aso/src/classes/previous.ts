@@ -5,7 +5,7 @@ import { keyOf, walk } from '../bundle/module.ts'
 import type { Declared } from './fields.ts'
 
 /** `sort` and `reverse` are missing, because code often calls them only to read in another order. */
-export const CHANGING = /^(?:push|pop|shift|unshift|splice|fill|set|add|delete|clear)$/
+const CHANGING = /^(?:push|pop|shift|unshift|splice|fill|set|add|delete|clear)$/
 
 export function changesPrevious(chain: readonly Declared[]): boolean {
   const handler = chain
@@ -53,7 +53,7 @@ export function changesPrevious(chain: readonly Declared[]): boolean {
 }
 
 /** What an expression assigns to or deletes. */
-export function targetOf(node: Node): Node | undefined {
+function targetOf(node: Node): Node | undefined {
   if (node.type === 'AssignmentExpression') return node.left
   const isDelete = node.type === 'UnaryExpression' && node.operator === 'delete'
   return isDelete || node.type === 'UpdateExpression' ? node.argument : undefined
@@ -63,7 +63,7 @@ function methodOf(callee: Node): string {
   return 'property' in callee && callee.property.type === 'Identifier' ? callee.property.name : ''
 }
 
-export function isOfObject(callee: Node, method: string): boolean {
+function isOfObject(callee: Node, method: string): boolean {
   const isObject =
     'object' in callee && callee.object.type === 'Identifier' && callee.object.name === 'Object'
   return isObject && methodOf(callee) === method

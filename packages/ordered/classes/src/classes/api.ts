@@ -205,6 +205,17 @@ export interface VersionView {
   readonly hasGrace?: true
   /** The indexes that it declares, if any. */
   readonly indexes?: IndexDefinitions
+  /** Present if its upgrade may change the entries of an index. */
+  readonly trial?: UpgradeTrial
+}
+
+/** What a deploy has observed when it upgraded copies of the instances. */
+export interface UpgradeTrial {
+  /** How many copies it has upgraded, and the hashes of their code. */
+  readonly instances: number
+  readonly from: readonly string[]
+  /** The indexed fields that have changed in any of them. */
+  readonly changes: readonly string[]
 }
 
 export interface ClassView {

@@ -40,13 +40,15 @@ import type {
   InstancesPage,
   Ownership,
   TriedUpgrade,
-  TryUpgradeOptions
+  TryUpgradeOptions,
+  UpgradeTrial
 } from './api.ts'
 import { Arrivals } from './arrivals.ts'
 import { Catalog, type Records } from './catalog.ts'
 import { changesOf, shareWarnings, type Version } from './changes.ts'
 import { withDuplicates } from './duplicates.ts'
 import { FailingTimers } from './failing-timers.ts'
+import { tryIndexes } from './index-trial.ts'
 import { Indexes } from './indexes.ts'
 import { migrationWarning, UnfinishedMigrations } from './migrations.ts'
 import { refuseNewerFeatures } from './newer-features.ts'
@@ -102,7 +104,7 @@ export class NodeClasses {
     this.arrivals = new Arrivals(parts, this.catalog, new Seeds(parts, this.catalog, this.sources))
     this.stragglers = new Stragglers(parts, this.catalog)
     this.#shapes = new ShapeChecks(parts, this.sources)
-    this.indexes = new Indexes(parts, this.catalog, this.#shapes)
+    this.indexes = new Indexes(parts, this.catalog, this.#shapes, this.sources)
     const { call, watch, reads } = new Calls(parts, this.catalog)
     this.rooms = new NodeRooms(
       roomPartsOf(parts, { call, reads, catalog: this.catalog, sources: this.sources })
@@ -192,8 +194,12 @@ export class NodeClasses {
     const former = takesCalls(before) ? await this.#latestVersion(before) : undefined
     const next = { ...description, code }
     const changes = await changesOf(this.#parts, name, former, next)
-    const aboutQueries = takesCalls(before) ? await this.#shapes.warnings(before, after, code) : []
-    const record = dryRun ? after : await this.sources.store(code, () => this.catalog.update(name, change))
+    const trying = { parts: this.#parts, sources: this.sources, shapes: this.#shapes }
+    const { trial, warnings: aboutQueries } = takesCalls(before)
+      ? await tryIndexes(trying, { name, before, after, code })
+      : { trial: undefined, warnings: [] }
+    const publish = () => this.catalog.update(name, (now) => change(now, trial))
+    const record = dryRun ? after : await this.sources.store(code, publish)
     const warnings = [
       ...(changes.warnings ?? []),
       ...aboutRules,
@@ -241,13 +247,13 @@ export class NodeClasses {
     refuseNewerRules(code, this.#parts.readByAll?.() ?? OWN_FORMS)
     if ((this.#parts.readByAll?.() ?? OWN_FORMS) < FORMS.fields) refuseNewerFeatures(description, code)
     const version = { hash: sha256(code), deployedAt: Math.round(this.#parts.wall()) }
-    const change = (before: ClassRecord | undefined): ClassRecord => {
+    const change = (before: ClassRecord | undefined, trial?: UpgradeTrial): ClassRecord => {
       const existing = unlessRemoved(before)
       checkOwner(this.#parts, `the class ${name}`, existing, options)
       const after = deployed(
         isRollback && before !== undefined ? rolledBack(before, version.hash) : before,
         description,
-        version,
+        { ...version, ...(trial && { trial }) },
         percent
       )
       // Only a first deploy names the owner. Otherwise anybody could take over a class that has none.

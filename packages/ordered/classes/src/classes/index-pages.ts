@@ -21,6 +21,7 @@ import {
 import { checked, HalleyError } from '@halley/local-client'
 import type { Attachment, Span, Value } from '@halley/model'
 import type { IndexAnswer, IndexQuestion } from '@halley/request-path'
+import type { Correction } from './index-copies.ts'
 import { type Borders, bordersOf, cursorsIn, plainCursor, sealedCursor } from './index-cursors.ts'
 import type { Variant } from './index-variants.ts'
 
@@ -39,6 +40,8 @@ export interface Found {
   readonly answer: IndexAnswer
   /** The values of the fields that instances lack until they are upgraded. */
   readonly missing: Readonly<Record<string, Value>>
+  /** Present if the stored index does not serve as it is. */
+  readonly correction?: Correction
 }
 
 /** A page ends early at this size, so that it fits into the value that a query function gets. */
@@ -167,7 +170,7 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
     else {
       const { id, fields } = itemOfEntry(definition, entry)
       const item = { id, fields: { ...found.missing, ...fields } }
-      if (passes(item)) {
+      if (!found.correction?.leftOut.has(id) && passes(item)) {
         if (isFull()) return false
         matches.push({ item, at: positions.length })
         matchedBytes += bytes

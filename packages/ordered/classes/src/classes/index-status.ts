@@ -9,9 +9,9 @@ import {
 } from '@halley/class-model'
 import { keyText } from '@halley/model'
 import type { IndexAnswer, IndexQuestion } from '@halley/request-path'
+import type { Correction, Obstacle } from './index-copies.ts'
 import type { Variant } from './index-variants.ts'
 import { MAX_REPORTED_FAILURES } from './record.ts'
-import type { Verdict } from './shape-checks.ts'
 
 type Ask = (question: IndexQuestion) => Promise<IndexAnswer>
 
@@ -21,18 +21,19 @@ const SEARCHED_PAGES = 5
 /** @param check whether the index may be read while instances have these versions */
 export async function indexStatus(
   ask: Ask,
-  check: (versions: IndexAnswer['versions']) => Promise<Verdict>,
+  check: (versions: IndexAnswer['versions']) => Promise<Partial<Correction> | Obstacle>,
   variant: Variant & { readonly name: string; readonly isReplaced: boolean }
 ): Promise<IndexStatus> {
   const { id, name, definition, isReplaced } = variant
   const answer = await ask({ op: 'status', id, types: declaredTypes(definition) })
-  const { ready, all, count, scanned, bytes, unindexed, stalled, entries, versions, refused = [] } = answer
+  const { ready, all, count, scanned, bytes, stalled, entries, versions, refused = [] } = answer
   const state = isReplaced ? 'replaced' : ready + refused.length === all ? 'ready' : 'building'
   const verdict = state === 'ready' ? await check(versions) : undefined
-  const failures = entries.map(([id, reason]) => ({
-    id: keyText(id),
-    reason: Buffer.from(reason).toString()
-  }))
+  const { leftOut = new Map<string, string>(), isWhole = false } = verdict && !('misfit' in verdict) ? verdict : {}
+  const failures = Array.from(leftOut, ([id, reason]) => ({ id, reason })).slice(0, MAX_REPORTED_FAILURES)
+  const unindexed = leftOut.size + (isWhole ? 0 : answer.unindexed)
+  for (const [id, reason] of isWhole ? [] : entries)
+    failures.push({ id: keyText(id), reason: Buffer.from(reason).toString() })
   const unnamed = Math.min(unindexed, MAX_REPORTED_FAILURES) - failures.length
   if (unnamed > 0 && ready === all) failures.push(...(await findMistyped(ask, variant, unnamed)))
   return {

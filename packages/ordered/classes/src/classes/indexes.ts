@@ -1,7 +1,8 @@
 // The indexes of classes at one node: it tells the groups that the node leads which indexes the catalog asks for, and queries all groups
 // (docs/internals/indexes.md).
 //
-// An answer is used only if all groups have built the index, and if the asking code knows the shapes of all instances (shapes.ts).
+// A response is used only if all groups have built the index. It is corrected (index-copies.ts) unless the asking code knows the shapes of
+// all instances (shapes.ts).
 import { randomBytes } from 'node:crypto'
 import {
   declaredTypes,
@@ -20,13 +21,15 @@ import type { IndexAnswer, IndexCatalog, IndexQuestion, WantedIndex } from '@hal
 import { usable } from '../calls/calls.ts'
 import type { VersionView } from './api.ts'
 import type { Catalog } from './catalog.ts'
+import { type Correction, corrected, IndexCopies, type Obstacle, type Reading } from './index-copies.ts'
 import { type Found, type IndexSource, readCount, readPage } from './index-pages.ts'
 import type { IndexReader } from './index-reader.ts'
 import { indexStatus } from './index-status.ts'
 import { definitionsOf, type Variant, type Variants, variantsOf, withIndexed } from './index-variants.ts'
 import type { ClassParts } from './parts.ts'
-import { type ClassRecord, isSameRollout, latestOf, reopened } from './record.ts'
+import { type ClassRecord, isSameRollout, isSwept, latestOf, reopened } from './record.ts'
 import type { ShapeChecks } from './shape-checks.ts'
+import type { Sources } from './sources.ts'
 
 /** An index, and the code that asks for it. Without code, any definition that serves will do. */
 interface Asked {
@@ -44,6 +47,8 @@ export interface Effort {
   ranges: number
   /** The entries that they have returned. */
   entries: number
+  /** The result depends on more than the index, so it may change although the index does not. */
+  isCorrected?: true
 }
 
 /** How long a query waits for a build or for upgrades, and its pauses meanwhile. */
@@ -52,8 +57,8 @@ const BUILD_WAIT_MS = 5_000
 const FALLBACK_MS = 1_000
 const RETRY_MS = { first: 10, longest: 250 }
 
-/** A query that has waited this long for an outdated instance begins the sweep again, unless this node has done that lately. */
-const RESWEEP_MS = { after: 1_000, every: 60_000 }
+/** A query that meets an outdated instance after the sweep begins that again, at most this often. */
+const RESWEEP_MS = 60_000
 
 /** Between the notices to watchers, and after a poll that has failed. */
 const NOTICE_MS = 200
@@ -67,6 +72,7 @@ export class Indexes {
   readonly #parts: ClassParts
   readonly #catalog: Catalog
   readonly #shapes: ShapeChecks
+  readonly #copies: IndexCopies
   readonly #variants = new WeakMap<ClassRecord, Variants>()
   #wanted: IndexCatalog & { readonly of?: unknown } = { revision: 0, indexes: new Map() }
   /** The classes whose builds this node waits for. */
@@ -76,7 +82,8 @@ export class Indexes {
   /** When this node last began the sweep of a class again. */
   readonly #resweptAt = new Map<string, number>()
 
-  constructor(parts: ClassParts, catalog: Catalog, shapes: ShapeChecks) {
+  constructor(parts: ClassParts, catalog: Catalog, shapes: ShapeChecks, sources: Sources) {
+    this.#copies = new IndexCopies(parts, sources, shapes)
     this.#shapes = shapes
     this.#parts = parts
     this.#catalog = catalog
@@ -120,6 +127,7 @@ export class Indexes {
 
   /** The catalog has changed. */
   review(): void {
+    this.#copies.review(this.#catalog.records)
     for (const name of this.#catalog.records.keys())
       if (this.#isReplacing(name) && !this.#replacing.has(name)) void this.#finishReplacing(name)
   }
@@ -129,7 +137,7 @@ export class Indexes {
       variants.map((variant, at) =>
         indexStatus(
           (question) => this.#ask(question),
-          (versions) => this.#shapes.check(record, name, variant.version, versions),
+          (versions) => this.#check({ className, record, index: name, reader: variant.version }, versions),
           { ...variant, name, isReplaced: at > 0 }
         )
       )
@@ -183,17 +191,28 @@ export class Indexes {
   #sourceOf(asked: Asked, effort: Effort = { reads: 0, ranges: 0, entries: 0 }): IndexSource {
     const { className, index } = asked
     let { only } = asked
+    /** The further reads of a query whose index this node has computed use the same one. */
+    let computed: { found: Found; correction: Correction; variant: Variant } | undefined
     return {
       className,
       index,
       secret: () => this.#cursorSecret(asked),
       read: async (questionFor) => {
+        if (computed !== undefined) {
+          const { found, correction, variant } = computed
+          return { ...found, answer: corrected(correction, questionFor(variant), found.answer) }
+        }
         let ranges = 1
-        const found = await this.#read({ ...asked, only }, (variant) => {
-          const question = questionFor(variant)
+        let variant: Variant | undefined
+        const found = await this.#read({ ...asked, only }, (tried) => {
+          const question = questionFor(tried)
+          variant = tried
           ranges = question.spans?.length ?? 1
           return question
         })
+        const { correction } = found
+        if (correction !== undefined) effort.isCorrected = true
+        if (correction?.isWhole && variant !== undefined) computed = { found, correction, variant }
         only = found.definition
         effort.reads++
         effort.ranges += ranges
@@ -217,7 +236,7 @@ export class Indexes {
   /** Waits a few seconds for an index that cannot answer yet. */
   async #read(asked: Asked, questionFor: (variant: Variant) => IndexQuestion): Promise<Found> {
     const { steady, sleep, announce } = this.#parts
-    const [since, first] = [steady(), this.#catalog.records.get(asked.className)]
+    const since = steady()
     for (let pauseMs = RETRY_MS.first; ; pauseMs = Math.min(2 * pauseMs, RETRY_MS.longest)) {
       const found = await this.#readOnce(asked, questionFor)
       if (!(found instanceof HalleyError)) return found
@@ -227,8 +246,6 @@ export class Indexes {
         await this.#catalog.read()
         announce(this.#catalog.revision)
       }
-      if (isBlocked(found) && first?.state === 'current' && steady() - since >= RESWEEP_MS.after)
-        await this.#sweepAgain(asked.className, first)
       await sleep(pauseMs)
     }
   }
@@ -252,7 +269,8 @@ export class Indexes {
         misfit ??= error
         continue
       }
-      const answer = await this.#ask({ ...question, types: declaredTypes(definition) })
+      const askGroups = () => this.#ask({ ...question, types: declaredTypes(definition) })
+      const answer = await askGroups()
       if (answer.ready < answer.all) {
         obstacle ??= building(asked, answer)
         continue
@@ -260,12 +278,30 @@ export class Indexes {
       // An instance that is ahead of this node's catalog shows that the node has missed a deploy.
       if (answer.versions?.some((one) => one.version > latestOf(record).version)) await this.#catalog.read()
       const now = this.#catalog.records.get(className) ?? record
-      const fit = await this.#shapes.check(now, index, version, answer.versions)
-      if ('missing' in fit) return { definition, answer, missing: fit.missing }
-      obstacle ??= blocked(asked, fit.misfit, fit.version)
+      const fit = await this.#check({ className, record: now, index, reader: version }, answer.versions)
+      if (!('misfit' in fit || 'entries' in fit)) return { definition, answer, ...fit }
+      if (isSwept(record) && record.failures.length === 0 && version.hash === latestOf(record).hash)
+        await this.#sweepAgain(className, record)
+      if ('misfit' in fit) {
+        obstacle ??= blocked(asked, fit)
+        continue
+      }
+      // An instance may have upgraded since the first response, which would then have its outdated entries.
+      const stored = fit.isWhole ? answer : await askGroups()
+      if (stored.ready === stored.all)
+        return { definition, answer: corrected(fit, question, stored), missing: fit.missing, correction: fit }
+      obstacle ??= building(asked, stored)
     }
     if (obstacle !== undefined) return obstacle
     throw misfit ?? new HalleyError('INDEX_BUILDING', `a deploy has just changed the index ${index}`)
+  }
+
+  async #check(
+    reading: Reading,
+    present: IndexAnswer['versions']
+  ): Promise<Pick<Found, 'missing'> | Correction | Obstacle> {
+    const verdict = await this.#shapes.check(reading.record, reading.index, reading.reader, present)
+    return 'misfit' in verdict ? this.#copies.correct(reading, present, verdict) : verdict
   }
 
   async #isWorthWaiting({ className, index, version }: Asked, obstacle: HalleyError): Promise<boolean> {
@@ -274,7 +310,8 @@ export class Indexes {
     const latest = latestOf(record)
     if (version !== undefined && version.hash !== latest.hash) return false
     // A share, and an upgrade that has failed, stay as they are until the next deploy.
-    if (isBlocked(obstacle)) return record.percent === 100 && record.failures.length === 0
+    if (isBlocked(obstacle))
+      return record.percent === 100 && record.failures.length === 0 && obstacle.details.failed === undefined
     // If another definition serves, the code of its version may answer instead (queries/queries.ts).
     const earlier = this.#variantsOf(className, record).get(index)?.[1]
     if (version === undefined || earlier === undefined) return true
@@ -285,7 +322,7 @@ export class Indexes {
   /** A node that had missed a deploy can create an instance of the earlier version after the sweep, and nothing else would upgrade that. */
   async #sweepAgain(className: string, record: ClassRecord): Promise<void> {
     const now = this.#parts.steady()
-    if (now - (this.#resweptAt.get(className) ?? -Infinity) < RESWEEP_MS.every) return
+    if (now - (this.#resweptAt.get(className) ?? -Infinity) < RESWEEP_MS) return
     this.#resweptAt.set(className, now)
     await this.#catalog.update(className, (own) =>
       own && isSameRollout(record, own) ? reopened(own, false) : own
@@ -344,8 +381,8 @@ export class Indexes {
       const { version } = latestOf(record)
       try {
         const all = await this.statusOf(name, record)
-        // On an open network, this is left to a node that may ask all groups.
-        if (all.some(({ silent }) => silent)) pauseMs = longer(pauseMs)
+        // On an open network, this is left to a node that may ask all groups. While upgrades fail, the earlier code needs its index.
+        if (all.some(({ silent, blocked }) => silent ?? blocked)) pauseMs = longer(pauseMs)
         else if (all.every(({ state }) => state !== 'building'))
           await this.#catalog.update(name, (now) => now && withIndexed(now, version))
       } catch (error) {
@@ -407,9 +444,9 @@ function building({ className, index }: Asked, { ready, all }: IndexAnswer): Hal
   return new HalleyError('INDEX_BUILDING', message, { ready, groups: all })
 }
 
-function blocked({ className, index }: Asked, why: string, version: number): HalleyError {
-  const message = `the index ${index} of the class ${className} cannot answer until its instances are upgraded: ${why}. "halley class status ${className}" shows which are left`
-  return new HalleyError('INDEX_BUILDING', message, { version })
+function blocked({ className, index }: Asked, { misfit, ...details }: Obstacle): HalleyError {
+  const message = `the index ${index} of the class ${className} cannot answer until its instances are upgraded: ${misfit}. "halley class status ${className}" shows which are left`
+  return new HalleyError('INDEX_BUILDING', message, details)
 }
 
 /** Whether an error INDEX_BUILDING is due to the shapes of instances, and not to a build. */

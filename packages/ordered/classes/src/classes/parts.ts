@@ -13,6 +13,8 @@ export interface ClassParts {
   readonly clients: { readonly plain: Client; readonly ordered: Client }
   readonly scanOrdered: Scan
   readonly scanPlain: Scan
+  /** Lists one ordered object with its version, if it exists. */
+  readonly findOrdered?: (key: string) => Promise<ScannedPage['objects']>
   /** Lists the rows of an ordered object, for a dry run. */
   readonly listRows?: (key: string, options?: RowsOptions) => Promise<ListedRows>
   /** What the node allows the timers and sends of an event, for a dry run. */
@@ -94,7 +96,7 @@ export interface RoomServices {
 /** One page of the cluster's objects whose keys have a prefix, in no particular order. A page may be empty. */
 export type Scan = (prefix: string, cursor?: string, withTimers?: boolean) => Promise<ScannedPage>
 
-export type StoredVersion = Pick<Sibling, 'code' | 'state'>
+export type StoredVersion = Pick<Sibling, 'code' | 'state'> & Partial<Pick<Sibling, 'dot'>>
 
 export interface ScannedPage {
   /** With the hash of the code of each concurrent version, and at least on request with their timers, that code and the versions. */

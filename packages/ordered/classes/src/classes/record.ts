@@ -91,6 +91,7 @@ export function isClassRecord(value: unknown): value is ClassRecord {
       versions,
       ({ version, hash }) => isNumber(version) && typeof hash === 'string' && /^[0-9a-f]{64}$/.test(hash)
     ) &&
+    isList(versions, ({ trial }) => trial === undefined || [trial?.from, trial?.changes].every(Array.isArray)) &&
     [methods, queries].every((list) =>
       isList(list, ({ name, parameters }) => typeof name === 'string' && Array.isArray(parameters))
     ) &&
@@ -108,6 +109,11 @@ export function latestOf({ versions }: Pick<ClassView, 'versions'>): VersionView
 /** The latest version and, during a rollout to a share, the stable one. */
 export function servingVersionsOf(record: ClassRecord): VersionView[] {
   return record.versions.filter((one) => one === latestOf(record) || one.version === record.stable)
+}
+
+/** Whether the sweep has offered the latest version to every instance. */
+export function isSwept({ state, percent, isPaused }: ClassRecord): boolean {
+  return state === 'current' && percent === 100 && !isPaused
 }
 
 export function takesCalls(
@@ -145,11 +151,11 @@ export function versionReader({
 export function deployed(
   before: ClassRecord | undefined,
   { ordered, isWorkflow, methods, queries, indexes, hasGrace }: Description,
-  { hash, deployedAt }: Omit<VersionView, 'version'>,
+  given: Pick<VersionView, 'hash' | 'deployedAt' | 'trial'>,
   percent: number
 ): ClassRecord {
   const version = before === undefined ? 1 : latestOf(before).version + 1
-  const added = { version, hash, deployedAt, ...(indexes && { indexes }), ...(hasGrace && { hasGrace }) }
+  const added = { version, ...given, ...(indexes && { indexes }), ...(hasGrace && { hasGrace }) }
   const described = { ordered, methods, ...(isWorkflow && { isWorkflow }), ...(queries && { queries }) }
   if (before === undefined || before.state === 'removed')
     return {
@@ -172,7 +178,7 @@ export function deployed(
     const message = `the instances of this class are ${before.ordered ? 'ordered' : 'always-writable'}, and cannot change their kind. Add "static ordered = ${before.ordered}" to the class, or deploy it under another name`
     throw new HalleyError('CODE_INVALID', message)
   }
-  const isKnownVersion = latestOf(before).hash === hash
+  const isKnownVersion = latestOf(before).hash === given.hash
   // No instance goes back to an earlier version, so a share cannot shrink. A paused version spreads only after a resume.
   if (isKnownVersion && (percent <= before.percent || before.isPaused)) return before
   const replaced = { ...latestOf(before), ...(before.percent < 100 && { percent: before.percent }) }

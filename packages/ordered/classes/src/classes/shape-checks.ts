@@ -1,5 +1,5 @@
-// Applies the rule of shapes.ts to the versions of a class: for a query, to those that its instances have, and for a deploy, to those that it
-// replaces. A node learns the shape of a version by running its constructor. It does that once, and only when it meets two different codes.
+// Applies the rule of shapes.ts to the versions that the instances of a class have. A node learns the shape of a version by running its
+// constructor. It does that once, and only when it meets two different codes.
 
 import { HalleyError } from '@halley/local-client'
 import {
@@ -7,24 +7,27 @@ import {
   decodeValue,
   FieldReader,
   LruMap,
-  type UpgradeNotes,
-  upgradeNotesOf,
   type Value
 } from '@halley/model'
 import type { VersionView } from './api.ts'
 import { tried } from './changes.ts'
 import { definitionsOf } from './index-variants.ts'
 import type { ClassParts } from './parts.ts'
-import { type ClassRecord, latestOf } from './record.ts'
-import { type Fit, fitOf, type Shape, UNFOLLOWED } from './shapes.ts'
+import { type ClassRecord } from './record.ts'
+import { type Fit, fitOf, type Shape } from './shapes.ts'
 import type { Sources } from './sources.ts'
 
 /** A misfit is a whole clause here, and comes with the version of the instances. */
-export type Verdict = Exclude<Fit, { misfit: string }> | { readonly misfit: string; readonly version: number }
+export interface Misfit {
+  readonly misfit: string
+  readonly version: number
+}
 
-type CodeShape = Omit<Shape, 'version' | 'origin' | 'indexes'>
+export type Verdict = Exclude<Fit, { misfit: string }> | Misfit
 
-const UNKNOWN: CodeShape = { fields: undefined, initial: new Map(), upgrade: undefined }
+type CodeShape = Pick<Shape, 'fields' | 'initial'>
+
+const UNKNOWN: CodeShape = { fields: undefined, initial: new Map() }
 
 const CACHED_SHAPES = 256
 
@@ -55,8 +58,8 @@ export class ShapeChecks {
     const missing = {}
     for (const { version, hash } of present) {
       if (hash === reader.hash) continue
-      const instance = await this.#shapeOf(record, { version, hash })
-      const fit = fitOf(await this.#shapeOf(record, reader), index, instance)
+      const instance = await this.shapeOf(record, { version, hash })
+      const fit = fitOf(await this.shapeOf(record, reader), index, instance)
       const later = Math.max(version, reader.version)
       if ('misfit' in fit)
         return {
@@ -68,30 +71,8 @@ export class ShapeChecks {
     return { missing }
   }
 
-  /** Names the indexes that will not answer at once after a deploy. @param code of the latest version, which need not be stored yet */
-  async warnings(before: ClassRecord, after: ClassRecord, code: string): Promise<string[]> {
-    const next = latestOf(after)
-    if (next.indexes === undefined || next.hash === latestOf(before).hash) return []
-    const reader = await this.#shapeOf(after, next, code)
-    const replaced = before.versions.filter(({ version }) => version >= before.stable)
-    const instances = await Promise.all(replaced.map((version) => this.#shapeOf(before, version))).catch(
-      (error) => {
-        // Code that cannot be fetched must not block the deploy that replaces it.
-        if (error instanceof HalleyError) return []
-        throw error
-      }
-    )
-    const until =
-      after.percent < 100 ? 'for as long as only a share is upgraded' : 'until all instances are upgraded'
-    return Object.keys(reader.indexes).flatMap((index) => {
-      const fit = instances.map((instance) => fitOf(reader, index, instance)).find((one) => 'misfit' in one)
-      return fit === undefined
-        ? []
-        : `queries of the index ${index} fail ${until}, because this version ${fit.misfit}; ${adviceOn(fit.misfit, reader)}`
-    })
-  }
-
-  async #shapeOf(
+  /** @param code of a version that is not stored yet */
+  async shapeOf(
     record: ClassRecord,
     given: ClassVersion & Pick<VersionView, 'indexes'>,
     code?: string
@@ -103,7 +84,8 @@ export class ShapeChecks {
     let shape = UNKNOWN
     try {
       shape = await reading
-      return { ...shape, version, origin: first.version, indexes: definitionsOf(first) }
+      const trial = record.versions.find((one) => one.version === version && one.hash === hash)?.trial
+      return { ...shape, version, hash, origin: first.version, indexes: definitionsOf(first), trial }
     } finally {
       // An import may still bring the code, and a trial may have failed under load.
       if (shape.fields === undefined) this.#shapes.delete(hash)
@@ -116,7 +98,7 @@ export class ShapeChecks {
     const version = { code, ordered: true }
     const later = { ...this.#parts, wall: () => this.#parts.wall() + TRIALS_APART_MS }
     const [first, second] = [await tried(this.#parts, 'one', version), await tried(later, 'other', version)]
-    if (first === undefined || second === undefined) return { ...UNKNOWN, upgrade: upgradeNotesOf(code) }
+    if (first === undefined || second === undefined) return UNKNOWN
     const { fields, outcome } = first
     const initial = new Map<string, Value>()
     for (const field of fields.valued) {
@@ -125,8 +107,7 @@ export class ShapeChecks {
       if (value !== undefined && reader.isSame(outcome.state, second.outcome.state))
         initial.set(field, decodeValue(value, field, value.length))
     }
-    const unread: UpgradeNotes | undefined = fields.hasOnUpgrade ? { digest: hash, writes: [] } : undefined
-    return { fields, initial, upgrade: upgradeNotesOf(code) ?? unread }
+    return { fields, initial }
   }
 
   async #codeOf(hash: string): Promise<string | undefined> {
@@ -137,13 +118,6 @@ export class ShapeChecks {
       throw error
     }
   }
-}
-
-function adviceOn(misfit: string, { origin, version }: Shape): string {
-  if (origin < version) return 'to bring back the earlier states too, use "halley undo"'
-  return misfit.endsWith(UNFOLLOWED)
-    ? 'to avoid that, set each field by name, as in this.count = 0, and pass neither this nor an indexed object to other code; or remove an onUpgrade that has done its work'
-    : 'to avoid that, fill a new field in one deploy, and index it in the next'
 }
 
 /** For groups that do not count their instances, as beside a node of release 0.3.0. */

@@ -1,7 +1,9 @@
 // Decides whether the query code of one version of a class may read the instances of another version through an index.
 //
 // An index reads fields as they are stored, whatever the version. Code that expects `isHidden` would take an instance that still has
-// `isPrivate` for a public one. So the rule is: **an instance is read only if an upgrade between the two versions leaves its entry as it is.**
+// `isPrivate` for a public one. So the rule is: **a stored entry is read only if an upgrade between the two versions leaves it as it is.**
+// The fields of a version are known from its constructor, and what its onUpgrade changes from the trial of its deploy (index-trial.ts).
+// Where the table says no, the node computes the entries (index-copies.ts).
 //
 //   the later version …                           its code reads earlier instances     earlier code reads its instances
 //   keeps the index's fields                      yes                                  yes
@@ -11,15 +13,17 @@
 //   adds any other, renames or converts one       no                                   no
 
 import type { IndexDefinition, IndexDefinitions } from '@halley/class-model'
-import { ANY_PROPERTY, UNSEEN_CODE, type UpgradeNotes, type Value } from '@halley/model'
+import type { Value } from '@halley/model'
 import type { ClassFields } from '@halley/objects'
+import type { UpgradeTrial } from './api.ts'
 
-/** Ends a misfit that is only suspected. */
-export const UNFOLLOWED = 'in a part of onUpgrade that Halley cannot follow'
+/** From this many instances on, a trial also vouches for the instances that it has not tried. A smaller class is cheap to copy. */
+export const LARGE_CLASS = 1_000
 
 /** What is known about the states of one version. */
 export interface Shape {
   readonly version: number
+  readonly hash: string
   /** The version that first had its code. It is an earlier one after a rollback or an undo. */
   readonly origin: number
   readonly indexes: IndexDefinitions
@@ -27,8 +31,7 @@ export interface Shape {
   readonly fields: ClassFields | undefined
   /** The initial values that are the same for all instances. */
   readonly initial: ReadonlyMap<string, Value>
-  /** Undefined without an onUpgrade. */
-  readonly upgrade: UpgradeNotes | undefined
+  readonly trial: UpgradeTrial | undefined
 }
 
 export type Fit =
@@ -46,15 +49,12 @@ export function fitOf(reader: Shape, index: string, instance: Shape): Fit {
     return misfit === undefined ? { missing: {} } : { misfit }
   }
   const definition = reader.indexes[index] as IndexDefinition
+  const later = (reader.trial?.instances ?? 0) < LARGE_CLASS ? { ...reader, trial: undefined } : reader
   const missing: Record<string, Value> = {}
   for (const path of pathsOf(definition)) {
-    if (reader.origin < instance.origin && isRewritten(path, reader, instance))
-      return { misfit: `has code from before an onUpgrade changed ${path}` }
-    if (reader.origin < instance.origin && mayBeRewritten(path, reader, instance))
-      return { misfit: `has code from before an onUpgrade that may have changed ${path}` }
-    const misfit = changeOf(path, instance, reader)
+    const misfit = changeOf(path, instance, later)
     if (misfit === undefined) continue
-    const value = addedValue(path, instance, reader)
+    const value = addedValue(path, instance, later)
     if (value === undefined || !isSameEntry(definition, path, value)) return { misfit }
     if (value === null || !definition.with?.includes(path)) continue
     // An upgraded instance that has cleared the field would look the same as one that has yet to get it.
@@ -72,8 +72,7 @@ function changeOf(path: string, earlier: Shape, later: Shape): string | undefine
   if (!has(later, field)) return `removes the field ${field}`
   const [was, is] = [typeIn(earlier, path), typeIn(later, path)]
   if (was && is && was !== is) return `changes ${path} from a ${was} to a ${is}`
-  if (isRewritten(path, earlier, later)) return `changes ${path} in onUpgrade`
-  return mayBeRewritten(path, earlier, later) ? `may change ${path} ${UNFOLLOWED}` : undefined
+  return mayRewrite(field, earlier, later) ? `may change ${field} in onUpgrade` : undefined
 }
 
 /** The value that an upgrade gives to a new field, or null if it gives none. Undefined unless that is certain, and the same for all. */
@@ -83,8 +82,7 @@ function addedValue(path: string, earlier: Shape, later: Shape): Value | undefin
   // A field or an accessor that leaves the class may hold the value of the new one.
   const kept = namesIn(later.fields)
   if (namesIn(earlier.fields).some((name) => !kept.includes(name))) return undefined
-  if (later.upgrade !== undefined && later.upgrade.digest !== earlier.upgrade?.digest) return undefined
-  if (mayBeRewritten(path, earlier, later)) return undefined
+  if (mayRewrite(fieldOf(path), earlier, later)) return undefined
   return later.fields.valued.includes(fieldOf(path)) ? later.initial.get(path) : null
 }
 
@@ -96,40 +94,19 @@ function isSameEntry({ key, where }: IndexDefinition, path: string, value: Value
   return !Object.hasOwn(where ?? {}, path) || (where?.[path] !== null && where?.[path] !== value)
 }
 
-/** Whether the later onUpgrade writes to the field in a way that the earlier one does not. */
-function isRewritten(path: string, earlier: Shape, later: Shape): boolean {
-  return newWrites(earlier, later).some(
-    (written) => !written.endsWith(ANY_PROPERTY) && overlaps(written, path)
-  )
-}
-
-/** Whether the later onUpgrade may change the field without naming it. */
-function mayBeRewritten(path: string, earlier: Shape, later: Shape): boolean {
-  const field = fieldOf(path)
-  const written = newWrites(earlier, later)
-  // Code that is given a number or a text cannot change the field that it came from.
-  const isPrimitive = ['string', 'number', 'bigint', 'boolean'].includes(typeof later.initial.get(field))
-  return written.includes(ANY_PROPERTY) || (!isPrimitive && written.includes(`${field}.${ANY_PROPERTY}`))
-}
-
-/** The paths of the writes that the earlier onUpgrade is not known to make too. */
-function newWrites(earlier: Shape, later: Shape): string[] {
-  const known = earlier.upgrade?.writes.map(([, digest]) => digest) ?? []
-  return (later.upgrade?.writes ?? [])
-    .filter(([, digest]) => digest === UNSEEN_CODE || !known.includes(digest))
-    .map(([path]) => path)
-}
-
-/** A written path may lack its beginning, as `amount` for `bids.amount` does in a loop over the bids. So only the ends are compared. */
-function overlaps(one: string, other: string): boolean {
-  const [a, b] = [one.split('.'), other.split('.')]
-  return a.includes(b.at(-1) as string) || b.includes(a.at(-1) as string)
+function mayRewrite(field: string, earlier: Shape, { fields, trial }: Shape): boolean {
+  if (fields?.hasOnUpgrade === false) return false
+  return trial === undefined || !trial.from.includes(earlier.hash) || trial.changes.includes(field)
 }
 
 /** The constructor does not show a field that only methods assign, but an index that names it does. */
-function has({ fields, indexes }: Shape, field: string): boolean {
+export function has({ fields, indexes }: Shape, field: string): boolean {
   if (fields?.valued.includes(field) || fields?.empty.includes(field)) return true
-  return Object.values(indexes).some((definition) => pathsOf(definition).map(fieldOf).includes(field))
+  return indexedFields(Object.values(indexes)).includes(field)
+}
+
+export function indexedFields(definitions: readonly IndexDefinition[]): string[] {
+  return [...new Set(definitions.flatMap(pathsOf).map(fieldOf))]
 }
 
 function typeIn({ indexes }: Shape, path: string): string | undefined {

@@ -60,9 +60,12 @@ export class Upgrade {
   readonly #sources: Sources
   readonly #isOrdered: boolean
   readonly #code: Omit<Code, 'handlers'>
+  readonly #batches: number
   #busySince: number
 
-  constructor(parts: ClassParts, sources: Sources, isOrdered: boolean, code: string) {
+  /** @param batches how many batches of migrations to run at most, besides the one that is part of the upgrade */
+  constructor(parts: ClassParts, sources: Sources, isOrdered: boolean, code: string, batches = MIGRATION_STEPS) {
+    this.#batches = batches
     this.#parts = parts
     this.#sources = sources
     this.#isOrdered = isOrdered
@@ -110,7 +113,7 @@ export class Upgrade {
       timers.push(...(last.timers ?? []).filter(({ name }) => name !== MIGRATION_TIMER))
       sends.push(...(last.sends ?? []))
       const isUnfinished = last.timers?.findLast(({ name }) => name === MIGRATION_TIMER)?.type === 'set'
-      if (!isUnfinished || steps === MIGRATION_STEPS)
+      if (!isUnfinished || steps === this.#batches)
         return { state, deleteSelf, formerRows, attached: rows.changes, timers, sends, isUnfinished }
       const timer = { name: MIGRATION_TIMER, on: 'primary', due: this.#parts.wall(), missed: 0 } as const
       const step = await this.#run(key, rows, `step ${steps}`, {

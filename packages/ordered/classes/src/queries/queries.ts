@@ -31,21 +31,27 @@ import { type ClassRecord, latestOf } from '../classes/record.ts'
 import type { Sources } from '../classes/sources.ts'
 import { readFor } from './reads.ts'
 import {
-  type Answer,
   ask,
   type FunctionCall,
   keyOf,
-  type Question,
   type Result,
   runFunction,
   type Surroundings
 } from './run.ts'
-import { type Watcher, Watches, type WatchesInit } from './watches.ts'
+import { type RunContext, type Watcher, Watches, type WatchesInit } from './watches.ts'
 
 /** Errors that waiting cannot cure, so they end a watch, unless they are those of a read. */
 const PERMANENT_ERRORS = /^(METHOD_WRITES|METHOD_UNKNOWN|ARGUMENTS_INVALID|CLASS_UNKNOWN)$/
 
 type Asked = Omit<FunctionCall, 'caller' | 'hidden'>
+
+/** A run of one version of a function, and what it has met. */
+interface Attempt {
+  readonly version: VersionView
+  readonly result: Result
+  readonly refusal: { readonly index: string; readonly error: HalleyError } | undefined
+  readonly lacksMethod: boolean
+}
 
 export class Queries {
   readonly #parts: ClassParts
@@ -193,53 +199,49 @@ export class Queries {
   }
 
   /**
-   * Runs the latest version of a function. If that needs a changed index which is still being built, an earlier version runs instead:
-   * new code would misread the earlier index, which may have another order, other fields and other instances. No earlier version runs in
-   * place of one that waits for upgrades.
+   * Runs the latest version of a function. An earlier version runs instead if the latest one cannot serve this call yet: a changed index
+   * is still being built, its upgrade fails for most instances, or it reads a method that an instance outside its share lacks.
    */
   readonly #run: WatchesInit['run'] = async (call, surroundings) => {
-    /** What the last attempt has met: whether an index could not answer, and which one if it is being built. */
-    let isRefused = false
-    let building: string | undefined
-    const attempt = (version: VersionView): Promise<Result> => {
-      isRefused = false
-      building = undefined
-      const answer = async (question: Question): Promise<Answer> => {
-        const found = await surroundings.answer(question)
-        if (!('error' in found) || found.error.code !== 'INDEX_BUILDING') return found
-        isRefused = true
-        if (!isBlocked(found.error)) building = question.index
-        return found
-      }
-      const { time, charge } = surroundings
-      const parts = { ...this.#parts, reads: this.#reads, run: this.#run }
-      return this.#runVersion(call, version, {
-        time,
-        charge,
-        answer,
-        read: (read) => readFor(parts, call, read, surroundings)
-      })
-    }
     try {
       const record = await this.#recordFor(call)
-      const result = await attempt(latestOf(record))
-      let later = latestOf(record)
-      for (const version of record.versions.slice(0, -1).reverse()) {
-        if (building === undefined || !Object.hasOwn(version.indexes ?? {}, building)) break
-        if (JSON.stringify(version.indexes?.[building]) === JSON.stringify(later.indexes?.[building]))
-          continue
-        later = version
-        const earlier = await attempt(version)
-        if ('error' in earlier && PERMANENT_ERRORS.test(earlier.error.code)) break
-        if (!isRefused) return 'value' in earlier ? { ...earlier, isFleeting: true } : earlier
+      const first = await this.#attempt(call, latestOf(record), surroundings)
+      let last = first
+      for (let version = fallbackOf(record, last); version; version = fallbackOf(record, last)) {
+        last = await this.#attempt(call, version, surroundings)
+        const { result, refusal } = last
+        if ('error' in result && PERMANENT_ERRORS.test(result.error.code)) break
+        if (refusal === undefined) return 'value' in result ? { ...result, isFleeting: true } : result
       }
       // The build may have ended between the attempts, or the node may have learnt of a later version.
-      const now = isRefused ? await this.#recordFor(call) : record
-      return now === record ? result : await attempt(latestOf(now))
+      const now = (last.refusal ?? first.refusal) ? await this.#recordFor(call) : record
+      return (now === record ? first : await this.#attempt(call, latestOf(now), surroundings)).result
     } catch (error) {
       if (!(error instanceof HalleyError)) throw error
       return { error }
     }
+  }
+
+  async #attempt(call: FunctionCall, version: VersionView, context: RunContext): Promise<Attempt> {
+    const parts = { ...this.#parts, reads: this.#reads, run: this.#run }
+    let refusal: Attempt['refusal']
+    let lacksMethod = false
+    const result = await this.#runVersion(call, version, {
+      time: context.time,
+      charge: context.charge,
+      answer: async (question) => {
+        const found = await context.answer(question)
+        if ('error' in found && found.error.code === 'INDEX_BUILDING')
+          refusal = { index: question.index, error: found.error }
+        return found
+      },
+      read: async (read) => {
+        const found = await readFor(parts, call, read, context)
+        lacksMethod ||= 'result' in found && !found.result.ok && found.result.failure.code === 'METHOD_UNKNOWN'
+        return found
+      }
+    })
+    return { version, result, refusal, lacksMethod }
   }
 
   async #runVersion(
@@ -300,6 +302,20 @@ export class Queries {
     if (queries === undefined) throw new TypeError('query functions cannot run here')
     return queries
   }
+}
+
+/** The earlier version that may answer in place of this attempt. */
+function fallbackOf(record: ClassRecord, attempt: Attempt): VersionView | undefined {
+  const { version: tried, result, refusal, lacksMethod } = attempt
+  const earlier = record.versions.filter(({ version }) => version < tried.version)
+  const numbered = (number: unknown) => earlier.find(({ version }) => version === number)
+  if (refusal === undefined) return lacksMethod && 'error' in result ? numbered(record.stable) : undefined
+  const { index, error } = refusal
+  if (isBlocked(error)) return error.details.failed === undefined ? undefined : numbered(error.details.version)
+  // New code would misread the earlier index, which may have another order, other fields and other instances.
+  const definitionIn = ({ indexes }: VersionView) => JSON.stringify(indexes?.[index])
+  const other = earlier.findLast((version) => definitionIn(version) !== definitionIn(tried))
+  return Object.hasOwn(other?.indexes ?? {}, index) ? other : undefined
 }
 
 function askedOf(className: string, name: string, args: readonly (Value | undefined)[]): Asked {

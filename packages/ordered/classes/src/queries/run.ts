@@ -25,7 +25,7 @@ import {
 } from '@halley/objects'
 import { afterReads } from '../calls/reads.ts'
 import type { VersionView } from '../classes/api.ts'
-import type { Indexes } from '../classes/indexes.ts'
+import type { Effort, Indexes } from '../classes/indexes.ts'
 import type { QueryParts } from '../classes/parts.ts'
 
 /** What distinguishes one caller from another, as a query function sees them. */
@@ -62,6 +62,8 @@ export interface Question {
 export type Answer = ({ readonly value: EncodedValue } | { readonly error: HalleyError }) & {
   /** The query's price in milliseconds of CPU. */
   readonly ms: number
+  /** It may change although its index does not. */
+  readonly isFleeting?: boolean
 }
 
 /** `isFleeting`: the value may change although no index does, as when the function has read the clock. */
@@ -106,11 +108,13 @@ export async function runFunction(
     state
   }
   const failures: HalleyError[] = []
+  let hasFleeting = false
   const resultOf = async (call: Call): Promise<CallResult> => {
     const { id } = call
     const question = questionOf(call, className, version)
     if (question === undefined) return { id, ok: false, failure: ONLY_QUERIES }
     const found = await answer(question)
+    hasFleeting ||= found.isFleeting === true
     if ('value' in found) return { id, ok: true, answer: { value: found.value } }
     failures.push(found.error)
     return { id, ok: false, failure: found.error }
@@ -153,7 +157,7 @@ export async function runFunction(
   const needed = hidden.filter((one) => Array.isArray(needs) && needs.includes(one))
   if (needed.length > 0) return { needs: needed }
   // The sandbox reports the clock only for a run that has waited.
-  const isFleeting = !hasAsked || outcome.hasReadClock === true || failures.length > 0 || reads.isFleeting
+  const isFleeting = !hasAsked || outcome.hasReadClock === true || failures.length > 0 || hasFleeting || reads.isFleeting
   return { value, usage: outcome.usage, isFleeting }
 }
 
@@ -225,7 +229,7 @@ export async function ask(
   className: string,
   { kind, index, version, definition, range }: Question
 ): Promise<Answer> {
-  const effort = { reads: 0, ranges: 0, entries: 0 }
+  const effort: Effort = { reads: 0, ranges: 0, entries: 0 }
   const readingMs = (): number =>
     Math.max(1, effort.reads) * QUERY_MS +
     (effort.ranges - effort.reads) * RANGE_MS +
@@ -237,7 +241,8 @@ export async function ask(
     const completed = ({ id, fields }: IndexItem) => ({ id, fields: { ...missing, ...fields } })
     const shown = 'items' in found ? { ...found, items: found.items.map(completed) } : found
     const value = encodeValue(shown as Value, `the page of the index ${index}`, PLAIN_VALUE_BYTES)
-    return { value, ms: readingMs() + ('items' in found ? value.length * BYTE_MS : found.count * COUNTED_MS) }
+    const ms = readingMs() + ('items' in found ? value.length * BYTE_MS : found.count * COUNTED_MS)
+    return { value, ms, isFleeting: effort.isCorrected === true }
   } catch (error) {
     if (!(error instanceof CodedError)) throw error
     return {

@@ -1,0 +1,117 @@
+// Before a deploy takes effect, tries its upgrade on copies of real instances, to observe which indexed fields its onUpgrade changes. The
+// catalog keeps the result with the version. In a large class it spares queries the copies of index-copies.ts.
+import { isDeepStrictEqual } from 'node:util'
+import { HalleyError } from '@halley/local-client'
+import { decodeValue, type EncodedValue, FieldReader } from '@halley/model'
+import { Upgrade } from '../dry-run/upgrade.ts'
+import type { UpgradeTrial } from './api.ts'
+import { instancesIn, LISTED, upgradedCopy } from './index-copies.ts'
+import { definitionsOf } from './index-variants.ts'
+import type { ClassParts } from './parts.ts'
+import { type ClassRecord, latestOf } from './record.ts'
+import type { ShapeChecks } from './shape-checks.ts'
+import { fitOf, has, indexedFields, LARGE_CLASS, type Shape } from './shapes.ts'
+import type { Sources } from './sources.ts'
+import { scan } from './sweep.ts'
+
+/** A trial ends after the first time if it has shown the class to be large, and otherwise after the second. */
+const TRIAL_MS = { large: 3_000, longest: 10_000 }
+
+export interface Deploy {
+  readonly name: string
+  readonly before: ClassRecord
+  /** The record as the deploy would leave it, and the code of its latest version, which need not be stored yet. */
+  readonly after: ClassRecord
+  readonly code: string
+}
+
+interface Parts {
+  readonly parts: ClassParts
+  readonly sources: Sources
+  readonly shapes: ShapeChecks
+}
+
+/** There is no trial if queries can read all instances as they are stored. */
+export async function tryIndexes(
+  all: Parts,
+  deploy: Deploy
+): Promise<{ readonly trial?: UpgradeTrial; readonly warnings: string[] }> {
+  const { before, after, code } = deploy
+  const next = latestOf(after)
+  if (next.indexes === undefined || next.hash === latestOf(before).hash) return { warnings: [] }
+  try {
+    const reader = await all.shapes.shapeOf(after, next, code)
+    const versions = before.versions.filter(({ version, hash }) => version >= before.stable && hash !== next.hash)
+    const replaced = await Promise.all(versions.map((version) => all.shapes.shapeOf(before, version)))
+    const warnings = rollbackWarnings(reader, replaced)
+    if (misfitsOf(reader, replaced).length === 0) return { warnings }
+    const { trial, failed, isComplete } = await observe(all, deploy, reader)
+    const misfits = misfitsOf({ ...reader, trial }, replaced)
+    if (failed.length > 0 && misfits.length > 0)
+      warnings.push(
+        `the upgrade fails for ${failed.length} of ${trial.instances + failed.length} instances that were tried, such as ${failed[0]}. Queries leave these out, or keep the earlier code if they are the majority; correct onUpgrade, or roll back`
+      )
+    const until = after.percent < 100 ? 'while only a share is upgraded' : 'until all instances are upgraded'
+    for (const [index, misfit] of isComplete && trial.instances < LARGE_CLASS ? [] : misfits)
+      warnings.push(
+        `queries of the index ${index} are slow ${until}, and fail if the class has over ${LISTED.instances.toLocaleString('en-US')} instances, because this version ${misfit}; to avoid that, fill a new field in one deploy, and index it in the next`
+      )
+    return { trial, warnings }
+  } catch (error) {
+    // Code that is lost, or a group that is down, must not block the deploy that may be the remedy.
+    if (!(error instanceof HalleyError)) throw error
+    return { warnings: [`the effect of the upgrade on indexes could not be tried: ${error.message}`] }
+  }
+}
+
+async function observe({ parts, sources, shapes }: Parts, { name, before, after, code }: Deploy, reader: Shape) {
+  const upgrade = new Upgrade(parts, sources, true, code, 0)
+  const fields = indexedFields(after.versions.flatMap((version) => Object.values(definitionsOf(version))))
+  const bytesOf = new FieldReader(fields)
+  const [from, changes, failed] = [new Set<string>(), new Set<string>(), [] as string[]]
+  const since = parts.steady()
+  let instances = 0
+  const ended = (isComplete: boolean) => {
+    return { trial: { from: [...from], changes: [...changes], instances }, failed, isComplete }
+  }
+  for await (const { objects } of scan(parts.scanOrdered, name, undefined, true))
+    for (const instance of instancesIn(name, objects).filter(({ stub }) => stub.hash !== upgrade.hash)) {
+      const allowedMs = instances < LARGE_CLASS ? TRIAL_MS.longest : TRIAL_MS.large
+      if (instances + failed.length >= LISTED.instances || parts.steady() - since > allowedMs) return ended(false)
+      const copy = await upgradedCopy(name, instance, upgrade)
+      if (copy !== undefined && 'code' in copy) {
+        failed.push(instance.id)
+        continue
+      }
+      instances++
+      from.add(instance.stub.hash)
+      const former = await shapes.shapeOf(before, instance.stub)
+      const [was, is] = [bytesOf.encoded(instance.stored.state), copy && bytesOf.encoded(copy)]
+      for (const [at, field] of fields.entries()) {
+        const expected = was[at] === undefined && !has(former, field) ? reader.initial.get(field) : valueIn(was[at])
+        if (is === undefined || !isDeepStrictEqual(valueIn(is[at]), expected)) changes.add(field)
+      }
+    }
+  return ended(true)
+}
+
+function valueIn(bytes: EncodedValue | undefined) {
+  return bytes && decodeValue(bytes, 'the field', bytes.length)
+}
+
+/** The indexes whose stored entries the reader cannot use, with the reasons. */
+function misfitsOf(reader: Shape, replaced: readonly Shape[]): [index: string, misfit: string][] {
+  return Object.keys(reader.indexes).flatMap((index) => {
+    const fit = replaced.map((instance) => fitOf(reader, index, instance)).find((one) => 'misfit' in one)
+    return fit === undefined ? [] : [[index, fit.misfit]]
+  })
+}
+
+function rollbackWarnings(reader: Shape, replaced: readonly Shape[]): string[] {
+  const converted = replaced.flatMap(({ origin, trial }) => (origin > reader.origin && trial?.changes) || [])
+  const fields = indexedFields(Object.values(reader.indexes)).filter((field) => converted.includes(field))
+  if (fields.length === 0) return []
+  return [
+    `this code is from before an onUpgrade changed ${fields.join(', ')}; to bring back the earlier states too, use "halley undo"`
+  ]
+}
