@@ -147,3 +147,44 @@ test('a rollback takes back a share, and spares one that an earlier deploy began
   await halley('class', 'rollback', 'counter')
   assert.deepEqual(await add(), [2, 2])
 })
+
+test('a rollback takes back one deploy, whatever came before it', async (t) => {
+  const folder = temporaryFolder(t)
+  const { node, halley } = await cluster(t)
+  const deploy = (name: string, edition: number, ...flags: string[]) => {
+    writeFileSync(join(folder, `${name}.ts`), counter(edition))
+    return halley('deploy', join(folder, `${name}.ts`), ...flags)
+  }
+  const editionOf = async (name: string) => ((await node.object(name, 'a').add!()) as number[])[0]
+  const shares = async () => (await node.classes.list()).map(({ percent }) => percent)
+  await deploy('alone', 1)
+  rmSync(join(folder, 'alone.ts'))
+  for (const edition of [1, 2]) {
+    writeFileSync(join(folder, 'counter.ts'), counter(edition))
+    await halley('deploy', folder)
+  }
+
+  await t.test('of a class that is in no release', async () => {
+    await deploy('alone', 2)
+    await halley('rollback')
+    assert.deepEqual([await editionOf('alone'), await editionOf('counter')], [1, 2])
+  })
+
+  await t.test('without returning to code that was rolled back', async () => {
+    await deploy('counter', 3)
+    await halley('class', 'rollback', 'counter')
+    await deploy('alone', 3)
+    await halley('rollback')
+    assert.deepEqual([await editionOf('alone'), await editionOf('counter')], [1, 2])
+  })
+
+  await t.test('of several shares', async () => {
+    await deploy('counter', 4, '--percent', '10')
+    await deploy('alone', 4, '--percent', '20')
+    await deploy('alone', 4, '--percent', '30')
+    await halley('rollback')
+    assert.deepEqual(await shares(), [100, 10])
+    await halley('rollback')
+    assert.deepEqual([await shares(), await editionOf('counter')], [[100, 100], 2])
+  })
+})

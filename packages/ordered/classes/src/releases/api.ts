@@ -14,7 +14,8 @@ export interface Releases {
    */
   add(release: ReleaseOptions): Promise<Release>
   /**
-   * Returns to the release before the current one: its classes get their code back as by `classes.rollback`, and then its page is served.
+   * Takes back the last deploy: the classes that the current release has changed get their earlier code as by `classes.rollback`, and then
+   * the earlier page is served. If classes were deployed without a release since, only these go back, and the current release stays.
    * @throws HalleyError RELEASE_UNKNOWN, CLASS_UNKNOWN, NOT_OWNER
    */
   rollback(
@@ -43,8 +44,8 @@ export interface Release {
   readonly number: number
   /** Milliseconds since 1970. */
   readonly at: number
-  /** Each with the SHA-256 of its code. */
-  readonly classes: readonly { readonly name: string; readonly hash: string }[]
+  /** Each with the SHA-256 of its code, and of the code that only a share of its instances has. */
+  readonly classes: readonly { readonly name: string; readonly hash: string; readonly share?: string }[]
   readonly page?: { readonly hash: string; readonly files: number; readonly bytes: number }
   /** The pages of releases that have left the list, the latest first, and when each left. They stay for a day, for open tabs. */
   readonly retiredPages?: readonly { readonly hash: string; readonly at: number }[]

@@ -11,6 +11,8 @@ import { unlessUnmet } from '../classes/unmet.ts'
 import type { Release, ReleaseOptions, Releases } from './api.ts'
 import { Pieces } from './pieces.ts'
 
+type Code = Release['classes'][number]
+
 const WHAT = 'the list of releases'
 
 /** As many releases are kept as a class keeps versions. */
@@ -95,7 +97,7 @@ export function releasesOf(parts: ClassParts, classes: Classes): Releases {
       const releases = returnTo === undefined ? found : returnedTo(found, returnTo)
       const current = releases.findLast(isInForce)
       const included = new Set([...names, ...(current?.classes ?? []).map(({ name }) => name)])
-      const code = deployed.filter(({ name }) => included.has(name)).map(stableCodeOf)
+      const code = deployed.filter(({ name }) => included.has(name)).map(codeOf)
       const page = given === undefined ? current?.page : stored
       if (
         current &&
@@ -105,7 +107,7 @@ export function releasesOf(parts: ClassParts, classes: Classes): Releases {
       checkOwner(parts, WHAT, ownedRelease(releases), ownership)
       const { owner } = releases.length === 0 ? newOwner(parts, ownership) : { ...ownedRelease(releases) }
       const number = (releases.at(-1)?.number ?? 0) + 1
-      return appended(releases, {
+      return appended(beforeDeploy(releases, deployed, code), {
         number,
         at: Math.round(parts.wall()),
         classes: code,
@@ -137,9 +139,12 @@ export function releasesOf(parts: ClassParts, classes: Classes): Releases {
     const later = current === undefined ? [] : deployedSince(current, deployed)
     const release = later.length > 0 ? current : previous
     if (current === undefined || release === undefined)
-      throw new HalleyError('RELEASE_UNKNOWN', 'there is no earlier release to return to')
-    const isChanged = ({ name, hash }: Release['classes'][number]): boolean =>
-      later.includes(name) || !current.classes.some((one) => one.name === name && one.hash === hash)
+      throw new HalleyError(
+        'RELEASE_UNKNOWN',
+        'there is no earlier release to return to; "halley class rollback" takes back the deploy of one class'
+      )
+    const isChanged = (code: Code): boolean =>
+      later.includes(code.name) || !current.classes.some((one) => isSameCode(one, code))
     const steps = release.classes.filter(isChanged).flatMap(({ name, hash }) => {
       const view = deployed.find((one) => one.name === name)
       const { versions = [], state } = view ?? {}
@@ -199,14 +204,56 @@ function appended(releases: readonly Release[], release: Release): Release[] {
   return [...staying, { ...release, ...(retiredPages.length > 0 && { retiredPages }) }]
 }
 
-/** The classes of a release that have got new code without a further release: for a share, or through the library. */
+/**
+ * The list whose current release has the code that ran just before this deploy, because a rollback returns to that. A class may have been
+ * rolled back by itself since, or may be in no release yet. A release that was only a share goes when this deploy replaces the share.
+ */
+function beforeDeploy(
+  releases: readonly Release[],
+  deployed: readonly ClassView[],
+  next: readonly Code[]
+): readonly Release[] {
+  const [current, previous] = releases.filter(isInForce).reverse()
+  if (current === undefined) return releases
+  const added = current.classes.filter((code) => !previous?.classes.some((one) => isSameCode(one, code)))
+  const isReplaced = ({ name, hash, share }: Code): boolean =>
+    share !== undefined &&
+    previous?.classes.some((one) => one.name === name && one.hash === hash) === true &&
+    next.every((one) => one.share !== share)
+  if (added.length > 0 && added.every(isReplaced) && current.page?.hash === previous?.page?.hash) {
+    const { retiredPages } = current
+    const others = releases
+      .filter((one) => one !== current)
+      .map((one) => (one === previous && retiredPages ? { ...one, retiredPages } : one))
+    return beforeDeploy(others, deployed, next)
+  }
+  const formerCodeOf = (code: Code): Code[] => {
+    const recorded = current.classes.find(({ name }) => name === code.name)
+    if (recorded !== undefined && isSameCode(recorded, code)) return [recorded]
+    const view = deployed.find(({ name }) => name === code.name) as ClassView
+    if (!isDeployedSince(view, recorded === undefined ? current.at : 0)) return [code]
+    const former = view.versions.slice(0, -1).findLast(({ percent }) => percent === undefined)
+    return former === undefined ? (recorded ? [recorded] : []) : [{ name: code.name, hash: former.hash }]
+  }
+  return releases.map((one) => (one === current ? { ...one, classes: next.flatMap(formerCodeOf) } : one))
+}
+
+/** The classes of a release that have got new code without a further release, as through the library. */
 function deployedSince({ classes, at }: Release, deployed: readonly ClassView[]): string[] {
-  return classes.flatMap(({ name, hash }) => {
-    const { versions = [] } = deployed.find((view) => view.name === name) ?? {}
-    const [released, latest] = [versions.findLast((one) => one.hash === hash), versions.at(-1)]
-    // A rollback of the class is no deploy to take back.
-    return latest && latest !== released && latest.deployedAt >= at && !released?.isRolledBack ? name : []
+  return classes.flatMap(({ name, hash, share }) => {
+    const view = deployed.find((one) => one.name === name)
+    const latest = view?.versions.at(-1)?.hash
+    return view && latest !== hash && latest !== share && isDeployedSince(view, at) ? name : []
   })
+}
+
+/** A rollback of the class is no deploy. */
+function isDeployedSince({ versions }: ClassView, at: number): boolean {
+  return (versions.at(-1)?.deployedAt ?? 0) >= at && !versions.at(-2)?.isRolledBack
+}
+
+function isSameCode(one: Code, other: Code): boolean {
+  return one.name === other.name && one.hash === other.hash && one.share === other.share
 }
 
 function isInForce({ isRolledBack }: Release): boolean {
@@ -228,9 +275,13 @@ function piecesOf(files: readonly PageFile[]): Set<string> {
   return new Set(files.flatMap(({ pieces }) => pieces))
 }
 
-/** A version that only a share of the instances has is not released yet. */
-function stableCodeOf({ name, versions, stable }: ClassView): Release['classes'][number] {
-  return { name, hash: versions.find(({ version }) => version === stable)?.hash ?? '' }
+function codeOf({ name, versions, stable, percent }: ClassView): Code {
+  const share = percent < 100 ? versions.at(-1)?.hash : undefined
+  return {
+    name,
+    hash: versions.find(({ version }) => version === stable)?.hash ?? '',
+    ...(share && { share })
+  }
 }
 
 function isRelease(value: unknown): value is Release {

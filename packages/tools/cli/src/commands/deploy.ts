@@ -190,7 +190,7 @@ async function deployProject(
   const changed = ordered.filter(({ change }) => change !== 'unchanged')
   const deployed = await undoably(changed, options, terminal, () => apply(changed, classes, options.percent))
   const release =
-    releases && isWhole && (await mayChange(options, ownerOf(releases)))
+    releases && (isWhole || releases.length > 0) && (await mayChange(options, ownerOf(releases)))
       ? await addRelease(
           options,
           plans.map(({ name }) => name),
@@ -241,7 +241,11 @@ async function deployFiles(
   )
   // Otherwise `halley rollback` would also take back the deploy before this one.
   const releases = await releasesAt(options)
-  if (releases?.length && (await mayChange(options, ownerOf(releases)))) await addRelease(options, [])
+  if (releases?.length && (await mayChange(options, ownerOf(releases))))
+    await addRelease(
+      options,
+      compiled.map(({ name }) => name)
+    )
   await report(deployed, options, terminal)
   notePauses(deployed, options, terminal)
 }

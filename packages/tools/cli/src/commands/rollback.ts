@@ -53,14 +53,18 @@ function show(releases: readonly Release[]): string {
     const { number, classes, page, isRolledBack } = release
     const before = currentOf(releases.slice(0, at))
     const changed = classes.filter(
-      (one) => !before?.classes.some(({ name, hash }) => name === one.name && hash === one.hash)
+      (one) =>
+        !before?.classes.some(
+          ({ name, hash, share }) => name === one.name && hash === one.hash && share === one.share
+        )
     )
     return [
       String(number),
       new Date(release.at).toISOString(),
-      [...changed.map(({ name }) => name), ...(page?.hash === before?.page?.hash ? [] : ['the page'])].join(
-        ', '
-      ),
+      [
+        ...changed.map(({ name, share }) => (share ? `a share of ${name}` : name)),
+        ...(page?.hash === before?.page?.hash ? [] : ['the page'])
+      ].join(', '),
       isRolledBack ? 'rolled back' : release === currentOf(releases) ? 'current' : ''
     ]
   })
