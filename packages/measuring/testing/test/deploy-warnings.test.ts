@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { after, test } from 'node:test'
-import { warningLines } from '@halley/model'
+import { warningLines, warningsIn } from '@halley/model'
 import { classCode } from '../../../../test/support/class-code.ts'
 import { createTestNetwork } from '../src/index.ts'
 
@@ -111,4 +111,16 @@ test('a class keeps the DOMException of its release until it is deployed again',
     /DOMException now follow the standard/
   )
   assert.equal(await thrower.number(), 23)
+})
+
+test('the bundle warns if comet.cached or a read may hide behind a wrapper', async () => {
+  const warningsOf = async (body: string) =>
+    warningsIn(
+      await classCode(`import { comet } from 'halley-dht/object'
+      const through = (host: any) => host.cached('list', () => host.object('org', 'a'))
+      export default class { list() { ${body} } }`)
+    ).map(({ message }) => /comet\.\w+ (?:keeps nothing|fails)/.exec(message)?.[0])
+  assert.deepEqual(await warningsOf('through(comet)'), ['comet.cached keeps nothing', 'comet.object fails'])
+  assert.deepEqual(await warningsOf(`through(comet); comet.cached('other', () => 1)`), ['comet.object fails'])
+  assert.deepEqual(await warningsOf('through({}); comet.log(1)'), [])
 })

@@ -29,8 +29,13 @@ function webGroups(names: ReadonlySet<string>): string[] {
   return isUsedByWorkflow || names.has('halley.http') ? WEB_GROUPS : []
 }
 
-/** Whether the code takes `object` or `queries` from `comet`, or from a variable that is set to it. Packages have methods of these names too. */
+/** Whether the code takes `object` or `queries` from `comet`. */
 export function takesReads(program: Node): boolean {
+  return takes(program, READS)
+}
+
+/** Whether the code takes such a member from `comet`, or from a variable that is set to it. Packages have methods of these names too. */
+function takes(program: Node, names: RegExp): boolean {
   const taken: [from: Node, name: Node][] = []
   const aliases = new Set<string>()
   walk(program, (node) => {
@@ -42,7 +47,23 @@ export function takesReads(program: Node): boolean {
       if (part.type === 'ObjectProperty') taken.push([node.init, part.key])
   })
   const isComet = (name: string): boolean => COMET.test(name) || aliases.has(name)
-  return taken.some(([from, name]) => READS.test(lastNameIn(name)) && isComet(lastNameIn(from)))
+  return taken.some(([from, name]) => names.test(lastNameIn(name)) && isComet(lastNameIn(from)))
+}
+
+/**
+ * Finds the members of `comet` that work only in code which is seen to take them, if the code may take them unseen: it passes `comet` on,
+ * and uses a property of that name.
+ */
+export function unseenMembers(program: Node): { readonly names: string[]; readonly places: Node[] } {
+  const [used, places] = [new Set<string>(), [] as Node[]]
+  walk(program, (node, parent) => {
+    if ('property' in node) used.add(lastNameIn(node.property))
+    if (node.type === 'ObjectProperty' && parent?.type === 'ObjectPattern') used.add(lastNameIn(node.key))
+    if (!COMET.test(lastNameIn(node)) || node.type === 'StringLiteral' || parent === undefined) return
+    if (!/MemberExpression$|^VariableDeclarator$/.test(parent.type)) places.push(node)
+  })
+  const isUnseen = (name: string) => used.has(name) && !takes(program, name === 'cached' ? /^cached$/ : READS)
+  return { names: places.length === 0 ? [] : ['cached', 'object', 'queries'].filter(isUnseen), places }
 }
 
 /** Whether this is `comet.object` or `comet.queries`. */

@@ -4,6 +4,7 @@ import { SourceMap } from 'node:module'
 import type { Node } from '@babel/types'
 import { mistakeAt } from '../errors.ts'
 import { AWAITED_SEND, awaitedSends } from './awaited-sends.ts'
+import { unseenMembers } from './globals.ts'
 import { walk } from './module.ts'
 import type { Sources } from './sources.ts'
 import { UNAWAITED_READ, unawaitedReads } from './unawaited-reads.ts'
@@ -29,7 +30,11 @@ export function checkOutput(
     sources.warn(sources.lacksMetadata)
   const sends = isClass && /\bcomet\d*\.(?:send|webhook)\(/.test(code) ? awaitedSends(program) : []
   const reads = isClass && /\bcomet\d*\.(?:object|queries)\(/.test(code) ? unawaitedReads(program) : []
-  if (sends.length + reads.length === 0 && !/import\.meta|(?:constructor|new\.target)\.name/.test(code))
+  const unseen = isClass && /\b(?:cached|object|queries)\b/.test(code) ? unseenMembers(program) : undefined
+  if (
+    sends.length + reads.length + (unseen?.names.length ?? 0) === 0 &&
+    !/import\.meta|(?:constructor|new\.target)\.name/.test(code)
+  )
     return
   const map = new SourceMap(
     JSON.parse(Buffer.from(code.slice(code.lastIndexOf(',') + 1), 'base64').toString())
@@ -42,6 +47,15 @@ export function checkOutput(
   const sendPlace = sends.map(ownPlace).find(Boolean)
   if (sendPlace) sources.warn(mistakeAt(sendPlace, AWAITED_SEND))
   for (const place of reads.map(ownPlace)) if (place) sources.warn(mistakeAt(place, UNAWAITED_READ))
+  const passedOn = unseen?.places.map(ownPlace).find(Boolean)
+  for (const name of unseen?.names ?? [])
+    if (passedOn)
+      sources.warn(
+        mistakeAt(
+          passedOn,
+          `comet is passed on here, and comet.${name} ${name === 'cached' ? 'keeps nothing' : 'fails'} unless the code names it; if the class uses it, write comet.${name}(…) in the wrapper`
+        )
+      )
   let [readsName, hasRenamed] = [false, false]
   walk(program, (node, parent) => {
     const property = propertyOf(node, parent)

@@ -20,6 +20,8 @@ type Visibility = 'public' | 'default' | 'hidden' | 'unknown'
 
 interface Level {
   readonly owner: Declared
+  /** It is JavaScript that hides none of its methods, so a compiler may have dropped their modifiers without a trace. */
+  readonly isUnmarked?: boolean
   visibilityOf(name: string): Visibility | undefined
 }
 
@@ -76,6 +78,7 @@ export async function publicMethods(
       )
         found.push({ name, method, owner })
     }
+    if (!isStatic && level.isUnmarked) warnOfHelpers(owner, found, sources)
     if (unknown.length === 0) continue
     const why = `${file} seems to be compiled, and no .d.ts says whether ${unknown.join(', ')} ${unknown.length === 1 ? 'is' : 'are'} public`
     const advice =
@@ -104,6 +107,19 @@ function mayInherit(name: string, [level, ...bases]: readonly Level[], sources: 
   return isPublic
 }
 
+/** A method that the class calls itself is the kind that its author may have declared private. */
+function warnOfHelpers(owner: Declared, found: readonly PublicMethod[], { warnings }: Sources): void {
+  const text = owner.module.textOf(owner.node)
+  const helpers = found.flatMap(({ name, owner: its }) =>
+    its === owner && text.includes(`this.${name}(`) ? name : []
+  )
+  if (helpers.length === 0) return
+  warnings.push({
+    kind: 'warning',
+    message: `clients can call ${helpers.join(', ')}, which ${owner.module.name} also calls itself; mark that /** @private */ or /** @public */. If the file is compiled, keep its .d.ts beside it`
+  })
+}
+
 async function levelOf(
   owner: Declared,
   subclasses: readonly Module[],
@@ -111,8 +127,14 @@ async function levelOf(
   isStatic: boolean
 ): Promise<Level> {
   const written = (name: string) => writtenVisibility(owner, name, isStatic)
-  if (isTypeScript(owner.module.path) || !(await isCompiled(owner.module, subclasses, sources)))
-    return { owner, visibilityOf: written }
+  if (isTypeScript(owner.module.path)) return { owner, visibilityOf: written }
+  if (!(await isCompiled(owner.module, subclasses, sources))) {
+    const methods = [...membersOf(owner.node, isStatic)].filter(
+      ([, [first]]) => first?.type !== 'ClassProperty'
+    )
+    const isUnmarked = methods.every(([name]) => !/^[_#]/.test(name) && written(name) === 'default')
+    return { owner, isUnmarked, visibilityOf: written }
+  }
   const originals = await originalsOf(owner, sources)
   const visibilityOf = (name: string): Visibility | undefined => {
     const declared = originals.map((one) => writtenVisibility(one, name, isStatic))
