@@ -86,11 +86,17 @@ test('while a share has a renamed field, queries, counts and watches follow all 
 test('a share shows what its onUpgrade does, however that is written', async (t) => {
   const { deploy, list } = await start(t)
   const steps = 'static steps = [(note: Note) => { note.isPrivate ||= note.rank > 4 }]'
-  await deploy(await note('isPrivate', `${steps}; onUpgrade() { for (const step of Note.steps) step(this) }`), 30)
+  await deploy(
+    await note('isPrivate', `${steps}; onUpgrade() { for (const step of Note.steps) step(this) }`),
+    30
+  )
   assert.deepEqual(await list(), publicNotes({ isPrivate: false }).slice(0, 2))
 })
 
-const FAILS_ONCE = await note('isPrivate', `onUpgrade() { if (this.rank === 2) throw new Error('no'); this.rank *= 100 }`)
+const FAILS_ONCE = await note(
+  'isPrivate',
+  `onUpgrade() { if (this.rank === 2) throw new Error('no'); this.rank *= 100 }`
+)
 
 test('an instance whose upgrade fails is left out, and named', async (t) => {
   const { node, deploy, swept } = await start(t)
@@ -114,7 +120,9 @@ test('a class that is too large to copy answers without its failed upgrades, and
 
 test('a large class is not copied if the trial of the deploy has changed no entry', async (t) => {
   const { node, deploy } = await start(t)
-  await Promise.all(Array.from({ length: 1_000 }, (_, at) => node.classes.call('note', `m${at}`, 'save', [1])))
+  await Promise.all(
+    Array.from({ length: 1_000 }, (_, at) => node.classes.call('note', `m${at}`, 'save', [1]))
+  )
   const code = await note('isPrivate', "theme = ''; onUpgrade() { Object.assign(this, { theme: 'dark' }) }")
   assert.deepEqual((await deploy(code, 1)).warnings, [])
   t.mock.property(LISTED, 'instances', 5)
@@ -147,8 +155,11 @@ test('a rollback warns that it does not convert a field back', async (t) => {
 test('a function that reads a method of a share falls back to its earlier code outside the share', async (t) => {
   const { node, deploy } = await start(t)
   const reading = (method: string) =>
-    note('isPrivate', `${method}() { return '${method}' }
-    static async of(id: string) { return (globalThis as any).comet.object('note', id).${method}() }`)
+    note(
+      'isPrivate',
+      `${method}() { return '${method}' }
+    static async of(id: string) { return (globalThis as any).comet.object('note', id).${method}() }`
+    )
   await deploy(await reading('early'))
   await deploy(await reading('late'), 50)
   const results = await Promise.all(ALL.map((id) => node.classes.callQuery('note', 'of', [id])))

@@ -140,8 +140,7 @@ async function assertRight(seeds: readonly number[]): Promise<void> {
     assert.deepEqual(faults, [])
     for (const one of seen) all.add(one)
   }
-  for (const one of ['deploy', 'share', 'rollback', 'import', 'answered'])
-    assert.ok(all.has(one), one)
+  for (const one of ['deploy', 'share', 'rollback', 'import', 'answered']) assert.ok(all.has(one), one)
 }
 
 test('whatever is deployed, a query is right or fails, and answers again in the end', () => assertRight([2]))

@@ -129,6 +129,7 @@ export class FakeNode implements HalleyNode {
       },
       cancel: async () => 0,
       cut: async () => ({ id: '0'.repeat(16), isIntact: true }),
+      traffic: async () => ({}),
       importSends: async () => {},
       recover: async () => ({ founded: true, groups: [] })
     })
@@ -155,6 +156,7 @@ export class FakeNode implements HalleyNode {
     rollback: noClass,
     pause: noClass,
     resume: noClass,
+    hold: noClass,
     remove: noClass,
     status: noClass,
     instances: noClass,

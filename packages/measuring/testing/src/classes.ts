@@ -102,6 +102,7 @@ export function awaited(classes: Classes, time: Time): Classes {
     rollback: during(rollback),
     pause: during(classes.pause),
     resume: during(classes.resume),
+    hold: during(classes.hold),
     remove: during(remove),
     list: during(list),
     status: during(status),

@@ -4,16 +4,17 @@
 //
 // 1. Declare it in QUESTIONS, with a free tag, its result, and the protocol level that adds it (docs/internals/wire.md). A new kind of
 //    result goes at the end of RESULTS. Set `isExport` if the answer shows what the group stores.
-//      size: { tag: 21, fields: struct({ key: ORDERED_KEY }), result: 'count', since: 37, isExport: true }
+//      size: { tag: 22, fields: struct({ key: ORDERED_KEY }), result: 'count', since: 37, isExport: true }
 // 2. Serve it in SERVERS (objects/operators.ts). The compiler insists on that.
 //      size: ({ key }, { store }) => ({ count: store.load(key)?.state.length ?? 0 })
 // 3. Ask it from the library: `const { count } = await ask({ kind: 'size', key })`. A question without a `key` names its `group`.
 import type { Key } from '@halley/model'
-import { KEY_BYTES } from '@halley/model'
+import { FORMS, KEY_BYTES } from '@halley/model'
 import { GROUP } from './disk/layout.ts'
 import type { IndexAnswer, IndexQuestion } from './indexes/format.ts'
 import { INDEX_REQUEST, INDEX_RESULT } from './indexes/format.ts'
 import { PAGE_SENDS, SEND_ID, SERIAL } from './outbox/format.ts'
+import { TRAFFIC } from './outbox/traffic.ts'
 import {
   DEAD_LETTER,
   DEAD_LETTERS_PAGE,
@@ -192,7 +193,9 @@ export const QUESTIONS = {
   /** Puts dead letters back into the outbox. */
   revive: { tag: 14, fields: struct({ serials: SERIALS, withNewIds: BOOLEAN }), result: 'count' },
   /** Deletes dead letters. */
-  discard: { tag: 15, fields: struct({ serials: SERIALS }), result: 'count' }
+  discard: { tag: 15, fields: struct({ serials: SERIALS }), result: 'count' },
+  /** How many messages the group's instances have taken (outbox/traffic.ts). */
+  traffic: { tag: 21, fields: struct({}), result: 'traffic', since: FORMS.locks, isExport: true }
 } as const satisfies Record<string, Declaration>
 
 /** An object on a page. `hasRows` comes with `record`, and says that the object has rows or connections as well. */
@@ -239,7 +242,8 @@ export const RESULTS = {
   indexed: INDEX_RESULT,
   heard: ROOM_PAGE,
   announced: struct({}),
-  connections: struct({ size: whole(), connections: list(LISTED_CONNECTION, LISTED_CONNECTIONS) })
+  connections: struct({ size: whole(), connections: list(LISTED_CONNECTION, LISTED_CONNECTIONS) }),
+  traffic: struct({ counts: TRAFFIC })
 }
 
 // ── what follows from the declarations ──

@@ -54,7 +54,7 @@ export function busyCluster(): Cluster {
   cluster.answer('b', (core, done) => core.transport.deliver(delivery, done))
   const cut = 'c'.repeat(16)
   const queries: Query<
-    'step' | 'sends' | 'received' | 'resend' | 'cancel' | 'dead' | 'keep' | 'revive' | 'discard'
+    'step' | 'sends' | 'received' | 'resend' | 'cancel' | 'dead' | 'keep' | 'revive' | 'discard' | 'traffic'
   >[] = [
     { kind: 'resend', sends: [savedWebhook('msg_1'), ...savedRequests()] },
     ...(['paused', 'marked', 'kept'] as const).map(
@@ -68,6 +68,7 @@ export function busyCluster(): Cluster {
     { kind: 'dead', withContent: true },
     { kind: 'revive', serials: [serialOf(1, 0)], withNewIds: false },
     { kind: 'discard', serials: [serialOf(1, 0)] },
+    { kind: 'traffic' },
     { kind: 'sends', cut },
     { kind: 'received', key: PUT.key, senders: 0, cut }
   ]

@@ -1,7 +1,7 @@
 // Money moves between accounts during a bad deploy and its undo, and the sum has to stay the same.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
@@ -108,6 +108,54 @@ test('a message that waits at the save and still at the undo arrives once', asyn
   assert.deepEqual(await balances(), [996, 1006])
 })
 
+test('a write during an undo waits for its end, and is kept', async (t) => {
+  const { url, halley, deploy, call, balances } = await bank(t, { account: account() }, keysOf('account', 1))
+  await deploy({ account: ZEROING })
+  const proxy = await startProxy(t, url)
+  let write: Promise<unknown> | undefined
+  proxy.handle = (path, _, pass) => {
+    if (path.endsWith('/rollback'))
+      write ??= until(() => call('account/0', 'earn', 7).then(() => true, unlessBusy))
+    pass()
+  }
+  await halley('undo', '--yes', '--node', proxy.url)
+  await write
+  assert.deepEqual(await balances(), [1008])
+})
+
+function unlessBusy(error: { code: string }): false {
+  assert.equal(error.code, 'BUSY')
+  return false
+}
+
+test('an import that is resumed after its pause has ended loses no message of a timer', async (t) => {
+  const timed = account().replace(
+    'read()',
+    `plan() { comet.setTimer('pay', { after: '1h' }) }
+  onTimer() { this.transfer('account/late', 5) }
+  read()`
+  )
+  const keys = ['account/0', 'account/late']
+  const source = await bank(t, { account: timed }, keys)
+  await source.call('account/0', 'plan')
+  const file = join(temporaryFolder(t), 'all.jsonl')
+  await captured('export', file, '--node', source.url)
+  const lines = readFileSync(file, 'utf8').trim().split('\n')
+  const late = lines.find((line) => line.includes('"key":"account/late"')) as string
+  const due = lines.filter((line) => line !== late).map((line) => line.replace(/"due":\d+/, '"due":1'))
+  const { node, halley, call, balances } = await bank(t, { account: timed }, keys)
+
+  // What an interrupted import leaves: the sender is there, and its timer has run.
+  writeFileSync(file, due.slice(1, -1).join('\n'))
+  await halley('import', file)
+  await until(async () => (await call('account/late', 'read')) === 1006)
+  await until(async () => !(await node.ordered.inspect('account/0')).outbox?.size)
+  writeFileSync(file, due.toSpliced(-1, 0, late).join('\n'))
+  assert.match(await halley('import', file, '--after', JSON.parse(due.at(-2)!).key), /timers have run/)
+  await until(async () => (await call('account/0', 'read')) === 996)
+  assert.deepEqual(await balances(), [996, 1006])
+})
+
 test('transfers with another class', async (t) => {
   const keys = [...keysOf('account', 2), ...keysOf('bank', 2)]
   const files = {
@@ -117,10 +165,14 @@ test('transfers with another class', async (t) => {
   }
   const { attempt, halley, deploy, call, balances, holdMessages } = await bank(t, files, keys)
 
-  await t.test('are no obstacle while that class has not changed', async () => {
+  await t.test('are no obstacle unless one has taken place since the save', async () => {
+    await call('bank/0', 'transfer', 'account/0', 0)
+    await balances()
     await deploy({ account: ZEROING })
     await call('note/a', 'earn')
+    await call('bank/0', 'earn', 5)
     assert.doesNotMatch(await halley('undo', '--yes'), /warning/)
+    await call('bank/0', 'earn', -5)
   })
 
   await t.test('stop the undo, until --all takes both ends back', async () => {

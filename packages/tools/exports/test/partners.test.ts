@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { isWorkflow } from '@halley/model'
 import { classCode } from '../../../../test/support/class-code.ts'
-import { partnersOf } from '../src/undo/partners.ts'
+import { partnersOf, possibleLinks } from '../src/undo/partners.ts'
 
 const classWith = (members: string) => `const ANY = ['*']; export default class { take() {}; ${members} }`
 const flowWith = (body: string) => `export default async function (name: string) { ${body} }`
@@ -39,7 +39,7 @@ test('partners are found by senders, sends and calls of workflows, and through e
     ['plain guessing querying', 'guessing plain']
   ] as const) {
     const deployed = all.filter(({ name }) => names.split(' ').includes(name))
-    assert.equal(partnersOf(names.split(' ', 1), deployed).join(' '), partners, names)
+    assert.equal(partnersOf(names.split(' ', 1), possibleLinks(deployed)).join(' '), partners, names)
   }
 })
 
@@ -48,5 +48,5 @@ test('a class that only reads another is not its partner', async () => {
   const versions = await Promise.all(
     names.map(async (name) => ({ name, code: await classCode(SOURCES[name]) }))
   )
-  assert.deepEqual(partnersOf(['reading'], versions), [])
+  assert.deepEqual(partnersOf(['reading'], possibleLinks(versions)), [])
 })

@@ -113,6 +113,17 @@ const RESUME: RouteDescription = {
   example: '-X POST http://127.0.0.1:7070/v1/classes/seats/resume'
 }
 
+const HOLD: RouteDescription = {
+  does: 'Holds back the calls of a class, as [`halley undo`](../operate/undo.md#what-is-lost) does. They wait a few seconds, and then fail with `BUSY`.',
+  right: 'operate',
+  path: PATH,
+  headers: OWNER_HEADER,
+  body: { leaseMs: 'the hold ends after this time, unless it is renewed. At most an hour; 0 ends it' },
+  statuses: { 200: 'all nodes follow it' },
+  errors: ['a body', 'a class', 'NOT_OWNER'],
+  example: `http://127.0.0.1:7070/v1/classes/seats/hold -H 'content-type: application/json' -d '{"leaseMs": 0}'`
+}
+
 const LIST: RouteDescription = {
   does: 'Lists the classes.',
   right: 'read',
@@ -196,6 +207,11 @@ export function classRoutes(classes: Classes): Route[] {
     ),
     route('POST', `${path}/pause`, PAUSE, (name, _, call) => classes.pause(name, readOwner(call))),
     route('POST', `${path}/resume`, RESUME, (name, _, call) => classes.resume(name, readOwner(call))),
+    route('POST', `${path}/hold`, HOLD, async (name, _, call) => {
+      const { leaseMs } = readProperties(call, 'the body is JSON such as {"leaseMs": 60000}')
+      await classes.hold(name, leaseMs as number, readOwner(call))
+      return {}
+    }),
     route('GET', '/v1/classes', LIST, async () => ({ classes: await classes.list() })),
     route('GET', path, STATUS, (name) => classes.status(name)),
     route('GET', `${path}/instances`, INSTANCES, (name, query) =>

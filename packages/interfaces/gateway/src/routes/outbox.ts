@@ -87,6 +87,15 @@ const CUTS: RouteDescription = {
   example: `${JSON_POST} http://127.0.0.1:7070/v1/cuts -d '{"leaseMs": 60000}'`
 }
 
+const TRAFFIC: RouteDescription = {
+  does: 'Counts the messages that have taken effect between classes. [`halley undo`](../operate/undo.md#messages) compares these counts.',
+  right: 'operate',
+  statuses: { 200: 'always' },
+  answer: { counts: 'by `SENDER/RECEIVER`, the names of two classes' },
+  errors: ['NO_MAJORITY', 'ORDERED_UNSUPPORTED'],
+  example: 'http://127.0.0.1:7070/v1/sends/traffic'
+}
+
 const SENDS: RouteDescription = {
   does: 'Puts the `sends` of an export back into the outboxes, after its objects. One that waits already is skipped.',
   right: 'operate',
@@ -133,6 +142,15 @@ export function outboxRoutes(ordered: OrderedObjects): Route[] {
       answer: async (call) => {
         const filter = readProperties(call, 'discarding needs a body, such as {"to": …}')
         return { status: 200, body: { discarded: await ordered.failed.discard(filter) } }
+      }
+    },
+    {
+      method: 'GET',
+      path: '/v1/sends/traffic',
+      about: TRAFFIC,
+      answer: async (call) => {
+        readQuery(call)
+        return { status: 200, body: { counts: await ordered.traffic() } }
       }
     },
     {

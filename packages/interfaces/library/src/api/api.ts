@@ -280,6 +280,11 @@ export interface OrderedObjects extends ObjectStore {
    * `export` takes its own.
    */
   cut(options: CutOptions): Promise<Cut>
+  /**
+   * How many messages have taken effect between classes, by `SENDER/RECEIVER`. `halley undo` compares these counts.
+   * @throws HalleyError ORDERED_UNSUPPORTED while a member runs 0.4.0
+   */
+  traffic(): Promise<Record<string, number>>
   /** Gives up the sends of an object that wait. Its onAnswer gets the error SEND_CANCELLED. @returns how many */
   cancel(key: string, options?: CancelOptions): Promise<number>
   /** The messages and webhooks that have failed for good in the last seven days. */

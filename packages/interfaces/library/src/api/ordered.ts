@@ -147,6 +147,14 @@ export function orderedApi({
       if (!dryRun) await importing(() => importSends(ask, groupCount, sends))
     },
     cut: (options) => takeCut(ask, groupCount, options),
+    traffic: async () => {
+      const all: Record<string, number> = {}
+      for (const { counts } of await askEachGroup(await groupCount(), (group) =>
+        ask({ kind: 'traffic', group })
+      ))
+        for (const [pair, count] of counts) if (pair.includes('/')) all[pair] = (all[pair] ?? 0) + count
+      return all
+    },
     cancel,
     failed: failedSends(ask, groupCount),
     exportOne: async (key, options) => listing.exportOne(checkedOrderedKey(key), key, options),

@@ -49,6 +49,9 @@ const CREATORS = 10_000
 /** Errors that waiting cannot cure, so they end a watch. */
 const PERMANENT_ERRORS = /^(METHOD_WRITES|METHOD_UNKNOWN|ARGUMENTS_INVALID|NOT_AN_INSTANCE)$/
 
+/** How long a call waits for the end of an undo, and how often it looks. */
+const HOLD_MS = { wait: 4_000, check: 100 }
+
 const WATCH_RETRY_MS = 1_000
 
 const NO_RESULT = encodeValue(null)
@@ -90,6 +93,7 @@ export class Calls {
       const key = instanceKey(name, id)
       const found = this.#catalog.find(name)
       record = usable(name, found instanceof Promise ? await found : found, this.#catalog.records)
+      if (record.heldUntil !== undefined) record = await this.#afterHold(name, record)
       const { version, hash } = targetOf(record, key)
       const mode = options.isVisitor ? 'call-existing' : 'call'
       const call: MethodCall = { payload, instance: { version, hash, mode }, ...room }
@@ -108,6 +112,23 @@ export class Calls {
       if (!(isOwn && isOutOfTurn(error, options.after))) count(record, true)
       throw isOwn ? methodError(error, method) : error
     }
+  }
+
+  /** The record once no undo holds the class. @throws HalleyError BUSY */
+  async #afterHold(name: string, held: ClassRecord): Promise<ClassRecord> {
+    const { wall, steady, sleep, stopping } = this.#parts
+    const until = steady() + HOLD_MS.wait
+    let record = held
+    while ((record.heldUntil ?? 0) > wall()) {
+      if (steady() >= until || stopping.aborted)
+        throw new HalleyError(
+          'BUSY',
+          `an undo or a restore of the class ${name} is in progress; nothing was done, so try again in a moment`
+        )
+      await sleep(HOLD_MS.check)
+      record = usable(name, await this.#catalog.find(name), this.#catalog.records)
+    }
+    return record
   }
 
   /** Only the instance knows whether a visitor's call would create it. So the call is first made without the right to. */

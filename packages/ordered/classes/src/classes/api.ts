@@ -36,6 +36,13 @@ export interface Classes extends IndexReader, RoomCommands {
   pause(name: string, ownership?: Ownership): Promise<ClassView>
   /** Continues a rollout that was paused. @throws HalleyError NOT_OWNER */
   resume(name: string, ownership?: Ownership): Promise<ClassView>
+  /**
+   * Holds back the calls of a class, as `halley undo` does while it replaces the instances. A call waits a few seconds, and then fails with
+   * BUSY. Watches and queries continue. Nothing happens if there never was such a class.
+   * @param leaseMs the hold ends after this time, unless it is renewed. At most an hour; 0 ends it now
+   * @throws HalleyError REQUEST_INVALID, NOT_OWNER
+   */
+  hold(name: string, leaseMs: number, ownership?: Ownership): Promise<void>
   /** Refuses all further calls, and deletes the class and its instances in the background, without asking their onDelete. */
   remove(name: string, ownership?: Ownership): Promise<void>
   /** All deployed classes. */

@@ -81,6 +81,8 @@ import { type ExportedRules, refuseNewerRules, withChosenRules } from './workflo
 /** Between attempts to fetch the sources of a new catalog. */
 const PREFETCH_MS = 2_000
 
+const LONGEST_HOLD_MS = 3_600_000
+
 export class NodeClasses {
   readonly catalog: Catalog
   readonly sources: Sources
@@ -119,6 +121,7 @@ export class NodeClasses {
       rollback: (name, version, ownership) => this.#rollback(name, version, ownership),
       pause: (name, ownership) => this.#changeRollout(name, (record) => paused(name, record), ownership),
       resume: (name, ownership) => this.#changeRollout(name, resumed, ownership),
+      hold: (name, leaseMs, ownership) => this.#hold(name, leaseMs, ownership),
       remove: (name, ownership) => this.#remove(name, ownership),
       list: () => this.#list(),
       status: (name) => this.#status(name),
@@ -353,6 +356,20 @@ export class NodeClasses {
     })
     await this.catalog.spread()
     return viewOf(name, changed)
+  }
+
+  async #hold(name: string, leaseMs: number, ownership?: Ownership): Promise<void> {
+    checked(() => parseClassName(name))
+    if (!Number.isInteger(leaseMs) || leaseMs < 0 || leaseMs > LONGEST_HOLD_MS)
+      throw new HalleyError('REQUEST_INVALID', `"leaseMs" has to be from 0 to ${LONGEST_HOLD_MS}`)
+    if (!(await this.#parts.hasGroups())) return
+    const changed = await this.catalog.update(name, (record) => {
+      if (record === undefined) return record
+      checkOwner(this.#parts, `the class ${name}`, unlessRemoved(record), ownership)
+      const { heldUntil: _, ...free } = record
+      return leaseMs === 0 ? free : { ...free, heldUntil: Math.round(this.#parts.wall()) + leaseMs }
+    })
+    if (changed !== undefined) await this.catalog.spread()
   }
 
   async #remove(name: string, ownership?: Ownership): Promise<void> {

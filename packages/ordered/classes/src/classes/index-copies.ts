@@ -266,7 +266,11 @@ export function instancesIn(className: string, objects: ScannedPage['objects']):
 }
 
 /** @throws HalleyError if another attempt may succeed */
-export async function upgradedCopy(className: string, { id, stored }: Instance, upgrade: Upgrade): Promise<Copy> {
+export async function upgradedCopy(
+  className: string,
+  { id, stored }: Instance,
+  upgrade: Upgrade
+): Promise<Copy> {
   const result = await upgrade.try(`${className}/${id}`, stored)
   if (result === 'skipped') return { code: 'VALUE_TOO_LARGE', message: 'its rows are too large for a copy' }
   if (!('code' in result)) return result.deleteSelf ? undefined : result.state
@@ -297,7 +301,11 @@ function faultOf(definition: IndexDefinition, { entries, failure }: Indexed): st
 /** Names the version that most of the failed instances have. */
 function majorityOf(failures: readonly Misfit[], reader: VersionView): Obstacle {
   const byVersion = [...Map.groupBy(failures, ({ version }) => version).values()]
-  const { version, misfit } = byVersion.sort((a, b) => b.length - a.length)[0]?.[0] as Misfit
+  const { version, misfit } = byVersion.sort((a, b) => b.length - a.length).flat()[0] as Misfit
   const failed = failures.length
-  return { version, failed, misfit: `the upgrade to version ${reader.version} fails for most, as for ${misfit}` }
+  return {
+    version,
+    failed,
+    misfit: `the upgrade to version ${reader.version} fails for most, as for ${misfit}`
+  }
 }

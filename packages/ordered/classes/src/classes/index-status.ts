@@ -29,7 +29,8 @@ export async function indexStatus(
   const { ready, all, count, scanned, bytes, stalled, entries, versions, refused = [] } = answer
   const state = isReplaced ? 'replaced' : ready + refused.length === all ? 'ready' : 'building'
   const verdict = state === 'ready' ? await check(versions) : undefined
-  const { leftOut = new Map<string, string>(), isWhole = false } = verdict && !('misfit' in verdict) ? verdict : {}
+  const { leftOut = new Map<string, string>(), isWhole = false } =
+    verdict && !('misfit' in verdict) ? verdict : {}
   const failures = Array.from(leftOut, ([id, reason]) => ({ id, reason })).slice(0, MAX_REPORTED_FAILURES)
   const unindexed = leftOut.size + (isWhole ? 0 : answer.unindexed)
   for (const [id, reason] of isWhole ? [] : entries)

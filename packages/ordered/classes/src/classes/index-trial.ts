@@ -41,7 +41,9 @@ export async function tryIndexes(
   if (next.indexes === undefined || next.hash === latestOf(before).hash) return { warnings: [] }
   try {
     const reader = await all.shapes.shapeOf(after, next, code)
-    const versions = before.versions.filter(({ version, hash }) => version >= before.stable && hash !== next.hash)
+    const versions = before.versions.filter(
+      ({ version, hash }) => version >= before.stable && hash !== next.hash
+    )
     const replaced = await Promise.all(versions.map((version) => all.shapes.shapeOf(before, version)))
     const warnings = rollbackWarnings(reader, replaced)
     if (misfitsOf(reader, replaced).length === 0) return { warnings }
@@ -64,7 +66,11 @@ export async function tryIndexes(
   }
 }
 
-async function observe({ parts, sources, shapes }: Parts, { name, before, after, code }: Deploy, reader: Shape) {
+async function observe(
+  { parts, sources, shapes }: Parts,
+  { name, before, after, code }: Deploy,
+  reader: Shape
+) {
   const upgrade = new Upgrade(parts, sources, true, code, 0)
   const fields = indexedFields(after.versions.flatMap((version) => Object.values(definitionsOf(version))))
   const bytesOf = new FieldReader(fields)
@@ -77,7 +83,8 @@ async function observe({ parts, sources, shapes }: Parts, { name, before, after,
   for await (const { objects } of scan(parts.scanOrdered, name, undefined, true))
     for (const instance of instancesIn(name, objects).filter(({ stub }) => stub.hash !== upgrade.hash)) {
       const allowedMs = instances < LARGE_CLASS ? TRIAL_MS.longest : TRIAL_MS.large
-      if (instances + failed.length >= LISTED.instances || parts.steady() - since > allowedMs) return ended(false)
+      if (instances + failed.length >= LISTED.instances || parts.steady() - since > allowedMs)
+        return ended(false)
       const copy = await upgradedCopy(name, instance, upgrade)
       if (copy !== undefined && 'code' in copy) {
         failed.push(instance.id)
@@ -88,7 +95,8 @@ async function observe({ parts, sources, shapes }: Parts, { name, before, after,
       const former = await shapes.shapeOf(before, instance.stub)
       const [was, is] = [bytesOf.encoded(instance.stored.state), copy && bytesOf.encoded(copy)]
       for (const [at, field] of fields.entries()) {
-        const expected = was[at] === undefined && !has(former, field) ? reader.initial.get(field) : valueIn(was[at])
+        const expected =
+          was[at] === undefined && !has(former, field) ? reader.initial.get(field) : valueIn(was[at])
         if (is === undefined || !isDeepStrictEqual(valueIn(is[at]), expected)) changes.add(field)
       }
     }

@@ -28,6 +28,8 @@ export interface ClassRecord
   readonly isImporting?: boolean
   /** Seals the cursors of filtered queries (index-cursors.ts). The first node that needs it adds it. */
   readonly cursorSecret?: string
+  /** An undo holds back the calls until this time, in milliseconds since 1970. */
+  readonly heldUntil?: number
 }
 
 /** Why the sweep of a rollout cannot finish. */
@@ -71,7 +73,8 @@ export function isClassRecord(value: unknown): value is ClassRecord {
     owner = '',
     cursorSecret = '',
     firstVersion = 1,
-    round = 1
+    round = 1,
+    heldUntil = 0
   } = {
     ...(value as Partial<ClassRecord>)
   }
@@ -83,6 +86,7 @@ export function isClassRecord(value: unknown): value is ClassRecord {
     typeof ordered === 'boolean' &&
     typeof owner === 'string' &&
     typeof cursorSecret === 'string' &&
+    typeof heldUntil === 'number' &&
     [percent, stable, firstVersion, round, versions?.length].every(isNumber) &&
     (!stall || typeof stall.reason === 'string') &&
     (!migrating || [migrating.instances, migrating.failing].every(Number.isInteger)) &&
@@ -91,7 +95,10 @@ export function isClassRecord(value: unknown): value is ClassRecord {
       versions,
       ({ version, hash }) => isNumber(version) && typeof hash === 'string' && /^[0-9a-f]{64}$/.test(hash)
     ) &&
-    isList(versions, ({ trial }) => trial === undefined || [trial?.from, trial?.changes].every(Array.isArray)) &&
+    isList(
+      versions,
+      ({ trial }) => trial === undefined || [trial?.from, trial?.changes].every(Array.isArray)
+    ) &&
     [methods, queries].every((list) =>
       isList(list, ({ name, parameters }) => typeof name === 'string' && Array.isArray(parameters))
     ) &&
@@ -114,6 +121,11 @@ export function servingVersionsOf(record: ClassRecord): VersionView[] {
 /** Whether the sweep has offered the latest version to every instance. */
 export function isSwept({ state, percent, isPaused }: ClassRecord): boolean {
   return state === 'current' && percent === 100 && !isPaused
+}
+
+/** A hold outlasts the deploys and imports of its undo, and never comes from a file. */
+function holdOf(record: ClassRecord | undefined): Pick<ClassRecord, 'heldUntil'> {
+  return record?.heldUntil === undefined ? {} : { heldUntil: record.heldUntil }
 }
 
 export function takesCalls(
@@ -156,7 +168,13 @@ export function deployed(
 ): ClassRecord {
   const version = before === undefined ? 1 : latestOf(before).version + 1
   const added = { version, ...given, ...(indexes && { indexes }), ...(hasGrace && { hasGrace }) }
-  const described = { ordered, methods, ...(isWorkflow && { isWorkflow }), ...(queries && { queries }) }
+  const described = {
+    ...holdOf(before),
+    ordered,
+    methods,
+    ...(isWorkflow && { isWorkflow }),
+    ...(queries && { queries })
+  }
   if (before === undefined || before.state === 'removed')
     return {
       ...described,
@@ -249,8 +267,9 @@ export function rolledBack(record: ClassRecord, wantedHash: string): ClassRecord
 export function imported(
   name: string,
   own: ClassRecord | undefined,
-  { progress: _, ...other }: ClassRecord
+  { progress: _, heldUntil: __, ...given }: ClassRecord
 ): ClassRecord | undefined {
+  const other = { ...given, ...holdOf(own) }
   if (other.state === 'removed' || other.state === 'removing') return own
   if (own === undefined) return other
   const wasRemoved = own.state === 'removed'

@@ -2,18 +2,12 @@
 // constructor. It does that once, and only when it meets two different codes.
 
 import { HalleyError } from '@halley/local-client'
-import {
-  type ClassVersion,
-  decodeValue,
-  FieldReader,
-  LruMap,
-  type Value
-} from '@halley/model'
+import { type ClassVersion, decodeValue, FieldReader, LruMap, type Value } from '@halley/model'
 import type { VersionView } from './api.ts'
 import { tried } from './changes.ts'
 import { definitionsOf } from './index-variants.ts'
 import type { ClassParts } from './parts.ts'
-import { type ClassRecord } from './record.ts'
+import type { ClassRecord } from './record.ts'
 import { type Fit, fitOf, type Shape } from './shapes.ts'
 import type { Sources } from './sources.ts'
 

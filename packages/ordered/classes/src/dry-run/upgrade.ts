@@ -64,7 +64,13 @@ export class Upgrade {
   #busySince: number
 
   /** @param batches how many batches of migrations to run at most, besides the one that is part of the upgrade */
-  constructor(parts: ClassParts, sources: Sources, isOrdered: boolean, code: string, batches = MIGRATION_STEPS) {
+  constructor(
+    parts: ClassParts,
+    sources: Sources,
+    isOrdered: boolean,
+    code: string,
+    batches = MIGRATION_STEPS
+  ) {
     this.#batches = batches
     this.#parts = parts
     this.#sources = sources

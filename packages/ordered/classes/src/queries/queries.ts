@@ -30,14 +30,7 @@ import type { ClassParts, QueryParts } from '../classes/parts.ts'
 import { type ClassRecord, latestOf } from '../classes/record.ts'
 import type { Sources } from '../classes/sources.ts'
 import { readFor } from './reads.ts'
-import {
-  ask,
-  type FunctionCall,
-  keyOf,
-  type Result,
-  runFunction,
-  type Surroundings
-} from './run.ts'
+import { ask, type FunctionCall, keyOf, type Result, runFunction, type Surroundings } from './run.ts'
 import { type RunContext, type Watcher, Watches, type WatchesInit } from './watches.ts'
 
 /** Errors that waiting cannot cure, so they end a watch, unless they are those of a read. */
@@ -237,7 +230,8 @@ export class Queries {
       },
       read: async (read) => {
         const found = await readFor(parts, call, read, context)
-        lacksMethod ||= 'result' in found && !found.result.ok && found.result.failure.code === 'METHOD_UNKNOWN'
+        lacksMethod ||=
+          'result' in found && !found.result.ok && found.result.failure.code === 'METHOD_UNKNOWN'
         return found
       }
     })
@@ -311,7 +305,8 @@ function fallbackOf(record: ClassRecord, attempt: Attempt): VersionView | undefi
   const numbered = (number: unknown) => earlier.find(({ version }) => version === number)
   if (refusal === undefined) return lacksMethod && 'error' in result ? numbered(record.stable) : undefined
   const { index, error } = refusal
-  if (isBlocked(error)) return error.details.failed === undefined ? undefined : numbered(error.details.version)
+  if (isBlocked(error))
+    return error.details.failed === undefined ? undefined : numbered(error.details.version)
   // New code would misread the earlier index, which may have another order, other fields and other instances.
   const definitionIn = ({ indexes }: VersionView) => JSON.stringify(indexes?.[index])
   const other = earlier.findLast((version) => definitionIn(version) !== definitionIn(tried))

@@ -157,7 +157,8 @@ export async function runFunction(
   const needed = hidden.filter((one) => Array.isArray(needs) && needs.includes(one))
   if (needed.length > 0) return { needs: needed }
   // The sandbox reports the clock only for a run that has waited.
-  const isFleeting = !hasAsked || outcome.hasReadClock === true || failures.length > 0 || hasFleeting || reads.isFleeting
+  const isFleeting =
+    !hasAsked || outcome.hasReadClock === true || failures.length > 0 || hasFleeting || reads.isFleeting
   return { value, usage: outcome.usage, isFleeting }
 }
 

@@ -14,6 +14,7 @@
 //   x life name           an attachment of an object, such as a row (attached.ts);  `x life \0 table`: the totals of a table
 //   g life                the attachments of this life are garbage
 //   R key                 the object may have connections (rooms/rooms.ts)
+//   T sender/receiver     how many messages instances of one class have taken from another (outbox/traffic.ts)
 //   p cut                 the step and the lease of the consistent snapshot with the id `cut` (consistent-snapshots.ts)
 //   v cut key             the value that the key had in that snapshot
 import {
@@ -62,6 +63,7 @@ export const KEYS = {
   garbage: 'g',
   cut: 'p',
   room: 'R',
+  traffic: 'T',
   saved: 'v'
 } as const
 

@@ -5,6 +5,7 @@ import { pageOfDeadLetters } from '../outbox/dead-letters.ts'
 import { recordedIn } from '../outbox/inbox.ts'
 import type { Outbox } from '../outbox/outbox.ts'
 import { type GroupName, pageOfSends } from '../outbox/saved.ts'
+import { trafficIn } from '../outbox/traffic.ts'
 import {
   type FieldsOf,
   QUESTIONS,
@@ -72,7 +73,8 @@ const SERVERS: Servers = {
     const count = diskFailure() ?? outbox.revive(query, nextIndex)
     return typeof count === 'number' ? { count } : count
   },
-  discard: ({ serials }, { outbox }) => ({ count: outbox.discard(serials) })
+  discard: ({ serials }, { outbox }) => ({ count: outbox.discard(serials) }),
+  traffic: (_, { store }) => trafficIn(store.view)
 }
 
 /** @throws Damaged */

@@ -639,7 +639,8 @@ export class Service {
       if (requester !== undefined) requester.isLogged = draft !== undefined || isRecorded
       return this.#store.join(draft, release, isRecorded ? bytesOf(response) : 0, run.indexed)
     }
-    const concluded = (response && outboxEvent?.conclude(response, sent !== undefined)) ?? []
+    const concluded =
+      (response && outboxEvent?.conclude(response, sent !== undefined, draft !== undefined)) ?? []
     const receipt = this.#receipts.changes()
     const changes = [...receipt, ...(added?.changes ?? []), ...concluded]
     // An emitted call has no answer that could be stale, and its broadcasts must keep their place among those of writes.

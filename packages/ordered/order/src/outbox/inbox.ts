@@ -21,6 +21,7 @@ import {
   ModelError,
   OUTCOME_UNKNOWN,
   PLAIN_VALUE_BYTES,
+  RUN_CALL,
   RUN_QUERY,
   SEND_BYTES,
   textKey,
@@ -43,6 +44,7 @@ import {
   sendError
 } from './format.ts'
 import { type ClassResult, errorOf, isPassing, type OutboxParts } from './parts.ts'
+import { counted } from './traffic.ts'
 
 /** @throws Damaged */
 export function recordedIn(view: Readable, key: Key, senders: number, groups: number): Recorded {
@@ -176,9 +178,14 @@ export class Inbox {
         ...instance
       },
       caller: { id: self, object: letter.from },
-      conclude: (response, hasSent) => {
-        if (response.ok)
-          return record({ value: response.op === 'get' ? response.replies[0]?.value : undefined, hasSent })
+      conclude: (response, hasSent, hasChanged) => {
+        if (response.ok) {
+          const value = response.op === 'get' ? response.replies[0]?.value : undefined
+          // A workflow's reads travel as messages too.
+          const isRead = letter.method.startsWith(RUN_CALL) && !hasSent && !hasChanged
+          const count = instance.instance && !isRead ? counted(store.view, letter, className as string) : []
+          return [...record({ value, hasSent }), ...count]
+        }
         obstacle = response.failure
         if (isPassing(obstacle)) return []
         return record({ error: errorOf(obstacle.code === 'NOT_FOUND' ? (noClass ?? obstacle) : obstacle) })

@@ -83,7 +83,7 @@ export interface OutboxEvent {
   readonly request: GetRequest
   readonly caller: Caller
   /** More changes for the event's log entry. It is not called if the event is discarded. */
-  conclude(response: ClientResponse, hasSent: boolean): readonly Change[]
+  conclude(response: ClientResponse, hasSent: boolean, hasChanged: boolean): readonly Change[]
   /** The event is over, and its entry is in the log. */
   ended(): void
 }

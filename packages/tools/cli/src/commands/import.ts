@@ -47,10 +47,23 @@ export function addImport(program: Command, terminal: Terminal): void {
       // A resumed import has its save already, and --if-absent replaces nothing.
       const isSaved = options.after === undefined && !options.ifAbsent
       const scope = { classes: [], keys: contents?.keys ?? ('unknown' as const) }
-      const save = isSaved ? await saveFirst('import', scope, options, terminal) : undefined
+      let save: Save | undefined
+      const saveNow = async () => {
+        save = await saveFirst('import', scope, options, terminal)
+      }
+      if (isSaved) await saveNow()
       await addClasses?.()
       const lines = readExport(file, selection, warn)
-      await storeObjects(save && !contents ? noting(lines, save) : lines, { ...options, keys }, terminal)
+      const resumption = {
+        hasTimers: contents?.hasTimers ?? true,
+        beforeRepeat: options.ifAbsent ? undefined : saveNow
+      }
+      await storeObjects(
+        contents ? lines : noting(lines, () => save),
+        { ...options, keys },
+        terminal,
+        resumption
+      )
     })
   example(
     withSaveOptions(withStoreOptions(command)),
@@ -61,9 +74,10 @@ export function addImport(program: Command, terminal: Terminal): void {
 }
 
 /** The keys of a pipe are known only as they arrive. */
-async function* noting(lines: AsyncIterable<Line>, save: Save): AsyncGenerator<Line> {
+async function* noting(lines: AsyncIterable<Line>, save: () => Save | undefined): AsyncGenerator<Line> {
   for await (const line of lines) {
-    if ('object' in line && !isReserved(markedKeyOf(line.object))) save.noteKeys([markedKeyOf(line.object)])
+    if ('object' in line && !isReserved(markedKeyOf(line.object)))
+      save()?.noteKeys([markedKeyOf(line.object)])
     yield line
   }
 }

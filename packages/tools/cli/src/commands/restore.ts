@@ -112,13 +112,15 @@ async function restore(
   const readIntact = readAll && (() => untilDamage(readAll()))
   const addClasses = await prepareInstances(untilDamage(lines()), contents, readIntact, retries)
   // A resumed restore has its save already, and --if-absent replaces nothing.
-  if (options.after === undefined && !options.ifAbsent)
-    await saveFirst('restore', { classes: [], code: changed, keys: contents.keys }, options, terminal)
+  const save = async () =>
+    void (await saveFirst('restore', { classes: [], code: changed, keys: contents.keys }, options, terminal))
+  if (options.after === undefined && !options.ifAbsent) await save()
   await addClasses()
   await bringBackCode(earlier, contents, options, retries)
   for (const [at, view] of options.json ? [] : earlier.entries())
     terminal.out(`${view.name} has got an onUpgrade since, so ${showCode(view, changed[at])}`)
-  await storeObjects(renumbered(lines(), await classes()), options, terminal)
+  const resumption = { hasTimers: contents.hasTimers, beforeRepeat: options.ifAbsent ? undefined : save }
+  await storeObjects(renumbered(lines(), await classes()), options, terminal, resumption)
 }
 
 /** Damaged objects are reported after all others. The pass that stores the objects does that. */

@@ -22,19 +22,25 @@ export class HeldCut {
   /**
    * Undefined if the node or a member of a group is too old for snapshots.
    * @param id continues this snapshot
+   * @param isNew begins the pause of an import under that id
    */
   static async take(
     retries: Pick<Retries, 'ask'>,
     purpose: keyof typeof LEASE_MS,
-    id?: string
+    id?: string,
+    isNew = false
   ): Promise<HeldCut | undefined> {
     const request = async (options: { id?: string | undefined; leaseMs: number }): Promise<Cut> => {
       const body = { ...options, isImport: purpose === 'import' }
       return (await retries.ask({ method: 'POST', path: '/v1/cuts', body })).body as unknown as Cut
     }
     try {
+      // Only a request without an id creates the groups.
+      if (isNew) await request({ leaseMs: 0 })
       const cut = await request({ id, leaseMs: LEASE_MS[purpose] })
-      return new HeldCut(cut, LEASE_MS[purpose], (leaseMs) => request({ id: cut.id, leaseMs }))
+      return new HeldCut(isNew ? { ...cut, isIntact: true } : cut, LEASE_MS[purpose], (leaseMs) =>
+        request({ id: cut.id, leaseMs })
+      )
     } catch (error) {
       if (error instanceof CliError && TOO_OLD.includes(error.code)) return undefined
       throw error
@@ -48,6 +54,11 @@ export class HeldCut {
     this.#timer = setInterval(() => {
       this.#renewal = this.#renewal.then(() => this.#lease(leaseMs, true))
     }, RENEW_MS).unref()
+  }
+
+  /** Whether the snapshot is known to have lasted so far. One that is continued has not if the groups had lost it, or never had it. */
+  get isIntact(): boolean {
+    return this.#isIntact
   }
 
   /** Ends the snapshot. Resolves to whether it is known to have lasted until now. */

@@ -1,8 +1,12 @@
 // Imports the messages and webhooks of an export or a backup. They are stored after all objects, and the groups are paused from the first
 // ordered object with code until then. Otherwise a send, or an overdue timer, could change a receiver that is replaced a moment later.
+//
+// The id of the pause comes from the export, so a resumed import finds out whether the pause has lasted. If it has not, timers may have sent
+// messages to objects that were missing. The ordered objects are then imported again, which takes back those ticks.
 
 import type { Retries } from '@halley/cli-kit'
 import { CliError, plural } from '@halley/cli-kit'
+import { sha256 } from '@halley/model'
 import { HeldCut } from '../export/cut.ts'
 import { raiseRevisions, type Source } from '../export/revisions.ts'
 
@@ -19,10 +23,22 @@ const BATCH = 1_000_000
 
 const REFUSALS = new Set(['REQUEST_INVALID', 'OUTBOX_UNSUPPORTED', 'ROUTE_UNKNOWN'])
 
+const RAN = 'timers have run since the import was interrupted'
+
 const NOT_RAISED =
   'lower than at the source, because some nodes run a version before 0.3.0. Update all nodes, and run this command again'
 
+/** For an import that continues after a key. */
+export interface Resumption {
+  /** Whether the source may have ordered objects with timers. */
+  readonly hasTimers: boolean
+  /** Is called before objects are imported a second time. Undefined if they must not be replaced. */
+  readonly beforeRepeat: (() => Promise<void>) | undefined
+}
+
 export class SendsImport {
+  /** Whether the ordered objects that an earlier attempt has stored have to be stored again. */
+  isRepeating = false
   /** Empty if the import has no sends. */
   readonly counts: { sends?: number; sendsLeftOut?: number; failedSends?: number } = {}
   readonly warnings: string[] = []
@@ -32,6 +48,7 @@ export class SendsImport {
   hasBegun = false
   readonly #retries: Retries
   readonly #isWhole: boolean
+  readonly #resumption: Resumption | undefined
   /** The limits of outboxes bound these. */
   readonly #sends: object[] = []
   readonly #failed: object[] = []
@@ -44,7 +61,8 @@ export class SendsImport {
   #pause: HeldCut | null | undefined
 
   /** @param isWhole all objects are imported, not only some keys */
-  constructor(retries: Retries, isWhole: boolean) {
+  constructor(retries: Retries, isWhole: boolean, resumption?: Resumption) {
+    this.#resumption = resumption
     this.#retries = retries
     this.#isWhole = isWhole
   }
@@ -75,12 +93,32 @@ export class SendsImport {
         this.#hasOrdered = true
         this.#revisions ??= this.#source && (await raiseRevisions(this.#retries, this.#source))
       }
-      const mayAct = 'send' in line || ('ordered' in line.object && 'code' in line.object)
+      const mayAct =
+        'send' in line || ('ordered' in line.object && ('code' in line.object || 'part' in line.object))
       if (mayAct && this.#isWhole && this.#pause === undefined)
-        this.#pause = (await HeldCut.take(this.#retries, 'import')) ?? null
+        this.#pause = (await this.#takePause()) ?? null
       if ('send' in line) ('failure' in line.send ? this.#failed : this.#sends).push(line.send)
       else yield line
     }
+  }
+
+  async #takePause(): Promise<HeldCut | undefined> {
+    const [retries, resumption] = [this.#retries, this.#resumption]
+    const id = this.#source && sha256(JSON.stringify(this.#source)).slice(0, 16)
+    if (id === undefined) return HeldCut.take(retries, 'import')
+    const named = await HeldCut.take(retries, 'import', id, resumption === undefined)
+    if (named === undefined || named.isIntact) return named
+    // A further resume must find the gap too, so this attempt continues under another id.
+    const pause = await HeldCut.take(retries, 'import')
+    await named.end()
+    if (!resumption?.hasTimers) return pause
+    if (resumption.beforeRepeat === undefined) this.flaws.add(`${RAN}, so their messages may be lost`)
+    else {
+      await resumption.beforeRepeat()
+      this.isRepeating = true
+      this.warnings.push(`${RAN}, so the ordered objects were imported from their beginning`)
+    }
+    return pause
   }
 
   /** @param hasKept some ordered objects were not replaced. Nobody knows which of the sends they have received since */

@@ -17,7 +17,7 @@ import {
 } from '@halley/cli-kit'
 import { type Command, Option } from 'commander'
 import { Batches } from './batches.ts'
-import { type Remark, SendsImport, type SendToStore } from './sends.ts'
+import { type Remark, type Resumption, SendsImport, type SendToStore } from './sends.ts'
 
 /** Objects that are stored at the same time. Their writes share disk syncs. */
 const CONCURRENCY = 128
@@ -69,19 +69,23 @@ interface StoreCounts {
 export async function storeObjects(
   lines: AsyncIterable<ObjectToStore | SendToStore | Remark>,
   options: StoreOptions & Selection & { readonly isPartial?: boolean },
-  terminal: Terminal
+  terminal: Terminal,
+  resumption?: Resumption
 ): Promise<void> {
   const upload = new Upload(options, terminal)
   const sends = new SendsImport(
     new Retries(options, terminal),
-    options.keys.length === 0 && !options.isPartial
+    options.keys.length === 0 && !options.isPartial,
+    options.after === undefined ? undefined : resumption
   )
   const objects = sends.objectsOf(lines)
   const stop = stopRequest()
   const interrupted = stop.requested.then(() => Promise.reject(new CliError('INTERRUPTED', 'interrupted')))
   try {
     await Promise.race([
-      upload.all(options.after === undefined ? objects : skipThrough(options.after, objects)),
+      upload.all(
+        options.after === undefined ? objects : skipThrough(options.after, objects, () => sends.isRepeating)
+      ),
       interrupted
     ])
     await Promise.race([sends.finish(upload.hasKeptOrdered), interrupted])
@@ -109,14 +113,16 @@ export async function storeObjects(
     })
 }
 
+/** @param isRepeating whether the ordered objects are wanted all the same */
 export async function* skipThrough(
   key: string,
-  objects: AsyncIterable<ObjectToStore>
+  objects: AsyncIterable<ObjectToStore>,
+  isRepeating = () => false
 ): AsyncGenerator<ObjectToStore> {
   let isFound = false
   for await (const object of objects) {
-    if (isFound) yield object
-    else isFound = object.key === key && !isRowsPart(object.object)
+    if (isFound || (isRepeating() && 'ordered' in object.object)) yield object
+    isFound ||= object.key === key && !isRowsPart(object.object)
   }
   if (!isFound) throw new CliError('KEY_ABSENT', `there is no object ${key} to resume after`, { key })
 }

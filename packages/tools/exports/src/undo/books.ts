@@ -7,8 +7,8 @@
 //   sender       was answered          it returns with its answer, for onAnswer
 //   receiver     took effect           it is delivered again, and the sender is not told
 //
-// Later messages between the two sides have left no trace. There were none to speak of if the partners (partners.ts) that stay have not
-// changed, so this compares them with the save.
+// Of later messages, only the classes are known (partners.ts). None has mattered to an instance of a partner that has not changed, so this
+// compares those that stay with the save.
 import { createHash, type Hash } from 'node:crypto'
 import type { Retries } from '@halley/cli-kit'
 import { bareKey, orderedKey } from '@halley/model'
@@ -29,8 +29,9 @@ export interface Books {
 export interface Sides {
   /** Whether the object with this marked key goes back. */
   goesBack(key: string): boolean
-  /** The names of all partners, and of those that have instances which stay. */
-  readonly partners: readonly string[]
+  /** Whether instances of an ordered class go back. */
+  readonly hasSenders: boolean
+  /** The partners that have instances which stay. */
   readonly staying: readonly string[]
 }
 
@@ -44,7 +45,7 @@ export async function booksOf(lines: AsyncIterable<Line>, sides: Sides, retries:
   for await (const line of lines) saved.add('object' in line ? line.object : 'send' in line ? line.send : {})
   const waited = [...saved.sends.values()].filter(({ failure }) => failure === undefined)
   const crosses = (send: ExportedSend) => isInFlight(send) && goesBack(send.from) !== goesBack(send.to)
-  if (sides.partners.length > 0 || waited.some(crosses)) {
+  if (sides.hasSenders || waited.some(crosses)) {
     const part = { has: () => true, classes: sides.staying }
     await new Collector(retries, true, part).collect({ write: async (all) => all.forEach(now.add) })
   }

@@ -1,13 +1,13 @@
 // Returns some classes, or some keys, to their state in a save or a backup, for `halley undo` and `halley restore --class`:
 //
-//   plan, and ask ──► save the present state ──► pause, and plan again ──► code ──► delete what is newer ──► objects ──► sends ──► page
+//   plan, and ask ──► hold calls ──► save the present ──► pause, and plan again ──► code ──► delete what is newer ──► objects ──► sends ──► page
 //
 // Nothing changes before the step "code". From there on each step is idempotent, so the same command finishes one that has failed.
 
 import type { Terminal } from '@halley/cli-kit'
 import { CliError, classPath, grouped, objectPath, printableLine, Retries, resumable } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
-import { bareKey, isOrdered, orderedKey } from '@halley/model'
+import { bareKey, FORMS, isOrdered, orderedKey } from '@halley/model'
 import { returnToRelease } from '@halley/project'
 import type { Command } from 'commander'
 import type { ClassView, Disks, Status } from 'halley'
@@ -18,12 +18,15 @@ import { storeObjects } from '../import/store-objects.ts'
 import {
   bringBackCode,
   Contents,
+  classOf,
   deployedClasses,
   honoursPauses,
   type Line,
+  levelOf,
   markedKeyOf,
   renumbered
 } from './classes.ts'
+import { holding } from './hold.ts'
 import { type Plan, planOf, showPlan, summaryOf, type Wanted } from './plan.ts'
 import { type Save, type SaveOptions, saveFirst } from './saves.ts'
 import { instancesOf, LISTING_MS } from './scope.ts'
@@ -78,11 +81,24 @@ export async function bringBack(
     plan.present.filter(({ name, state }) => state !== 'removing' && views.some((view) => view.name === name))
   const classes = existing(plan.classes.map(({ view }) => view))
   const code = existing(plan.code).filter((view) => !classes.includes(view))
-  const own = await saveFirst(wanted.action, { classes, code, keys: plan.keys }, options, terminal)
-  const done = await new Reversal(wanted, contents, options, terminal).run(plan, own)
+  const canHold = (await levelOf(retries)) >= FORMS.locks
+  if (!canHold && !options.json)
+    terminal.err(
+      `warning: a node runs 0.4.0 or earlier, so calls continue, and writes during the ${wanted.action} may be lost`
+    )
+  const done = await holding(canHold ? classesThatGoBack(plan) : [], retries, async (renew) => {
+    const own = await saveFirst(wanted.action, { classes, code, keys: plan.keys }, options, terminal)
+    return new Reversal(wanted, contents, options, terminal, renew).run(plan, own)
+  })
   const result = { ...summaryOf(done, contents), changed: true }
   terminal.out(options.json ? JSON.stringify(result) : `the ${wanted.action} is complete`)
   return true
+}
+
+function classesThatGoBack({ classes, keys, present }: Plan): string[] {
+  const ofKeys = new Set(Array.from(keys, (key) => classOf(bareKey(key))))
+  const views = [...classes.map(({ view }) => view), ...present.filter(({ name }) => ofKeys.has(name))]
+  return [...new Set(views.map(({ name }) => name))]
 }
 
 /** @throws CliError UNDO_UNSAFE */
@@ -107,10 +123,18 @@ class Reversal {
   readonly #options: BringBackOptions
   readonly #terminal: Terminal
   readonly #retries: Retries
+  readonly #renewHold: () => Promise<void>
   /** The classes whose rollouts this command has paused. */
   readonly #paused: string[] = []
 
-  constructor(wanted: Wanted, contents: Contents, options: BringBackOptions, terminal: Terminal) {
+  constructor(
+    wanted: Wanted,
+    contents: Contents,
+    options: BringBackOptions,
+    terminal: Terminal,
+    renewHold: () => Promise<void>
+  ) {
+    this.#renewHold = renewHold
     this.#wanted = wanted
     this.#contents = contents
     this.#options = options
@@ -173,9 +197,10 @@ class Reversal {
   async #carryOut(plan: Plan, pause: HeldCut | undefined): Promise<void> {
     const [contents, options, retries] = [this.#contents, this.#options, this.#retries]
     await bringBackCode(plan.code, contents, options, retries)
+    await this.#renewHold()
     const deployed = await deployedClasses(retries)
     const newer = new Set([...plan.absent, ...plan.books.senders])
-    // Until now, calls have created instances with the code that has just been replaced.
+    // A call that began before the hold may have created an instance since the plan.
     for (const view of deployed.filter(({ name }) => plan.classes.some(({ view }) => view.name === name)))
       for (const key of (await instancesOf(view, retries)).versions.keys()) newer.add(key)
     await erase(

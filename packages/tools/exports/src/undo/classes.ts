@@ -27,6 +27,7 @@ export interface Exported {
   readonly ordered?: true
   readonly value?: unknown
   readonly code?: string
+  readonly timers?: readonly unknown[]
   readonly versions?: readonly { readonly code?: string }[]
 }
 
@@ -69,6 +70,8 @@ export class Contents {
   readonly flaws: string[] = []
   readonly sources = new Map<string, Exported>()
   #catalog: Record<string, Omit<ClassView, 'name'>> = {}
+  /** Whether an ordered object has a timer. */
+  hasTimers = false
   /** When it was taken. */
   at: number | undefined
 
@@ -88,6 +91,7 @@ export class Contents {
     if (sourceHashOf(key) !== '') this.sources.set(object.key, object)
     if (isReserved(key)) return
     this.keys.add(key)
+    this.hasTimers ||= object.ordered === true && Boolean(object.timers?.length)
     for (const version of versionsOf(object)) {
       const stub = parseStub(version?.code)
       const name = classOf(object.key)
@@ -165,8 +169,13 @@ export async function deployedClasses(retries: Pick<Retries, 'ask'>): Promise<Cl
 
 /** Whether a pause stops a rollout at all nodes. Those of 0.3.0 ignore it. */
 export async function honoursPauses(retries: Retries): Promise<boolean> {
+  return (await levelOf(retries)) >= FORMS.fields
+}
+
+/** The latest protocol level that all members read. */
+export async function levelOf(retries: Retries): Promise<number> {
   const { programs }: Partial<Status> = (await retries.ask({ method: 'GET', path: '/v1/status' })).body
-  return (programs?.readByAll ?? 0) >= FORMS.fields
+  return programs?.readByAll ?? 0
 }
 
 /** The versions that instances get: the stable one, and the latest if a rollout is at a part of them. */

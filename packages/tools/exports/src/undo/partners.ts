@@ -1,10 +1,32 @@
 // Finds the partners of a class: the classes and workflows with which it exchanges messages, directly or through others. A transfer changes
 // both its ends, so an undo can vouch for it only if both go back, or neither has changed.
 //
-// The cluster keeps no history of messages, so this reads the code. In doubt, two classes are partners.
-import type { Retries } from '@halley/cli-kit'
+// The groups count the messages between classes, and an undo goes by the counts that have changed since its save. The code is read only
+// where there are no counts to compare: to choose what a save should hold for `--all`, and for a backup or the save of an earlier release.
+// In doubt, two classes are then partners.
+import { CliError, isTransient, type Retries } from '@halley/cli-kit'
 import type { ClassView } from 'halley'
 import { deployedSource } from './classes.ts'
+
+/** The numbers of messages that have taken effect, by `SENDER/RECEIVER`. */
+export type Traffic = Readonly<Record<string, number>>
+
+/** Undefined if some node does not count messages, or does not tell this one. */
+export async function trafficOf(retries: Retries): Promise<Traffic | undefined> {
+  try {
+    return (await retries.ask({ method: 'GET', path: '/v1/sends/traffic' })).body.counts as Traffic
+  } catch (error) {
+    if (error instanceof CliError && !isTransient(error)) return undefined
+    throw error
+  }
+}
+
+/** The pairs of classes whose counts differ. */
+export function linksSince(before: Traffic, now: Traffic): string[][] {
+  return Object.keys({ ...before, ...now }).flatMap((pair) =>
+    before[pair] === now[pair] ? [] : [pair.split('/')]
+  )
+}
 
 /** One version of an ordered class, or of a workflow. */
 export interface ClassCode {
@@ -27,12 +49,16 @@ interface Mail extends Omit<ClassCode, 'code'> {
   readonly takesAnySender: boolean
 }
 
-/** The classes among `names` that exchange messages, and all their partners. */
-export function partnersOf(names: readonly string[], versions: readonly ClassCode[]): string[] {
+/** The pairs of classes whose code may exchange messages. */
+export function possibleLinks(versions: readonly ClassCode[]): string[][] {
   const all = versions.map(mailOf)
-  const links = all.flatMap((sender) =>
+  return all.flatMap((sender) =>
     all.filter((receiver) => maySend(sender, receiver)).map((receiver) => [sender.name, receiver.name])
   )
+}
+
+/** The classes in `names` that have a link, and all their partners. */
+export function partnersOf(names: readonly string[], links: readonly string[][]): string[] {
   const linkedTo = (name: string): string[] => links.filter((ends) => ends.includes(name)).flat()
   const partners = new Set(names.flatMap(linkedTo))
   for (const name of partners) for (const other of linkedTo(name)) partners.add(other)

@@ -15,7 +15,15 @@ import {
   targetsOf
 } from './classes.ts'
 import { notesOf } from './notes.ts'
-import { type ClassCode, partnersOf, runningCode } from './partners.ts'
+import {
+  type ClassCode,
+  linksSince,
+  partnersOf,
+  possibleLinks,
+  runningCode,
+  type Traffic,
+  trafficOf
+} from './partners.ts'
 import type { Save } from './saves.ts'
 import { type ClassScope, scopeOf } from './scope.ts'
 
@@ -65,7 +73,14 @@ export async function planOf(
   const present = await deployedClasses(retries)
   const now = (name: string) => present.find((view) => view.name === name)
   const own = await savedClasses(contents, wanted.classes)
-  const partners = await partnersSince(contents, own, keys, present, retries)
+  const ofKeys = new Set([...keys].filter(isOrdered).map((key) => classOf(bareKey(key))))
+  const senders = [...own, ...present.filter(({ name }) => ofKeys.has(name))].filter(({ ordered }) => ordered)
+  const links =
+    senders.length === 0 ? [] : await linksOf(save?.about.traffic, contents, own, present, retries)
+  const partners = partnersOf(
+    senders.map(({ name }) => name),
+    links
+  )
   // A run that went back would repeat its requests.
   const mayGoBack = (name: string) => !now(name)?.isWorkflow && hasWhole(wanted, contents, name)
   const joining = options.all
@@ -100,12 +115,12 @@ export async function planOf(
   const isWhole = (name: string) =>
     classes.some(({ view, scope }) => view.name === name && scope.spared.length === 0)
   const staying = partners.filter((name) => !isWhole(name))
-  const books = await booksOf(wanted.lines(), { goesBack, partners, staying }, retries)
+  const books = await booksOf(wanted.lines(), { goesBack, hasSenders: senders.length > 0, staying }, retries)
   const isIdle = keys.size === 0 && classes.every(({ scope }) => scope.restored + scope.deleted.length === 0)
   const flaw = partners.length > 0 ? save?.about.flaw : undefined
   return {
     ...{ classes, code, present, keys, books, goesBack },
-    hasOutboxes: whole.some(({ ordered }) => ordered) || partners.length + books.sends.length > 0,
+    hasOutboxes: senders.length + books.sends.length > 0,
     absent: [...keys].filter((key) => !contents.keys.has(key)),
     // The new page would call methods that the earlier code lacks.
     release: wanted.action === 'undo' ? await earlierRelease(options, code) : undefined,
@@ -114,23 +129,21 @@ export async function planOf(
   }
 }
 
-/** The partners of what goes back, by all the code that has run since the save. */
-async function partnersSince(
+/** The pairs of classes that have exchanged messages since the save. Without counts, those whose code since then may have. */
+async function linksOf(
+  counted: Traffic | undefined,
   contents: Contents,
   classes: readonly ClassView[],
-  keys: ReadonlySet<string>,
   present: readonly ClassView[],
   retries: Retries
-): Promise<string[]> {
-  const ordered = classes.filter((view) => view.ordered)
-  const ofKeys = new Set([...keys].filter(isOrdered).map((key) => classOf(bareKey(key))))
-  const names = [...ordered, ...present.filter(({ name }) => ofKeys.has(name))].map(({ name }) => name)
-  if (names.length === 0) return []
+): Promise<string[][]> {
+  const now = counted && (await trafficOf(retries))
+  if (counted && now) return linksSince(counted, now)
   const saved: ClassCode[] = []
-  for (const view of ordered)
+  for (const view of classes.filter(({ ordered }) => ordered))
     for (const { hash } of targetsOf(view)) saved.push({ ...view, code: await contents.source(hash) })
   const since = await runningCode(present, retries, ({ name }) => contents.classNamed(name)?.stable ?? 0)
-  return partnersOf(names, [...saved, ...since])
+  return possibleLinks([...saved, ...since])
 }
 
 /** Whether the file has all instances that the class had. A save of 0.3.0 has no partners. */

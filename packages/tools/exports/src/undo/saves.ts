@@ -27,7 +27,15 @@ import type { ClassView, Status } from 'halley'
 import { Collector, type Part } from '../export/collect.ts'
 import { openOutput } from '../export/write.ts'
 import { CATALOG_KEY, classOf, deployedClasses, sourceHashOf } from './classes.ts'
-import { type ClassCode, partnersOf, runningCode } from './partners.ts'
+import {
+  type ClassCode,
+  linksSince,
+  partnersOf,
+  possibleLinks,
+  runningCode,
+  type Traffic,
+  trafficOf
+} from './partners.ts'
 import { isInstanceOf } from './scope.ts'
 
 export interface SaveOptions extends NodeOptions {
@@ -56,6 +64,8 @@ export interface About {
   readonly code: readonly string[]
   /** The classes whose instances it has because of their messages. Saves of 0.3.0 have none. */
   readonly partners?: readonly string[]
+  /** The counts of messages just before the save. Absent if a node ran 0.4.0 or earlier. */
+  readonly traffic?: Traffic | undefined
   /** Why its sends may not agree with its objects. */
   readonly flaw?: string | undefined
   readonly objects: number
@@ -194,7 +204,7 @@ export async function saveFirst(
     await mkdir(save.folder, { recursive: true, mode: 0o700 })
     // The objects may be private, and the folder may lie in a repository.
     await writeFile(join(save.folder, '.gitignore'), '*\n')
-    const partners = await partnersIn(scope, retries)
+    const { partners = [], traffic } = await partnersIn(scope, retries)
     const whole = {
       ...scope,
       classes: [...scope.classes, ...partners.filter(({ name }) => !classes.includes(name))]
@@ -202,7 +212,7 @@ export async function saveFirst(
     const { objects, doubts, flaw } = await write(save.file, whole, retries, terminal)
     if (doubts.length > 0) throw new CliError('EXPORT_INCOMPLETE', doubts.join('; '))
     if (typeof scope.keys === 'object') save.noteKeys(scope.keys)
-    await save.describe({ ...about, objects, partners: partners.map(({ name }) => name), flaw })
+    await save.describe({ ...about, objects, partners: partners.map(({ name }) => name), traffic, flaw })
     // Scripts read what import and restore print.
     const isTold = terminal.confirm !== undefined || (action !== 'import' && action !== 'restore')
     // Without the name of its save, a further undo goes further back.
@@ -243,18 +253,23 @@ export async function checkWritable(folder: string): Promise<void> {
 const NEVER_SAVED = new Set(['EXPORT_INCOMPLETE', 'NOT_A_HOME', 'ROUTE_UNKNOWN', 'ORDERED_ABSENT'])
 
 /** An undo compares these with the save, and may take them back too. */
-async function partnersIn({ classes, keys, coming = [] }: Scope, retries: Retries): Promise<ClassView[]> {
+async function partnersIn(
+  { classes, keys, coming = [] }: Scope,
+  retries: Retries
+): Promise<{ readonly partners?: ClassView[]; readonly traffic?: Traffic | undefined }> {
   const orderedKeys = typeof keys === 'object' ? [...keys].filter(isOrdered) : []
   const names = new Set([
     ...classes.filter(({ ordered }) => ordered).map(({ name }) => name),
     ...orderedKeys.map((key) => classOf(bareKey(key)))
   ])
-  if (names.size === 0 && keys !== 'unknown') return []
+  if (names.size === 0 && keys !== 'unknown') return {}
   const present = await deployedClasses(retries)
-  if (keys === 'unknown') return present
-  if (!present.some(({ name }) => names.has(name))) return []
-  const partners = partnersOf([...names], [...(await runningCode(present, retries)), ...coming])
-  return present.filter(({ name, ordered }) => ordered && partners.includes(name))
+  if (keys !== 'unknown' && !present.some(({ name }) => names.has(name))) return {}
+  const traffic = await trafficOf(retries)
+  if (keys === 'unknown') return { partners: present, traffic }
+  const possible = possibleLinks([...(await runningCode(present, retries)), ...coming])
+  const partners = partnersOf([...names], [...possible, ...linksSince({}, traffic ?? {})])
+  return { partners: present.filter(({ name, ordered }) => ordered && partners.includes(name)), traffic }
 }
 
 async function write(file: string, scope: Scope, retries: Retries, terminal: Terminal) {

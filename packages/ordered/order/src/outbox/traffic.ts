@@ -1,0 +1,37 @@
+// Counts the messages that the instances of a group have taken, by the classes of sender and receiver. The entry with a message's changes
+// also changes its count. An undo compares the counts with those of its save, to learn which classes have exchanged messages since.
+import { classOfSender, type Failure, isClassName, under } from '@halley/model'
+import type { Change } from '../disk/journal.ts'
+import { stored, unlessDamaged } from '../disk/layout.ts'
+import { KEYS } from '../objects/format.ts'
+import type { Readable } from '../objects/view.ts'
+import { list, pair, type TypeOf, text, whole } from '../wire/codec.ts'
+import type { Letter } from './format.ts'
+
+const PAIRS = 10_000
+
+const COUNT = stored(whole())
+
+/** `SENDER/RECEIVER`, and the number of messages. */
+export const TRAFFIC = list(pair(text(1_024), whole()), PAIRS)
+
+/** A damaged count begins again, which makes it differ from every saved one that matters. */
+function countIn(bytes: Uint8Array | undefined): number {
+  return (bytes && unlessDamaged(() => COUNT.decode(bytes))) ?? 0
+}
+
+/** The change that counts a message to an instance of this class. */
+export function counted(view: Readable, { from, isInstance }: Letter, receiver: string): Change[] {
+  const sender = classOfSender(from, isInstance)
+  if (!isClassName(sender)) return []
+  const key = `${KEYS.traffic}${sender}/${receiver}`
+  return [[key, COUNT.encode(countIn(view.read(key)) + 1)]]
+}
+
+export function trafficIn(view: Readable): { readonly counts: TypeOf<typeof TRAFFIC> } | Failure {
+  const counts: [string, number][] = []
+  for (const [key, bytes] of view.scan(under(KEYS.traffic)))
+    if (counts.push([key.slice(KEYS.traffic.length), countIn(bytes)]) > PAIRS)
+      return { code: 'VALUE_TOO_LARGE', message: `over ${PAIRS} pairs of classes exchange messages` }
+  return { counts }
+}
