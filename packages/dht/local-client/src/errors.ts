@@ -59,7 +59,7 @@ export const LIBRARY_ERRORS = {
   },
   NOT_OWNER: {
     means:
-      'a class or the list of releases has an [owner](../build/deploying.md#owners), and the command lacks that key or a valid proof of it; details: owner',
+      'a class or the list of releases has an [owner](../build/owners.md#owners), and the command lacks that key or a valid proof of it; details: owner',
     advice: 'Name the key with `--owner-key`, or deploy your class under another name.'
   },
   RELEASE_UNKNOWN: {

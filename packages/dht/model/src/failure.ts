@@ -166,7 +166,7 @@ export const FAILURES = {
   },
   UNIQUE_TAKEN: {
     means:
-      'the call would give the instance a key of a [unique index](../build/indexes.md#unique-keys) that another instance has; nothing was changed; details: index',
+      'the call would give the instance a key of a [unique index](../build/unique-keys.md) that another instance has; nothing was changed; details: index',
     advice:
       'Use another value. If the key is a field’s initial value, such as empty text, make that `null` instead.'
   },

@@ -1,4 +1,4 @@
-// The types of migrations of rows that are too large for one event (docs/build/deploying.md#migrating-many-rows). A bundle gets their code from
+// The types of migrations of rows that are too large for one event (docs/build/migrations.md#migrating-many-rows). A bundle gets their code from
 // guest/migrations.js.
 import type { Row, RowRange } from './rows.ts'
 

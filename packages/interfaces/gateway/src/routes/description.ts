@@ -46,7 +46,7 @@ export const JWT_HEADER = {
     'a JWT of the [identity provider](../build/sign-in.md), for the handlers’ `caller.user` and `caller.claims`'
 }
 export const OWNER_HEADER = {
-  'Halley-Owner': 'a proof that the client holds the key of an [owner](../build/deploying.md#owners)'
+  'Halley-Owner': 'a proof that the client holds the key of an [owner](../build/owners.md#owners)'
 }
 export const ACTING_QUERY = {
   user: '[act as](../build/sign-in.md#acting-as-a-user) this `caller.user`, which needs the scope `operate`',
