@@ -161,8 +161,8 @@ describe('errors of an experiment file', () => {
   const cases: readonly (readonly [what: string, text: string, says: string])[] = [
     [
       'a value out of bounds',
-      'nodes: 1000000',
-      "1: nodes is '1000000'; allowed: a whole number from 2 to 100000"
+      'nodes: 2000000',
+      "1: nodes is '2000000'; allowed: a whole number from 2 to 1000000"
     ],
     [
       'a missing unit',
@@ -209,7 +209,7 @@ describe('errors of an experiment file', () => {
     [
       'thousands',
       'nodes: 50.000',
-      "1: nodes is '50.000'; allowed: a whole number from 2 to 100000 (write 50000 without separators)"
+      "1: nodes is '50.000'; allowed: a whole number from 2 to 1000000 (write 50000 without separators)"
     ],
     [
       'a field of another protocol',
@@ -244,7 +244,7 @@ describe('errors of an experiment file', () => {
     [
       'several values',
       'nodes: [100, 1000]',
-      "1: nodes is a list; allowed: a whole number from 2 to 100000 (several values belong below 'sweep', as nodes: [a, b])"
+      "1: nodes is a list; allowed: a whole number from 2 to 1000000 (several values belong below 'sweep', as nodes: [a, b])"
     ],
     [
       'variants as a list',
