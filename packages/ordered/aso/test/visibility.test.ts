@@ -81,6 +81,13 @@ it('JavaScript that is a source says what is public with JSDoc', async (t) => {
     /** @private */ twice() {} }`
   await check(t, { 'club.js': club('./lib/m.js'), 'lib/m.js': base }, 'list')
   await check(t, { 'club.js': club('./m.js'), 'm.js': JS }, 'list promote audit')
+  const helper = 'export default class { list() { this.audit() } audit() {} }'
+  await check(
+    t,
+    { 'club.js': helper },
+    'list audit',
+    /clients can call audit, which club.js also calls itself/
+  )
   const allowed = { 'tsconfig.json': '{ "compilerOptions": { "allowJs": true } }' }
   await check(t, { 'club.ts': club('./lib/m.js'), 'lib/m.js': base, ...allowed }, 'list')
   const marked = 'export class Members { /** @public */ list() {} audit() {} }'
