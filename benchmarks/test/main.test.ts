@@ -26,7 +26,10 @@ test('--help has a line for each suite, with what it measures and how long it ta
 test('a wrong name or input ends the program before it measures anything', () => {
   const wrong = run('peers', 'piers')
   assert.deepEqual([wrong.status, wrong.stdout], [2, ''])
-  assert.match(wrong.stderr, /^There is no suite piers\. The suites are counters, compare, peers, load, /)
+  assert.match(
+    wrong.stderr,
+    /^There is no suite piers\. The suites are counters, compare, peers, joins, load, /
+  )
   assert.match(run('Where=3').stderr, /^where takes no input/)
   const peers = run('peers=3,reddis', '--short')
   assert.equal(peers.status, 2)
