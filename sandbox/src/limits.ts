@@ -192,17 +192,20 @@ export function withRoomForStreams(limits: RunLimits): RunLimits {
  * The limits of a workflow with the marks of the rules of 0.4.0. They are higher, so that code which has fitted without marks still does. An
  * awaited call of an async function takes up to fifty times the instructions, twelve times the steps and four times the memory.
  *
- * The steps end at three times the default of deployed code, which is as long as a coordinator waits.
+ * The first two end at three times the default of deployed code, which is as long as a coordinator waits. A plain loop still
+ * runs out of instructions first.
  */
 export function withRoomForMarks(limits: RunLimits): RunLimits {
   // A stranger's code could pose as a workflow.
   if (limits.isDeployed !== true) return limits
-  const { instructions, steps, memoryBytes } = limits
+  const highest = sandboxLimits(HIGHEST_OBJECT_LIMITS)
+  const raised = (name: 'instructions' | 'steps', times: number) =>
+    Math.max(limits[name], Math.min(times * limits[name], 3 * highest[name]))
   return {
     ...limits,
-    instructions: Math.min(64 * instructions, MAXIMAL_LIMITS.instructions),
-    steps: Math.max(steps, Math.min(16 * steps, 3 * sandboxLimits(HIGHEST_OBJECT_LIMITS).steps)),
-    memoryBytes: 4 * memoryBytes
+    instructions: raised('instructions', 64),
+    steps: raised('steps', 16),
+    memoryBytes: 4 * limits.memoryBytes
   }
 }
 

@@ -390,7 +390,7 @@ test('bad code fails its own run with a clear error, and other runs continue', a
     if (input === 'IMPURE') comet.rows.get('a')
     return 'fine'`,
     '',
-    { limits: { instructions: 10_000_000 } }
+    { limits: { instructions: 1_000_000 } }
   )
   const codes =
     'INSTRUCTIONS_EXCEEDED PROMISE_PENDING STEPS_PENDING VALUE_INVALID VALUE_TOO_LARGE DURATION_INVALID IMPURE'
