@@ -1,8 +1,14 @@
 // Before a deploy takes effect, tries its upgrade on copies of real instances, to observe which indexed fields its onUpgrade changes. The
 // catalog keeps the result with the version. In a large class it spares queries the copies of index-copies.ts.
-import { isDeepStrictEqual } from 'node:util'
 import { HalleyError } from '@halley/local-client'
-import { decodeValue, type EncodedValue, FieldReader } from '@halley/model'
+import {
+  areSameBytes,
+  decodeValue,
+  type EncodedValue,
+  encodeValue,
+  FieldReader,
+  type Value
+} from '@halley/model'
 import { Upgrade } from '../dry-run/upgrade.ts'
 import type { UpgradeTrial } from './api.ts'
 import { instancesIn, LISTED, upgradedCopy } from './index-copies.ts'
@@ -97,7 +103,7 @@ async function observe(
       for (const [at, field] of fields.entries()) {
         const expected =
           was[at] === undefined && !has(former, field) ? reader.initial.get(field) : valueIn(was[at])
-        if (is === undefined || !isDeepStrictEqual(valueIn(is[at]), expected)) changes.add(field)
+        if (is === undefined || !isSameValue(valueIn(is[at]), expected)) changes.add(field)
       }
     }
   return ended(true)
@@ -105,6 +111,10 @@ async function observe(
 
 function valueIn(bytes: EncodedValue | undefined) {
   return bytes && decodeValue(bytes, 'the field', bytes.length)
+}
+
+function isSameValue(a: Value | undefined, b: Value | undefined): boolean {
+  return a === undefined || b === undefined ? a === b : areSameBytes(encodeValue(a), encodeValue(b))
 }
 
 /** The indexes whose stored entries the reader cannot use, with the reasons. */
