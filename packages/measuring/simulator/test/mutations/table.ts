@@ -127,7 +127,7 @@ const REQUESTS: readonly Mutation[] = [
   {
     way: 'local',
     what: 'does not look for retries among the requests of its own clients',
-    caughtBy: 1,
+    caughtBy: 2,
     file: 'dht/request-path/src/request/coordinator.ts',
     find: "if (via === 'local') this.repeats.arrive(",
     replace: "if (via === 'local') objects.arrive("
@@ -222,7 +222,7 @@ const REPLICATION: readonly Mutation[] = [
   },
   {
     what: 'writes a hint for the fallback that failed, not for the home',
-    caughtBy: 'sent-to-a-sleeper.txt',
+    caughtBy: 2,
     file: 'dht/replication/src/coordinate/quorum-write.ts',
     find: 'this.#standIn(failed.hint ?? failed.node)',
     replace: 'this.#standIn(failed.node)'
@@ -303,7 +303,7 @@ const REPLICATION: readonly Mutation[] = [
   },
   {
     what: 'drops a hint although a newer copy was kept meanwhile',
-    caughtBy: 5,
+    caughtBy: 'a-delete-that-arrived-twice.txt',
     file: 'dht/replication/src/hints/hints.ts',
     find: 'sent === undefined || sent.isOutdated',
     replace: 'sent === undefined'
@@ -338,7 +338,7 @@ const REPLICATION: readonly Mutation[] = [
   {
     way: 'forwarded',
     what: 'asks another coordinator although one has permission to write',
-    caughtBy: 'back-while-the-others-vouched.txt',
+    caughtBy: 'a-delete-that-arrived-twice.txt',
     file: 'dht/request-path/src/request/origin.ts',
     find: "if (route.state !== 'permitted') {",
     replace: 'if (route.id > 0) {'
@@ -577,7 +577,7 @@ const ANTI_ENTROPY: readonly Mutation[] = [
   },
   {
     what: 'never compares its copies with others',
-    caughtBy: 'kept-for-every-home.txt',
+    caughtBy: 'asleep-before-a-fast-clock-began.txt',
     file: 'dht/replication/src/repair/exchanges.ts',
     find: 'if (plan !== undefined) this.#begin(plan)',
     replace: 'if (plan === undefined) this.#endRound()'
@@ -682,7 +682,7 @@ const ABSENCE: readonly Mutation[] = [
   },
   {
     what: 'never compares its copies again with a home that was down for long',
-    caughtBy: 'back-while-the-others-vouched.txt',
+    caughtBy: 'a-retry-between-distant-clocks.txt',
     file: 'dht/replication/src/repair/home-ranges.ts',
     find: 'if (wasSkipped) this.#returnAt ??= now + BATCH_MS',
     replace: 'if (wasSkipped) this.#skipped.add(node)'
@@ -813,7 +813,7 @@ const BUDGETS: readonly Mutation[] = [
 const CALLS: readonly Mutation[] = [
   {
     what: 'forgets a handler that waits',
-    caughtBy: 'asked-for-by-several-at-once.txt',
+    caughtBy: 2,
     file: 'dht/objects/src/chains.ts',
     find: 'this.#chains.set(turn.id, chain)',
     replace: ''
@@ -838,7 +838,7 @@ const CALLS: readonly Mutation[] = [
 const LEASES: readonly Mutation[] = [
   {
     what: 'never lets a lease end',
-    caughtBy: 'back-while-the-others-vouched.txt',
+    caughtBy: 'chosen-on-a-broken-disk.txt',
     file: 'dht/replication/src/leases/leases.ts',
     find: '!lease.isDead && lease.until > this.#init.now()',
     replace: '!lease.isDead'
@@ -891,7 +891,7 @@ export const RAFT: readonly Mutation[] = [
   },
   {
     what: 'votes twice in a term',
-    caughtBy: 98,
+    caughtBy: 33,
     file: 'ordered/order/src/raft/raft.ts',
     find: ' && (this.#votedFor ?? from) === from',
     replace: ''
