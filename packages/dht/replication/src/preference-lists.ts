@@ -3,7 +3,7 @@
 //   [ home, home, home | fallback, fallback, … ]      nearest to the key first
 //
 // The first N nodes are the key's homes: each holds a copy of the object. A fallback stands in for a home that is down.
-import { type Key, LruMap, type Millis, type NodeId, REPLICAS, TransitMap } from '@halley/model'
+import { type Key, LruMap, type Millis, type NodeId, type Quorum, REPLICAS, TransitMap } from '@halley/model'
 
 /** The nodes responsible for a key, nearest first. */
 export type PreferenceList = readonly NodeId[]
@@ -20,6 +20,8 @@ export interface Standings {
   cameAfter(node: NodeId, other: NodeId): boolean
   /** Former homes that are handing over their copies. They are on no list. */
   readonly leaving: readonly NodeId[]
+  /** The network's quorum, if its N is larger than this node's. That N then decides which nodes are the replicas of a key. */
+  readonly largerQuorum?: Quorum | undefined
   /** Whether the node is likely to stay. */
   hasProved(node: NodeId): boolean
   /** Whether the node is more likely gone than restarting, if it falls silent. */

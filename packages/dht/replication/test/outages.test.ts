@@ -17,6 +17,7 @@ class Observer {
 
   constructor(self: string, up: string, stored?: StoredOutages) {
     this.outages = new Outages({
+      standings: {},
       self,
       options: { quorum: DEFAULT_QUORUM, outageMs: DAY },
       stored,

@@ -60,3 +60,29 @@ test('newcomers with another quorum take over from homes that leave', async () =
   await network.until(() => KEYS.every((key) => network.replicas(key).length === 5), '5m')
   for (const key of KEYS) assert.equal((await newcomers[0]!.get(key))?.value, key)
 })
+
+for (const how of ['leave', 'crash'])
+  test(`a newcomer with a lower N serves as a full replica after two of three homes ${how}`, async () => {
+    await using network = await createTestNetwork({ nodes: 3, open: true })
+    const [here, ...others] = network.nodes as [TestNode, ...TestNode[]]
+    for (const key of KEYS) await here.set(key, key)
+    const newcomer = await network.join({ n: 1 })
+    for (const node of others) {
+      if (how === 'leave') await node.stop({ leave: true })
+      else node.crash({ forGood: true })
+      await network.advance('90s')
+    }
+    assert.equal(newcomer.role, undefined)
+    for (const key of KEYS) {
+      assert.equal((await here.get(key))?.value, key)
+      await here.set(key, 'changed')
+      await here.put(`free ${key}`, { value: 1, ifAbsent: true })
+    }
+
+    // It also takes the copies of keys to which two other homes are nearer.
+    await network.join()
+    await network.advance('30s')
+    await fewestCopies(network, here)
+    await network.advance('1s')
+    for (const key of KEYS) assert.equal(network.replicas(`${here.id} ${key}`).length, 3)
+  })

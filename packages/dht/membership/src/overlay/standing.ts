@@ -168,6 +168,13 @@ export class Standing {
     return [...this.#leaving].flatMap(([node, until]) => (now < until ? node : []))
   }
 
+  /** The quorum of an open network that has outvoted this node, if it has more copies than this node's own. */
+  get largerQuorum(): Quorum | undefined {
+    if (this.#outvotedBy === undefined || !this.#isOpen) return undefined
+    const [n, r, w] = this.#outvotedBy
+    return n > this.#init.options.quorum.n ? { n, r, w } : undefined
+  }
+
   /** Whether the node is likely to stay. In a private cluster an operator vouches for that. */
   hasProved(node: NodeId): boolean {
     // An outvoted home cannot tell which copies the others expect of it, so it relies on nobody, and keeps them all.

@@ -30,6 +30,7 @@ import {
   type Quorum,
   REPLICAS
 } from '@halley/model'
+import type { Standings } from '../preference-lists.ts'
 import { firstWord, type Neighbour, nearestTo } from './home-ranges.ts'
 
 export interface OutagesOptions {
@@ -56,6 +57,7 @@ export interface StoredOutages {
 export interface OutagesInit {
   readonly self: NodeId
   readonly options: OutagesOptions & PeerRules & { readonly quorum: Quorum }
+  readonly standings: Pick<Standings, 'largerQuorum'>
   readonly stored: StoredOutages | undefined
   /** Whether this node has yet to compare its copies with new homes. */
   readonly isCatchingUp: () => boolean
@@ -189,7 +191,7 @@ export class Outages {
 
   /** Whether an object under this key may exist at nodes that are missing. */
   doubts(key: Key): boolean {
-    const { n } = this.#init.options.quorum
+    const { n } = this.#quorum
     const listOf = ({ homes }: View): Word[] =>
       nearestTo(positionOf(key).high, [...homes.keys()], (word) => word)
     const restart = this.#isRestarting ? this.#restart : undefined
@@ -322,13 +324,16 @@ export class Outages {
 
   /** Whether enough homes are missing that some key may have lost all. */
   #isOutage(view: View): boolean {
-    const { quorum, outageMs } = this.#init.options
-    return view.missing.size >= quorum.n && this.#ageOf(view) < outageMs
+    return view.missing.size >= this.#quorum.n && this.#ageOf(view) < this.#init.options.outageMs
+  }
+
+  get #quorum(): Quorum {
+    return this.#init.standings.largerQuorum ?? this.#init.options.quorum
   }
 
   /** How many missing nodes may have taken a write since this one stopped. With R + W <= N, the operator has accepted that reads miss writes. */
   get #enoughMissing(): number {
-    const { n, r, w } = this.#init.options.quorum
+    const { n, r, w } = this.#quorum
     return r + w > n ? w : n
   }
 

@@ -29,7 +29,7 @@ import {
 } from '@halley/model'
 import type { ReplicationCounts } from '../counts.ts'
 import type { Leases } from '../leases/leases.ts'
-import { isAmongFirst, type PreferenceLists } from '../preference-lists.ts'
+import { isAmongFirst, type PreferenceLists, type Standings } from '../preference-lists.ts'
 import { plansOf } from '../repair/exchange-queue.ts'
 import type { SentCopy } from '../rpc.ts'
 import type { Replica } from './replica.ts'
@@ -44,6 +44,7 @@ export interface RolesInit {
   readonly trees: Trees
   readonly leases: Leases
   readonly preferences: PreferenceLists
+  readonly standings: Standings
   readonly counts: ReplicationCounts
   /** The keys that this node is a home of. */
   readonly ranges: () => Ranges | undefined
@@ -97,7 +98,7 @@ export class Roles {
     const { self, options, leases, preferences, now } = this.#init
     if (mayExport(options, peer) || isOwned(key) || isEmptyRecord(record)) return decided()
     // A reader learns that the object has fewer homes only from the copy. If it were refused, it would take the object for absent.
-    const n = Math.max(ownQuorum(record)?.n ?? 0, this.#init.n)
+    const n = Math.max(ownQuorum(record)?.n ?? 0, this.#defaultN)
     if (this.rangeOf(n, key)?.homes.includes(peer)) return decided()
     preferences.find(key, now(), (list) => {
       const isNearer = list.includes(peer) && !list.slice(0, list.indexOf(peer)).includes(self)
@@ -109,7 +110,7 @@ export class Roles {
   /** Whether this node should hold the copy. */
   mayStore({ key, record, hint }: SentCopy, decided: Decided): void {
     const { self, options, leases, preferences, replica, now } = this.#init
-    const n = ownQuorum(record)?.n ?? this.#init.n
+    const n = ownQuorum(record)?.n ?? this.#defaultN
     if (options.limitsCopies !== true || leases.holds(key) || this.rangeOf(n, key) !== undefined)
       return decided()
     preferences.find(key, now(), (list) => {
@@ -122,6 +123,10 @@ export class Roles {
         refused: decided
       })
     })
+  }
+
+  get #defaultN(): number {
+    return this.#init.standings.largerQuorum?.n ?? this.#init.n
   }
 
   #refused(failure: Failure): Failure {

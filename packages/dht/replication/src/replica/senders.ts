@@ -143,9 +143,10 @@ export class Senders {
 
   /** Whether this node may merge the record. The entries of owned keys are verified instead. */
   admit(offer: Offer, decided: Decided): void {
-    const { options, replica, preferences, rangeOf, isDown, now, wall } = this.#init
+    const { options, replica, preferences, standings, rangeOf, isDown, now, wall } = this.#init
     const { from, key, record } = offer
-    if (mayExport(options, from) || isOwned(key) || rangeOf(this.#init.n, key)?.homes.includes(from))
+    const defaultN = standings.largerQuorum?.n ?? this.#init.n
+    if (mayExport(options, from) || isOwned(key) || rangeOf(defaultN, key)?.homes.includes(from))
       return decided()
     replica.read(key, {
       refused: decided,
@@ -153,7 +154,7 @@ export class Senders {
         if (merge(own, record) === own) return decided()
         if (judge(own, record, wall()) === 'proved' && this.#hasStored(from)) return decided()
         // The N of the offered record is the sender's claim.
-        const n = Math.max(ownQuorum(own)?.n ?? 0, this.#init.n)
+        const n = Math.max(ownQuorum(own)?.n ?? 0, defaultN)
         preferences.find(key, now(), (list) =>
           isAmongFirst(n, list, from, isDown) ? decided() : this.#inquire(offer, own, list, n, decided)
         )
