@@ -165,13 +165,14 @@ export interface Simulation {
   answer(call: Call): ClientResponse
   /** Starts a node with an empty disk. It is cut off from the same nodes as `via`. */
   join(node: NodeId, how: Newcomer): void
-  /** Stops the node in good order. With `leave` it first hands over what it holds, which takes time, and never returns. */
+  /** Stops the node in good order. With `leave` it first hands over what it holds, which takes time, and if that succeeds never returns. */
   stop(node: NodeId, options?: { leave?: boolean }): void
   /** The node's machine, as far as it concerns a test. */
-  machine(node: NodeId): Pick<Host, 'isUp' | 'role' | 'address'>
+  machine(node: NodeId): Pick<Host, 'isUp' | 'role' | 'address' | 'notHandedOver'>
   /** Ends the node as `kill -9` does. With `forGood`, the disk is lost as well. */
   crash(node: NodeId, options?: { forGood?: boolean }): void
-  restart(node: NodeId): void
+  /** Starts a node that is down, with `changed` options from now on. */
+  restart(node: NodeId, changed?: Partial<NodeOptions>): void
   /** Stalls the node. Its inputs wait until the stall is over. */
   stall(node: NodeId, ms: Millis): void
   /** Cuts all links between these nodes and the others. */
@@ -345,7 +346,11 @@ export function createSimulation({
     }),
     machine: (node) => world.host(node),
     crash: fault((node, { forGood = false } = {}) => world.crash(node, forGood)),
-    restart: fault((node) => world.start(node)),
+    restart: fault((node, changed) => {
+      const host = world.host(node)
+      if (!host.isUp) host.options = { ...host.options, ...changed }
+      world.start(node)
+    }),
     stall: (node, ms) => world.host(node).stall(ms),
     partition: fault((group) => across(group, (from, to) => world.cut(from, to))),
     cut: fault((one, other) => {

@@ -63,6 +63,7 @@ export interface TestNode
   crash(options?: { readonly forGood?: boolean }): void
   /**
    * Stops the node in good order, like one with a data folder. With `leave` it first hands over what it holds, and never comes back.
+   * @throws HalleyError HANDOVER_INCOMPLETE if other nodes have not taken everything. The node has stopped, and can restart.
    * @throws Error if a ring does not let the node leave
    */
   stop(options?: { readonly leave?: boolean }): Promise<void>
@@ -246,6 +247,10 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
       const machine = simulation.machine(id)
       await answered('wait', () => !machine.isUp)
       if (machine.isUp) throw new Error(`${id} could not leave: too few nodes are up to take its place`)
+      const left = machine.notHandedOver
+      if (!how?.leave || !left) return
+      const message = `${id} has stopped, but no other node has taken ${left} of its copies and memberships of groups`
+      throw new HalleyError('HANDOVER_INCOMPLETE', message, { left })
     },
     crash: (how) => simulation.crash(id, how),
     restart: () => {

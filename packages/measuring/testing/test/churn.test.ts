@@ -36,6 +36,22 @@ for (const options of [{ open: true }, { placement: 'ring' }] as const)
     for (const key of KEYS) assert.equal((await network.nodes.at(-1)!.get(key))?.value, key)
   })
 
+test('the last home cannot leave for good, and keeps its copies', async () => {
+  await using network = await createTestNetwork({ nodes: 3, open: true })
+  const [last, ...others] = network.nodes
+  for (const key of KEYS) await last!.set(key, key)
+  for (const node of others) await node.stop({ leave: true })
+  await assert.rejects(last!.stop({ leave: true }), {
+    code: 'HANDOVER_INCOMPLETE',
+    details: { left: KEYS.length }
+  })
+  assert.equal(last!.isReachable, false)
+  last!.restart()
+  const newcomer = await network.join()
+  await network.advance('10s')
+  for (const key of KEYS) assert.equal((await newcomer.get(key))?.value, key)
+})
+
 test('a node that has stopped returns with its copies', async () => {
   await using network = await createTestNetwork({ nodes: 1, n: 1 })
   const node = network.nodes[0]!

@@ -79,12 +79,16 @@ export interface HostInit {
 export class Host {
   readonly id: NodeId
   readonly disk: Disk
+  /** The options of the running node, and of its next start. */
+  options: NodeOptions
   /** The node's incarnation, which counts its starts. An answer to an earlier incarnation is dropped. */
   life = 0
   /** Whether the machine died, and its disk with it. */
   gone = false
   /** Whether the node has left the ring and stopped. */
   left = false
+  /** Set when its operator asks the node to leave for good: how many copies and memberships of groups it could not hand over. */
+  notHandedOver: number | undefined
   readonly #init: HostInit
   #node: NodeLike | undefined
   #earlierWays: readonly Way[] = []
@@ -100,15 +104,12 @@ export class Host {
   constructor(init: HostInit) {
     this.id = init.id
     this.disk = init.disk
+    this.options = init.options
     this.#init = init
   }
 
   get isUp(): boolean {
     return this.#node !== undefined
-  }
-
-  get options(): NodeOptions {
-    return this.#init.options
   }
 
   get address(): string {
@@ -140,7 +141,7 @@ export class Host {
 
   /** Whether the node takes part without storing, by its operator's choice. */
   get isVisitor(): boolean {
-    return this.#init.options.isVisitor === true
+    return this.options.isVisitor === true
   }
 
   /** Whether the node tells newcomers to wait. */
@@ -169,9 +170,11 @@ export class Host {
 
   /** Starts the node with what the disk holds. */
   start(): void {
-    const { id, database, boot, options, build, clock, trace } = this.#init
+    const { id, database, boot, build, clock, trace } = this.#init
+    const { options } = this
     if (this.isUp || this.gone || this.left) return
     this.life++
+    this.notHandedOver = undefined
     const drawn = boot()
     const actor = actorOfStart(database, drawn)
     this.#node = build({

@@ -281,10 +281,17 @@ export class World {
 
   /**
    * The node hands over what it holds, closes its connections, and never returns.
-   * @param forGood its operator has asked for that
+   * @param forGood its operator has asked for that, and keeps the disk if the handover fails
    */
   depart(id: NodeId, forGood = false): void {
-    this.host(id).take({ type: 'placement.leave', forGood })
+    const host = this.host(id)
+    if (forGood) host.notHandedOver = 0
+    host.take({ type: 'placement.leave', forGood })
+  }
+
+  #handedOver(host: Host, left: number): void {
+    if (host.notHandedOver !== undefined) host.notHandedOver = left
+    this.agenda.after(CLOSING_MS, () => this.close(host.id, !host.notHandedOver))
   }
 
   /** An operator asks the node `asked` to remove `member` from the ring. Nothing happens if `asked` is down. */
@@ -458,7 +465,7 @@ export class World {
       case 'placement.explore':
         return this.overlay.lookAround(host.id)
       case 'placement.left':
-        return void this.agenda.after(CLOSING_MS, () => this.close(host.id, true))
+        return this.#handedOver(host, effect.left)
       case 'membership.gone':
         return this.#retire(host)
       case 'owned.refused':
