@@ -20,7 +20,7 @@ test('a date is read in every usual form, and a time without a zone is in UTC', 
 test('a date that could mean another, or that does not exist, is refused', () => {
   assert.match(String(dateIn('01/02/2020', undefined)), /ambiguous/)
   assert.match(String(dateIn('1/31/20', undefined)), /four digits/)
-  assert.match(String(dateIn('1/31/2020', 'day')), /no date/)
+  assert.match(String(dateIn('1/31/2020', 'day')), /no date with the day first/)
   for (const cell of [
     '43861',
     '2020-02-30',

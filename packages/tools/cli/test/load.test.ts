@@ -63,6 +63,27 @@ test('a load reports refused records, and a second one makes only their calls', 
   )
 })
 
+test('a first record that does not fit is skipped, and ten of them end the load', async (t) => {
+  const { file, halley } = await setUp(t)
+  const load = (name: string, text: string) =>
+    halley(
+      'call',
+      'account',
+      '{id}',
+      'book',
+      '--each',
+      file(name, `id,amount\n${text}`),
+      '--types',
+      'amount=number'
+    )
+  const one = await load('a.csv', 'a,\nb,2')
+  assert.deepEqual([one.code, one.out], [1, 'made 1 call'])
+  assert.match(one.err, /line 2 \(a\): .*no value for amount/)
+  const all = await load('b.csv', `${'c,\n'.repeat(10)}c,1`)
+  assert.equal(all.code, 3)
+  assert.match(all.err, /made 0 calls/)
+})
+
 test('a load starts again for a class that was removed, and warns if it loads nothing', async (t) => {
   const { node, file, halley, amountsOf } = await setUp(t)
   const load = (text: string) => halley('call', 'account', '{id}', 'book', '--each', file('a.json', text))

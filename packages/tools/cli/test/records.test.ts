@@ -60,6 +60,17 @@ test('a column has the type that it is given, and no number is guessed', async (
     await assert.rejects(cell(text, 'number'), /line 2: /, text)
 })
 
+test('the dates of a column have one order of day and month', async (t) => {
+  const read = readerFor(t)
+  const dates = (...cells: string[]) =>
+    read(`id,x\n${cells.map((cell) => `a,${cell}\n`).join('')}`, new Map([['x', 'date']]))
+  assert.equal(
+    (await dates('1/31/2024', '5/5/2024', '31.01.2024', '2024-01-31', '31 Jan 2024', '')).length,
+    6
+  )
+  await assert.rejects(dates('1/31/2024', '5/5/2024', '31/1/2024'), /line 4: .* has the day first/)
+})
+
 test('a mistake is refused with its line and its cause', async (t) => {
   const read = readerFor(t)
   const cases = [

@@ -20,6 +20,8 @@ export interface RecordCall {
   readonly id: string
   /** The arguments as JSON. */
   readonly args: unknown
+  /** The columns with a type whose cells are empty. */
+  readonly emptyColumns: readonly string[]
 }
 
 const WHOLE_RECORD = '*'
@@ -61,7 +63,8 @@ export async function* readCalls(
           `all calls would go to the instance ${pattern.id}; write '{${pattern.id}}' for the field of that name`
         )
       const id = parseKey(pattern.id.replace(FIELD, (_, field: string) => idPart(record, field)))
-      yield { number: ++number, line, id, args: toJson(values) }
+      const emptyColumns = [...types.keys()].filter((name) => !Object.hasOwn(fields, name))
+      yield { number: ++number, line, id, args: toJson(values), emptyColumns }
     } catch (error) {
       throw inFile(file, error instanceof ModelError ? atLine(line, error.message) : error)
     }

@@ -4,7 +4,7 @@
 import { pipeline } from 'node:stream'
 import { plural } from '@halley/cli-kit'
 import type { Value } from '@halley/model'
-import { dateIn } from './dates.ts'
+import { type DateOrder, dateIn, orderOf } from './dates.ts'
 import { atLine, type FileRecord, jsonAt, RECORD_CHARACTERS } from './record.ts'
 
 export const COLUMN_TYPES = [
@@ -55,6 +55,7 @@ export async function* csvRecords(
   )
   let names: string[] | undefined
   let totalLine: number | undefined
+  const orders = new Map<string, DateOrder>()
   try {
     for await (const { record: cells, info } of rows) {
       const line = info.lines - cells.join('').split('\n').length + 1
@@ -63,7 +64,10 @@ export async function* csvRecords(
       const isHeader = names.every((name, at) => name === cells[at]?.trim())
       if (isHeader || cells.every((cell) => cell === '')) continue
       totalLine = /^(?:(?:grand )?totals?|sum):?$/i.test(cells[0] ?? '') ? line : undefined
-      yield { line, fields: fieldsOf(cells, names, types, delimiter, line) }
+      const record = { line, fields: fieldsOf(cells, names, types, delimiter, line) }
+      for (const [at, name] of names.entries())
+        if (types.get(name) === 'date') checkOrder(orders, name, cells[at] ?? '', line)
+      yield record
     }
   } catch (error) {
     if (!(error instanceof CsvError)) throw error
@@ -130,6 +134,17 @@ function fieldsOf(
     return [[name, type === undefined ? cell : typed(cell.trim(), type, { name, delimiter, line })]]
   })
   return Object.fromEntries(entries)
+}
+
+/** A column that has both 1/31/2024 and 31/1/2024 was damaged on its way. @param orders what the earlier cells have shown, by column */
+function checkOrder(orders: Map<string, DateOrder>, name: string, cell: string, line: number): void {
+  const [order, earlier] = [orderOf(cell.trim()), orders.get(name)]
+  if (order && earlier && order !== earlier)
+    throw atLine(
+      line,
+      `${JSON.stringify(cell)} in the column ${name} has the ${order} first, and an earlier cell the ${earlier}`
+    )
+  orders.set(name, earlier ?? order)
 }
 
 /** Digits, which may be in groups of three, and a fraction. */

@@ -39,5 +39,13 @@ export function dateIn(cell: string, order: DateOrder): Date | string {
   const clock = `${two(hours)}:${minute}:${seconds}.${fraction.padEnd(3, '0').slice(0, 3)}`
   const found = new Date(`${date}T${clock}${zone ? `${zone}:${zoneMinutes}` : 'Z'}`)
   // JavaScript reads February 30 as a day in March.
-  return Number.isNaN(+found) || new Date(date).getUTCDate() !== Number(day) ? NO_DATE : found
+  if (!Number.isNaN(+found) && new Date(date).getUTCDate() === Number(day)) return found
+  return order === undefined || isYearFirst || hasName ? NO_DATE : `is no date with the ${order} first`
+}
+
+/** The only order in which a cell such as 1/31/2024 is a date. Dots always mean that the day is first, so they tell nothing of other cells. */
+export function orderOf(cell: string): DateOrder {
+  const [, first, second] = /^(\d\d?)[-/ ]+(\d\d?)\b/.exec(cell) ?? []
+  if (Number(first) > 12) return 'day'
+  return Number(second) > 12 ? 'month' : undefined
 }

@@ -46,6 +46,9 @@ export interface LoadPlan extends CallPattern {
 /** Calls in flight. They share the log entries and disk syncs of the nodes. */
 const CONCURRENCY = 64
 
+/** If the arguments of so many records at the start all do not fit, the mistake is in the command. */
+const FIRST_RECORDS = 10
+
 type Outcome = 'called' | 'skipped' | 'refused' | 'unknown'
 
 /** @throws CliError LOAD_INCOMPLETE, INTERRUPTED, FILE_INVALID, and those of the node */
@@ -103,6 +106,7 @@ class Load {
   /** The last unfinished call of each instance. */
   readonly #lastCalls = new Map<string, Promise<void>>()
   #unfinished = 0
+  #firstMisfits = 0
   #onRoom = (): void => {}
   #failure: unknown
 
@@ -196,19 +200,23 @@ class Load {
     const { options, terminal } = this.#parts
     const isRefusal = causeOf(error) === undefined
     if (isOfAllRecords(error) || !(isRefusal || isRemembered(error))) throw error
-    // Arguments that do not fit from the start are a mistake in the command.
-    if (error.code === 'ARGUMENTS_INVALID' && call.number === 1) throw error
+    const isFirstMisfit = error.code === 'ARGUMENTS_INVALID' && call.number <= FIRST_RECORDS
+    if (isFirstMisfit && ++this.#firstMisfits === FIRST_RECORDS) throw error
     terminal.err(explain(this.#located(error, call), options.json === true))
     return isRefusal ? 'refused' : 'unknown'
   }
 
-  #located(error: CliError, { line, id }: RecordCall): CliError {
+  #located(error: CliError, { line, id, emptyColumns }: RecordCall): CliError {
     const { options, plan } = this.#parts
     const { each } = options
     const written = plan.args.map((one) => ('field' in one ? `{${one.field}}` : 'a constant')).join(', ')
+    const aboutCells =
+      emptyColumns.length > 0
+        ? `the record has no value for ${emptyColumns.join(', ')}, because an empty cell with a type is left out`
+        : 'a cell of a CSV file is text, also an empty one, unless --types names its column'
     const advice =
       error.code === 'ARGUMENTS_INVALID'
-        ? `${written && `; the arguments are ${written}`}; a cell of a CSV file is text, also an empty one, unless --types names its column`
+        ? `${written && `; the arguments are ${written}`}; ${aboutCells}`
         : ''
     const details = { ...error.details, record: { file: each, line, id } }
     return new CliError(
