@@ -68,6 +68,15 @@ test('access follows reads', async (t) => {
     await network.until(() => ben.status === 'joined', '1s')
   })
 
+  await t.test('while an undo holds back the calls of the room', async () => {
+    await a.classes.hold('hall', 20_000)
+    await org.set!('ben', null)
+    await network.until(() => ben.status !== 'joined' && ann.peers.length === 0, '1s')
+    await a.classes.hold('hall', 0)
+    await org.set!('ben', 'editor')
+    await network.until(() => ben.status === 'joined', '10s')
+  })
+
   await t.test('through the crash of another node', async () => {
     for (const node of network.nodes.slice(1)) {
       await org.set!('ben', null)

@@ -93,7 +93,9 @@ export class Calls {
       const key = instanceKey(name, id)
       const found = this.#catalog.find(name)
       record = usable(name, found instanceof Promise ? await found : found, this.#catalog.records)
-      if (record.heldUntil !== undefined) record = await this.#afterHold(name, record)
+      // An emit writes nothing, and the check of a connection's access is one.
+      if (record.heldUntil !== undefined && room?.connection?.event !== 'emit')
+        record = await this.#afterHold(name, record)
       const { version, hash } = targetOf(record, key)
       const mode = options.isVisitor ? 'call-existing' : 'call'
       const call: MethodCall = { payload, instance: { version, hash, mode }, ...room }
