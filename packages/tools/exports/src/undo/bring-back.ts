@@ -66,7 +66,9 @@ export async function bringBack(
   const contents = await Contents.of(wanted.lines())
   const plan = await planOf(wanted, contents, options, retries)
   const summary = summaryOf(plan, contents)
-  if (!options.json) terminal.out(showPlan(wanted.title, summary))
+  // Without a question, the plan is shown once calls are held, so that it counts all that is lost.
+  const isShownLater = options.yes === true && !options.dryRun && plan.risk === undefined
+  if (!options.json && !isShownLater) terminal.out(showPlan(wanted.title, summary))
   if (!options.dryRun) checkRisk(plan, options)
   if (!options.json && plan.risk !== undefined) terminal.err(printableLine(`warning: ${plan.risk}`))
   if (options.dryRun) {
@@ -88,7 +90,7 @@ export async function bringBack(
     )
   const done = await holding(canHold ? classesThatGoBack(plan) : [], retries, async (renew) => {
     const own = await saveFirst(wanted.action, { classes, code, keys: plan.keys }, options, terminal)
-    return new Reversal(wanted, contents, options, terminal, renew).run(plan, own)
+    return new Reversal(wanted, contents, options, terminal, renew).run(plan, own, isShownLater)
   })
   const result = { ...summaryOf(done, contents), changed: true }
   terminal.out(options.json ? JSON.stringify(result) : `the ${wanted.action} is complete`)
@@ -143,11 +145,13 @@ class Reversal {
   }
 
   /** Resolves to the plan that it has carried out. @param own the save of this command */
-  async run(first: Plan, own: Save | undefined): Promise<Plan> {
+  async run(first: Plan, own: Save | undefined, showsPlan: boolean): Promise<Plan> {
     // Otherwise a timer or a message of an instance that is about to be replaced could change one that is back already.
     const pause = first.hasOutboxes ? await HeldCut.take(this.#retries, 'import') : undefined
     try {
       const plan = await this.#finalPlan(first, own)
+      if (showsPlan && !this.#options.json)
+        this.#terminal.out(showPlan(this.#wanted.title, summaryOf(plan, this.#contents)))
       await this.#carryOut(plan, pause).catch((error: unknown) => {
         const cause =
           error instanceof CliError && error.cause instanceof CliError && 'imported' in error.details
