@@ -152,7 +152,7 @@ test('a rollback warns that it does not convert a field back', async (t) => {
   assert.match(warnings.join(), /from before an onUpgrade changed rank; .* "halley undo"/)
 })
 
-test('a function that reads a method of a share falls back to its earlier code outside the share', async (t) => {
+test('a function that reads a method of a share fails outside the share, where its earlier code could show too much', async (t) => {
   const { node, deploy } = await start(t)
   const reading = (method: string) =>
     note(
@@ -161,11 +161,16 @@ test('a function that reads a method of a share falls back to its earlier code o
     static async of(id: string) { return (globalThis as any).comet.object('note', id).${method}() }`
     )
   await deploy(await reading('early'))
-  await deploy(await reading('late'), 50)
-  const results = await Promise.all(ALL.map((id) => node.classes.callQuery('note', 'of', [id])))
+  const { warnings = [] } = await deploy(await reading('late'), 50)
+  assert.match(warnings.join(), /outside the share lack late, so .*query functions/)
+  const outcomeOf = (id: string) =>
+    node.classes.callQuery('note', 'of', [id]).then(
+      ({ value }) => value,
+      ({ code }) => code
+    )
   assert.deepEqual(
-    results.map(({ value }) => value),
-    ALL.map((id) => (isInShare(`note/${id}`, 50) ? 'late' : 'early'))
+    await Promise.all(ALL.map(outcomeOf)),
+    ALL.map((id) => (isInShare(`note/${id}`, 50) ? 'late' : 'METHOD_UNKNOWN'))
   )
 })
 

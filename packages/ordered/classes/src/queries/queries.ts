@@ -43,7 +43,6 @@ interface Attempt {
   readonly version: VersionView
   readonly result: Result
   readonly refusal: { readonly index: string; readonly error: HalleyError } | undefined
-  readonly lacksMethod: boolean
 }
 
 export class Queries {
@@ -193,7 +192,7 @@ export class Queries {
 
   /**
    * Runs the latest version of a function. An earlier version runs instead if the latest one cannot serve this call yet: a changed index
-   * is still being built, its upgrade fails for most instances, or it reads a method that an instance outside its share lacks.
+   * is still being built, or its upgrade fails for most instances. A failed read is no such reason, because the read may be an access check.
    */
   readonly #run: WatchesInit['run'] = async (call, surroundings) => {
     try {
@@ -218,7 +217,6 @@ export class Queries {
   async #attempt(call: FunctionCall, version: VersionView, context: RunContext): Promise<Attempt> {
     const parts = { ...this.#parts, reads: this.#reads, run: this.#run }
     let refusal: Attempt['refusal']
-    let lacksMethod = false
     const result = await this.#runVersion(call, version, {
       time: context.time,
       charge: context.charge,
@@ -228,14 +226,9 @@ export class Queries {
           refusal = { index: question.index, error: found.error }
         return found
       },
-      read: async (read) => {
-        const found = await readFor(parts, call, read, context)
-        lacksMethod ||=
-          'result' in found && !found.result.ok && found.result.failure.code === 'METHOD_UNKNOWN'
-        return found
-      }
+      read: (read) => readFor(parts, call, read, context)
     })
-    return { version, result, refusal, lacksMethod }
+    return { version, result, refusal }
   }
 
   async #runVersion(
@@ -300,10 +293,10 @@ export class Queries {
 
 /** The earlier version that may answer in place of this attempt. */
 function fallbackOf(record: ClassRecord, attempt: Attempt): VersionView | undefined {
-  const { version: tried, result, refusal, lacksMethod } = attempt
+  const { version: tried, refusal } = attempt
+  if (refusal === undefined) return undefined
   const earlier = record.versions.filter(({ version }) => version < tried.version)
   const numbered = (number: unknown) => earlier.find(({ version }) => version === number)
-  if (refusal === undefined) return lacksMethod && 'error' in result ? numbered(record.stable) : undefined
   const { index, error } = refusal
   if (isBlocked(error))
     return error.details.failed === undefined ? undefined : numbered(error.details.version)
