@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { readObject } from '@halley/aso'
 import { startGateway } from '@halley/gateway'
 import { createNode } from 'halley'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
@@ -186,5 +187,43 @@ test('a rollback takes back one deploy, whatever came before it', async (t) => {
     assert.deepEqual(await shares(), [100, 10])
     await halley('rollback')
     assert.deepEqual([await shares(), await editionOf('counter')], [[100, 100], 2])
+  })
+
+  await t.test('of a share that has grown or was replaced after the deploy of another class', async () => {
+    for (const [edition, percent] of [
+      [5, '80'],
+      [5, '100'],
+      [6, '100']
+    ] as const) {
+      await deploy('counter', 5, '--percent', '40')
+      await deploy('alone', 5)
+      await deploy('counter', edition, '--percent', percent)
+      assert.match(await halley('rollback'), /again\n {2}counter has its earlier code for all instances/)
+      assert.deepEqual(
+        [await shares(), await editionOf('alone'), await editionOf('counter')],
+        [[100, 100], 5, 2]
+      )
+      await halley('rollback')
+      assert.deepEqual([await editionOf('alone'), await editionOf('counter')], [1, 2])
+    }
+  })
+
+  await t.test('of a share that the library has grown', async () => {
+    await deploy('counter', 7, '--percent', '40')
+    await deploy('alone', 7)
+    await node.classes.deploy('counter', { code: await readObject(join(folder, 'counter.ts')), percent: 80 })
+    assert.match(await halley('rollback'), /counter .* its share has ended/)
+    assert.deepEqual([await shares(), await editionOf('alone')], [[100, 100], 7])
+  })
+
+  await t.test('and says what each has changed', async () => {
+    await halley('rollback')
+    await halley('rollback')
+    assert.match(
+      await halley('rollback', '--list'),
+      /Z +a share of counter +rolled back\n.*Z +alone +rolled back\s*$/
+    )
+    await deploy('extra', 1)
+    assert.match(await halley('rollback'), /no code has changed/)
   })
 })

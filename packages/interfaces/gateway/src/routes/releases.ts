@@ -9,7 +9,9 @@ import { OWNER_HEADER, type RouteDescription } from './description.ts'
 const RELEASE = {
   number: 'counts the releases',
   at: 'when it was made, in milliseconds since 1970',
-  classes: 'of each class and workflow: its `name`, and the `hash` of its code',
+  follows: 'the number of the release that was current before it, if there was one',
+  classes:
+    'of each class and workflow: its `name`, the `hash` of its code, and perhaps that of a `share`, with its `percent`',
   page: 'if it has one: its `hash`, and the numbers of its `files` and `bytes`',
   retiredPages:
     'if pages of older releases are kept for [open tabs](../build/pages.md#open-tabs): the `hash` of each, and `at`, when its release left the list',

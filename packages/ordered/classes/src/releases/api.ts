@@ -44,8 +44,15 @@ export interface Release {
   readonly number: number
   /** Milliseconds since 1970. */
   readonly at: number
-  /** Each with the SHA-256 of its code, and of the code that only a share of its instances has. */
-  readonly classes: readonly { readonly name: string; readonly hash: string; readonly share?: string }[]
+  /** The number of the release that was current before it. */
+  readonly follows?: number
+  /** Each with the SHA-256 of its code, and of the code that only `percent` of its instances have. */
+  readonly classes: readonly {
+    readonly name: string
+    readonly hash: string
+    readonly share?: string
+    readonly percent?: number
+  }[]
   readonly page?: { readonly hash: string; readonly files: number; readonly bytes: number }
   /** The pages of releases that have left the list, the latest first, and when each left. They stay for a day, for open tabs. */
   readonly retiredPages?: readonly { readonly hash: string; readonly at: number }[]

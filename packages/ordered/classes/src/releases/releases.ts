@@ -107,8 +107,11 @@ export function releasesOf(parts: ClassParts, classes: Classes): Releases {
       checkOwner(parts, WHAT, ownedRelease(releases), ownership)
       const { owner } = releases.length === 0 ? newOwner(parts, ownership) : { ...ownedRelease(releases) }
       const number = (releases.at(-1)?.number ?? 0) + 1
-      return appended(beforeDeploy(releases, deployed, code), {
+      const earlier = beforeDeploy(withoutPastShares(releases, code), deployed, code)
+      const follows = earlier.findLast(isInForce)?.number
+      return appended(earlier, {
         number,
+        ...(follows !== undefined && { follows }),
         at: Math.round(parts.wall()),
         classes: code,
         ...(page && { page }),
@@ -205,28 +208,45 @@ function appended(releases: readonly Release[], release: Release): Release[] {
 }
 
 /**
+ * The list without the shares that this deploy grows or replaces. A share cannot shrink, so a rollback ends it instead of returning to it.
+ * A release that has only begun such a share leaves the list.
+ */
+function withoutPastShares(releases: readonly Release[], next: readonly Code[]): Release[] {
+  const past = (releases.findLast(isInForce)?.classes ?? []).filter(
+    (code) => code.share !== undefined && !next.some((one) => isSameCode(one, code) && !hasGrown(code, one))
+  )
+  const isPast = (code: Code): boolean => past.some((one) => isSameCode(one, code))
+  const kept: Release[] = []
+  for (const release of releases) {
+    const classes = release.classes.map((one) => (isPast(one) ? { name: one.name, hash: one.hash } : one))
+    const previous = kept.findLast(isInForce)
+    const isEmptied =
+      previous !== undefined &&
+      release.classes.some(isPast) &&
+      release.page?.hash === previous.page?.hash &&
+      classes.every((code) => previous.classes.some((one) => isSameCode(one, code)))
+    const { retiredPages } = release
+    if (!isEmptied) kept.push({ ...release, classes })
+    else if (retiredPages) kept[kept.indexOf(previous)] = { ...previous, retiredPages }
+  }
+  return kept
+}
+
+function hasGrown({ percent: before = 100 }: Code, { percent = 100 }: Pick<Code, 'percent'>): boolean {
+  return percent > before
+}
+
+/**
  * The list whose current release has the code that ran just before this deploy, because a rollback returns to that. A class may have been
- * rolled back by itself since, or may be in no release yet. A release that was only a share goes when this deploy replaces the share.
+ * rolled back by itself since, or may be in no release yet.
  */
 function beforeDeploy(
   releases: readonly Release[],
   deployed: readonly ClassView[],
   next: readonly Code[]
 ): readonly Release[] {
-  const [current, previous] = releases.filter(isInForce).reverse()
+  const current = releases.findLast(isInForce)
   if (current === undefined) return releases
-  const added = current.classes.filter((code) => !previous?.classes.some((one) => isSameCode(one, code)))
-  const isReplaced = ({ name, hash, share }: Code): boolean =>
-    share !== undefined &&
-    previous?.classes.some((one) => one.name === name && one.hash === hash) === true &&
-    next.every((one) => one.share !== share)
-  if (added.length > 0 && added.every(isReplaced) && current.page?.hash === previous?.page?.hash) {
-    const { retiredPages } = current
-    const others = releases
-      .filter((one) => one !== current)
-      .map((one) => (one === previous && retiredPages ? { ...one, retiredPages } : one))
-    return beforeDeploy(others, deployed, next)
-  }
   const formerCodeOf = (code: Code): Code[] => {
     const recorded = current.classes.find(({ name }) => name === code.name)
     if (recorded !== undefined && isSameCode(recorded, code)) return [recorded]
@@ -238,12 +258,13 @@ function beforeDeploy(
   return releases.map((one) => (one === current ? { ...one, classes: next.flatMap(formerCodeOf) } : one))
 }
 
-/** The classes of a release that have got new code without a further release, as through the library. */
+/** The classes of a release that have got new code or a larger share without a further release, as through the library. */
 function deployedSince({ classes, at }: Release, deployed: readonly ClassView[]): string[] {
-  return classes.flatMap(({ name, hash, share }) => {
-    const view = deployed.find((one) => one.name === name)
+  return classes.flatMap((code) => {
+    const view = deployed.find(({ name }) => name === code.name)
     const latest = view?.versions.at(-1)?.hash
-    return view && latest !== hash && latest !== share && isDeployedSince(view, at) ? name : []
+    if (view === undefined || latest === code.hash) return []
+    return (latest === code.share ? hasGrown(code, view) : isDeployedSince(view, at)) ? code.name : []
   })
 }
 
@@ -280,7 +301,7 @@ function codeOf({ name, versions, stable, percent }: ClassView): Code {
   return {
     name,
     hash: versions.find(({ version }) => version === stable)?.hash ?? '',
-    ...(share && { share })
+    ...(share && { share, percent })
   }
 }
 

@@ -35,14 +35,20 @@ export function addRollback(program: Command, terminal: Terminal): void {
       if (options.json) return terminal.out(JSON.stringify(body))
       const { release, classes } = body as { release: Release; classes: ClassView[] }
       terminal.out(`release ${release.number} of ${new Date(release.at).toISOString()} is current again`)
+      const undone = currentOf(releases)
       for (const view of classes) {
-        terminal.out(`  ${view.name} has its earlier code, as version ${latestVersion(view)}`)
+        const hadShare = undone?.classes.some(({ name, share }) => name === view.name && share)
+        terminal.out(
+          `  ${view.name} has its earlier code for all instances, as version ${latestVersion(view)}${hadShare ? '; its share has ended' : ''}`
+        )
         for (const line of showWarnings(view.warnings)) terminal.err(line)
       }
-      if (release.page?.hash !== currentOf(releases)?.page?.hash)
+      if (release.page?.hash !== undone?.page?.hash)
         terminal.out(
           release.page ? `  the earlier page is served: ${showPage(release.page)}` : '  it has no page'
         )
+      else if (classes.length === 0)
+        terminal.out('  no code has changed; a class that was new stays until "halley class remove"')
     })
   example(withNode(withOwnerKey(command)), 'halley rollback', 'halley rollback --list')
 }
@@ -51,7 +57,9 @@ function show(releases: readonly Release[]): string {
   if (releases.length === 0) return 'there are no releases; "halley deploy" in a project makes one'
   const rows = releases.map((release, at) => {
     const { number, classes, page, isRolledBack } = release
-    const before = currentOf(releases.slice(0, at))
+    // The release before a rolled-back one may have been rolled back since.
+    const followed = isRolledBack && releases.find((one) => one.number === release.follows)
+    const before = followed || currentOf(releases.slice(0, at))
     const changed = classes.filter(
       (one) =>
         !before?.classes.some(
