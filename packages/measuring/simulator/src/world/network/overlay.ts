@@ -139,6 +139,16 @@ export class Overlay {
     if (member.roster.dialFailed(peer, now)) member.listed = undefined
   }
 
+  /** `node` dials a peer from which it was cut off, until it forgets the peer. A node without regions finds that out by its lookups. */
+  redial(node: NodeId, peer: NodeId, isStillCut: () => boolean): void {
+    const { refreshMs, timeoutMs, forgetAfterMs } = this.#init.options
+    if (refreshMs === undefined) return
+    for (const ms of [timeoutMs, timeoutMs + forgetAfterMs])
+      this.#init.agenda.after(ms, () => {
+        if (this.#member(node).core !== undefined && isStillCut()) this.fail(node, peer)
+      })
+  }
+
   /** A visiting node enters no roster, and is on none of its own lists. */
   setVisitor(node: NodeId, isVisitor: boolean): void {
     this.#member(node).roster.hasSelf = !isVisitor

@@ -108,8 +108,10 @@ export class Presence {
     for (const [node, peer] of [
       [from, to],
       [to, from]
-    ] as const)
+    ] as const) {
       if (this.#isReported()) this.#noticeLater(node, peer, stillCut)
+      this.#overlay.redial(node, peer, stillCut)
+    }
     this.#replaceRelays()
   }
 
