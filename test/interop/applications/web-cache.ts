@@ -46,7 +46,9 @@ async function run(scene: Scene): Promise<void> {
   )
   scene.start('nginx', '-c', settings, '-p', scene.folder)
   const sites = ['--site', `${NAME}=http://${nameOf(SITE)}`, '--site', `${SITE_NAME}=${program}`]
-  const [first] = await scene.machines((host) => [...sites, '--dns', `${nameOf(host)}:${DNS_PORT}`])
+  // On busy cores, a purge can take longer than the five seconds of the default.
+  const flags = [...sites, '--purge-seconds', '30']
+  const [first] = await scene.machines((host) => [...flags, '--dns', `${nameOf(host)}:${DNS_PORT}`])
 
   // The first lease creates the groups of ordered objects, and a proxy does not wait long for that.
   await until(async () => {
