@@ -84,11 +84,12 @@ export async function bringBack(
   const classes = existing(plan.classes.map(({ view }) => view))
   const code = existing(plan.code).filter((view) => !classes.includes(view))
   const canHold = (await levelOf(retries)) >= FORMS.locks
-  if (!canHold && !options.json)
-    terminal.err(
-      `warning: a node runs 0.4.0 or earlier, so calls continue, and writes during the ${wanted.action} may be lost`
+  const warn = (warning: string): void => terminal.err(printableLine(`warning: ${warning}`))
+  if (!canHold)
+    warn(
+      `a node runs 0.4.0 or earlier, so calls continue, and writes during the ${wanted.action} may be lost`
     )
-  const done = await holding(canHold ? classesThatGoBack(plan) : [], retries, async (renew) => {
+  const done = await holding(canHold ? classesThatGoBack(plan) : [], retries, warn, async (renew) => {
     const own = await saveFirst(wanted.action, { classes, code, keys: plan.keys }, options, terminal)
     return new Reversal(wanted, contents, options, terminal, renew).run(plan, own, isShownLater)
   })
