@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
 import { pathToFileURL } from 'node:url'
 import { cpuSecondsOfChildren } from './cpu.ts'
-import { endGroup, startGroup } from './group.ts'
+import { endGroup, giveWay, startGroup } from './group.ts'
 import { type Cost, type Failure, NEWS_DESCRIPTOR, type News, type Skip } from './news.ts'
 
 export interface Job {
@@ -19,6 +19,8 @@ export interface Job {
   readonly minutes: number
   /** The test files that the command runs. A step has none, and its exit code is its verdict. */
   readonly files?: readonly string[]
+  /** Nothing in the job depends on real time, so it may run on the CPU time that other jobs leave (schedule.ts). */
+  readonly isFiller?: true
   /** Returns why the job cannot run on this machine, if so. */
   readonly skip?: () => string | undefined
 }
@@ -112,7 +114,7 @@ let chargedSeconds = 0
 
 /** Runs the process group. A `fault` says why it had to be ended. */
 async function supervise(
-  { name, command: [program = '', ...words], minutes, files }: Job,
+  { name, command: [program = '', ...words], minutes, files, isFiller }: Job,
   log: string,
   signal: AbortSignal,
   onNews: (news: News) => void
@@ -121,6 +123,7 @@ async function supervise(
   const child = startGroup(program === 'node' ? process.execPath : program, words, {
     stdio: ['ignore', 'pipe', 'pipe', files ? 'pipe' : 'ignore']
   })
+  if (isFiller) giveWay(child)
   for (const stream of [child.stdout, child.stderr]) stream?.on('data', (bytes) => appendFileSync(log, bytes))
 
   const { promise: over, resolve: end } = Promise.withResolvers<string | undefined>()

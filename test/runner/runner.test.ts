@@ -6,6 +6,7 @@ import { describe, it, type TestContext } from 'node:test'
 import { temporaryFolder } from '../support/folder.ts'
 import { Program } from '../support/program.ts'
 import { type Job, jobOfFiles, runJob } from './job.ts'
+import { sideBySide } from './schedule.ts'
 import { summarize } from './summary.ts'
 import { jobsOfTier, TIERS } from './tiers.ts'
 
@@ -42,6 +43,15 @@ describe('the runner', { concurrency: true }, () => {
       assert.match(out, new RegExp(`^FAILED .*samples/${sample}\\.ts[^]*${fault}`, 'm'))
       assert.equal(code, 1)
     })
+
+  it('runs a filler beside the first jobs, at the lowest priority, and every job once', async (t) => {
+    const jobs = [...'abcdefXYZ'].map((name) => ({ name, isFiller: name < 'a' || undefined }))
+    const begun = []
+    await sideBySide(jobs, t.signal, async ({ name }) => void begun.push(name))
+    assert.deepEqual([begun[0], begun.sort().join('')], ['X', 'XYZabcdef'])
+    const script = 'setInterval(() => os.getPriority() === 19 && process.exit(), 10)'
+    assert.deepEqual((await step(t, script, { isFiller: true, minutes: 2 })).failures, [])
+  })
 
   it('gives no test a second try', async (t) => {
     const TRIES = join(temporaryFolder(t), 'tries')

@@ -1,7 +1,7 @@
 // Decides when the next job starts. Each core always has a job, and one more job starts whenever the cores have been idle.
 //
 // Tests with real nodes spend much of their time waiting. With one job for each core they leave the cores idle, and with any fixed larger
-// number the jobs that compute starve the nodes.
+// number the jobs that compute starve the nodes. The time that is still idle goes to fillers, which run one at a time, at the lowest priority.
 import { availableParallelism, cpus } from 'node:os'
 import { setTimeout } from 'node:timers/promises'
 import type { Job } from './job.ts'
@@ -20,22 +20,31 @@ export async function sideBySide(
   signal: AbortSignal,
   run: (job: Job) => Promise<void>
 ): Promise<void> {
+  const fillers = jobs.filter(({ isFiller }) => isFiller)
+  const others = jobs.filter(({ isFiller }) => !isFiller)
+  const fill = async () => {
+    for (let job = fillers.shift(); job !== undefined && !signal.aborted; job = fillers.shift())
+      await run(job)
+  }
+  const filling = fill()
   const running = new Set<Promise<unknown>>()
-  for (const job of jobs) {
+  for (;;) {
     while (running.size >= CORES) {
       const wasIdle = await Promise.race([idleCores().then((cores) => cores >= 0.5), ...running])
       if (wasIdle === true && running.size < MAX_JOBS) break
     }
-    if (signal.aborted) break
+    const job = others.shift() ?? fillers.shift()
+    if (job === undefined || signal.aborted) break
     const ended = run(job).then(() => void running.delete(ended))
     running.add(ended)
   }
-  await Promise.all(running)
+  await Promise.all([filling, ...running])
 }
 
-/** How many cores are idle during the next sample. A container sees all cores of its host, so the share is scaled to its own. */
+/** How many cores are idle, or run fillers, during the next sample. A container sees all cores of its host, so the share is scaled to its own. */
 async function idleCores(): Promise<number> {
-  const idleMs = () => cpus().reduce((sum, { times }, _, { length }) => sum + times.idle / length, 0)
+  const idleMs = () =>
+    cpus().reduce((sum, { times }, _, { length }) => sum + (times.idle + times.nice) / length, 0)
   const before = idleMs()
   await setTimeout(SAMPLE_MS)
   return ((idleMs() - before) / SAMPLE_MS) * CORES

@@ -62,11 +62,10 @@ function step(name: string, command: string, minutes: number): Job {
 function simulation(family: 'plain' | 'ordered' | 'dishonest' | 'odd', from: number, count: number): Job {
   const seeds = `${from}..${from + count - 1}`
   const words = `${family === 'plain' ? '' : `--${family} `}--seeds ${seeds} --workers 1`
-  return step(
-    `simulator ${family} ${seeds}`,
-    `node packages/measuring/simulator/src/main.ts ${words}`,
-    5 + count / 20
-  )
+  const command = `node packages/measuring/simulator/src/main.ts ${words}`
+  const job = step(`simulator ${family} ${seeds}`, command, 5 + count / 20)
+  // A filler may have to wait for all other jobs, which the few seeds of the quick tier are not worth.
+  return count < 10 ? job : { ...job, minutes: job.minutes + 45, isFiller: true }
 }
 
 function partsOf(command: keyof typeof PART_NAMES): Job[] {
