@@ -304,7 +304,7 @@ for (const rules of ['0.3', '0.4', '0.5'])
 
 test('the marks of 0.4 leave room for a batch and for a loop that fit without them', async (t) => {
   const body = `const price = async (row) => row * 2
-    if (input === 'loop') for (let row = 0; row < 9_000; row++) await price(row)
+    if (input !== 'batch') for (let row = 0; row < 9_000 || input === 'endless'; row++) await price(row)
     else await Promise.all(Array.from({ length: 3_000 }, async (_, row) => await price(row)))
     return input`
   const limits = { instructions: 200_000, memoryBytes: 4_000_000 }
@@ -313,5 +313,10 @@ test('the marks of 0.4 leave room for a batch and for a loop that fit without th
     await deploy(body, rules)
     for (const shape of ['batch', 'loop'])
       assert.equal(await node.workflow('flow', `${shape}-${rules}`).run(shape), shape)
+    const { message } = await node
+      .workflow('flow', `endless-${rules}`)
+      .run('endless')
+      .catch((error) => error)
+    assert.equal(message.includes("export rules = '0.5'"), rules === '0.4', message)
   }
 })

@@ -7,7 +7,8 @@ import {
   type Failure,
   LATEST_RULES,
   NO_USAGE,
-  PLAIN_VALUE_BYTES
+  PLAIN_VALUE_BYTES,
+  RULES
 } from '@halley/model'
 import type { Invocation, Outcome, Waiting } from '@halley/objects'
 import { rulesFor, sourceUnder } from './rules.ts'
@@ -16,6 +17,10 @@ type Outcomes = (Outcome | Waiting)[]
 
 const OF_THE_CODE =
   /^(?:(?:INSTRUCTIONS|STEPS|MEMORY|STACK)_EXCEEDED|STATE_TOO_LARGE|VALUE_INVALID|VALUE_TOO_LARGE|SEND_INVALID|ROW_TOO_LARGE)$/
+
+/** The marks get room for their cost, but only for as long as a coordinator waits (`withRoomForMarks` in sandbox/src/limits.ts). */
+const COST_OF_MARKS =
+  ". If it awaits many calls, export rules = '0.5' or '0.3': those of 0.4 make each twelve times as dear"
 
 /** Only a downgrade leads here. The event is repeated, like any that is not its handler's fault. */
 const TOO_NEW: Failure = {
@@ -35,7 +40,7 @@ export function evaluateRun(
   const invocation = { ...asked, caller, source: sourceUnder(asked, rules) }
   const recorded = (outcomes: Outcomes): Outcomes | Promise<Outcomes> => {
     const [outcome] = outcomes
-    const stopped = outcome?.ok === false ? stoppedBy(outcome.failure) : undefined
+    const stopped = outcome?.ok === false ? stoppedBy(outcome.failure, rules) : undefined
     if (stopped === undefined || invocation.state === undefined) return outcomes
     const fields = decodeBoxed(invocation.state, 'the state', PLAIN_VALUE_BYTES) as object
     // A large progress must not leave the failure without room.
@@ -67,7 +72,7 @@ function withExactTimer(outcome: Outcome | Waiting): Outcome | Waiting {
   return { ...outcome, timers: outcome.timers.map((action) => ({ ...action, isExact: true })) }
 }
 
-function stoppedBy({ code, message, details = {} }: Failure): object | undefined {
+function stoppedBy({ code, message, details = {} }: Failure, rules: number): object | undefined {
   const { thrown, file, line, column } = details
   const isThrown = code === 'HANDLER_THREW' && thrown === 'RUN_FAILED'
   if (!isThrown && !OF_THE_CODE.test(code)) return undefined
@@ -76,5 +81,6 @@ function stoppedBy({ code, message, details = {} }: Failure): object | undefined
     // These are the only fields of a run's state that its author chooses.
     .replace(/^(?:the workflow: )?the state\.(result|progress)\b/, 'the $1')
     .replace(/^(?:the workflow: )?the state takes\b/, 'the result and the progress take')
-  return { code, message: own, isThrown, ...(file !== undefined && { file, line, column }) }
+  const hint = rules === RULES.standards && /^(?:INSTRUCTIONS|STEPS)_/.test(code) ? COST_OF_MARKS : ''
+  return { code, message: own + hint, isThrown, ...(file !== undefined && { file, line, column }) }
 }
