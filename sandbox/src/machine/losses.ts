@@ -242,8 +242,8 @@ class Walk {
     const known = this.#kinds.get(prototype)
     if (known !== undefined) return known
     const heap = this.#heap
-    const propertyOf = (owner: number, key: string): Pointer =>
-      owner === 0 ? 0 : (this.#propertiesOf(owner).find(({ name }) => name === key)?.value ?? 0)
+    const propertyOf = (holder: number, key: string): Pointer =>
+      holder === 0 ? 0 : (this.#propertiesOf(holder).find(({ name }) => name === key)?.value ?? 0)
     const name = heap.textAt(propertyOf(heap.objectAt(propertyOf(prototype, 'constructor')), 'name'))
     const kind = name
       ? `an instance of ${name.slice(0, 64).toWellFormed()}`

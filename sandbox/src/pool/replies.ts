@@ -82,7 +82,7 @@ export class ReplySender {
     if (hasParcel) {
       const errors = replies.map((reply) => (reply.ok ? undefined : reply.error))
       const rows = replies.map((reply) => (reply.ok ? reply.rows : undefined))
-      const moved = [own, first.cache?.heap, unchanged].flatMap((owner) => owner?.buffer ?? [])
+      const moved = [own, first.cache?.heap, unchanged].flatMap((bytes) => bytes?.buffer ?? [])
       ring.post({ errors, rows, handlers, cache: first.cache, unchanged, bytes: own }, moved)
     }
     this.#publish(replies.length, hasParcel)

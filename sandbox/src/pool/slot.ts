@@ -14,7 +14,7 @@ import { ringMemory } from './ring.ts'
 import { type AnswerEnds, sendAnswer } from './row-channel.ts'
 import { Watchdog } from './watchdog.ts'
 
-export interface SlotOwner {
+export interface SlotParent {
   /** Signals that there may be room for more jobs. The given jobs must be queued again, in order. */
   readonly requeue: (jobs: readonly Job[]) => void
 }
@@ -32,7 +32,7 @@ type State = 'starting' | 'running' | 'dead' | 'closed'
 export class Slot {
   readonly ready: Promise<void>
   readonly #module: Promise<WebAssembly.Module>
-  readonly #owner: SlotOwner
+  readonly #parent: SlotParent
   readonly #isForLongRuns: boolean
   readonly #watch = new Watchdog(
     () => {
@@ -57,10 +57,10 @@ export class Slot {
   #replies!: ReplyReceiver
 
   /** @param isForLongRuns gives the worker's thread a lower priority */
-  constructor(module: Promise<WebAssembly.Module>, owner: SlotOwner, isForLongRuns = false) {
+  constructor(module: Promise<WebAssembly.Module>, parent: SlotParent, isForLongRuns = false) {
     this.#isForLongRuns = isForLongRuns
     this.#module = module
-    this.#owner = owner
+    this.#parent = parent
     const { promise, resolve, reject } = Promise.withResolvers<void>()
     this.ready = promise
     this.#start(resolve, reject)
@@ -116,7 +116,7 @@ export class Slot {
     this.#state = 'closed'
     this.#watch.end()
     await this.#worker.terminate()
-    this.#owner.requeue(this.#takeAll())
+    this.#parent.requeue(this.#takeAll())
   }
 
   #start(ready: () => void, failedToStart: (error: unknown) => void): void {
@@ -153,7 +153,7 @@ export class Slot {
       else {
         this.#state = 'running'
         ready()
-        this.#owner.requeue([])
+        this.#parent.requeue([])
         if (this.#dispatched.length === 0) worker.unref()
       }
     })
@@ -187,7 +187,7 @@ export class Slot {
     // The worker returns its whole backlog, and that is queued again as a whole, so that no later job overtakes an earlier one.
     const hasReturnedAll = this.#returned.length > 0 && this.#dispatched.length === 0
     if (hasReturnedAll) this.#round++
-    this.#owner.requeue(hasReturnedAll ? this.#takeAll() : [])
+    this.#parent.requeue(hasReturnedAll ? this.#takeAll() : [])
     if (this.#dispatched.length === 0) this.#worker.unref()
   }
 
@@ -236,9 +236,9 @@ export class Slot {
     void this.#worker.terminate()
     this.#start(
       () => undefined,
-      () => this.#owner.requeue([])
+      () => this.#parent.requeue([])
     )
     this.#take()?.job.answer(reply)
-    this.#owner.requeue(this.#takeAll())
+    this.#parent.requeue(this.#takeAll())
   }
 }

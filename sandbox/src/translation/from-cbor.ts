@@ -60,7 +60,7 @@ interface Name {
   /** How properties refer to it. */
   readonly reference: number
   /** For each depth, the last object that has it. That reveals a name which one object has twice. */
-  readonly owners: number[]
+  readonly usedBy: number[]
 }
 
 class Translation {
@@ -198,9 +198,9 @@ class Translation {
       lastIndex = index < 0 ? MAX_INDEX : index
       if (index >= 0 && index <= MAX_INTEGER_NAME) body.unsigned(2 * index + 1)
       else {
-        const { owners, reference } = this.#name(start)
-        if (owners[depth] === object) throw UNUSUAL
-        owners[depth] = object
+        const { usedBy, reference } = this.#name(start)
+        if (usedBy[depth] === object) throw UNUSUAL
+        usedBy[depth] = object
         body.unsigned(reference)
       }
       this.#value(depth + 1)
@@ -220,7 +220,7 @@ class Translation {
     if (known !== undefined) return known
     if (isProto(cbor, start, this.#at)) throw UNUSUAL
     this.#text(start, names)
-    const name = { start, length, hash, reference: 2 * ++this.#names, owners: [0] }
+    const name = { start, length, hash, reference: 2 * ++this.#names, usedBy: [0] }
     this.#slots[slot] = name
     if (4 * this.#names > this.#slots.length) this.#grow()
     return name

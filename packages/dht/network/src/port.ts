@@ -135,7 +135,7 @@ export interface ClusterClash extends MismatchText {
   readonly clash: MismatchKind
 }
 
-/** Callbacks of the network's owner. If `onFrame` throws, the sender's connection ends as a fault. The others must not throw. */
+/** Callbacks of the code that created the network. If `onFrame` throws, the sender's connection ends as a fault. The others must not throw. */
 export interface NetworkEvents {
   /**
    * A frame has arrived. It is a view of a receive buffer of up to 64 KB, to which nobody writes any more. So it is safe to keep it. But

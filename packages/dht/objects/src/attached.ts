@@ -3,10 +3,10 @@
 import { type AttachmentChange, type Attachments, type Broadcast, ChangedAttachments } from '@halley/model'
 import type { Invocation, Outcome } from './invocation.ts'
 import { allOf } from './invocation.ts'
-import type { EventContext, Step } from './step.ts'
+import type { EventFacts, Step } from './step.ts'
 import { deploys, isDryRun, isForWatcher, type TurnRequest } from './turn-request.ts'
 
-export function attachmentsAfter({ attachments, outcomes }: EventContext): Attachments | undefined {
+export function attachmentsAfter({ attachments, outcomes }: EventFacts): Attachments | undefined {
   const earlier = allOf(outcomes, 'attached')
   return attachments === undefined || earlier.length === 0
     ? attachments
@@ -26,7 +26,7 @@ export function withoutDroppedAttachments(
 
 /** The changes that commit with a step. */
 export function attachedBy(
-  { outcomes }: EventContext,
+  { outcomes }: EventFacts,
   { edits, violation }: Step & { do: 'commit' }
 ): readonly AttachmentChange[] {
   return edits.length === 0 || violation !== undefined ? [] : allOf(outcomes, 'attached')
@@ -34,7 +34,7 @@ export function attachedBy(
 
 /** The broadcasts that leave when a step is committed. Undefined if its handlers have done nothing to their room. */
 export function broadcastsBy(
-  { outcomes, request }: EventContext,
+  { outcomes, request }: EventFacts,
   { violation }: Step & { do: 'commit' }
 ): readonly Broadcast[] | undefined {
   let all: readonly Broadcast[] | undefined

@@ -15,7 +15,7 @@ import type { ObjectsCounts } from './counts.ts'
 import { isBehind } from './events/instance.ts'
 import type { Invocation, LaterInvocation, LaterOutcome } from './invocation.ts'
 import type { Seeds } from './seeds.ts'
-import type { EventContext } from './step.ts'
+import type { EventFacts } from './step.ts'
 import type { Turn, TurnBatch } from './turn.ts'
 
 /** The most turns in a batch. The sandbox also limits the work of a job. */
@@ -49,9 +49,9 @@ export class Batch implements TurnBatch {
 
   /** The batch of a turn that is about to run its handler. Undefined if no other turn can join it. @param queue the turns behind it */
   static of(first: Turn, queue: Iterable<Turn>, node: BatchInit): Batch | undefined {
-    const { ctx, invocation, outcomes } = first
-    const version = ctx?.live.length === 1 ? ctx.live[0] : undefined
-    if (ctx === undefined || version === undefined || invocation?.event !== 'get') return undefined
+    const { facts, invocation, outcomes } = first
+    const version = facts?.live.length === 1 ? facts.live[0] : undefined
+    if (facts === undefined || version === undefined || invocation?.event !== 'get') return undefined
     if (outcomes.length > 0 || !mayJoin(first, first)) return undefined
     const later: Turn[] = []
     for (const turn of queue) if (!mayJoin(turn, first) || later.push(turn) === TURNS - 1) break
@@ -62,8 +62,8 @@ export class Batch implements TurnBatch {
     this.#counts = counts
     this.#dot = version.dot
     this.#time = later.reduce(
-      (time, { ctx }) => Math.max(time, ctx?.now ?? time),
-      (first.ctx as EventContext).now
+      (time, { facts }) => Math.max(time, facts?.now ?? time),
+      (first.facts as EventFacts).now
     )
     this.#members = [first, ...later].map((turn) => ({ turn, outcome: undefined, hasWritten: false }))
     for (const { turn } of this.#members) turn.batch = this
@@ -96,7 +96,7 @@ export class Batch implements TurnBatch {
       isAsAssumed(members[this.#at] as Member)
     )
       this.#at++
-    const { live } = turn.ctx as EventContext
+    const { live } = turn.facts as EventFacts
     const isUnchanged = live.length === 1 && sameDot((live[0] as Sibling).dot, this.#dot)
     const isFirstRun = event === 'get' && turn.outcomes.length === 0
     if (members[this.#at]?.turn !== turn || !isUnchanged || !isFirstRun) return void this.discard()
@@ -124,13 +124,13 @@ export class Batch implements TurnBatch {
 }
 
 /** Whether the turn is going to run nothing but onGet, or a method, on the version that the first turn has read. */
-function mayJoin({ request, target, discards, isAlone, ctx, startedAt }: Turn, first: Turn): boolean {
+function mayJoin({ request, target, discards, isAlone, facts, startedAt }: Turn, first: Turn): boolean {
   if (!isGetOrCall(request) || discards >= DISCARDS || isAlone || request.op !== first.request.op)
     return false
   // The turn's handler must not see a time from before its arrival.
-  if (ctx === undefined && startedAt > first.readAt) return false
+  if (facts === undefined && startedAt > first.readAt) return false
   if (request.restriction !== undefined || request.alone) return false
-  if (request.op === 'call') return !isBehind((first.ctx as EventContext).live, request.instance)
+  if (request.op === 'call') return !isBehind((first.facts as EventFacts).live, request.instance)
   const { instance, mail, source, watching, pin } = request
   return (target ?? instance ?? mail ?? source ?? watching ?? pin) === undefined
 }

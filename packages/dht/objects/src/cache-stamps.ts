@@ -28,17 +28,17 @@ export class CacheStamps {
 
   /** The turn ends successfully, and has written nothing. */
   read(turn: Turn): void {
-    const { outcomes, ctx, request } = turn
+    const { outcomes, facts, request } = turn
     const last = outcomes.at(-1)
     if (last?.ok !== true || last.cacheStamp === undefined || hasSideEffects(last)) return
-    const [dot, initial] = [ctx?.live[0]?.dot, initialStateOf(turn)]
+    const [dot, initial] = [facts?.live[0]?.dot, initialStateOf(turn)]
     if (outcomes.length === 1 && dot !== undefined) this.#record(turn, dot, last.cacheStamp)
     else if (outcomes.length === 2 && initial !== undefined)
       this.#stamped.set(request.key, { stamp: last.cacheStamp, initial })
   }
 
   /** The turn's changes are in the log. @param dot of the version that it has made, if any */
-  wrote(turn: Turn, dot = turn.ctx?.live[0]?.dot): void {
+  wrote(turn: Turn, dot = turn.facts?.live[0]?.dot): void {
     const { outcomes, afterwards } = turn
     const last = outcomes.at(-1)
     if (last === undefined || dot === undefined || afterwards?.violation !== undefined) return
@@ -47,10 +47,10 @@ export class CacheStamps {
     if (stamp !== undefined) this.#record(turn, dot, stamp)
   }
 
-  #stampOf({ request, ctx }: Turn): number | undefined {
-    const [found, version] = [this.#stamped.get(request.key), ctx?.live[0]]
+  #stampOf({ request, facts }: Turn): number | undefined {
+    const [found, version] = [this.#stamped.get(request.key), facts?.live[0]]
     if (found === undefined || !('dot' in found) || version === undefined) return undefined
-    return found.term === ctx?.term && sameDot(found.dot, version.dot) ? found.stamp : undefined
+    return found.term === facts?.term && sameDot(found.dot, version.dot) ? found.stamp : undefined
   }
 
   /** The stamp for the method that runs after the constructor. */
@@ -61,14 +61,14 @@ export class CacheStamps {
     return Buffer.compare(found.initial, initial) === 0 ? found.stamp : undefined
   }
 
-  #record({ request, ctx }: Turn, dot: Dot, stamp: number): void {
-    if (ctx?.term !== undefined) this.#stamped.set(request.key, { stamp, dot, term: ctx.term })
+  #record({ request, facts }: Turn, dot: Dot, stamp: number): void {
+    if (facts?.term !== undefined) this.#stamped.set(request.key, { stamp, dot, term: facts.term })
   }
 }
 
 /** The state of an instance that the turn has constructed. Undefined if it has rows, which may differ the next time. */
-function initialStateOf({ ctx, outcomes: [created] }: Turn): EncodedValue | undefined {
-  return ctx?.live.length === 0 && created?.ok === true && created.attached === undefined
+function initialStateOf({ facts, outcomes: [created] }: Turn): EncodedValue | undefined {
+  return facts?.live.length === 0 && created?.ok === true && created.attached === undefined
     ? created.state
     : undefined
 }

@@ -38,7 +38,7 @@ import { mayCall } from './events/direct.ts'
 import { DECLINED } from './events/get.ts'
 import { NO_CALLS } from './events/ordered.ts'
 import type { Failed, Invocation } from './invocation.ts'
-import type { EventContext } from './step.ts'
+import type { EventFacts } from './step.ts'
 import { isBackground, spenderOf, type Turn } from './turn.ts'
 import { isDryRun, isForWatcher, type TurnRequest } from './turn-request.ts'
 
@@ -214,9 +214,9 @@ export class Chains {
     })
   }
 
-  #charge({ request, ctx, invocation }: Turn, call: Call, now: Millis): Failure | undefined {
+  #charge({ request, facts, invocation }: Turn, call: Call, now: Millis): Failure | undefined {
     const { key } = request
-    const { owner } = spenderOf(ctx as EventContext, invocation as Invocation)
+    const { owner } = spenderOf(facts as EventFacts, invocation as Invocation)
     const cost = costOf(call, key, this.#init.self)
     const isOwnerExhausted = this.#ownerBudgets.left(owner, now) < cost
     if (!isOwnerExhausted && this.#objectBudgets.spend(key, cost, now)) {

@@ -20,31 +20,31 @@ import {
 } from '@halley/model'
 import { applyTimerActions } from './events/timers.ts'
 import type { Succeeded } from './invocation.ts'
-import type { EventContext } from './step.ts'
+import type { EventFacts } from './step.ts'
 
 /**
  * The dots that an edit of a live version supersedes: those of all versions that are equal to it, or of the versions that it was merged
  * from.
  */
 export function dotsOf(
-  { record, made }: Pick<EventContext, 'record' | 'made'>,
+  { record, made }: Pick<EventFacts, 'record' | 'made'>,
   sibling: Sibling
 ): readonly Dot[] {
   return made.get(sibling) ?? dotsOfEquals(record.siblings, sibling)
 }
 
 /** The edit with the handler's changes to its object, or with what a merge made. Undefined if nothing has changed. */
-export function ownEdit(ctx: EventContext, sibling: Sibling, outcome: Succeeded): Edit | undefined {
+export function ownEdit(facts: EventFacts, sibling: Sibling, outcome: Succeeded): Edit | undefined {
   if (!outcome.deleteSelf && !outcome.stateChanged && (outcome.timers ?? outcome.attached) === undefined)
-    return mergeEdit(ctx, sibling)
-  const supersedes = dotsOf(ctx, sibling)
-  if (outcome.deleteSelf) return { supersedes, content: tombstone(ctx.now, sibling) }
+    return mergeEdit(facts, sibling)
+  const supersedes = dotsOf(facts, sibling)
+  if (outcome.deleteSelf) return { supersedes, content: tombstone(facts.now, sibling) }
   const { timers } = sibling
   const content = contentOf(sibling)
   content.state = outcome.state
-  content.writtenAt = ctx.now
+  content.writtenAt = facts.now
   if ((timers ?? outcome.timers) !== undefined)
-    Object.assign(content, applyTimerActions(timers, outcome.timers, ctx))
+    Object.assign(content, applyTimerActions(timers, outcome.timers, facts))
   return { supersedes, content }
 }
 
@@ -53,7 +53,7 @@ function contentOf({ dot: _dot, timers: _timers, ...content }: Sibling): Mutable
 }
 
 /** The edit that stores a version which onMerge made. Undefined for other versions. */
-export function mergeEdit({ made }: EventContext, sibling: Sibling): Edit | undefined {
+export function mergeEdit({ made }: EventFacts, sibling: Sibling): Edit | undefined {
   const supersedes = made.get(sibling)
   if (supersedes === undefined) return undefined
   const { dot: _, ...content } = sibling
@@ -81,7 +81,7 @@ const INCARNATION_DIGITS = 16
  * The incarnation id for an object that this event creates. It tells the object from earlier ones with the same key. Each version stores it
  * as `born`.
  */
-export function newIncarnation({ seed }: EventContext): string {
+export function newIncarnation({ seed }: EventFacts): string {
   return seed().slice(0, INCARNATION_DIGITS)
 }
 
@@ -90,7 +90,7 @@ export function newIncarnation({ seed }: EventContext): string {
  * undefined leaves it as it is.
  */
 export function packedLocal(
-  { live, ticks: before }: EventContext,
+  { live, ticks: before }: EventFacts,
   edits: readonly Edit[],
   local: EncodedValue | null | undefined,
   ticks: Ticks = before

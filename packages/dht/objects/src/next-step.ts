@@ -28,7 +28,7 @@ import { restoreStep } from './events/restore.ts'
 import { selectStep } from './events/select.ts'
 import { tickStep } from './events/tick.ts'
 import { timersFull } from './events/timers.ts'
-import type { Answer, EventContext, Step } from './step.ts'
+import type { Answer, EventFacts, Step } from './step.ts'
 import { isBackground } from './turn.ts'
 import { deploys, isDryRun, type TurnRequest } from './turn-request.ts'
 
@@ -52,10 +52,7 @@ export function isAhead(request: TurnRequest, record: ObjectRecord): boolean {
  * conditions: a second coordinator would find what the first one wrote, and run the handler on that, or tell the client that a condition
  * failed. Events without a client may be repeated, because their edits supersede exactly what they were made from.
  */
-export function needsPermission(
-  { request, record, outcomes }: EventContext,
-  edits: readonly Edit[]
-): boolean {
+export function needsPermission({ request, record, outcomes }: EventFacts, edits: readonly Edit[]): boolean {
   if (isBackground(request)) return false
   if (outcomes.length > 0 || conditionsOf(request) !== undefined) return edits.length > 0
   const context = ('context' in request ? request.context : undefined) ?? EMPTY_VECTOR
@@ -65,25 +62,25 @@ export function needsPermission(
 }
 
 /** The next step of an event at its object. */
-export function nextStep(ctx: EventContext): Step {
-  const step = isOrdered(ctx.request.key)
-    ? orderedStep(ctx, replicatedStep)
-    : withReceipt(replicatedStep(ctx), ctx)
+export function nextStep(facts: EventFacts): Step {
+  const step = isOrdered(facts.request.key)
+    ? orderedStep(facts, replicatedStep)
+    : withReceipt(replicatedStep(facts), facts)
   if (step.do !== 'commit') return step
   for (const { content } of step.edits) {
     const failure = timersFull(content?.timers)
     if (failure !== undefined) return { do: 'fail', failure, violation: failure }
   }
-  return isDryRun(ctx.request) ? dryRunStep(ctx, step) : step
+  return isDryRun(facts.request) ? dryRunStep(facts, step) : step
 }
 
-function replicatedStep(ctx: EventContext): Step {
-  const step = stepOf(ctx)
-  return step.do === 'commit' ? withOwnReplication(step, ctx) : step
+function replicatedStep(facts: EventFacts): Step {
+  const step = stepOf(facts)
+  return step.do === 'commit' ? withOwnReplication(step, facts) : step
 }
 
 /** The write of a retry leaves a receipt, so that an attempt which it has overtaken is not carried out (dht/model/src/record/receipts.ts). */
-function withReceipt(step: Step, { caller, record, now }: EventContext): Step {
+function withReceipt(step: Step, { caller, record, now }: EventFacts): Step {
   if (step.do !== 'commit' || !isRetry(caller)) return step
   const receipt = nextReceipt(record, fingerprintOf(caller, caller.attempt), now)
   if (receipt === undefined) return step
@@ -91,50 +88,50 @@ function withReceipt(step: Step, { caller, record, now }: EventContext): Step {
 }
 
 /** A dry run: writes nothing, and answers with the state that the step would have left (of several versions, the latest). */
-function dryRunStep({ live }: EventContext, { edits, quorum }: Step & { do: 'commit' }): Step {
+function dryRunStep({ live }: EventFacts, { edits, quorum }: Step & { do: 'commit' }): Step {
   const value = (edits.at(-1)?.content ?? live.at(-1))?.state
   const answer: Answer = () => ({ context: EMPTY_VECTOR, ...(value === undefined ? {} : { value }) })
   return { do: 'commit', edits: [], quorum, answer }
 }
 
-function stepOf(ctx: EventContext): Step {
-  const mismatch = preconditionFailure(ctx) ?? pinMismatch(ctx) ?? bypassFailure(ctx)
+function stepOf(facts: EventFacts): Step {
+  const mismatch = preconditionFailure(facts) ?? pinMismatch(facts) ?? bypassFailure(facts)
   if (mismatch !== undefined) return { do: 'fail', failure: mismatch }
-  return afterUpgrade(ctx, eventStep)
+  return afterUpgrade(facts, eventStep)
 }
 
-function eventStep(ctx: EventContext): Step {
-  const { request, record } = ctx
+function eventStep(facts: EventFacts): Step {
+  const { request, record } = facts
   switch (request.op) {
     case 'put': {
-      if (request.restored !== undefined) return restoreStep({ ...ctx, request }, request.restored)
-      if (deploys(request)) return deployStep({ ...ctx, request })
-      const step = mergeStep({ ...ctx, request: withImpliedContext(request, record) }, 'onUpdate')
-      return 'next' in step ? step.next : putStep(step.ctx)
+      if (request.restored !== undefined) return restoreStep({ ...facts, request }, request.restored)
+      if (deploys(request)) return deployStep({ ...facts, request })
+      const step = mergeStep({ ...facts, request: withImpliedContext(request, record) }, 'onUpdate')
+      return 'next' in step ? step.next : putStep(step.facts)
     }
     case 'call':
-      return instanceStep(ctx as EventContext<CallRequest>, request.instance)
+      return instanceStep(facts as EventFacts<CallRequest>, request.instance)
     case 'get': {
-      if (request.instance !== undefined) return instanceStep({ ...ctx, request }, request.instance)
-      if (request.source) return sourceStep({ ...ctx, request })
-      if (request.ownCopy) return ownCopyStep({ ...ctx, request })
-      if (request.alone) return getStep({ ...ctx, request })
-      const step = mergeStep({ ...ctx, request })
-      return 'next' in step ? step.next : getStep(step.ctx)
+      if (request.instance !== undefined) return instanceStep({ ...facts, request }, request.instance)
+      if (request.source) return sourceStep({ ...facts, request })
+      if (request.ownCopy) return ownCopyStep({ ...facts, request })
+      if (request.alone) return getStep({ ...facts, request })
+      const step = mergeStep({ ...facts, request })
+      return 'next' in step ? step.next : getStep(step.facts)
     }
     case 'merge': {
-      const step = mergeStep({ ...ctx, request })
-      return 'next' in step ? step.next : storeMergedStep(step.ctx)
+      const step = mergeStep({ ...facts, request })
+      return 'next' in step ? step.next : storeMergedStep(step.facts)
     }
     case 'tick': {
-      if (request.on === 'replica') return tickStep({ ...ctx, request })
-      const step = mergeStep({ ...ctx, request }, 'onTimer')
-      return 'next' in step ? step.next : tickStep(step.ctx)
+      if (request.on === 'replica') return tickStep({ ...facts, request })
+      const step = mergeStep({ ...facts, request }, 'onTimer')
+      return 'next' in step ? step.next : tickStep(step.facts)
     }
     case 'select':
-      return selectStep({ ...ctx, request })
+      return selectStep({ ...facts, request })
     case 'delete':
-      return deleteStep({ ...ctx, request: withImpliedContext(request, record) })
+      return deleteStep({ ...facts, request: withImpliedContext(request, record) })
     case 'inspect':
       throw new Error('an inspection takes no step')
   }

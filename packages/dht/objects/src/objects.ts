@@ -74,9 +74,9 @@ import { Reads, withReads } from './reads.ts'
 import { withTable } from './rivals.ts'
 import { Seeds } from './seeds.ts'
 import { isShareable, type Member, mayShare, REFUSED_UNSTORED, SharedCommit } from './shared-commit.ts'
-import { type Answer, type EventContext, localAfter, type Step } from './step.ts'
+import { type Answer, type EventFacts, localAfter, type Step } from './step.ts'
 import {
-  eventContextOf,
+  factsOf,
   isBackground,
   isSingleReplica,
   responseOf,
@@ -181,7 +181,7 @@ export class Objects {
       discards: 0,
       // A turn that gets all its usual fields at once keeps one shape.
       read: undefined,
-      ctx: undefined,
+      facts: undefined,
       invocation: undefined,
       trigger: undefined,
       afterwards: undefined,
@@ -235,11 +235,11 @@ export class Objects {
   #see(
     turn: Turn,
     object: Pick<ReadObject, 'record' | 'local' | 'quorum' | 'attachments' | 'at' | 'term'>
-  ): EventContext {
+  ): EventFacts {
     const time = turn.batch?.timeOf(turn) ?? object.at ?? this.#init.wall()
     turn.readAt = this.#now
-    turn.ctx = eventContextOf(turn, object, this.#seeds, time)
-    return turn.ctx
+    turn.facts = factsOf(turn, object, this.#seeds, time)
+    return turn.facts
   }
 
   #enter(turn: Turn): void {
@@ -263,13 +263,13 @@ export class Objects {
     const turn = this.#turns.get(id)
     if (turn !== undefined && isSingleReplica(turn.request) && turn.phase === 'reading')
       return this.reconciled(id, { ...copy, quorum: SINGLE_REPLICA, list: [], answers: new Map() }, now)
-    if (turn?.phase !== 'refreshing' || turn.ctx === undefined) return
+    if (turn?.phase !== 'refreshing' || turn.facts === undefined) return
     this.#now = now
     const { key } = turn.request
     turn.read = isOrdered(key) ? copy.record : mergeToFit(turn.read as ObjectRecord, copy.record)
     const stored = { record: turn.read, local: copy.local }
     const { record, local } = this.#gathering.get(key)?.over(stored) ?? stored
-    this.#see(turn, { ...copy, record, local, quorum: turn.ctx.quorum })
+    this.#see(turn, { ...copy, record, local, quorum: turn.facts.quorum })
     this.#advance(turn)
   }
 
@@ -316,10 +316,11 @@ export class Objects {
   }
 
   #decided(turn: Turn, result: Outcome | Waiting): void {
-    const { id, invocation, ctx } = turn
+    const { id, invocation, facts } = turn
     const now = this.#now
-    if (invocation === undefined || ctx === undefined) throw new Error(`turn ${id} decides without a handler`)
-    const spender = spenderOf(ctx, invocation)
+    if (invocation === undefined || facts === undefined)
+      throw new Error(`turn ${id} decides without a handler`)
+    const spender = spenderOf(facts, invocation)
     const trigger = turn.trigger as Trigger
     turn.measured += result.micros ?? 0
     // A result with a `chain` is from a handler that has not ended, but waits for its network calls.
@@ -351,9 +352,9 @@ export class Objects {
       this.#writingMethods.note(turn.request)
     if (outcome.ok && !checked.ok) this.#emit(violationEffect(id, invocation, checked.failure))
     const kept = withoutDroppedAttachments(turn.request, invocation, checked)
-    // `turn.ctx` holds the same array.
+    // `turn.facts` holds the same array.
     turn.outcomes.push(
-      invocation.rival === undefined ? kept : withTable(kept, localAfter(ctx), invocation.rival)
+      invocation.rival === undefined ? kept : withTable(kept, localAfter(facts), invocation.rival)
     )
     this.#advance(turn)
   }
@@ -558,7 +559,7 @@ export class Objects {
     const { id, request, seenChanges } = turn
     if (turn.phase === 'returning') return this.#resume(turn)
     if (turn.predecessor?.hasFailed) return this.#end(turn, { ok: false, failure: OUT_OF_TURN }, false)
-    if (turn.ctx === undefined) {
+    if (turn.facts === undefined) {
       turn.phase = 'reading'
       return this.#emit({ type: 'read', turn: id, key: request.key, scope: scopeOf(request, false) })
     }
@@ -594,7 +595,7 @@ export class Objects {
     const outcome = batch?.take(turn, invocation)
     turn.phase = 'deciding'
     if (outcome === undefined) {
-      const attachments = attachmentsAfter(turn.ctx as EventContext)
+      const attachments = attachmentsAfter(turn.facts as EventFacts)
       if (attachments !== undefined) invocation.attachments = attachments
       turn.invocation = this.#cacheStamps.attach(turn, invocation)
       this.spending.begun(id, turn.trigger as Trigger)
@@ -609,26 +610,26 @@ export class Objects {
 
   // Budgets are checked before the event's first handler. Once an event has begun, it may overdraw them; the next event waits for that.
   #nextStep(turn: Turn): Step {
-    const ctx = turn.ctx as EventContext
-    const step = nextStep(ctx)
-    const { request, outcomes } = ctx
-    if (step.do === 'commit' && isBackground(request)) this.#chargeCopies(ctx, step)
+    const facts = turn.facts as EventFacts
+    const step = nextStep(facts)
+    const { request, outcomes } = facts
+    if (step.do === 'commit' && isBackground(request)) this.#chargeCopies(facts, step)
     if (step.do !== 'invoke') return step
-    turn.trigger = triggerOf(ctx, step.invocation.source)
+    turn.trigger = triggerOf(facts, step.invocation.source)
     if (outcomes.length > 0) return step
     if (!isOrdered(request.key) && this.#init.isClockWrong?.())
       return { do: 'fail', failure: clockOff(this.#clockAhead(turn)) }
-    const spender = spenderOf(ctx, step.invocation)
+    const spender = spenderOf(facts, step.invocation)
     const failure = this.spending.refusal(spender, turn.trigger, this.#now)
     if (failure === undefined) return step
-    if (failure.code === BUDGET_EXCEEDED) this.#refusals.note(ctx, spender.owner, failure, this.#now)
+    if (failure.code === BUDGET_EXCEEDED) this.#refusals.note(facts, spender.owner, failure, this.#now)
     return { do: 'fail', failure }
   }
 
   // A client pays for its writes with a request each. Nobody requests a timer's event, so its object pays for the copies it sends.
-  #chargeCopies(ctx: EventContext, step: Step & { do: 'commit' }): void {
-    const [{ key }, { edits, quorum }] = [ctx.request, step]
-    const attached = attachedBy(ctx, step).reduce(
+  #chargeCopies(facts: EventFacts, step: Step & { do: 'commit' }): void {
+    const [{ key }, { edits, quorum }] = [facts.request, step]
+    const attached = attachedBy(facts, step).reduce(
       (sum, [name, value]) => sum + name.length + (value?.length ?? 0),
       0
     )
@@ -638,7 +639,7 @@ export class Objects {
       const spender = owner === undefined ? { key } : { key, owner }
       this.spending.chargeBytes(
         spender,
-        triggerOf(ctx, content.code?.source),
+        triggerOf(facts, content.code?.source),
         (sentBytes(content) + attached) * (quorum.n - 1),
         this.#now
       )
@@ -647,15 +648,15 @@ export class Objects {
 
   #commit(turn: Turn, step: Step & { do: 'commit' }): void {
     const { edits, local, ticks, quorum, answer } = step
-    const { record, quorum: formerQuorum, now: at } = turn.ctx as EventContext
+    const { record, quorum: formerQuorum, now: at } = turn.facts as EventFacts
     // The record may have gained versions from a shared commit since the clock was checked, and the edits may drop them as expired.
     const aheadMs = this.#clockAhead(turn)
     const failure = clockFailure(aheadMs, turn.request, record) ?? lifetimeFailure(aheadMs, edits)
     if (failure !== undefined) return this.#end(turn, { ok: false, failure }, false)
     turn.afterwards = step
-    const attached = attachedBy(turn.ctx as EventContext, step)
-    const sending = sendingOf(turn.ctx as EventContext, step, turn.invocation)
-    const broadcasts = broadcastsBy(turn.ctx as EventContext, step)
+    const attached = attachedBy(turn.facts as EventFacts, step)
+    const sending = sendingOf(turn.facts as EventFacts, step, turn.invocation)
+    const broadcasts = broadcastsBy(turn.facts as EventFacts, step)
     if (edits.length === 0 && (local ?? sending ?? broadcasts) === undefined) {
       this.#cacheStamps.read(turn)
       this.#end(turn, responseOf(turn, answer(record, []), record, this.#init.self), false)
@@ -670,7 +671,7 @@ export class Objects {
     if (attached.length > 0) commit.attached = attached
     if (sending !== undefined) commit.sending = sending
     if (broadcasts !== undefined) commit.broadcasts = broadcasts
-    if (local !== undefined) Object.assign(commit, packedLocal(turn.ctx as EventContext, edits, local, ticks))
+    if (local !== undefined) Object.assign(commit, packedLocal(turn.facts as EventFacts, edits, local, ticks))
     turn.commit = commit
     const { key } = turn.request
     const shared = this.#gathering.get(key)
@@ -680,7 +681,7 @@ export class Objects {
     if ((turn.pauses ?? this.#pauses) !== this.#pauses) turn.permitted = false
     const mayPredatePause =
       edits.length > 0 && !isBackground(turn.request) && turn.startedAt < this.#resumedAt + BACKLOG_MS
-    if (turn.permitted !== true && (mayPredatePause || needsPermission(turn.ctx as EventContext, edits))) {
+    if (turn.permitted !== true && (mayPredatePause || needsPermission(turn.facts as EventFacts, edits))) {
       turn.phase = 'permitting'
       this.#emit({ type: 'permit', turn: turn.id })
       if (turn.phase === 'permitting' && this.#turns.has(turn.id)) this.#flush(key, turn)

@@ -19,7 +19,7 @@ import {
 } from '@halley/model'
 import type { Outcome } from './invocation.ts'
 
-/** What the functions need of an event's context (step.ts). */
+/** What the functions need of the facts of an event (step.ts). */
 interface Versions {
   readonly live: readonly Sibling[]
   readonly options: Pick<PeerRules, 'isOpenNetwork'>
@@ -32,8 +32,8 @@ export function hasRivals({ live, options }: Versions): boolean {
 }
 
 /** Equal for the versions of one object. */
-export function partyOf(ctx: Versions, { born }: Sibling): string {
-  return hasRivals(ctx) ? born : ''
+export function partyOf(facts: Versions, { born }: Sibling): string {
+  return hasRivals(facts) ? born : ''
 }
 
 /**
@@ -42,17 +42,17 @@ export function partyOf(ctx: Versions, { born }: Sibling): string {
  * @param outcomes those of the first few of `versions`
  */
 export function overruled(
-  ctx: Versions,
+  facts: Versions,
   versions: readonly Sibling[],
   outcomes: readonly Outcome[]
 ): readonly Sibling[] {
-  if (!hasRivals(ctx) || outcomes.some((one) => !one.ok && NOT_THE_HANDLERS_FAULT.has(one.failure.code)))
+  if (!hasRivals(facts) || outcomes.some((one) => !one.ok && NOT_THE_HANDLERS_FAULT.has(one.failure.code)))
     return []
   const objects = (outcome: Outcome | undefined): boolean =>
     outcome !== undefined && (!outcome.ok || outcome.decision === 'refuse')
   const objecting = new Set(versions.filter((_, at) => objects(outcomes[at])).map(({ born }) => born))
   if (versions.every(({ born }) => objecting.has(born))) return []
-  return ctx.live.filter(({ born }) => objecting.has(born))
+  return facts.live.filter(({ born }) => objecting.has(born))
 }
 
 /**
@@ -96,18 +96,18 @@ function encoded(table: Table): EncodedValue {
 }
 
 /** `local` for an event: the object's own, or the table if there are rivals. */
-export function localFor(ctx: Versions, packed: Uint8Array | null): EncodedValue | null {
+export function localFor(facts: Versions, packed: Uint8Array | null): EncodedValue | null {
   if (packed === null) return null
-  const [born, { live }] = [incarnationOf(packed), ctx]
+  const [born, { live }] = [incarnationOf(packed), facts]
   const stored = unpackLocal([born], packed)
   const table = tableIn(stored)
-  if (table === undefined && !hasRivals(ctx))
+  if (table === undefined && !hasRivals(facts))
     return live.some((version) => version.born === born) ? stored : null
   const all = table ?? (stored === null ? {} : { [born]: stored })
   const own = Object.entries(all).filter(([name]) =>
     live.some((version) => version.born === name && version.code)
   )
-  return hasRivals(ctx) ? encoded(Object.fromEntries(own)) : (own.at(-1)?.[1] ?? null)
+  return hasRivals(facts) ? encoded(Object.fromEntries(own)) : (own.at(-1)?.[1] ?? null)
 }
 
 /** One rival's part of the table. */

@@ -57,7 +57,7 @@ export function mayShare({ request, isAlone }: Turn): boolean {
 
 /** @param actor that of the object's previous write at this node */
 export function isShareable({ edits, quorum }: Commit, turn: Turn, actor: Actor | undefined): boolean {
-  const { n, r, w } = turn.ctx?.quorum ?? {}
+  const { n, r, w } = turn.facts?.quorum ?? {}
   if (!mayShare(turn) || quorum.n !== n || quorum.r !== r || quorum.w !== w) return false
   return edits.every(({ content }) => actor !== undefined && content?.kind === 'value')
 }

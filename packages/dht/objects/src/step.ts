@@ -1,5 +1,5 @@
 // An event runs as a sequence of steps: invocations of handlers, then one commit or failure. The next step is a pure function of the
-// EventContext: the request, the object and the outcomes so far. Each kind of event has its file in events/. This file has the types that
+// EventFacts: the request, the object and the outcomes so far. Each kind of event has its file in events/. This file has the types that
 // they share, and builds their steps; edits.ts builds what they write.
 import {
   type Attachments,
@@ -32,14 +32,14 @@ import {
   type VersionVector
 } from '@halley/model'
 import { hasDeployedLimits } from './budgets/trust.ts'
-import type { TimerContext } from './events/timers.ts'
+import type { TimerFacts } from './events/timers.ts'
 import type { Failed, Invocation, Outcome } from './invocation.ts'
 import { hasRivals, partOf } from './rivals.ts'
 import { tooLargeForHandlers } from './size-limits.ts'
 import { isForWatcher, type TurnRequest } from './turn-request.ts'
 
 /** Everything that the next step depends on. */
-export interface EventContext<Request extends TurnRequest = TurnRequest> {
+export interface EventFacts<Request extends TurnRequest = TurnRequest> {
   readonly request: Request
   /** The key of the request. */
   readonly key: Key
@@ -60,7 +60,7 @@ export interface EventContext<Request extends TurnRequest = TurnRequest> {
   readonly ticks: Ticks
   /** The node's options that events depend on. options.ts explains them. */
   readonly options: ReplicationBounds &
-    TimerContext['options'] & {
+    TimerFacts['options'] & {
       readonly limits: ObjectLimits
       readonly deployedLimits?: ObjectLimits
       readonly isClosed?: boolean
@@ -135,20 +135,20 @@ export interface AnswerParts {
 
 /** The step that runs the code's handler for `event`. */
 export function invoke(
-  ctx: EventContext,
+  facts: EventFacts,
   { source, hash, signature }: Omit<Code, 'handlers'>,
   event: Invocation['event'],
   parts: Partial<Invocation>
 ): Step {
-  const isDeployed = hasDeployedLimits(ctx, source)
-  const failure = putTooLarge(ctx, source, event, parts, isDeployed)
+  const isDeployed = hasDeployedLimits(facts, source)
+  const failure = putTooLarge(facts, source, event, parts, isDeployed)
   if (failure !== undefined) return { do: 'fail', failure }
-  const { request, caller, now, seed, outcomes } = ctx
+  const { request, caller, now, seed, outcomes } = facts
   // A merge must be the same at all replicas, so it gets no `local`. A direct get (events/direct.ts) gets none either: `local` may limit
   // the rate of gets, for example, so only the coordinator's copy of it is valid.
   const isDirect = isGetOrCall(request) && request.restriction === 'no-side-effects'
-  const rival = hasRivals(ctx) ? incarnationWith(ctx, parts.state ?? parts.incoming) : undefined
-  let local = event === 'merge' || isDirect || rival === null ? null : localAfter(ctx)
+  const rival = hasRivals(facts) ? incarnationWith(facts, parts.state ?? parts.incoming) : undefined
+  let local = event === 'merge' || isDirect || rival === null ? null : localAfter(facts)
   if (typeof rival === 'string') local = partOf(local, rival)
   const invocation: Mutable<Invocation> = {
     key: request.key,
@@ -171,7 +171,7 @@ export function invoke(
 }
 
 /** The incarnation of the live version whose state this is. */
-function incarnationWith({ live }: EventContext, state: EncodedValue | undefined): string | null {
+function incarnationWith({ live }: EventFacts, state: EncodedValue | undefined): string | null {
   return live.find((version) => version.state === state)?.born ?? null
 }
 
@@ -184,7 +184,7 @@ function seedOf(ofEvent: () => string, invocationNumber: number): () => string {
  * The reason why the code or the value of a put is refused, or undefined. Stored objects keep running even if the limits have been lowered.
  */
 function putTooLarge(
-  { request, options }: EventContext,
+  { request, options }: EventFacts,
   source: string,
   event: Invocation['event'],
   { state, incoming }: Partial<Invocation>,
@@ -204,15 +204,15 @@ export function handles(sibling: Sibling, handler: string): boolean {
 }
 
 /** `local` after the invocations so far. */
-export function localAfter({ local, outcomes }: EventContext): EncodedValue | null {
+export function localAfter({ local, outcomes }: EventFacts): EncodedValue | null {
   const last = outcomes.findLast(({ ok }) => ok)
   return last?.ok === true ? last.local : local
 }
 
 /** For a commit step: `{ local }` if an invocation changed it, otherwise `{}`. */
-export function localChange(ctx: EventContext): { local?: EncodedValue } {
-  const local = localAfter(ctx)
-  for (const outcome of ctx.outcomes)
+export function localChange(facts: EventFacts): { local?: EncodedValue } {
+  const local = localAfter(facts)
+  for (const outcome of facts.outcomes)
     if (outcome.ok && outcome.localChanged && local !== null) return { local }
   return {}
 }
@@ -225,7 +225,7 @@ export function refused(handler: string, details: Failure['details'] = {}): Step
 
 /** The step that fails a put with code, because a handler failed. The message says whether that was in the stored or the new code. */
 export function failPut(
-  { outcomes }: EventContext,
+  { outcomes }: EventFacts,
   at: number,
   whose: 'stored' | 'new'
 ): Step & { do: 'fail' } {

@@ -36,7 +36,7 @@ import { mailOf } from './events/outbox.ts'
 import type { Invocation, LaterOutcome, Outcome } from './invocation.ts'
 import { asHeirOf, localFor } from './rivals.ts'
 import type { Seeds } from './seeds.ts'
-import type { Answer, AnswerParts, EventContext, Step } from './step.ts'
+import type { Answer, AnswerParts, EventFacts, Step } from './step.ts'
 import { actsAsOwner, isForWatcher, type TurnRequest } from './turn-request.ts'
 
 export type TurnPhase =
@@ -86,9 +86,9 @@ export interface Turn {
   /** Who is charged for the storage that the event adds, if it is a visitor's call. */
   readonly visitor?: string | undefined
   readonly startedAt: Millis
-  readonly options: EventContext['options']
+  readonly options: EventFacts['options']
   /** Looked up once, so that all steps see the same. */
-  readonly target: EventContext['target']
+  readonly target: EventFacts['target']
   readonly isWritingCall: boolean
   isFromStranger?: boolean
   /** The object's number of changes when this turn began to read. */
@@ -97,7 +97,7 @@ export interface Turn {
   /** Whether every replica was asked, because a quorum knew less than the client. */
   askedEveryone: boolean
   /** Everything that the next step depends on. Absent until the object is read. */
-  ctx?: EventContext | undefined
+  facts?: EventFacts | undefined
   /** The object as the replicas had it, without changes that are only in memory. */
   read?: ObjectRecord | undefined
   /** The turn that has to decide before this one. If that one fails, so does this one. */
@@ -106,7 +106,7 @@ export interface Turn {
   successors?: Turn[] | undefined
   /** The turn has ended with a failure other than its handler's. */
   hasFailed?: boolean | undefined
-  /** When `ctx` was made, by the monotonic clock. */
+  /** When `facts` was made, by the monotonic clock. */
   readAt: Millis
   /** The batch in whose job its handler runs, and how often the outcome of one was discarded. */
   batch: TurnBatch | undefined
@@ -133,10 +133,10 @@ export interface Turn {
   reading?: Reading
 }
 
-const NONE_MADE: EventContext['made'] = new Map()
+const NONE_MADE: EventFacts['made'] = new Map()
 
-/** The event context of a turn, from what was read of the object. */
-export function eventContextOf(
+/** The facts of a turn, from what was read of the object. */
+export function factsOf(
   turn: Turn,
   {
     record,
@@ -147,7 +147,7 @@ export function eventContextOf(
   }: Pick<ReadObject, 'record' | 'local' | 'quorum' | 'attachments' | 'term'>,
   seeds: Seeds,
   now: Millis
-): EventContext {
+): EventFacts {
   const { request, caller, options, outcomes, target, isWritingCall } = turn
   const alive = correctForClockRollback(liveSiblings(record, now), now)
   const live = alive.length < 2 ? alive : distinctVersions(alive, options)
@@ -188,8 +188,8 @@ function distinctVersions(alive: readonly Sibling[], options: Turn['options']): 
 }
 
 /** Who pays for a handler: the object, and the caller that put the code of its latest version. */
-export function spenderOf(ctx: EventContext, invocation: Invocation): Spender {
-  const { live, caller, request } = ctx
+export function spenderOf(facts: EventFacts, invocation: Invocation): Spender {
+  const { live, caller, request } = facts
   return { key: request.key, owner: ownerOf(bringsCode(invocation) ? [] : live) ?? caller.id }
 }
 
@@ -207,29 +207,29 @@ function ownerOf(versions: readonly Sibling[]): NodeId | undefined {
 }
 
 /** What the budgets need to know about an event that runs this code. */
-export function triggerOf(ctx: EventContext, source: string | undefined): Trigger {
-  const { request, isWritingCall } = ctx
-  const isOperators = isTrusted(ctx, source)
+export function triggerOf(facts: EventFacts, source: string | undefined): Trigger {
+  const { request, isWritingCall } = facts
+  const isOperators = isTrusted(facts, source)
   const isMail = mailOf(request) !== undefined
   return {
     isGet: isGetOrCall(request) && !isWritingCall,
     isTrusted: isOperators,
-    isOwnerWrite: isOwnerWrite(ctx),
+    isOwnerWrite: isOwnerWrite(facts),
     // The messages of trusted code have to keep up with the calls that cause them.
     isBackground: isBackground(request) || (isMail && !isOperators)
   }
 }
 
 /** Whether the owner itself, and not another object, puts or deletes the object. */
-function isOwnerWrite(ctx: EventContext): boolean {
-  const { live, caller, request } = ctx
+function isOwnerWrite(facts: EventFacts): boolean {
+  const { live, caller, request } = facts
   if ((request.op !== 'put' && request.op !== 'delete') || caller.object !== undefined) return false
-  return live.length > 0 && actsAsOwner(ctx, live.at(-1)?.owner)
+  return live.length > 0 && actsAsOwner(facts, live.at(-1)?.owner)
 }
 
 /** The client's response; undefined for an event without a client. */
 export function responseOf(
-  { request, outcomes, ctx }: Turn,
+  { request, outcomes, facts }: Turn,
   { context, replies = [], dots = [], signed, value }: AnswerParts,
   record: ObjectRecord,
   coordinator: NodeId
@@ -248,7 +248,7 @@ export function responseOf(
     dots,
     ...(signed === undefined ? {} : { signed }),
     ...(value === undefined ? {} : { value }),
-    ...(request.op === 'put' ? describeVersions(record, request, ctx?.now ?? 0) : {})
+    ...(request.op === 'put' ? describeVersions(record, request, facts?.now ?? 0) : {})
   }
 }
 

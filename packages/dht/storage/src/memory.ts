@@ -18,7 +18,7 @@ import { createStorage } from './storage.ts'
 export interface MemoryDisk {
   readonly spaces: Record<Space, SortedMap<Uint8Array>>
   actor: string | undefined
-  owner: string | undefined
+  nodeId: string | undefined
 }
 
 export interface MemoryOptions {
@@ -27,7 +27,7 @@ export interface MemoryOptions {
   /** The actor of a new disk, 16 hex digits. Default: made from a counter. */
   readonly actor?: string
   /** The node's id. A disk that belongs to another node is refused, as by the storage on a disk. */
-  readonly owner?: string
+  readonly nodeId?: string
 }
 
 export interface MemoryFaults {
@@ -56,7 +56,7 @@ export function createMemoryDisk(): MemoryDisk {
   const spaces = Object.fromEntries(
     SPACES.map((space) => [space, new SortedMap<Uint8Array>()])
   ) as MemoryDisk['spaces']
-  return { spaces, actor: undefined, owner: undefined }
+  return { spaces, actor: undefined, nodeId: undefined }
 }
 
 let actors = 0
@@ -64,11 +64,14 @@ let actors = 0
 export function createMemoryStorage(options: MemoryOptions = {}): MemoryStorage {
   const disk = options.disk ?? createMemoryDisk()
   disk.actor ??= options.actor ?? createHash('sha256').update(`memory ${++actors}`).digest('hex').slice(0, 16)
-  if (disk.owner !== undefined && options.owner !== undefined && disk.owner !== options.owner) {
-    const message = `the disk belongs to node ${disk.owner}, not to ${options.owner}`
-    throw new StorageError('FOLDER_OF_ANOTHER_NODE', message, { owner: disk.owner, expected: options.owner })
+  if (disk.nodeId !== undefined && options.nodeId !== undefined && disk.nodeId !== options.nodeId) {
+    const message = `the disk belongs to node ${disk.nodeId}, not to ${options.nodeId}`
+    throw new StorageError('FOLDER_OF_ANOTHER_NODE', message, {
+      owner: disk.nodeId,
+      expected: options.nodeId
+    })
   }
-  disk.owner ??= options.owner
+  disk.nodeId ??= options.nodeId
 
   const failures = new Map<number, 'DISK_FULL' | 'WRITE_FAILED'>()
   let commits = 0

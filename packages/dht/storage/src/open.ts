@@ -36,8 +36,8 @@ const LOG_FILE = 'halley.log'
 export interface LmdbOptions {
   /** The data folder. It is created if it does not exist. */
   readonly folder: string
-  /** The node's id. A folder that belongs to another node is refused. One without an owner belongs to this node from then on. */
-  readonly owner?: string
+  /** The node's id. A folder that belongs to another node is refused. One that names no node belongs to this node from then on. */
+  readonly nodeId?: string
   /** The address space for the database at the beginning, in bytes. It grows when necessary. Default: 64 MiB. */
   readonly mapSizeBytes?: number
   /** Whether to rename a damaged database and begin an empty one, which has a new actor. Default: no, a damaged database is refused. */
@@ -49,7 +49,7 @@ export interface LmdbOptions {
   /** Whether to check all pages of the database even if the file is larger than 256 MiB. Default: no. */
   readonly walk?: boolean
   /**
-   * Called before `owner` first uses a database that is a backup or a copy of the file (see folder/stamp.ts). If the process ends before
+   * Called before `nodeId` first uses a database that is a backup or a copy of the file (see folder/stamp.ts). If the process ends before
    * this resolves, the next start calls it again.
    */
   readonly whenCopied?: (storage: Storage, isBackup: boolean) => Promise<void>
@@ -78,7 +78,7 @@ export async function openLmdbStorage(options: LmdbOptions): Promise<Storage> {
 
 /** Opens an existing database. Throws if something is wrong with it. */
 async function openExisting(options: LmdbOptions, claim: Claim): Promise<Storage> {
-  const { folder, owner, mapSizeBytes = MAP_BYTES, walk = false, vital = [], compact = false } = options
+  const { folder, nodeId, mapSizeBytes = MAP_BYTES, walk = false, vital = [], compact = false } = options
   const file = join(folder, FILE)
   checkDatabaseFile(file, walk)
   // A crash may have interrupted a compaction.
@@ -88,11 +88,11 @@ async function openExisting(options: LmdbOptions, claim: Claim): Promise<Storage
   let engine: Engine = base
   try {
     const actor = await checkFormat(file, base)
-    await checkOwner(folder, base, owner)
+    await checkNodeId(folder, base, nodeId)
     engine = await createLoggedEngine(base, join(folder, LOG_FILE))
     const storage = createStorage(engine, actor, claim.release)
     for (const key of vital) checkVital(file, storage, key)
-    if (owner !== undefined)
+    if (nodeId !== undefined)
       await adopt(base, file, async () => options.whenCopied?.(storage, isBackup(base)))
     return storage
   } catch (error) {
@@ -143,7 +143,7 @@ async function create(options: LmdbOptions, file: string): Promise<void> {
 }
 
 /**
- * Creates a data folder from the bytes of `Storage.copy`. It has no owner yet: the first node that opens it becomes its owner.
+ * Creates a data folder from the bytes of `Storage.copy`. It belongs to the first node that opens it.
  * @throws StorageError DAMAGED if bytes are missing or wrong, and then there is no database; or NEWER_FORMAT, or as openLmdbStorage
  */
 export async function saveCopy(folder: string, bytes: AsyncIterable<Uint8Array>): Promise<void> {
@@ -201,11 +201,11 @@ async function checkFormat(file: string, engine: LmdbEngine): Promise<string> {
   throw new StorageError('NOT_A_DATABASE', `${file} is an LMDB database, but not one of Halley's`)
 }
 
-async function checkOwner(folder: string, engine: LmdbEngine, expected: string | undefined): Promise<void> {
+async function checkNodeId(folder: string, engine: LmdbEngine, expected: string | undefined): Promise<void> {
   if (expected === undefined) return
   const owner = engine.notes.get('owner')
   if (owner === undefined) {
-    // Backups have no owner, whichever version made them.
+    // Backups name no node, whichever version made them.
     if (SPACES.some((space) => engine.count(space) > 0)) await stampAsBackup(engine)
     await engine.notes.set('owner', expected)
   } else if (owner !== expected) {

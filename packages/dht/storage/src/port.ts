@@ -1,7 +1,7 @@
 // The interface (or "port") through which a node uses its database. The database consists of six "spaces", which are ordered maps from
 // bytes to bytes, and makes one promise: what `write` has acknowledged survives `kill -9` and a power cut.
 //
-//   const storage = await openLmdbStorage({ folder: '/var/lib/halley', owner: nodeId })
+//   const storage = await openLmdbStorage({ folder: '/var/lib/halley', nodeId })
 //   await storage.write([
 //     { space: 'record', key, value: encodedRecord },
 //     { space: 'hint', key: hintKey, value: null }          // null removes

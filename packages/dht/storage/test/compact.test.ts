@@ -29,17 +29,17 @@ function sizeOf(folder: string): number {
 describe('compaction at the start', () => {
   it('gives the space of removed entries back, and keeps all others, the actor and the owner', () =>
     withFolder(async (folder) => {
-      const storage = await openLmdbStorage({ folder, owner: 'us' })
+      const storage = await openLmdbStorage({ folder, nodeId: 'us' })
       await writeAndRemove(storage)
       await storage.close()
       const before = sizeOf(folder)
-      const compacted = await openLmdbStorage({ folder, owner: 'us', compact: true })
+      const compacted = await openLmdbStorage({ folder, nodeId: 'us', compact: true })
       assert.equal(compacted.actor, storage.actor)
       assert.equal(scanned(compacted, 'record'), KEPT.join(' '))
       await compacted.write([put('new', 'value')])
       await compacted.close()
       assert.ok(sizeOf(folder) < before / 3, `${before} bytes became ${sizeOf(folder)}`)
-      await assert.rejects(openLmdbStorage({ folder, owner: 'them' }), { code: 'FOLDER_OF_ANOTHER_NODE' })
+      await assert.rejects(openLmdbStorage({ folder, nodeId: 'them' }), { code: 'FOLDER_OF_ANOTHER_NODE' })
       const again = await openLmdbStorage({ folder, walk: true })
       assert.equal(text(again.read('record', bytes('new'))), 'value')
       assert.equal(text(again.read('record', bytes(KEPT[0] as string))), KEPT[0]?.repeat(1_000))
@@ -195,7 +195,7 @@ describe('the first commit to a compacted copy may free many pages', () => {
 
   /** Its last write is only in the log, and changes 300 pages. */
   async function changed(folder: string): Promise<Storage> {
-    const storage = await openLmdbStorage({ folder, owner: 'us' })
+    const storage = await openLmdbStorage({ folder, nodeId: 'us' })
     await storage.write(putAll(MANY, 'a'))
     await withLog(storage, folder)
     await storage.write(putAll(SOME, 'b'))
@@ -221,8 +221,8 @@ describe('the first commit to a compacted copy may free many pages', () => {
       const storage = await changed(join(temporary, 'running'))
       const folder = asKilled(join(temporary, 'running'), 'killed')
       await storage.close()
-      await checkAndClose(await openLmdbStorage({ folder, owner: 'us', compact: true }))
-      await checkAndClose(await openLmdbStorage({ folder, owner: 'us' }))
+      await checkAndClose(await openLmdbStorage({ folder, nodeId: 'us', compact: true }))
+      await checkAndClose(await openLmdbStorage({ folder, nodeId: 'us' }))
     }))
 
   it('in a folder that an earlier version has compacted without a commit', () =>
@@ -235,7 +235,7 @@ describe('the first commit to a compacted copy may free many pages', () => {
       await engine.copyTo(copy)
       await engine.close()
       renameSync(copy, file)
-      await checkAndClose(await openLmdbStorage({ folder, owner: 'us' }))
+      await checkAndClose(await openLmdbStorage({ folder, nodeId: 'us' }))
     }))
 })
 

@@ -72,7 +72,7 @@ export function testConformance(implementation: Implementation): void {
       const before = SPACES.map((space) => [...storage.scan(space)])
       await withFolder(async (folder) => {
         await saveCopy(folder, meanwhile(storage))
-        const copy = await openLmdbStorage({ folder, owner: 'anybody' })
+        const copy = await openLmdbStorage({ folder, nodeId: 'anybody' })
         assert.deepEqual(
           SPACES.map((space) => [...copy.scan(space)]),
           before

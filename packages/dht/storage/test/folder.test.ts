@@ -21,7 +21,7 @@ import { bytes, put, withFolder } from './words.ts'
 
 /** A folder with a database of some size, closed. */
 async function filled(folder: string): Promise<string> {
-  const storage = await openLmdbStorage({ folder, owner: 'us' })
+  const storage = await openLmdbStorage({ folder, nodeId: 'us' })
   const value = new Uint8Array(5_000).fill(1)
   for (let i = 0; i < 5; i++) {
     await storage.write(
@@ -59,12 +59,12 @@ describe('the folder', () => {
   it('FOLDER_OF_ANOTHER_NODE names both nodes; a folder without an owner gets this one', () =>
     withFolder(async (folder) => {
       await (await openLmdbStorage({ folder })).close()
-      await (await openLmdbStorage({ folder, owner: 'us' })).close()
-      await assert.rejects(openLmdbStorage({ folder, owner: 'them' }), {
+      await (await openLmdbStorage({ folder, nodeId: 'us' })).close()
+      await assert.rejects(openLmdbStorage({ folder, nodeId: 'them' }), {
         code: 'FOLDER_OF_ANOTHER_NODE',
         details: { owner: 'us', expected: 'them' }
       })
-      await (await openLmdbStorage({ folder, owner: 'us' })).close()
+      await (await openLmdbStorage({ folder, nodeId: 'us' })).close()
       await (await openLmdbStorage({ folder })).close()
     }))
 
@@ -88,12 +88,12 @@ describe('the folder', () => {
 /** Asked to, the storage starts afresh, as another actor, and keeps the damaged file. */
 async function replaced(folder: string, file: string): Promise<void> {
   const damaged = readFileSync(file)
-  const storage = await openLmdbStorage({ folder, owner: 'me', replaceDamaged: true })
+  const storage = await openLmdbStorage({ folder, nodeId: 'me', replaceDamaged: true })
   assert.equal(storage.count('record'), 0)
   await storage.close()
   assert.deepEqual(readFileSync(`${file}.damaged-1`), damaged)
   // What is sound is never replaced.
-  const again = await openLmdbStorage({ folder, owner: 'me', replaceDamaged: true })
+  const again = await openLmdbStorage({ folder, nodeId: 'me', replaceDamaged: true })
   assert.equal(again.actor, storage.actor)
   await again.close()
 }
@@ -196,7 +196,7 @@ describe('the database file', () => {
       const copy = join(folder, 'copy')
       await (await openLmdbStorage({ folder: copy })).close()
       copyFileSync(file, join(copy, 'halley.mdb'))
-      const storage = await openLmdbStorage({ folder: copy, owner: 'us' })
+      const storage = await openLmdbStorage({ folder: copy, nodeId: 'us' })
       assert.equal(storage.count('record'), 200)
       await storage.close()
     }))

@@ -7,7 +7,7 @@ import { SPACES } from '../src/port.ts'
 import { bytes } from './words.ts'
 
 const [folder, first, mode] = process.argv.slice(2)
-const storage = await openLmdbStorage({ folder: folder!, owner: 'kill test' })
+const storage = await openLmdbStorage({ folder: folder!, nodeId: 'kill test' })
 let next = Number(first)
 
 async function writer(): Promise<never> {

@@ -22,7 +22,7 @@ it(`${ROUNDS} kills lose nothing that was acknowledged and tear no batch`, () =>
       const acks = 1 + ((round * 2_654_435_761) % 397)
       const mode = round % 2 === 0 ? 'write' : 'compact'
       for (const i of await writeUntilKilled(folder, first, acks, mode)) acknowledged.add(i)
-      const storage = await openLmdbStorage({ folder, owner: 'kill test' })
+      const storage = await openLmdbStorage({ folder, nodeId: 'kill test' })
       assert.equal(storage.actor, actor ?? storage.actor)
       actor = storage.actor
       for (const i of acknowledged)

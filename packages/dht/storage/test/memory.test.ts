@@ -91,10 +91,10 @@ describe('memory: crashes', () => {
 
   it('gives a new disk a new actor unless one is given, and refuses a disk of another node', () => {
     assert.notEqual(createMemoryStorage().actor, createMemoryStorage().actor)
-    const storage = createMemoryStorage({ actor: '0123456789abcdef', owner: 'us' })
+    const storage = createMemoryStorage({ actor: '0123456789abcdef', nodeId: 'us' })
     assert.equal(storage.actor, '0123456789abcdef')
     const disk = storage.crash()
-    assert.throws(() => createMemoryStorage({ disk, owner: 'them' }), {
+    assert.throws(() => createMemoryStorage({ disk, nodeId: 'them' }), {
       code: 'FOLDER_OF_ANOTHER_NODE',
       details: { owner: 'us', expected: 'them' }
     })

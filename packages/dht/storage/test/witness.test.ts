@@ -9,7 +9,7 @@ import { type Change, openLmdbStorage, witnessed } from '../src/index.ts'
 /** Opens the folder and writes once. Returns what the witness has reported. */
 async function use(folder: string, fails = false): Promise<string[]> {
   const reports: string[] = []
-  const base = await openLmdbStorage({ folder, owner: 'a' })
+  const base = await openLmdbStorage({ folder, nodeId: 'a' })
   try {
     const storage = await witnessed(base, {
       folder,
@@ -81,7 +81,7 @@ test('other modes and times, a renamed folder, and a witness that lags or is mis
 
 test('the count does not keep a batch from using the reserve of a full disk', async (t) => {
   const folder = temporaryFolder(t)
-  const base = await openLmdbStorage({ folder, owner: 'a' })
+  const base = await openLmdbStorage({ folder, nodeId: 'a' })
   const written: Change[] = []
   const storage = await witnessed(
     { ...base, write: async (changes) => void written.push(...changes) },

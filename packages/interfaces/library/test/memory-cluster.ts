@@ -77,7 +77,7 @@ export function createCluster(
   let lookups = 0
   const start = (at: number): Member => {
     const id = `node-${at}`
-    const storage = createMemoryStorage({ disk: disks[at] as MemoryDisk, owner: id })
+    const storage = createMemoryStorage({ disk: disks[at] as MemoryDisk, nodeId: id })
     const node = new Node({
       self: id,
       actor: actorOfStart(storage.actor, boots),

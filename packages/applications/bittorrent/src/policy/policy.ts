@@ -51,17 +51,17 @@ export class Policy implements Rules {
     this.#options = options
     this.#map = new SharedMap(node, 'policy', now)
     const onFailure = () => counts.add('policyFailures')
-    const context = { node, policy: this.#map, now, onChange: () => this.#apply(), onFailure }
+    const parts = { node, policy: this.#map, now, onChange: () => this.#apply(), onFailure }
     this.lists = {
-      allow: new SharedList('allow', 20, context),
-      deny: new SharedList('deny', 20, context),
-      keys: new SharedList('keys', KEY_BYTES, { ...context, onChange: () => this.#apply(false) })
+      allow: new SharedList('allow', 20, parts),
+      deny: new SharedList('deny', 20, parts),
+      keys: new SharedList('keys', KEY_BYTES, { ...parts, onChange: () => this.#apply(false) })
     }
     this.#file = folder && join(folder, 'tracker-policy.json')
     this.isFirstStart = this.#file !== undefined && !existsSync(this.#file)
     this.#restore()
     this.#takeSecret()
-    void watch(context, this.#map.key, this.#watching.signal, (state) => {
+    void watch(parts, this.#map.key, this.#watching.signal, (state) => {
       for (const value of valuesOf(state)) this.#map.merge(value)
       this.#isRead = true
       this.#apply()

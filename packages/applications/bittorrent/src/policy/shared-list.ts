@@ -14,7 +14,7 @@ import { type Entry, ShardFormat } from './shard.ts'
 
 export type ListNode = Pick<HalleyNode, 'get' | 'put' | 'delete' | 'watch'>
 
-export interface ListContext {
+export interface ListParts {
   readonly node: ListNode
   /** Has the list's edition, under the list's name. */
   readonly policy: SharedMap
@@ -40,16 +40,16 @@ interface Edition {
 export class SharedList {
   readonly #name: string
   readonly #format: ShardFormat
-  readonly #context: ListContext
+  readonly #parts: ListParts
   readonly #writes = Array.from({ length: SHARDS }, () => new Serial())
   /** The edition that is in force, and the one that the policy names. */
   #current: Edition | undefined
   #named: Edition | undefined
 
-  constructor(name: string, nameBytes: number, context: ListContext) {
+  constructor(name: string, nameBytes: number, parts: ListParts) {
     this.#name = name
     this.#format = new ShardFormat(nameBytes)
-    this.#context = context
+    this.#parts = parts
   }
 
   get isUpToDate(): boolean {
@@ -72,7 +72,7 @@ export class SharedList {
 
   /** The entries of the names that were removed, or have expired. */
   *ended(): Generator<Entry> {
-    const seconds = this.#context.now() / 1_000
+    const seconds = this.#parts.now() / 1_000
     for (const shard of this.#current?.shards ?? [])
       for (let at = 0; at < shard!.length; at += this.#format.width)
         if (this.#format.untilAt(shard!, at) <= seconds) yield this.#format.entryAt(shard!, at)
@@ -80,7 +80,7 @@ export class SharedList {
 
   /** The number of names that are listed now. */
   count(): number {
-    const seconds = this.#context.now() / 1_000
+    const seconds = this.#parts.now() / 1_000
     let count = 0
     for (const shard of this.#current?.shards ?? [])
       for (let at = 0; at < shard!.length; at += this.#format.width)
@@ -104,14 +104,14 @@ export class SharedList {
 
   /** Begins to load the edition that the policy names, if that is a new one. */
   follow(): void {
-    const id = this.#context.policy.get(this.#name)
+    const id = this.#parts.policy.get(this.#name)
     if (typeof id !== 'string' || id === this.#named?.id) return
     if (!this.isUpToDate) this.#named?.watching.abort()
     const edition = { id, shards: Array(SHARDS).fill(undefined), watching: new AbortController() }
     this.#named = edition
     // A watch begins with a read. All at once would be 30 MB for a million names, and other requests would time out.
     void inParallel(edition.shards.keys(), (index) =>
-      watch(this.#context, this.#keyOf(id, index), edition.watching.signal, (state) => {
+      watch(this.#parts, this.#keyOf(id, index), edition.watching.signal, (state) => {
         if (state.found || id === FIRST) this.#take(edition, index, valuesOf(state))
       })
     )
@@ -128,7 +128,7 @@ export class SharedList {
    */
   async change(names: Buffer, until: number): Promise<void> {
     if (names.length === 0) return
-    const { node, policy, now } = this.#context
+    const { node, policy, now } = this.#parts
     await policy.read()
     if (policy.get(this.#name) === undefined) await policy.propose(this.#name, FIRST)
     const edition = await this.#load()
@@ -159,7 +159,7 @@ export class SharedList {
    * @param names as for `change`
    */
   async replace(names: Buffer): Promise<void> {
-    const { node, policy, now, onFailure } = this.#context
+    const { node, policy, now, onFailure } = this.#parts
     const id = randomBytes(8).toString('hex')
     const at = now()
     const shards = await this.#split(names)
@@ -192,7 +192,7 @@ export class SharedList {
     const edition = this.#named as Edition
     await inParallel(edition.shards.keys(), async (index) => {
       if (edition.shards[index] !== undefined) return
-      const read = await whileSlow(() => this.#context.node.get(this.#keyOf(edition.id, index)))
+      const read = await whileSlow(() => this.#parts.node.get(this.#keyOf(edition.id, index)))
       if (read.found || edition.id === FIRST) this.#take(edition, index, valuesOf(read))
       else
         throw new HalleyError(
@@ -212,7 +212,7 @@ export class SharedList {
       this.#current?.watching.abort()
       this.#current = edition
     }
-    if (edition === this.#current) this.#context.onChange()
+    if (edition === this.#current) this.#parts.onChange()
   }
 
   /** The names of each shard. They are made on demand, because a million views would take 100 MB. */
@@ -244,7 +244,7 @@ export class SharedList {
 
 /** Passes on each state of an object, until the signal aborts. Resolves when the first read has ended, and never rejects. */
 export function watch(
-  { node, onFailure }: Pick<ListContext, 'node' | 'onFailure'>,
+  { node, onFailure }: Pick<ListParts, 'node' | 'onFailure'>,
   key: string,
   signal: AbortSignal,
   onState: (state: GetResult) => void

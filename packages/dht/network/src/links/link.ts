@@ -21,19 +21,19 @@ import type { NodeId } from '../port.ts'
 import { encodeFrames, type Frame, HEADER_BYTES, readFrames } from './frames.ts'
 
 /** What a link needs of the node; `Links` implements it. */
-export interface LinkOwner {
+export interface LinkParent {
   readonly self: NodeId
   readonly maxFrameBytes: number
   readonly maxQueuedBytes: number
   readonly settleTimeoutMs: number
-  /** Whether this owner's streams have low priority: other streams to the same peer are written first. */
+  /** Whether this parent's streams have low priority: other streams to the same peer are written first. */
   readonly isLowPriority: boolean
   /** @throws NetworkError PROTOCOL_VIOLATED if the frame could not be handled */
   onFrame(from: NodeId, frame: Uint8Array): void
   onUndeliverable(peer: NodeId, frames: number, reason: NetworkError): void
-  /** Called on a low-priority owner when bytes were written to, or received from, the peer's stream. */
+  /** Called on a low-priority parent when bytes were written to, or received from, the peer's stream. */
   onProgress(peer: NodeId): void
-  /** Frames wait, and there is no stream. The owner opens one and calls `adopt`, or else `giveUp`. */
+  /** Frames wait, and there is no stream. The parent opens one and calls `adopt`, or else `giveUp`. */
   openStream(link: Link): void
   /** The stream has ended, no other one replaced it, and no frames wait. */
   onIdle(link: Link): void
@@ -58,7 +58,7 @@ const OVERHEAD_BYTES = HEADER_BYTES + 60
 
 export class Link {
   readonly peer: NodeId
-  readonly #owner: LinkOwner
+  readonly #parent: LinkParent
   #queue: Frame[] = []
   #queuedBytes = 0
   #isFlushScheduled = false
@@ -76,9 +76,9 @@ export class Link {
   /** For each channel that is being read: resolves when it was read to its end. */
   readonly #reading = new Map<Channel, Promise<void>>()
 
-  constructor(peer: NodeId, owner: LinkOwner) {
+  constructor(peer: NodeId, parent: LinkParent) {
     this.peer = peer
-    this.#owner = owner
+    this.#parent = parent
   }
 
   /** Whether frames wait or a stream exists. */
@@ -91,12 +91,12 @@ export class Link {
   }
 
   /**
-   * Queues a frame. Never throws: failures are reported to the owner, after this call has returned.
+   * Queues a frame. Never throws: failures are reported to the parent, after this call has returned.
    *
    * @returns false if too many bytes wait. That is not reported.
    */
   send(frame: Frame): boolean {
-    const { maxFrameBytes, maxQueuedBytes } = this.#owner
+    const { maxFrameBytes, maxQueuedBytes } = this.#parent
     if (frame.length > maxFrameBytes) {
       const details = { announced: frame.length, limit: maxFrameBytes, peer: this.peer }
       const message = `a frame of ${frame.length} bytes was sent, the limit is ${maxFrameBytes}`
@@ -111,7 +111,7 @@ export class Link {
     return true
   }
 
-  /** Counts a frame that will not be sent. The owner is told in a later turn of the event loop. */
+  /** Counts a frame that will not be sent. The parent is told in a later turn of the event loop. */
   refuse(reason: NetworkError): void {
     this.#refused++
     this.#refusal = reason
@@ -123,7 +123,7 @@ export class Link {
     const frames = this.#queue.length
     this.#queue = []
     this.#queuedBytes = 0
-    if (frames > 0) this.#owner.onUndeliverable(this.peer, frames, reason)
+    if (frames > 0) this.#parent.onUndeliverable(this.peer, frames, reason)
   }
 
   /**
@@ -155,7 +155,7 @@ export class Link {
       this.#scheduleFlush()
       return
     }
-    const oursWins = this.#owner.self < this.peer
+    const oursWins = this.#parent.self < this.peer
     const [winner, loser] = ours === oursWins ? [newcomer, rival] : [rival, newcomer]
     this.#settle(winner, loser, newcomer)
   }
@@ -185,7 +185,7 @@ export class Link {
     this.#loser = loser
     const timeout = setTimeout(
       () => loser.stream.abort(new Error('did not end in time')),
-      this.#owner.settleTimeoutMs
+      this.#parent.settleTimeoutMs
     )
     const readLoser = newcomer === loser ? this.#read(loser) : this.#ended(loser)
     if (loser.ours) endWriting(loser)
@@ -213,7 +213,7 @@ export class Link {
       if (this.#current !== channel) return
       this.#current = undefined
       if (this.#queue.length > 0) this.#scheduleFlush()
-      else if (!this.busy) this.#owner.onIdle(this)
+      else if (!this.busy) this.#parent.onIdle(this)
     })
     this.#reading.set(channel, reading)
     return reading
@@ -224,7 +224,7 @@ export class Link {
     const held = this.#held
     this.#held = undefined
     try {
-      for (const frame of held?.frames ?? []) this.#owner.onFrame(this.peer, frame)
+      for (const frame of held?.frames ?? []) this.#parent.onFrame(this.peer, frame)
     } catch (error) {
       held?.from.stream.abort(error as Error)
     }
@@ -232,19 +232,20 @@ export class Link {
 
   #onFrame(channel: Channel, frame: Uint8Array): void {
     const held = this.#held
-    if (held?.from !== channel) return this.#owner.onFrame(this.peer, frame)
+    if (held?.from !== channel) return this.#parent.onFrame(this.peer, frame)
     held.frames.push(frame)
     held.bytes += frame.length + OVERHEAD_BYTES
-    if (held.bytes > this.#owner.maxQueuedBytes)
+    if (held.bytes > this.#parent.maxQueuedBytes)
       this.#loser?.stream.abort(new Error('the stream that stays cannot wait any longer'))
   }
 
   async #readToEnd(channel: Channel): Promise<void> {
     const { stream } = channel
     // Not earlier: a stream keeps what arrives only while it has no listener at all.
-    if (this.#owner.isLowPriority) stream.addEventListener('message', () => this.#owner.onProgress(this.peer))
+    if (this.#parent.isLowPriority)
+      stream.addEventListener('message', () => this.#parent.onProgress(this.peer))
     try {
-      await readFrames(stream, this.#owner.maxFrameBytes, (frame) => this.#onFrame(channel, frame))
+      await readFrames(stream, this.#parent.maxFrameBytes, (frame) => this.#onFrame(channel, frame))
       endWriting(channel)
     } catch (error) {
       stream.abort(error instanceof Error ? error : new Error(messageOf(error)))
@@ -254,7 +255,7 @@ export class Link {
   #scheduleFlush(): void {
     if (this.#isFlushScheduled) return
     this.#isFlushScheduled = true
-    if (this.#owner.isLowPriority) setImmediate(setImmediate, this.#flush)
+    if (this.#parent.isLowPriority) setImmediate(setImmediate, this.#flush)
     else setImmediate(this.#flush)
   }
 
@@ -263,11 +264,11 @@ export class Link {
     if (this.#refused > 0) {
       const [frames, reason] = [this.#refused, this.#refusal!]
       this.#refused = 0
-      this.#owner.onUndeliverable(this.peer, frames, reason)
+      this.#parent.onUndeliverable(this.peer, frames, reason)
     }
     const isIdle = this.#queue.length === 0 && (this.#current?.unwritten.byteLength ?? 0) === 0
     if (isIdle || this.#loser !== undefined) return
-    if (this.#current === undefined) return this.#owner.openStream(this)
+    if (this.#current === undefined) return this.#parent.openStream(this)
     const { stream, unwritten } = this.#current
     let batch: Frame[] = []
     while ((this.#queue.length > 0 || unwritten.byteLength > 0) && !stream.writableNeedsDrain) {
@@ -282,7 +283,7 @@ export class Link {
           else unwritten.append(encoded)
         }
         stream.send(piece ?? cut(unwritten, PIECE_BYTES))
-        if (this.#owner.isLowPriority) this.#owner.onProgress(this.peer)
+        if (this.#parent.isLowPriority) this.#parent.onProgress(this.peer)
       } catch (error) {
         const reason = new NetworkError(
           'STREAM_LOST',
@@ -290,7 +291,7 @@ export class Link {
           { peer: this.peer },
           error
         )
-        this.#owner.onUndeliverable(this.peer, Math.max(1, batch.length), reason)
+        this.#parent.onUndeliverable(this.peer, Math.max(1, batch.length), reason)
         stream.abort(reason)
         return
       }

@@ -18,7 +18,7 @@ import type { NetworkTuning } from '../options.ts'
 import type { NetworkEvents, NodeId } from '../port.ts'
 import { HALLEY_PROTOCOL } from '../protocol.ts'
 import type { Frame } from './frames.ts'
-import { Link, type LinkOwner } from './link.ts'
+import { Link, type LinkParent } from './link.ts'
 
 /** Beyond this many links, those without a stream are dropped, along with their backoff. */
 const MAX_IDLE_LINKS = 4096
@@ -40,7 +40,7 @@ interface Backoff {
   reason: NetworkError
 }
 
-export class Links implements LinkOwner {
+export class Links implements LinkParent {
   readonly self: NodeId
   readonly isLowPriority: boolean
   readonly maxFrameBytes: number

@@ -22,7 +22,7 @@ const ASK_AGAIN = 8
 /** The streams of these protocols stay open while they are idle. */
 const LASTING = [HALLEY_PROTOCOL, LARGE_PROTOCOL, KAD_PROTOCOL, PARTING_PROTOCOL]
 
-export interface IdleOwner {
+export interface IdleParent {
   /** The connected homes. */
   homes(): readonly NodeId[]
   /** False if the node has another reason to stay connected. */
@@ -33,7 +33,7 @@ export class IdleConnections {
   readonly stop: () => void
   readonly #host: Libp2p
   readonly #tuning: NetworkTuning
-  readonly #owner: IdleOwner
+  readonly #parent: IdleParent
   /** The peers that were used since the last sweep, and before it. Sets cost each frame less than a clock would. */
   #used = new Set<NodeId>()
   #usedBefore = new Set<NodeId>()
@@ -42,10 +42,10 @@ export class IdleConnections {
   /** The peers with which this node has agreed to close the connection, and when. */
   readonly #agreedAt = new Map<NodeId, number>()
 
-  constructor(host: Libp2p, tuning: NetworkTuning, owner: IdleOwner) {
+  constructor(host: Libp2p, tuning: NetworkTuning, parent: IdleParent) {
     this.#host = host
     this.#tuning = tuning
-    this.#owner = owner
+    this.#parent = parent
     host.addEventListener('connection:open', ({ detail }) => this.use(detail.remotePeer.toString()))
     this.stop = every(Math.min(CROWDED_MS, tuning.idleMs), () => this.#sweep())
   }
@@ -110,11 +110,11 @@ export class IdleConnections {
   #isIdle({ remotePeer, direct, streams }: Connection): boolean {
     const peer = remotePeer.toString()
     if (!direct || this.#used.has(peer) || this.#usedBefore.has(peer)) return false
-    return streams.every(({ protocol }) => LASTING.includes(protocol)) && this.#owner.mayPart(peer)
+    return streams.every(({ protocol }) => LASTING.includes(protocol)) && this.#parent.mayPart(peer)
   }
 
   #neighbours(): Set<NodeId> {
-    return neighboursOf(nodePosition(this.#host.peerId.toString()), this.#owner.homes())
+    return neighboursOf(nodePosition(this.#host.peerId.toString()), this.#parent.homes())
   }
 }
 

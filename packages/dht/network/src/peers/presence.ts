@@ -27,7 +27,7 @@ import { HALLEY_PROTOCOL, KAD_PROTOCOL } from '../protocol.ts'
 import { NO_SOURCE, sourceOf } from '../shares.ts'
 import { Redialer } from './redialer.ts'
 
-export interface PresenceOwner {
+export interface PresenceParent {
   readonly events: NetworkEvents
   /** A connection to the peer was opened, whichever protocols the peer supports. */
   onConnection(peer: NodeId): void
@@ -55,7 +55,7 @@ export class Presence {
   readonly #gate: Gate
   readonly #roster: Roster
   readonly #routingTable: RoutingTable
-  readonly #owner: PresenceOwner
+  readonly #parent: PresenceParent
   readonly #tuning: NetworkTuning
   readonly #redialer: Redialer
   /** Connected, identified peers. The value is the agent string, or undefined if the peer does not speak Halley. */
@@ -83,13 +83,13 @@ export class Presence {
     roster: Roster,
     routingTable: RoutingTable,
     tuning: NetworkTuning,
-    owner: PresenceOwner
+    parent: PresenceParent
   ) {
     this.#libp2p = libp2p
     this.#gate = gate
     this.#roster = roster
     this.#routingTable = routingTable
-    this.#owner = owner
+    this.#parent = parent
     this.#tuning = tuning
     this.#redialer = new Redialer(
       tuning,
@@ -100,7 +100,7 @@ export class Presence {
       const id = detail.remotePeer.toString()
       if (detail.direct) this.#expected.delete(id)
       else void this.#expectAdmitted(detail)
-      owner.onConnection(id)
+      parent.onConnection(id)
       void this.#greet(detail)
     })
     libp2p.addEventListener('peer:identify', ({ detail }) => this.#onNewAddresses(detail))
@@ -183,7 +183,7 @@ export class Presence {
     }
     if (this.#identified.get(id) === undefined) return
     this.#enterOverlay(connection)
-    this.#owner.events.onRole?.(id, !this.#gate.isVisitor(remotePeer))
+    this.#parent.events.onRole?.(id, !this.#gate.isVisitor(remotePeer))
   }
 
   stop(): void {
@@ -208,7 +208,7 @@ export class Presence {
       await this.#routingTable.remove(remotePeer)
       return
     }
-    this.#owner.onAdmitted(connection, { ...identified, listenAddrs })
+    this.#parent.onAdmitted(connection, { ...identified, listenAddrs })
     const agent = agentVersion.slice(0, AGENT_CHARACTERS)
     const isNode =
       protocols.includes(HALLEY_PROTOCOL) &&
@@ -234,7 +234,7 @@ export class Presence {
   /** Resolves if the peer takes part, and rejects if it has not shown that yet. */
   async #requireProbe(connection: Connection): Promise<true> {
     const id = connection.remotePeer.toString()
-    if (this.#roster.has(id) || this.#identified.get(id) !== undefined || (await this.#owner.probe(id)))
+    if (this.#roster.has(id) || this.#identified.get(id) !== undefined || (await this.#parent.probe(id)))
       return true
     // Until it answers it counts as a non-Halley peer, so that lookups do not wait for it.
     if (!this.#identified.has(id)) this.#onIdentified(connection, undefined)
@@ -271,10 +271,10 @@ export class Presence {
     this.#redialer.found(id)
     this.#endParting(id)
     // A different agent under the same id: the peer's process was replaced before we noticed that the old connection was dead.
-    if (before !== undefined && before !== agent) this.#owner.events.onDisconnected(id)
-    if (before !== agent) this.#owner.events.onConnected(id, agent)
-    if (this.#gate.isVisitor(connection.remotePeer)) this.#owner.events.onRole?.(id, false)
-    if (wasAlone && this.#roster.size > 0) this.#owner.onJoined()
+    if (before !== undefined && before !== agent) this.#parent.events.onDisconnected(id)
+    if (before !== agent) this.#parent.events.onConnected(id, agent)
+    if (this.#gate.isVisitor(connection.remotePeer)) this.#parent.events.onRole?.(id, false)
+    if (wasAlone && this.#roster.size > 0) this.#parent.onJoined()
   }
 
   /** A peer has pushed new addresses. It may have found its first relay, and can be dialled from now on. */
@@ -282,7 +282,7 @@ export class Presence {
     if (listenAddrs.length > 0) this.#addresses.set(connection, usable(listenAddrs).map(String))
     const id = peerId.toString()
     if (this.#identified.get(id) !== undefined && this.#enterOverlay(connection))
-      this.#owner.events.onRole?.(id, true)
+      this.#parent.events.onRole?.(id, true)
     else if (this.#routingTable.has(id) || this.#plainRouters.has(connection))
       void this.#addToRoutingTable(connection)
   }
@@ -313,7 +313,7 @@ export class Presence {
     const source = sourceOf(connection.remoteAddr)
     const isHome = addresses.length > 0 && !this.#gate.isVisitor(connection.remotePeer)
     const isNew = isHome && this.#roster.reached(id, addresses, steadyMs(), source)
-    if (isNew) this.#owner.onNewNode(id)
+    if (isNew) this.#parent.onNewNode(id)
     return isNew
   }
 
@@ -343,8 +343,8 @@ export class Presence {
     this.#identified.delete(id)
     if (this.#stopped) return
     this.#roster.lost(id, steadyMs())
-    if (this.#owner.hasParted(id)) return this.#onParted(id)
-    if (agent !== undefined) this.#owner.events.onDisconnected(id)
+    if (this.#parent.hasParted(id)) return this.#onParted(id)
+    if (agent !== undefined) this.#parent.events.onDisconnected(id)
     const bootstrap = this.#bootstrapOf.get(id)
     const delayMs = this.#roster.self < id ? 0 : this.#tuning.redialFirstMs
     if (bootstrap !== undefined) this.#redialer.redial(bootstrap, true, delayMs)
@@ -357,12 +357,12 @@ export class Presence {
   }
 
   #onParted(id: NodeId): void {
-    this.#owner.events.onParted?.(id)
+    this.#parent.events.onParted?.(id)
     if (!this.#roster.has(id)) return
     const expire = (): void => {
       this.#parted.delete(id)
       this.#roster.remove(id)
-      this.#owner.onExpired(id)
+      this.#parent.onExpired(id)
     }
     this.#parted.set(id, setTimeout(expire, this.#tuning.abandonAfterMs).unref())
   }
@@ -384,7 +384,7 @@ export class Presence {
     this.#bootstrapOf.set(id, target)
     this.#gate.named(target, id)
     await this.#awaitIdentity(connection, { signal })
-    if (this.#identified.get(id) !== undefined) this.#owner.onJoined()
+    if (this.#identified.get(id) !== undefined) this.#parent.onJoined()
   }
 
   /** Reports an address that keeps failing. The nodes of a new network may start in any order, so the first failures are normal. */
@@ -400,7 +400,7 @@ export class Presence {
       if (isLasting && this.#identified.size === 0 && !this.#stopped) {
         this.#unanswered.delete(address)
         const reason = signal.aborted ? `no answer within ${showDuration(dialTimeoutMs)}` : messageOf(error)
-        this.#owner.events.onBootstrapFailed?.(address, reason)
+        this.#parent.events.onBootstrapFailed?.(address, reason)
       }
       throw error
     } finally {

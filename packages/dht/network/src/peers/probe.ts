@@ -2,8 +2,8 @@
 // a replica, and get a vote on settings and clocks. So a new peer is first sent a read (the probe), and counts as a node once it has
 // answered.
 //
-// The owner of the network, which is the code that created it, supplies the frames, because the network does not read messages. The probe
-// is answered here, not by the owner:
+// The code that created the network supplies the frames, because the network does not read messages. The probe
+// is answered here, not by that code:
 // nodes that start together would otherwise wait for each other.
 import type { ProbeFrames } from '../cluster/greeting.ts'
 import type { NodeId } from '../port.ts'
@@ -34,7 +34,7 @@ export class Probe {
     }
   }
 
-  /** Returns whether the frame belongs to a probe, and so is not for the owner. */
+  /** Returns whether the frame belongs to a probe, and so is not passed on. */
   takes(from: NodeId, frame: Uint8Array): boolean {
     const { request, answer, isAnswer } = this.#frames
     if (frame.length === request.length && Buffer.compare(frame, request) === 0) {

@@ -30,7 +30,7 @@ const MAX_DIALS = 64
 /** How long a dial that found no bridge is reported. */
 const CUT_OFF_MS = 600_000
 
-export interface BridgesOwner {
+export interface BridgesParent {
   ownAddresses(): readonly string[]
   /** Undefined for a peer that is not in the roster, such as a visiting node. */
   addressesOf(peer: NodeId): readonly string[] | undefined
@@ -38,7 +38,7 @@ export interface BridgesOwner {
 
 export class Bridges {
   readonly #host: Host
-  readonly #owner: BridgesOwner
+  readonly #parent: BridgesParent
   /** libp2p's own dial, which tries no bridge. */
   readonly #dial: Dial
   /** The direct connections to peers that relay. */
@@ -48,9 +48,9 @@ export class Bridges {
   #cutOff: { readonly family: IpFamily; readonly isFull: boolean; readonly atMs: number } | undefined
 
   /** From now on every dial of the host tries bridges, also those of the overlay and of a program's services. */
-  constructor(host: Host, owner: BridgesOwner) {
+  constructor(host: Host, parent: BridgesParent) {
     this.#host = host
-    this.#owner = owner
+    this.#parent = parent
     const dialer = host.services.connectionManager
     this.#dial = dialer.openConnection.bind(dialer)
     dialer.openConnection = (target, options) => this.#dialOrBridge(target, options)
@@ -75,7 +75,7 @@ export class Bridges {
 
   /** The connection to which this node relays for a peer. Undefined if it is no bridge, or cannot reach that node directly. */
   async connectionTo(id: NodeId, asker: Connection): Promise<Connection | undefined> {
-    if (!mayHaveBoth(this.#owner.ownAddresses())) return undefined
+    if (!mayHaveBoth(this.#parent.ownAddresses())) return undefined
     const peer = peerIdFromString(id)
     const direct = (): Connection | undefined =>
       this.#host.getConnections(peer).find(({ direct, status }) => direct && status === 'open')
@@ -155,7 +155,7 @@ export class Bridges {
   }
 
   #addressesAt({ remotePeer }: Connection): readonly string[] | undefined {
-    return this.#owner.addressesOf(remotePeer.toString())
+    return this.#parent.addressesOf(remotePeer.toString())
   }
 
   /** An IP version of these addresses in which this node has no connection. An address of the machine proves no route, a connection does. */

@@ -4,10 +4,10 @@
 // Reading takes a quorum, so clients that keep asking would otherwise load the whole network. The cache lasts for one second only, because
 // another coordinator may have changed the object meanwhile. A change at this node clears it at once.
 import { type Failure, isGetOrCall, type Key, LruMap, type Millis, type NodeId } from '@halley/model'
-import type { EventContext } from '../step.ts'
+import type { EventFacts } from '../step.ts'
 import { actsAsOwner } from '../turn-request.ts'
 
-type Event = Pick<EventContext, 'request' | 'caller' | 'options' | 'isWritingCall'>
+type Event = Pick<EventFacts, 'request' | 'caller' | 'options' | 'isWritingCall'>
 
 interface Refusal {
   readonly failure: Failure

@@ -3,7 +3,7 @@
 import { type Code, HANDLERS, parseStub, type Sibling } from '@halley/model'
 import { deploys, type TurnRequest } from '../turn-request.ts'
 
-/** The parts of an event's context (../step.ts) that say whose code it runs. */
+/** The facts of an event (../step.ts) that say whose code it runs. */
 interface Origin {
   readonly request: TurnRequest
   readonly live: readonly Sibling[]
@@ -18,10 +18,10 @@ export function trustOf({ request, options }: Origin, handlers: readonly string[
 }
 
 /** Whether the code has the limits of deployed code. That includes the code that a deploy brings, which is not stored yet. */
-export function hasDeployedLimits(ctx: Origin, source: string): boolean {
-  const { request, options } = ctx
+export function hasDeployedLimits(facts: Origin, source: string): boolean {
+  const { request, options } = facts
   const isArriving = request.op === 'put' && deploys(request) && request.code === source
-  return isArriving ? options.isPrivate === true : isTrusted(ctx, source)
+  return isArriving ? options.isPrivate === true : isTrusted(facts, source)
 }
 
 /** Whether the code that the event runs is an operator's. */

@@ -16,7 +16,7 @@ import {
   type Sibling
 } from '@halley/model'
 import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
-import { type EventContext, invoke, propertiesOf, type Step } from '../step.ts'
+import { type EventFacts, invoke, propertiesOf, type Step } from '../step.ts'
 import { MIGRATIONS_FIELD } from './migration-progress.ts'
 import { stateToUpgrade, withEarlierProgress } from './migrations.ts'
 import { classFieldsOf, planUpgrade, TRIAL_PAYLOAD, upgradeInput } from './upgrade-plan.ts'
@@ -31,13 +31,13 @@ const TRIAL = { isTrial: true, payload: encodeValue(TRIAL_PAYLOAD), incoming: en
 
 /** @param from the index of the upgrade's first outcome */
 export function classUpgrade(
-  ctx: EventContext,
+  facts: EventFacts,
   version: Sibling,
   code: Omit<Code, 'handlers'>,
   from: number
 ): { readonly next: Step } | Upgraded {
-  const step = nextUpgradeRun(ctx.outcomes.slice(from), version, code)
-  return 'outcome' in step ? step : { next: invoke(ctx, step.code, 'upgrade', step.parts) }
+  const step = nextUpgradeRun(facts.outcomes.slice(from), version, code)
+  return 'outcome' in step ? step : { next: invoke(facts, step.code, 'upgrade', step.parts) }
 }
 
 /** The run that follows those with these outcomes, or the result. A dry run of a deploy takes the same steps, outside of any event. */

@@ -16,7 +16,7 @@ import {
   showDot,
   type VersionVector
 } from '@halley/model'
-import type { EventContext } from '../step.ts'
+import type { EventFacts } from '../step.ts'
 import type { TurnRequest } from '../turn-request.ts'
 
 export function conditionsOf(request: TurnRequest): Conditions | undefined {
@@ -24,12 +24,12 @@ export function conditionsOf(request: TurnRequest): Conditions | undefined {
 }
 
 /** The condition that does not hold, if any, and what was found. */
-export function preconditionFailure(ctx: EventContext): Failure | undefined {
-  const conditions = conditionsOf(ctx.request)
-  return conditions && unmet(conditions, ctx)
+export function preconditionFailure(facts: EventFacts): Failure | undefined {
+  const conditions = conditionsOf(facts.request)
+  return conditions && unmet(conditions, facts)
 }
 
-function unmet({ match, noneMatch }: Conditions, { record, live }: EventContext): Failure | undefined {
+function unmet({ match, noneMatch }: Conditions, { record, live }: EventFacts): Failure | undefined {
   const exists = live.length > 0
   const matches = (contexts: '*' | readonly VersionVector[]): boolean =>
     exists && (contexts === '*' || contexts.some((context) => isCurrent(record, context)))
@@ -78,7 +78,7 @@ function failure(what: string, details?: Failure['details']): Failure {
 }
 
 /** The reason why the pin does not hold, or undefined. A get of an absent object passes, because there is no code that could differ. */
-export function pinMismatch({ request, live }: EventContext): Failure | undefined {
+export function pinMismatch({ request, live }: EventFacts): Failure | undefined {
   const pin = request.op === 'get' || request.op === 'put' ? request.pin : undefined
   if (pin === undefined) return undefined
   if (live.length === 0)

@@ -6,16 +6,16 @@
 import { covers, type DeleteRequest, type Edit, isOrdered, isRetry, type Sibling } from '@halley/model'
 import { contextAfter, dotsOf, newIncarnation, tombstone } from '../edits.ts'
 import { overruled } from '../rivals.ts'
-import { type Answer, type EventContext, handles, invoke, localChange, refused, type Step } from '../step.ts'
+import { type Answer, type EventFacts, handles, invoke, localChange, refused, type Step } from '../step.ts'
 import { answerOf } from './put.ts'
 
-export function deleteStep(ctx: EventContext<DeleteRequest>): Step {
-  const { request, record, live, outcomes } = ctx
+export function deleteStep(facts: EventFacts<DeleteRequest>): Step {
+  const { request, record, live, outcomes } = facts
   const { context } = request
   const seen =
     context === undefined
       ? live
-      : live.filter((sibling) => dotsOf(ctx, sibling).some((dot) => covers(context, dot)))
+      : live.filter((sibling) => dotsOf(facts, sibling).some((dot) => covers(context, dot)))
   if (seen.length === 0 && live.length > 0) {
     const message =
       'the context covers none of the versions that are there now; get the object, and delete with the context that the get answers'
@@ -23,7 +23,7 @@ export function deleteStep(ctx: EventContext<DeleteRequest>): Step {
   }
   const deciders = seen.filter((sibling) => handles(sibling, 'onDelete'))
   // A rival that objects stays (../rivals.ts).
-  const staying = overruled(ctx, deciders, outcomes)
+  const staying = overruled(facts, deciders, outcomes)
   const targets = seen.filter((sibling) => !staying.includes(sibling))
   for (const outcome of staying.length === 0 ? outcomes : []) {
     if (!outcome.ok) return { do: 'fail', failure: outcome.failure }
@@ -32,33 +32,33 @@ export function deleteStep(ctx: EventContext<DeleteRequest>): Step {
   const next = deciders[outcomes.length]
   if (next?.code !== undefined) {
     const { payload } = request
-    return invoke(ctx, next.code, 'delete', {
+    return invoke(facts, next.code, 'delete', {
       state: next.state,
       ...(payload === undefined ? {} : { payload })
     })
   }
 
-  const supersedes = targets.flatMap((sibling) => dotsOf(ctx, sibling))
+  const supersedes = targets.flatMap((sibling) => dotsOf(facts, sibling))
   const edits =
     targets.length === 0
-      ? editsOfAbsent(ctx)
-      : [{ supersedes, content: tombstone(ctx.now, targets[0] as Sibling) }]
+      ? editsOfAbsent(facts)
+      : [{ supersedes, content: tombstone(facts.now, targets[0] as Sibling) }]
   const known = context ?? record.context
   const answer: Answer = (after, dots) => ({
     context: contextAfter(known, after, dots),
     dots: targets.length === 0 ? [] : dots,
     ...answerOf(outcomes)
   })
-  return { do: 'commit', edits, ...localChange(ctx), quorum: ctx.quorum, answer }
+  return { do: 'commit', edits, ...localChange(facts), quorum: facts.quorum, answer }
 }
 
 /**
  * There is nothing to delete. A retry without a context still writes a tombstone, to carry its receipt. Otherwise the attempt that it has
  * overtaken could delete an object that is put later.
  */
-function editsOfAbsent(ctx: EventContext<DeleteRequest>): Edit[] {
-  const { request, caller, record, now } = ctx
+function editsOfAbsent(facts: EventFacts<DeleteRequest>): Edit[] {
+  const { request, caller, record, now } = facts
   if (!isRetry(caller) || request.context !== undefined || isOrdered(request.key)) return []
-  const last = record.siblings.at(-1) ?? { born: newIncarnation(ctx), owner: caller.id }
+  const last = record.siblings.at(-1) ?? { born: newIncarnation(facts), owner: caller.id }
   return [{ supersedes: record.siblings.map(({ dot }) => dot), content: tombstone(now, last) }]
 }

@@ -28,33 +28,35 @@ import { contextAfter, dotsOf } from '../edits.ts'
 import type { Succeeded } from '../invocation.ts'
 import { hasRivals } from '../rivals.ts'
 import { siblingsFull, tooLargeForHandlers } from '../size-limits.ts'
-import { type EventContext, failPut, handles, invoke, localChange, propertiesOf, type Step } from '../step.ts'
+import { type EventFacts, failPut, handles, invoke, localChange, propertiesOf, type Step } from '../step.ts'
 import { actsAsOwner } from '../turn-request.ts'
 import { classUpgrade, isClass } from './class-upgrade.ts'
 import { answerOf, codeOf, handlersInvalid, putStep, signedOf } from './put.ts'
 import { SELECT_HANDLER, upgradedTimers } from './timers.ts'
 
-export function deployStep(ctx: EventContext<PutRequest>): Step {
-  const { request, outcomes } = ctx
-  if (ctx.live.length === 0) return putStep(ctx)
-  const own = hasRivals(ctx)
-    ? ctx.live.filter((version) => actsAsOwner(ctx, version.owner) && version.code)
+export function deployStep(facts: EventFacts<PutRequest>): Step {
+  const { request, outcomes } = facts
+  if (facts.live.length === 0) return putStep(facts)
+  const own = hasRivals(facts)
+    ? facts.live.filter((version) => actsAsOwner(facts, version.owner) && version.code)
     : []
-  const live = own.length > 0 ? own : ctx.live
+  const live = own.length > 0 ? own : facts.live
   const code = codeOf(request, request.code ?? '')
-  const deciders = live.filter((version) => handles(version, 'onUpdate') && !actsAsOwner(ctx, version.owner))
+  const deciders = live.filter(
+    (version) => handles(version, 'onUpdate') && !actsAsOwner(facts, version.owner)
+  )
   // The outcomes come in this order: [load], one [update] for each decider, and one upgrade for each version that is replaced.
   const failedAt = outcomes.slice(0, 1 + deciders.length).findIndex(({ ok }) => !ok)
   const failing = deciders[failedAt - 1]
   if (failedAt >= 0) {
-    const failStep = failPut(ctx, failedAt, failing === undefined ? 'new' : 'stored')
+    const failStep = failPut(facts, failedAt, failing === undefined ? 'new' : 'stored')
     return failStep.failure.details?.whose === 'stored'
       ? rejectedByOldCode(failing as Sibling, failStep.failure)
       : failStep
   }
 
   const [loaded, ...laterOutcomes] = outcomes as readonly Succeeded[]
-  if (loaded === undefined) return invoke(ctx, code, 'load', {})
+  if (loaded === undefined) return invoke(facts, code, 'load', {})
   const invalid = handlersInvalid(loaded)
   if (invalid !== undefined) return { do: 'fail', failure: invalid }
   const refusing = deciders.find(
@@ -63,25 +65,25 @@ export function deployStep(ctx: EventContext<PutRequest>): Step {
   if (refusing !== undefined) return rejectedByOldCode(refusing)
   const decider = deciders[laterOutcomes.length]
   if (decider?.code !== undefined)
-    return invoke(ctx, decider.code, 'update', { state: decider.state, incoming: loaded.state })
+    return invoke(facts, decider.code, 'update', { state: decider.state, incoming: loaded.state })
 
-  const newCode = { ...code, handlers: loaded.handlers, ...trustOf(ctx, loaded.handlers) }
+  const newCode = { ...code, handlers: loaded.handlers, ...trustOf(facts, loaded.handlers) }
   const former = live.filter((version) => isReplaced(version, live, newCode))
   const upgrades: Succeeded[] = []
   let at = 1 + deciders.length
   for (const version of former) {
-    const upgraded = upgrade(ctx, code, loaded.handlers, version, at)
+    const upgraded = upgrade(facts, code, loaded.handlers, version, at)
     if ('next' in upgraded) return upgraded.next
-    if (!upgraded.outcome.ok) return failPut({ ...ctx, outcomes: [upgraded.outcome] }, 0, 'new')
+    if (!upgraded.outcome.ok) return failPut({ ...facts, outcomes: [upgraded.outcome] }, 0, 'new')
     upgrades.push(upgraded.outcome)
     at += upgraded.runs
   }
   if (upgrades.some(({ decision }) => decision === 'refuse')) return { do: 'fail', failure: NOT_UPGRADED }
   return commit(
-    { ...ctx, outcomes: [...outcomes.slice(0, 1 + deciders.length), ...upgrades] },
+    { ...facts, outcomes: [...outcomes.slice(0, 1 + deciders.length), ...upgrades] },
     former.map((version, at) => ({
-      supersedes: dotsOf(ctx, version),
-      content: contentOf(ctx, version, upgrades[at] as Succeeded)
+      supersedes: dotsOf(facts, version),
+      content: contentOf(facts, version, upgrades[at] as Succeeded)
     }))
   )
 }
@@ -95,7 +97,7 @@ function isReplaced({ code }: Sibling, live: readonly Sibling[], newCode: Code):
 
 /** @param at the index of the upgrade's first outcome */
 function upgrade(
-  ctx: EventContext<PutRequest>,
+  facts: EventFacts<PutRequest>,
   code: ReturnType<typeof codeOf>,
   handlers: readonly string[],
   version: Sibling,
@@ -104,54 +106,55 @@ function upgrade(
   const { state, code: former } = version
   // Only the signature is new, or that an operator deploys the code.
   const isSameCode = former?.hash === code.hash
-  const failure = former === undefined ? tooLargeForHandlers(state, ctx.options.limits.stateBytes) : undefined
+  const failure =
+    former === undefined ? tooLargeForHandlers(state, facts.options.limits.stateBytes) : undefined
   if (failure !== undefined) return { next: { do: 'fail', failure } }
-  if (isClass(code) && !isSameCode) return classUpgrade(ctx, version, code, at)
-  const outcome = ctx.outcomes[at]
+  if (isClass(code) && !isSameCode) return classUpgrade(facts, version, code, at)
+  const outcome = facts.outcomes[at]
   if (outcome !== undefined) return { outcome, runs: 1 }
   if (handlers.includes('onUpgrade') && !isSameCode)
-    return { next: invoke(ctx, code, 'upgrade', { incoming: state }) }
+    return { next: invoke(facts, code, 'upgrade', { incoming: state }) }
   if (former === undefined && propertiesOf({ state }) === undefined)
     return { next: { do: 'fail', failure: STATE_NOT_AN_OBJECT } }
-  return { next: invoke(ctx, code, 'load', { state }) }
+  return { next: invoke(facts, code, 'load', { state }) }
 }
 
 function contentOf(
-  ctx: EventContext<PutRequest>,
+  facts: EventFacts<PutRequest>,
   { dot: _, timers, ...version }: Sibling,
   outcome: Succeeded
 ): Content {
-  const { request, caller, now } = ctx
+  const { request, caller, now } = facts
   const { handlers, state } = outcome
   const code = codeOf(request, request.code ?? '')
   // The same code with a new signature does not upgrade the object.
   const removed = code.hash === version.code?.hash ? version.code.removed : outcome.removed
   return {
     ...version,
-    ...upgradedTimers(outcome, { timers, handlers: version.code?.handlers ?? [] }, ctx),
-    code: { ...code, handlers, ...trustOf(ctx, handlers), ...(removed && { removed }) },
+    ...upgradedTimers(outcome, { timers, handlers: version.code?.handlers ?? [] }, facts),
+    code: { ...code, handlers, ...trustOf(facts, handlers), ...(removed && { removed }) },
     state,
     owner: caller.id,
     writtenAt: now
   }
 }
 
-function commit(ctx: EventContext<PutRequest>, edits: readonly Edit[]): Step {
-  const { record, quorum, request } = ctx
+function commit(facts: EventFacts<PutRequest>, edits: readonly Edit[]): Step {
+  const { record, quorum, request } = facts
   const failure = siblingsFull(record, edits)
   if (failure !== undefined) return { do: 'fail', failure }
   const selects = edits.some(({ content }) => content?.code?.handlers.includes(SELECT_HANDLER))
   return {
     do: 'commit',
     edits,
-    ...localChange(ctx),
+    ...localChange(facts),
     quorum,
     ...(selects ? { selects } : {}),
     answer: (after, dots) => ({
       context: contextAfter(request.context ?? EMPTY_VECTOR, after, dots),
       dots,
-      ...signedOf(ctx),
-      ...answerOf(ctx.outcomes)
+      ...signedOf(facts),
+      ...answerOf(facts.outcomes)
     })
   }
 }

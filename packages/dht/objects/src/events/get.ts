@@ -24,7 +24,7 @@ import { overruled, partyOf } from '../rivals.ts'
 import { siblingsFull } from '../size-limits.ts'
 import {
   type Answer,
-  type EventContext,
+  type EventFacts,
   handles,
   invoke,
   localChange,
@@ -35,12 +35,12 @@ import { isForWatcher } from '../turn-request.ts'
 import { wouldMerge } from './merge.ts'
 import { mailStep } from './outbox.ts'
 
-export function getStep(ctx: EventContext<GetOrCall>): Step {
-  const { request, live, outcomes } = ctx
+export function getStep(facts: EventFacts<GetOrCall>): Step {
+  const { request, live, outcomes } = facts
   // A message from another object, or the answer to one, runs as a get.
-  if (request.op === 'get' && request.mail !== undefined) return mailStep(ctx, request.mail)
+  if (request.op === 'get' && request.mail !== undefined) return mailStep(facts, request.mail)
   const withOnGet = live.filter((sibling) => handles(sibling, 'onGet'))
-  const ignored = overruled(ctx, withOnGet, outcomes)
+  const ignored = overruled(facts, withOnGet, outcomes)
   if (ignored.length === 0)
     for (const outcome of outcomes) if (!outcome.ok) return { do: 'fail', failure: outcome.failure }
   const next = withOnGet[outcomes.length]
@@ -48,10 +48,10 @@ export function getStep(ctx: EventContext<GetOrCall>): Step {
     const { state } = next
     const { payload, instance } = request
     if (instance?.mode === 'visit' || instance?.mode === 'call-existing')
-      return invoke(ctx, next.code, 'get', { state, payload, isVisitor: true })
-    return invoke(ctx, next.code, 'get', payload === undefined ? { state } : { state, payload })
+      return invoke(facts, next.code, 'get', { state, payload, isVisitor: true })
+    return invoke(facts, next.code, 'get', payload === undefined ? { state } : { state, payload })
   }
-  return answerStep(ctx, withOnGet, ignored)
+  return answerStep(facts, withOnGet, ignored)
 }
 
 /**
@@ -59,11 +59,11 @@ export function getStep(ctx: EventContext<GetOrCall>): Step {
  * @param ignored those of a rival that has failed
  */
 function answerStep(
-  ctx: EventContext<GetOrCall>,
+  facts: EventFacts<GetOrCall>,
   withOnGet: readonly Sibling[],
   ignored: readonly Sibling[]
 ): Step {
-  const { request, live, outcomes } = ctx
+  const { request, live, outcomes } = facts
   // If the get changed several versions of an object, only the latest one is rewritten, as in put.ts.
   let rewritten: { readonly party: string; readonly edit: Edit; readonly reply: Mutable<Reply> }[] = []
   const replies: Mutable<Reply>[] = []
@@ -73,26 +73,26 @@ function answerStep(
     const ran = outcome?.ok === true ? outcome : undefined
     const value = ran === undefined ? sibling.state : (ran.reply ?? NOTHING)
     // If the handler returned nothing, a client with a reply token (capability) waits for a later event to call `comet.reply`.
-    const silent = ran !== undefined && ran.reply === undefined && ctx.caller.capability !== undefined
+    const silent = ran !== undefined && ran.reply === undefined && facts.caller.capability !== undefined
     replies.push(silent ? { value, dot: sibling.dot, silent } : { value, dot: sibling.dot })
     // What the handler has changed. A version without onGet is still written if onMerge has just made it.
-    const edit = ran === undefined ? mergeEdit(ctx, sibling) : ownEdit(ctx, sibling, ran)
+    const edit = ran === undefined ? mergeEdit(facts, sibling) : ownEdit(facts, sibling, ran)
     if (edit !== undefined && !request.alone && !isForWatcher(request)) {
-      const party = partyOf(ctx, sibling)
+      const party = partyOf(facts, sibling)
       rewritten = rewritten.filter((one) => one.party !== party)
       rewritten.push({ party, edit, reply: replies.at(-1) as Reply })
     }
   }
   const edits = rewritten.map(({ edit }) => edit)
-  const full = siblingsFull(ctx.record, edits)
+  const full = siblingsFull(facts.record, edits)
   const failure = full ?? repliesTooLarge(replies)
   if (failure !== undefined) return { do: 'fail', failure }
   const answer: Answer = (record, dots) => {
     for (const [at, { reply }] of rewritten.entries()) reply.dot = dots[at] ?? reply.dot
-    return { context: contextAfter(ctx.record.context, record, dots), replies }
+    return { context: contextAfter(facts.record.context, record, dots), replies }
   }
-  const local = isForWatcher(request) ? undefined : localChange(ctx).local
-  const step = { do: 'commit', edits, quorum: ctx.quorum, answer } as const
+  const local = isForWatcher(request) ? undefined : localChange(facts).local
+  const step = { do: 'commit', edits, quorum: facts.quorum, answer } as const
   return local === undefined ? step : { ...step, local }
 }
 
@@ -134,7 +134,7 @@ export function needsNoHandler({ instance, mail }: GetRequest, live: readonly Si
  * A get of the source: the sources of all live versions with code, as texts. Each version must have `source: 'public'` in its state. No
  * handler runs.
  */
-export function sourceStep({ live, record, quorum }: EventContext<GetRequest>): Step {
+export function sourceStep({ live, record, quorum }: EventFacts<GetRequest>): Step {
   const withCode = live.filter(({ code }) => code !== undefined)
   const secret = withCode.find((sibling) => !isPublic(sibling))
   if (secret !== undefined) {

@@ -27,7 +27,7 @@ import {
 } from '@halley/model'
 import { dotsOf, newIncarnation, tombstone } from '../edits.ts'
 import { hasSideEffects, type Succeeded } from '../invocation.ts'
-import { type EventContext, invoke, localChange, refused, type Step } from '../step.ts'
+import { type EventFacts, invoke, localChange, refused, type Step } from '../step.ts'
 import { deploys, isForWatcher, type TurnRequest } from '../turn-request.ts'
 import { classUpgrade, isTransient } from './class-upgrade.ts'
 import { getStep } from './get.ts'
@@ -35,7 +35,7 @@ import { mergeStep, storeMergedStep } from './merge.ts'
 import { keepsCode, stateWith } from './runs.ts'
 import { firstTimers, upgradedTimers } from './timers.ts'
 
-type Context = EventContext<GetOrCall>
+type CallFacts = EventFacts<GetOrCall>
 
 export function isInstance({ code }: Sibling): boolean {
   return parseStub(code?.source) !== undefined
@@ -51,26 +51,26 @@ function isOlder({ code }: Sibling, { version }: ClassVersion): boolean {
   return (parseStub(code?.source)?.version ?? version) < version
 }
 
-export function instanceStep(original: Context, terms: InstanceTerms): Step {
+export function instanceStep(original: CallFacts, terms: InstanceTerms): Step {
   // A put that met no replica may have left a plain value beside the instance.
-  const ctx = original.live.every(isInstance)
+  const facts = original.live.every(isInstance)
     ? original
     : { ...original, live: original.live.filter(isInstance) }
-  if (ctx.live.length === 0 && original.live.length > 0) return { do: 'fail', failure: NOT_AN_INSTANCE }
-  if (terms.mode === 'remove') return removeStep(ctx, terms)
-  return isBehind(ctx.live, terms) ? catchUpStep(ctx, terms) : methodStep(ctx, terms)
+  if (facts.live.length === 0 && original.live.length > 0) return { do: 'fail', failure: NOT_AN_INSTANCE }
+  if (terms.mode === 'remove') return removeStep(facts, terms)
+  return isBehind(facts.live, terms) ? catchUpStep(facts, terms) : methodStep(facts, terms)
 }
 
-function catchUpStep(ctx: Context, terms: InstanceTerms): Step {
-  if (ctx.live.length > 0)
-    return upgradeStep(ctx, terms, (upgraded) => methodStep(upgraded, terms), terms.mode === 'upgrade')
-  return terms.mode === 'upgrade' ? storeMergedStep(ctx) : createStep(ctx, terms)
+function catchUpStep(facts: CallFacts, terms: InstanceTerms): Step {
+  if (facts.live.length > 0)
+    return upgradeStep(facts, terms, (upgraded) => methodStep(upgraded, terms), terms.mode === 'upgrade')
+  return terms.mode === 'upgrade' ? storeMergedStep(facts) : createStep(facts, terms)
 }
 
 /** Runs an event that is not a call, after the upgrade of an instance that is behind this node's catalog. */
-export function afterUpgrade(ctx: EventContext, event: (ctx: EventContext) => Step): Step {
-  const { target, request } = ctx
-  return target !== undefined && mayUpgrade(request) ? upgradeStep(ctx, target, event) : event(ctx)
+export function afterUpgrade(facts: EventFacts, event: (facts: EventFacts) => Step): Step {
+  const { target, request } = facts
+  return target !== undefined && mayUpgrade(request) ? upgradeStep(facts, target, event) : event(facts)
 }
 
 /** Events at a single replica cannot change the state, and some requests run no handler of the instance. */
@@ -89,11 +89,11 @@ function mayUpgrade(request: TurnRequest): boolean {
   }
 }
 
-function createStep(ctx: Context, terms: InstanceTerms): Step {
-  const { record, caller, now } = ctx
-  const [created, called] = ctx.outcomes
+function createStep(facts: CallFacts, terms: InstanceTerms): Step {
+  const { record, caller, now } = facts
+  const [created, called] = facts.outcomes
   const code = codeOf(terms)
-  if (created === undefined) return invoke(ctx, code, 'put', {})
+  if (created === undefined) return invoke(facts, code, 'put', {})
   if (!created.ok) return { do: 'fail', failure: created.failure }
   if (created.decision === 'refuse') return refused('onPut')
   const { handlers, timers = [] } = created
@@ -102,50 +102,50 @@ function createStep(ctx: Context, terms: InstanceTerms): Step {
     kind: 'value',
     code: { ...code, handlers },
     // Unlike a single object, an instance does not get the default timer `tick`.
-    ...firstTimers({ handlers, timers }, [], ctx),
+    ...firstTimers({ handlers, timers }, [], facts),
     state: stateWith(created, terms),
-    born: newIncarnation(ctx),
+    born: newIncarnation(facts),
     owner: caller.id,
     writtenAt: now
   }
-  const isStored = called?.ok === true && hasSideEffects(called) && !isForWatcher(ctx.request)
+  const isStored = called?.ok === true && hasSideEffects(called) && !isForWatcher(facts.request)
   if (isStored && terms.mode === 'call-existing') return { do: 'fail', failure: MAY_NOT_CREATE }
   const made = new Map(isStored ? [[instance, record.siblings.map(({ dot }) => dot)]] : [])
-  return nextStage({ ...ctx, live: [instance], made }, 1, (rest) => methodStep(rest, terms))
+  return nextStage({ ...facts, live: [instance], made }, 1, (rest) => methodStep(rest, terms))
 }
 
 /** @param isRequired whether the event fails if the upgrade does */
-function upgradeStep<C extends EventContext>(
-  ctx: C,
+function upgradeStep<C extends EventFacts>(
+  facts: C,
   terms: ClassVersion,
-  event: (ctx: C) => Step,
+  event: (facts: C) => Step,
   isRequired = false
 ): Step {
-  const { live } = ctx
-  const older = live.filter((version) => isOlder(version, terms) && !keepsCode(version, ctx.request))
-  if (older.length === 0) return event(ctx)
+  const { live } = facts
+  const older = live.filter((version) => isOlder(version, terms) && !keepsCode(version, facts.request))
+  if (older.length === 0) return event(facts)
   const made = new Map<Sibling, readonly Dot[]>()
   const after = [...live]
   let runs = 0
   for (const version of older) {
-    const upgrade = classUpgrade(ctx, version, codeOf(terms), runs)
+    const upgrade = classUpgrade(facts, version, codeOf(terms), runs)
     if ('next' in upgrade) return upgrade.next
     runs += upgrade.runs
     const { outcome } = upgrade
     const failure = outcome.ok ? (outcome.decision === 'refuse' ? NOT_UPGRADED : undefined) : outcome.failure
     if (failure !== undefined && (isRequired || isTransient(failure))) return { do: 'fail', failure }
     if (failure !== undefined) continue
-    const upgraded = upgradedVersion(ctx, version, outcome as Succeeded, terms)
+    const upgraded = upgradedVersion(facts, version, outcome as Succeeded, terms)
     after[live.indexOf(version)] = upgraded
-    made.set(upgraded, dotsOf(ctx, version))
+    made.set(upgraded, dotsOf(facts, version))
   }
-  const step = nextStage({ ...ctx, live: after, made }, runs, event)
+  const step = nextStage({ ...facts, live: after, made }, runs, event)
   const [first] = made.keys()
   return step.do === 'commit' && first !== undefined ? { ...step, upgradedState: first.state } : step
 }
 
 function upgradedVersion(
-  ctx: EventContext,
+  facts: EventFacts,
   { timers, ...version }: Sibling,
   outcome: Succeeded,
   terms: ClassVersion
@@ -158,28 +158,28 @@ function upgradedVersion(
     isInstance: true as const
   }
   const code = { ...codeOf(terms), handlers, ...(removed && { removed }) }
-  return { ...version, ...upgradedTimers(outcome, former, ctx), code, state, writtenAt: ctx.now }
+  return { ...version, ...upgradedTimers(outcome, former, facts), code, state, writtenAt: facts.now }
 }
 
 /** The rest of the event, on the versions that its first `ran` invocations have made. */
-function nextStage<C extends EventContext>(ctx: C, invocationCount: number, event: (ctx: C) => Step): Step {
-  const local = localChange({ ...ctx, outcomes: ctx.outcomes.slice(0, invocationCount) })
+function nextStage<C extends EventFacts>(facts: C, invocationCount: number, event: (facts: C) => Step): Step {
+  const local = localChange({ ...facts, outcomes: facts.outcomes.slice(0, invocationCount) })
   // Invocations are seeded by their number, which begins at 0 again.
-  const seed = (): string => `${ctx.seed()}+`
-  const step = event({ ...ctx, ...local, seed, outcomes: ctx.outcomes.slice(invocationCount) })
+  const seed = (): string => `${facts.seed()}+`
+  const step = event({ ...facts, ...local, seed, outcomes: facts.outcomes.slice(invocationCount) })
   return step.do === 'commit' && step.edits.length > 0 ? { ...local, ...step } : step
 }
 
-function methodStep(ctx: Context, { mode }: InstanceTerms): Step {
-  const merged = ctx.live.length > 1 ? mergeStep(ctx) : undefined
+function methodStep(facts: CallFacts, { mode }: InstanceTerms): Step {
+  const merged = facts.live.length > 1 ? mergeStep(facts) : undefined
   if (merged !== undefined && 'next' in merged) return merged.next
-  const rest = merged?.ctx ?? ctx
+  const rest = merged?.facts ?? facts
   const { outcomes, request } = rest
   if (isForWatcher(request) && outcomes.some((one) => one.ok && (hasSideEffects(one) || one.broadcasts))) {
-    const failure = isRead(request, ctx.caller) ? READ_WRITES : METHOD_WRITES
+    const failure = isRead(request, facts.caller) ? READ_WRITES : METHOD_WRITES
     return { do: 'fail', failure, violation: failure }
   }
-  if (ctx.caller.connection?.event === 'emit' && outcomes.some((one) => one.ok && hasSideEffects(one))) {
+  if (facts.caller.connection?.event === 'emit' && outcomes.some((one) => one.ok && hasSideEffects(one))) {
     // A gateway emits a join to check a connection, and expects this failure (ordered/classes/src/rooms/access.ts).
     const [method] = decodeBoxed(request.payload as EncodedValue) as unknown[]
     return { do: 'fail', failure: EMIT_WRITES, ...(method !== JOIN_METHOD && { violation: EMIT_WRITES }) }
@@ -188,10 +188,10 @@ function methodStep(ctx: Context, { mode }: InstanceTerms): Step {
 }
 
 /** Deletes an instance of a removed class. A later version belongs to a new class of the same name, and is left alone. */
-function removeStep(ctx: Context, terms: InstanceTerms): Step {
-  const { now, quorum } = ctx
-  const live = ctx.live.filter((version) => isOlder(version, { ...terms, version: terms.version + 1 }))
-  const supersedes = live.flatMap((version) => dotsOf(ctx, version))
+function removeStep(facts: CallFacts, terms: InstanceTerms): Step {
+  const { now, quorum } = facts
+  const live = facts.live.filter((version) => isOlder(version, { ...terms, version: terms.version + 1 }))
+  const supersedes = live.flatMap((version) => dotsOf(facts, version))
   const edits = live.slice(-1).map((version) => ({ supersedes, content: tombstone(now, version) }))
   return { do: 'commit', edits, quorum, answer: ({ context }) => ({ context }) }
 }
@@ -242,7 +242,7 @@ export const NOT_UPGRADED: Failure = {
 }
 
 /** Requests that would get around the class: its methods are called only as such, and only a call creates an object under its keys. */
-export function bypassFailure({ request, live, target }: EventContext): Failure | undefined {
+export function bypassFailure({ request, live, target }: EventFacts): Failure | undefined {
   if (request.op === 'put' && parseStub(request.code) !== undefined)
     return { code: 'CODE_INVALID', message: 'this is the code of an instance, which only a call can create' }
   if (request.op === 'put' && request.restored === undefined) {

@@ -12,7 +12,7 @@ import { dotsOf, mergeEdit } from '../edits.ts'
 import type { MergedVersion, Outcome } from '../invocation.ts'
 import { asHeirOf, hasRivals } from '../rivals.ts'
 import { siblingsFull } from '../size-limits.ts'
-import { type EventContext, handles, invoke, type Step } from '../step.ts'
+import { type EventFacts, handles, invoke, type Step } from '../step.ts'
 import { deploys } from '../turn-request.ts'
 import { sorted } from './timers.ts'
 
@@ -25,25 +25,25 @@ export function wouldMerge(live: readonly Sibling[]): boolean {
 }
 
 /**
- * The next merge to run. After the last one: the event context with the merged versions in place of the concurrent ones, and without the
+ * The next merge to run. After the last one: the facts with the merged versions in place of the concurrent ones, and without the
  * outcomes of the merges.
  *
  * @param handler only versions that also define this handler are merged, because the event does not run the others
  */
-export function mergeStep<S extends EventContext>(ctx: S, handler?: string): { next: Step } | { ctx: S } {
-  const groups = groupsOf(ctx.live, handler)
-  const group = groups[ctx.outcomes.length]
-  if (group !== undefined) return { next: invokeMerge(ctx, group) }
-  if (groups.length === 0) return { ctx }
-  const made = new Map(ctx.made)
-  let { live } = ctx
+export function mergeStep<S extends EventFacts>(facts: S, handler?: string): { next: Step } | { facts: S } {
+  const groups = groupsOf(facts.live, handler)
+  const group = groups[facts.outcomes.length]
+  if (group !== undefined) return { next: invokeMerge(facts, group) }
+  if (groups.length === 0) return { facts }
+  const made = new Map(facts.made)
+  let { live } = facts
   groups.forEach((versions, at) => {
-    const outcome = mergedVersion(versions, ctx.outcomes[at] as Outcome)
+    const outcome = mergedVersion(versions, facts.outcomes[at] as Outcome)
     if (outcome === undefined) return
-    const merged = asHeirOf(outcome, versions, ctx.options)
+    const merged = asHeirOf(outcome, versions, facts.options)
     made.set(
       merged,
-      versions.flatMap((version) => dotsOf(ctx, version))
+      versions.flatMap((version) => dotsOf(facts, version))
     )
     live = live.flatMap((version) => {
       if (!versions.includes(version)) return version
@@ -51,20 +51,20 @@ export function mergeStep<S extends EventContext>(ctx: S, handler?: string): { n
     })
   })
   // If the merge has joined the last rivals, `local` is no table any more.
-  const local = hasRivals(ctx) && !hasRivals({ ...ctx, live }) ? null : ctx.local
-  return { ctx: { ...ctx, live, made, local, outcomes: ctx.outcomes.slice(groups.length) } }
+  const local = hasRivals(facts) && !hasRivals({ ...facts, live }) ? null : facts.local
+  return { facts: { ...facts, live, made, local, outcomes: facts.outcomes.slice(groups.length) } }
 }
 
 /** Stores the merged versions, if there are any. */
-export function storeMergedStep(ctx: EventContext): Step {
-  const edits = ctx.live.flatMap((version) => mergeEdit(ctx, version) ?? [])
-  const failure = siblingsFull(ctx.record, edits)
+export function storeMergedStep(facts: EventFacts): Step {
+  const edits = facts.live.flatMap((version) => mergeEdit(facts, version) ?? [])
+  const failure = siblingsFull(facts.record, edits)
   if (failure !== undefined) return { do: 'fail', failure }
-  return { do: 'commit', edits, quorum: ctx.quorum, answer: ({ context }) => ({ context }) }
+  return { do: 'commit', edits, quorum: facts.quorum, answer: ({ context }) => ({ context }) }
 }
 
 /** The outcomes of the merges that ran before the event's own handlers. */
-export function mergedBy({ request, live, outcomes }: EventContext): readonly Outcome[] {
+export function mergedBy({ request, live, outcomes }: EventFacts): readonly Outcome[] {
   if (deploys(request)) return []
   const { op } = request
   const handler = op === 'put' ? 'onUpdate' : op === 'tick' ? 'onTimer' : undefined
@@ -76,12 +76,12 @@ function groupsOf(live: readonly Sibling[], handler: string | undefined): readon
   return mergeGroups(handler === undefined ? live : live.filter((version) => handles(version, handler)))
 }
 
-function invokeMerge(ctx: EventContext, group: Group): Step {
+function invokeMerge(facts: EventFacts, group: Group): Step {
   const latest = group.at(-1) as Sibling
   const siblings = group.map(
     ({ state, dot, writtenAt }): MergedVersion => ({ state, version: showDot(dot), writtenAt })
   )
-  return invoke(ctx, latest.code as NonNullable<Sibling['code']>, 'merge', {
+  return invoke(facts, latest.code as NonNullable<Sibling['code']>, 'merge', {
     state: latest.state,
     siblings
   })

@@ -3,24 +3,26 @@
 // that may still be discarded. Each error names an alternative.
 import { covers, type Edit, type Failure, hasSeenObject, isOrdered } from '@halley/model'
 import { LOCAL_WITHHELD, type Outcome } from '../invocation.ts'
-import { type EventContext, handles, type Step } from '../step.ts'
+import { type EventFacts, handles, type Step } from '../step.ts'
 import type { TurnRequest } from '../turn-request.ts'
 import { SELECT_HANDLER } from './timers.ts'
 
 /** The step that `decide` finds for an ordered object. */
-export function orderedStep(ctx: EventContext, decide: (ctx: EventContext) => Step): Step {
-  const { request, record, live } = ctx
-  const refusal = requestRefusal(ctx)
+export function orderedStep(facts: EventFacts, decide: (facts: EventFacts) => Step): Step {
+  const { request, record, live } = facts
+  const refusal = requestRefusal(facts)
   if (refusal !== undefined) return { do: 'fail', failure: refusal }
   // A write replaces the version that is there, whether or not the client names it.
   const replacesCurrent = request.op === 'put' || (request.op === 'delete' && live.length === 0)
-  const step = decide(replacesCurrent ? { ...ctx, request: { ...request, context: record.context } } : ctx)
+  const step = decide(
+    replacesCurrent ? { ...facts, request: { ...request, context: record.context } } : facts
+  )
   let failure: Failure | undefined
   if (step.do === 'commit') for (const edit of step.edits) failure ??= editRefusal(edit)
   return failure === undefined ? step : { do: 'fail', failure, violation: failure }
 }
 
-function requestRefusal({ request, live }: EventContext): Failure | undefined {
+function requestRefusal({ request, live }: EventFacts): Failure | undefined {
   if (request.op !== 'put') return undefined
   const [version] = live
   if (request.quorum !== undefined) return OWN_QUORUM

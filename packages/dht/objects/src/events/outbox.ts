@@ -27,7 +27,7 @@ import {
 import { ownEdit } from '../edits.ts'
 import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
 import { allOf } from '../invocation.ts'
-import { type EventContext, handles, invoke, type Step } from '../step.ts'
+import { type EventFacts, handles, invoke, type Step } from '../step.ts'
 import { isDryRun, isForWatcher, type TurnRequest } from '../turn-request.ts'
 import { callOf } from './runs.ts'
 
@@ -35,9 +35,9 @@ export function mailOf(request: TurnRequest): Mail | undefined {
   return request.op === 'get' ? request.mail : undefined
 }
 
-export function mailStep(ctx: EventContext<GetOrCall>, mail: Mail): Step {
+export function mailStep(facts: EventFacts<GetOrCall>, mail: Mail): Step {
   const { event, argument, born } = mail
-  const { live, outcomes, quorum, request } = ctx
+  const { live, outcomes, quorum, request } = facts
   const [version] = live
   const [outcome] = outcomes
   if (outcome?.ok === false) return { do: 'fail', failure: outcome.failure }
@@ -60,13 +60,13 @@ export function mailStep(ctx: EventContext<GetOrCall>, mail: Mail): Step {
     return { do: 'commit', edits: [], quorum, answer: ({ context }) => ({ context }) }
   if (!hasHandler) return { do: 'fail', failure: noReceiver(bareKey(request.key), version !== undefined) }
   if (outcome === undefined && call !== undefined)
-    return invoke(ctx, version.code, 'get', { state: version.state, payload: call, isCall: true })
+    return invoke(facts, version.code, 'get', { state: version.state, payload: call, isCall: true })
   if (outcome === undefined)
-    return invoke(ctx, version.code, event, { state: version.state, incoming: argument })
+    return invoke(facts, version.code, event, { state: version.state, incoming: argument })
   const value = event === 'message' ? outcome.reply : undefined
   const failure = value && answerFailure(value)
   if (failure !== undefined) return { do: 'fail', failure }
-  const edit = ownEdit(ctx, version, outcome)
+  const edit = ownEdit(facts, version, outcome)
   const replies = value === undefined ? [] : [{ value, dot: version.dot }]
   return { do: 'commit', edits: edit ? [edit] : [], quorum, answer: ({ context }) => ({ context, replies }) }
 }
@@ -103,7 +103,7 @@ function noReceiver(key: string, exists: boolean): Failure {
 
 /** The outcome, or a failure if its handler may not send what it has sent. */
 export function checkSends(
-  event: Pick<EventContext, 'request' | 'outcomes'>,
+  event: Pick<EventFacts, 'request' | 'outcomes'>,
   invocation: Invocation,
   outcome: Outcome,
   destinations: DestinationUsers | undefined
@@ -114,7 +114,7 @@ export function checkSends(
 }
 
 function sendsFailure(
-  { request, outcomes }: Pick<EventContext, 'request' | 'outcomes'>,
+  { request, outcomes }: Pick<EventFacts, 'request' | 'outcomes'>,
   { key, source }: Invocation,
   outcome: Succeeded,
   sends: readonly Send[],
@@ -164,11 +164,11 @@ function allowanceFailure(used: number, left: number): Failure | undefined {
 
 /** The sends that commit with the step, if there are any. */
 export function sendingOf(
-  ctx: EventContext,
+  facts: EventFacts,
   { edits, violation }: Step & { do: 'commit' },
   last: Invocation | undefined
 ): Sending | undefined {
-  const { request, outcomes, live } = ctx
+  const { request, outcomes, live } = facts
   if (violation !== undefined || isForWatcher(request) || isDryRun(request)) return undefined
   // Without an edit, an instance that onPut has prepared is dropped.
   const sends = allOf(edits.length === 0 && live.length === 0 ? [] : outcomes, 'sends')

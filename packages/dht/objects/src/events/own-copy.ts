@@ -4,20 +4,20 @@
 // the get fails unless an ordinary get of this copy would have changed nothing. One copy cannot prove that there is no object either.
 import type { GetRequest } from '@halley/model'
 import { hasSideEffects } from '../invocation.ts'
-import type { EventContext, Step } from '../step.ts'
+import type { EventFacts, Step } from '../step.ts'
 import { getStep } from './get.ts'
 import { isBehind } from './instance.ts'
 import { wouldMerge } from './merge.ts'
 
-export function ownCopyStep(ctx: EventContext<GetRequest>): Step {
-  const { live, target, outcomes } = ctx
+export function ownCopyStep(facts: EventFacts<GetRequest>): Step {
+  const { live, target, outcomes } = facts
   if (live.length === 0)
     return unavailable('absent', 'this node has no live copy of the object; other nodes may have one')
   if (wouldMerge(live) || (target !== undefined && isBehind(live, target)))
     return unavailable('changes', 'this node’s copy has to be merged or upgraded first, which needs a quorum')
   if (outcomes.some((outcome) => outcome.ok && hasSideEffects(outcome)))
     return unavailable('changes', 'the object’s onGet makes changes, which need a quorum; none was made')
-  return getStep(ctx)
+  return getStep(facts)
 }
 
 function unavailable(reason: 'absent' | 'changes', message: string): Step {

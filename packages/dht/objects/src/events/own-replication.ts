@@ -25,7 +25,7 @@ import {
   type Sibling,
   type Value
 } from '@halley/model'
-import type { EventContext, ReplicationBounds, Step } from '../step.ts'
+import type { EventFacts, ReplicationBounds, Step } from '../step.ts'
 import { mergedBy } from './merge.ts'
 import { applyTimerActions, SELECT_HANDLER, SELECT_TIMER } from './timers.ts'
 
@@ -34,11 +34,11 @@ type Commit = Step & { do: 'commit' }
 /** The step with the replication that the objects choose, or a failure if they choose what is not allowed. */
 export function withOwnReplication(
   step: Commit,
-  ctx: EventContext
+  facts: EventFacts
 ): Commit | { do: 'fail'; failure: Failure } {
-  if (ctx.request.op !== 'put' && !step.edits.some(mayChoose)) return step
+  if (facts.request.op !== 'put' && !step.edits.some(mayChoose)) return step
   try {
-    const edits = step.edits.map((edit) => editWithReplication(edit, ctx))
+    const edits = step.edits.map((edit) => editWithReplication(edit, facts))
     if (edits.every((edit, at) => edit === step.edits[at])) return step
     return {
       ...step,
@@ -55,14 +55,14 @@ function mayChoose({ content }: Edit): boolean {
   return content?.code !== undefined && includesBytes(content.state, PROPERTY_BYTES)
 }
 
-function editWithReplication(edit: Edit, ctx: EventContext): Edit {
+function editWithReplication(edit: Edit, facts: EventFacts): Edit {
   const { content } = edit
   if (content?.kind !== 'value') return edit
-  const { request, options, quorum } = ctx
+  const { request, options, quorum } = facts
   if (request.op === 'put') checkN(content.quorum, options)
-  if (content.code === undefined || isMerged(content, ctx)) return edit
+  if (content.code === undefined || isMerged(content, facts)) return edit
   if (request.op === 'put' && request.restored !== undefined) return edit
-  const before = ctx.live.findLast(({ dot }) => includesDot(edit.supersedes, dot))
+  const before = facts.live.findLast(({ dot }) => includesDot(edit.supersedes, dot))
   if (before !== undefined && Buffer.compare(before.state, content.state) === 0) return edit
   const choice = choiceOf(content)
   if (choice === undefined) return edit
@@ -73,14 +73,14 @@ function editWithReplication(edit: Edit, ctx: EventContext): Edit {
     content: {
       ...content,
       ...(own === undefined ? {} : { quorum: own }),
-      ...lifetime(choice, content, before, ctx),
-      ...interval(choice, content, ctx)
+      ...lifetime(choice, content, before, facts),
+      ...interval(choice, content, facts)
     }
   }
 }
 
-function isMerged({ state }: Content, ctx: EventContext): boolean {
-  return mergedBy(ctx).some((outcome) => outcome.ok && outcome.state === state)
+function isMerged({ state }: Content, facts: EventFacts): boolean {
+  return mergedBy(facts).some((outcome) => outcome.ok && outcome.state === state)
 }
 
 type Choice = Readonly<Record<string, Value>>
@@ -120,7 +120,7 @@ function lifetime(
   { lifetime }: Choice,
   { expiresAt }: Content,
   before: Sibling | undefined,
-  { options, now }: EventContext
+  { options, now }: EventFacts
 ): Pick<Content, 'expiresAt'> {
   if (lifetime === undefined) return {}
   const ms = durationBetween('lifetime', lifetime, options.lifetimeLeastMs, options.lifetimeMostMs)
@@ -129,11 +129,11 @@ function lifetime(
   return at === undefined ? {} : { expiresAt: at }
 }
 
-function interval({ every }: Choice, { code, timers }: Content, ctx: EventContext): Pick<Content, 'timers'> {
+function interval({ every }: Choice, { code, timers }: Content, facts: EventFacts): Pick<Content, 'timers'> {
   if (every === undefined || !code?.handlers.includes(SELECT_HANDLER)) return {}
-  const ms = durationBetween('every', every, ctx.options.selectLeastMs, Number.POSITIVE_INFINITY)
+  const ms = durationBetween('every', every, facts.options.selectLeastMs, Number.POSITIVE_INFINITY)
   if (timers?.find(({ name }) => name === SELECT_TIMER)?.every === ms) return {}
-  return applyTimerActions(timers, [{ type: 'set', name: SELECT_TIMER, every: ms, on: 'replica' }], ctx)
+  return applyTimerActions(timers, [{ type: 'set', name: SELECT_TIMER, every: ms, on: 'replica' }], facts)
 }
 
 function durationBetween(name: string, value: Value, min: number, max: number): number {

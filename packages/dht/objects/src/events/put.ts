@@ -33,7 +33,7 @@ import { asHeirOf, hasRivals, overruled, partyOf } from '../rivals.ts'
 import { siblingsFull } from '../size-limits.ts'
 import {
   type Answer,
-  type EventContext,
+  type EventFacts,
   failPut,
   handles,
   invoke,
@@ -44,28 +44,28 @@ import {
 } from '../step.ts'
 import { firstTimers, SELECT_HANDLER } from './timers.ts'
 
-export function putStep(given: EventContext<PutRequest>): Step {
-  const ctx = hasRivals(given) ? withRivalsOverruled(given) : given
-  const { request, outcomes, live } = ctx
+export function putStep(given: EventFacts<PutRequest>): Step {
+  const facts = hasRivals(given) ? withRivalsOverruled(given) : given
+  const { request, outcomes, live } = facts
   const at = outcomes.findIndex(({ ok }) => !ok)
   if (at >= 0 && request.code !== undefined && live.length > 0)
-    return failPut(ctx, at, at === 0 ? 'new' : 'stored')
+    return failPut(facts, at, at === 0 ? 'new' : 'stored')
   if (at >= 0) return { do: 'fail', failure: (outcomes[at] as Failed).failure }
-  return live.length === 0 ? createStep(ctx) : updateStep(ctx)
+  return live.length === 0 ? createStep(facts) : updateStep(facts)
 }
 
 /** The context in which a rival that objects to the put has merely kept its state (../rivals.ts). */
-function withRivalsOverruled(ctx: EventContext<PutRequest>): EventContext<PutRequest> {
-  const first = ctx.request.code === undefined ? 0 : 1
-  const deciders = ctx.live.filter((sibling) => handles(sibling, 'onUpdate'))
-  const ignored = overruled(ctx, deciders, ctx.outcomes.slice(first))
+function withRivalsOverruled(facts: EventFacts<PutRequest>): EventFacts<PutRequest> {
+  const first = facts.request.code === undefined ? 0 : 1
+  const deciders = facts.live.filter((sibling) => handles(sibling, 'onUpdate'))
+  const ignored = overruled(facts, deciders, facts.outcomes.slice(first))
   const outcomes: Outcome[] = []
-  for (const [at, outcome] of ctx.outcomes.entries()) {
+  for (const [at, outcome] of facts.outcomes.entries()) {
     const version = deciders[at - first]
     if (version === undefined || !ignored.includes(version)) outcomes.push(outcome)
     else {
       const { state } = version
-      const local = (outcome.ok ? outcome.local : localAfter({ ...ctx, outcomes })) ?? encodeValue({})
+      const local = (outcome.ok ? outcome.local : localAfter({ ...facts, outcomes })) ?? encodeValue({})
       const unchanged = { stateChanged: false, localChanged: false, deleteSelf: false }
       outcomes.push({
         ok: true,
@@ -78,55 +78,55 @@ function withRivalsOverruled(ctx: EventContext<PutRequest>): EventContext<PutReq
       })
     }
   }
-  return { ...ctx, outcomes }
+  return { ...facts, outcomes }
 }
 
-function createStep(ctx: EventContext<PutRequest>): Step {
-  const { request, record } = ctx
+function createStep(facts: EventFacts<PutRequest>): Step {
+  const { request, record } = facts
   if (request.update) return { do: 'fail', failure: NOTHING_THERE }
   const supersedes = record.siblings.map(({ dot }) => dot)
   // The new object must not see the `local` of an earlier object with this key.
   const clearedLocal = supersedes.length === 0 ? {} : { local: null }
   if (request.code === undefined) {
-    return commit(ctx, [{ supersedes, content: contentOf(ctx, plainValue(request)) }], clearedLocal)
+    return commit(facts, [{ supersedes, content: contentOf(facts, plainValue(request)) }], clearedLocal)
   }
-  const outcome = succeeded(ctx.outcomes[0])
-  if (outcome === undefined) return invoke(ctx, codeOf(request, request.code), 'put', stateOf(request))
+  const outcome = succeeded(facts.outcomes[0])
+  if (outcome === undefined) return invoke(facts, codeOf(request, request.code), 'put', stateOf(request))
   const invalid = handlersInvalid(outcome)
   if (invalid !== undefined) return { do: 'fail', failure: invalid }
   if (outcome.decision === 'refuse') return refused('onPut')
   const local = outcome.localChanged ? { local: outcome.local } : clearedLocal
-  return commit(ctx, [{ supersedes, content: contentOf(ctx, outcome.state, outcome) }], local)
+  return commit(facts, [{ supersedes, content: contentOf(facts, outcome.state, outcome) }], local)
 }
 
-function updateStep(ctx: EventContext<PutRequest>): Step {
-  const { request, live } = ctx
+function updateStep(facts: EventFacts<PutRequest>): Step {
+  const { request, live } = facts
   const { code, over } = request
   // `decisions[i]` is the outcome of the onUpdate of `deciders[i]`. Those that have not run yet have none.
   const deciders = live.filter((sibling) => handles(sibling, 'onUpdate'))
   const isUnsettable = live.some((sibling) => sibling.code !== undefined && !deciders.includes(sibling))
-  if (over === 'set' && isUnsettable && !(hasRivals(ctx) && deciders.length > 0))
+  if (over === 'set' && isUnsettable && !(hasRivals(facts) && deciders.length > 0))
     return { do: 'fail', failure: NOT_SETTABLE }
-  const loaded = code === undefined ? undefined : succeeded(ctx.outcomes[0])
+  const loaded = code === undefined ? undefined : succeeded(facts.outcomes[0])
   if (code !== undefined && loaded === undefined)
-    return invoke(ctx, codeOf(request, code), 'load', stateOf(request))
+    return invoke(facts, codeOf(request, code), 'load', stateOf(request))
 
   const invalid = loaded === undefined ? undefined : handlersInvalid(loaded)
   if (invalid !== undefined) return { do: 'fail', failure: invalid }
   const incoming = loaded?.state ?? plainValue(request)
-  const decisions = ctx.outcomes
+  const decisions = facts.outcomes
     .slice(loaded === undefined ? 0 : 1)
     .map((outcome) => succeeded(outcome) as Succeeded)
   if (decisions.some(({ decision }) => decision === 'refuse'))
     return refused('onUpdate', code === undefined ? {} : { whose: 'stored' })
   const next = deciders[decisions.length]
-  if (next?.code !== undefined) return invoke(ctx, next.code, 'update', { state: next.state, incoming })
+  if (next?.code !== undefined) return invoke(facts, next.code, 'update', { state: next.state, incoming })
 
-  return commit(ctx, updateEdits(ctx, deciders, decisions, incoming, loaded))
+  return commit(facts, updateEdits(facts, deciders, decisions, incoming, loaded))
 }
 
 function updateEdits(
-  ctx: EventContext<PutRequest>,
+  facts: EventFacts<PutRequest>,
   deciders: readonly Sibling[],
   decisions: readonly Succeeded[],
   incoming: EncodedValue,
@@ -138,33 +138,33 @@ function updateEdits(
   const latest = new Map<string, Edit>()
   for (const [at, sibling] of deciders.entries()) {
     const outcome = decisions[at] as Succeeded
-    const edit = outcome.decision === 'keep' ? ownEdit(ctx, sibling, outcome) : undefined
-    if (edit !== undefined) latest.set(partyOf(ctx, sibling), edit)
+    const edit = outcome.decision === 'keep' ? ownEdit(facts, sibling, outcome) : undefined
+    if (edit !== undefined) latest.set(partyOf(facts, sibling), edit)
   }
   const kept = [...latest.values()]
   if (deciders.length > 0 && accepted === undefined)
-    return ctx.request.over === 'set' ? soleVersionEdits(ctx, deciders, kept) : kept
+    return facts.request.over === 'set' ? soleVersionEdits(facts, deciders, kept) : kept
   const acceptors = deciders.filter((_, at) => decisions[at]?.decision === 'accept')
-  const supersedes = supersededDots(ctx, deciders, acceptors)
-  const content = contentOf(ctx, accepted?.state ?? incoming, loaded)
+  const supersedes = supersededDots(facts, deciders, acceptors)
+  const content = contentOf(facts, accepted?.state ?? incoming, loaded)
   // The new object continues those that have accepted it, and not a version beside them.
-  const { born } = asHeirOf(acceptors.at(-1) ?? content, acceptors, ctx.options)
+  const { born } = asHeirOf(acceptors.at(-1) ?? content, acceptors, facts.options)
   return [...kept, { supersedes, content: { ...content, born } }]
 }
 
 /** The edit that leaves the object as the only version: `set` supersedes its siblings that have no code. */
 function soleVersionEdits(
-  ctx: EventContext<PutRequest>,
+  facts: EventFacts<PutRequest>,
   deciders: readonly Sibling[],
   [kept, ...ofRivals]: readonly Edit[]
 ): Edit[] {
-  const values = ctx.live.filter(({ code }) => code === undefined)
+  const values = facts.live.filter(({ code }) => code === undefined)
   if (values.length === 0) return kept === undefined ? [] : [kept, ...ofRivals]
   const latest = deciders.at(-1) as Sibling
   const { dot: _, ...content } = latest
-  const edit = kept ?? { supersedes: dotsOf(ctx, latest), content }
+  const edit = kept ?? { supersedes: dotsOf(facts, latest), content }
   return [
-    { ...edit, supersedes: [...edit.supersedes, ...values.flatMap((value) => dotsOf(ctx, value))] },
+    { ...edit, supersedes: [...edit.supersedes, ...values.flatMap((value) => dotsOf(facts, value))] },
     ...ofRivals
   ]
 }
@@ -173,14 +173,14 @@ function soleVersionEdits(
 // client has seen, or which `set` replaces unseen. Equal versions share the decision of their onUpdate, but the client has to have seen
 // each of them.
 function supersededDots(
-  ctx: EventContext<PutRequest>,
+  facts: EventFacts<PutRequest>,
   deciders: readonly Sibling[],
   acceptors: readonly Sibling[]
 ): Dot[] {
-  const { record, request, live } = ctx
+  const { record, request, live } = facts
   const context = request.context ?? EMPTY_VECTOR
   const versionByDot = new Map(
-    live.flatMap((sibling) => dotsOf(ctx, sibling).map((dot) => [showDot(dot), sibling]))
+    live.flatMap((sibling) => dotsOf(facts, sibling).map((dot) => [showDot(dot), sibling]))
   )
   const dots = record.siblings.map(({ dot }) => dot)
   return dots.filter((dot) => {
@@ -192,43 +192,47 @@ function supersededDots(
 }
 
 function commit(
-  ctx: EventContext<PutRequest>,
+  facts: EventFacts<PutRequest>,
   edits: readonly Edit[],
-  local: { local?: EncodedValue | null } = localChange(ctx)
+  local: { local?: EncodedValue | null } = localChange(facts)
 ): Step {
-  const full = siblingsFull(ctx.record, edits)
+  const full = siblingsFull(facts.record, edits)
   if (full !== undefined) return { do: 'fail', failure: full }
-  const quorum = edits.at(-1)?.content?.quorum ?? ctx.quorum
-  const known = ctx.request.context ?? EMPTY_VECTOR
-  const answered = { ...signedOf(ctx), ...answerOf(ctx.outcomes) }
+  const quorum = edits.at(-1)?.content?.quorum ?? facts.quorum
+  const known = facts.request.context ?? EMPTY_VECTOR
+  const answered = { ...signedOf(facts), ...answerOf(facts.outcomes) }
   const answer: Answer = (record, dots) => ({ context: contextAfter(known, record, dots), dots, ...answered })
-  const selects = edits.some(({ content }) => content !== undefined && selectsReplicas(ctx, content))
+  const selects = edits.some(({ content }) => content !== undefined && selectsReplicas(facts, content))
   return { do: 'commit', edits, ...local, quorum, ...(selects ? { selects } : {}), answer }
 }
 
 /** Whether the put made or replaced an object that chooses who holds its copies. */
-function selectsReplicas({ request }: EventContext<PutRequest>, { code }: Content): boolean {
+function selectsReplicas({ request }: EventFacts<PutRequest>, { code }: Content): boolean {
   return request.code !== undefined && (code?.handlers.includes(SELECT_HANDLER) ?? false)
 }
 
 /** The new version. @param code the outcome of running the new code, if the put has any */
-function contentOf(ctx: EventContext<PutRequest>, state: EncodedValue, code?: Succeeded): Content {
-  const { request, now, live } = ctx
+function contentOf(facts: EventFacts<PutRequest>, state: EncodedValue, code?: Succeeded): Content {
+  const { request, now, live } = facts
   const expiresAt = request.keeps === 'lifetime' ? latestExpiry(live) : request.expiresAt
   // An object keeps its quorum until a put names another.
-  const quorum = request.quorum ?? (live.at(-1) ?? ctx.record.siblings.at(-1))?.quorum
+  const quorum = request.quorum ?? (live.at(-1) ?? facts.record.siblings.at(-1))?.quorum
   return {
     kind: 'value',
     ...(request.code === undefined || code === undefined
       ? {}
       : {
-          code: { ...codeOf(request, request.code), handlers: code.handlers, ...trustOf(ctx, code.handlers) },
-          ...firstTimers(code, live, ctx)
+          code: {
+            ...codeOf(request, request.code),
+            handlers: code.handlers,
+            ...trustOf(facts, code.handlers)
+          },
+          ...firstTimers(code, live, facts)
         }),
     state,
     ...(quorum === undefined ? {} : { quorum }),
-    born: live.at(-1)?.born ?? newIncarnation(ctx),
-    owner: ctx.caller.id,
+    born: live.at(-1)?.born ?? newIncarnation(facts),
+    owner: facts.caller.id,
     writtenAt: now,
     ...(expiresAt === undefined ? {} : { expiresAt })
   }
@@ -247,7 +251,7 @@ export function answerOf(outcomes: readonly Outcome[]): { value?: EncodedValue }
 }
 
 /** For a put with a signature: whether it is an operator's. The first outcome is that of the new code, whether it was loaded or put. */
-export function signedOf({ request, outcomes }: EventContext<PutRequest>): { signed?: boolean } {
+export function signedOf({ request, outcomes }: EventFacts<PutRequest>): { signed?: boolean } {
   return request.signature === undefined ? {} : { signed: succeeded(outcomes[0])?.privileged === true }
 }
 

@@ -20,7 +20,7 @@ import {
   type ReadObject
 } from '@halley/model'
 import { contextAfter, newIncarnation } from '../edits.ts'
-import { type EventContext, handles, type Step } from '../step.ts'
+import { type EventFacts, handles, type Step } from '../step.ts'
 import { isInstance } from './instance.ts'
 import { SELECT_HANDLER } from './timers.ts'
 
@@ -39,12 +39,12 @@ export function isStranger(
   return node !== self && !mayExport(options, node) && !list.slice(0, quorum.n).includes(node)
 }
 
-export function restoreStep(ctx: EventContext<PutRequest>, { siblings }: ObjectRecord): Step {
-  const { record, live, caller, now } = ctx
-  if (ctx.isFromStranger && live.some((version) => handles(version, 'onUpdate') || isInstance(version)))
+export function restoreStep(facts: EventFacts<PutRequest>, { siblings }: ObjectRecord): Step {
+  const { record, live, caller, now } = facts
+  if (facts.isFromStranger && live.some((version) => handles(version, 'onUpdate') || isInstance(version)))
     return { do: 'fail', failure: GUARDED }
   const replaced = record.siblings.map(({ dot }) => dot)
-  const born = newIncarnation(ctx)
+  const born = newIncarnation(facts)
   const edits = siblings.map(({ dot: _, ...content }, at): Edit => {
     return {
       supersedes: at === 0 ? replaced : [],
@@ -55,7 +55,7 @@ export function restoreStep(ctx: EventContext<PutRequest>, { siblings }: ObjectR
     do: 'commit',
     edits,
     ...(replaced.length === 0 ? {} : { local: null }),
-    quorum: ctx.request.quorum ?? ctx.quorum,
+    quorum: facts.request.quorum ?? facts.quorum,
     ...(siblings.some(({ code }) => code?.handlers.includes(SELECT_HANDLER)) ? { selects: true } : {}),
     answer: (after, dots) => ({ context: contextAfter(EMPTY_VECTOR, after, dots), dots })
   }

@@ -6,23 +6,23 @@
 // The handler sees this node's own copy. Its changes to the object are dropped, because a choice makes no version.
 import { decodeValue, type NodeId, REPLICAS, type Value } from '@halley/model'
 import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
-import { type EventContext, handles, invoke, localChange, type Step } from '../step.ts'
+import { type EventFacts, handles, invoke, localChange, type Step } from '../step.ts'
 import type { SelectRequest } from '../turn-request.ts'
 import { SELECT_HANDLER } from './timers.ts'
 
-export function selectStep(ctx: EventContext<SelectRequest>): Step {
-  const { live, outcomes, quorum, request } = ctx
+export function selectStep(facts: EventFacts<SelectRequest>): Step {
+  const { live, outcomes, quorum, request } = facts
   const version = live.findLast((sibling) => handles(sibling, SELECT_HANDLER))
   const [outcome] = outcomes
   if (version?.code !== undefined && outcome === undefined) {
     const { neighbors } = request
-    return invoke(ctx, version.code, 'select', { state: version.state, neighbors })
+    return invoke(facts, version.code, 'select', { state: version.state, neighbors })
   }
   if (outcome?.ok === false) return { do: 'fail', failure: outcome.failure }
   const nodes = outcome === undefined ? [] : (returned(outcome) as readonly Value[])
   const chosen = new Set(nodes.map((node) => idOf(node) as NodeId))
   const answer: (Step & { do: 'commit' })['answer'] = ({ context }) => ({ context })
-  return { do: 'commit', edits: [], ...localChange(ctx), quorum, chosen: [...chosen], answer }
+  return { do: 'commit', edits: [], ...localChange(facts), quorum, chosen: [...chosen], answer }
 }
 
 /** A failure if the handler returned anything but neighbors that it was given, each as it was given or by its id. */

@@ -26,7 +26,7 @@ import type { ObjectsCounts } from '../counts.ts'
 import { dotsOf, tombstone } from '../edits.ts'
 import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
 import { siblingsFull } from '../size-limits.ts'
-import { type EventContext, handles, invoke, localChange, type Step } from '../step.ts'
+import { type EventFacts, handles, invoke, localChange, type Step } from '../step.ts'
 import type { TickRequest } from '../turn-request.ts'
 import { isInstance } from './instance.ts'
 import { storeMergedStep } from './merge.ts'
@@ -43,13 +43,13 @@ import {
   timersFull
 } from './timers.ts'
 
-export function tickStep(ctx: EventContext<TickRequest>): Step {
+export function tickStep(facts: EventFacts<TickRequest>): Step {
   // A tick that failed through no fault of its handler is retried.
-  const notRun = ctx.outcomes.find(
+  const notRun = facts.outcomes.find(
     (outcome) => !outcome.ok && NOT_THE_HANDLERS_FAULT.has(outcome.failure.code)
   )
   if (notRun !== undefined && !notRun.ok) return { do: 'fail', failure: notRun.failure }
-  return ctx.request.on === 'primary' ? primaryStep(ctx) : replicaStep(ctx)
+  return facts.request.on === 'primary' ? primaryStep(facts) : replicaStep(facts)
 }
 
 /** Counts a tick that has run. */
@@ -58,28 +58,28 @@ export function countTick(counts: ObjectsCounts, outcomes: readonly Outcome[]): 
   if (last !== undefined) counts.add(last.ok ? 'ticks' : 'ticksFailed')
 }
 
-function primaryStep(ctx: EventContext<TickRequest>): Step {
-  const { live, now, outcomes } = ctx
+function primaryStep(facts: EventFacts<TickRequest>): Step {
+  const { live, now, outcomes } = facts
   const timer = earliest(mergeTimers(live), ({ on, due }) => (on === 'primary' ? due : undefined), now)
   const version = timer === undefined ? undefined : versionWithTimer(live, timer.name)
-  if (timer === undefined || version === undefined) return storeMergedStep(ctx)
+  if (timer === undefined || version === undefined) return storeMergedStep(facts)
   const tick = tickOf(timer, now)
   const [outcome] = outcomes
-  if (outcome === undefined && takesTicks(version)) return invokeTick(ctx, version, tick)
-  const after = contentAfter(ctx, version, tick, outcome)
+  if (outcome === undefined && takesTicks(version)) return invokeTick(facts, version, tick)
+  const after = contentAfter(facts, version, tick, outcome)
   const isDeleted = outcome?.ok === true && outcome.deleteSelf
   const edit = {
-    supersedes: dotsOf(ctx, version),
+    supersedes: dotsOf(facts, version),
     content: isDeleted ? tombstone(now, version) : after.content
   }
-  const failure = siblingsFull(ctx.record, [edit])
+  const failure = siblingsFull(facts.record, [edit])
   if (failure !== undefined) return { do: 'fail', failure }
-  const local = outcome?.ok === true ? localChange(ctx) : {}
+  const local = outcome?.ok === true ? localChange(facts) : {}
   return {
     do: 'commit',
     edits: [edit],
     ...local,
-    quorum: ctx.quorum,
+    quorum: facts.quorum,
     violation: isDeleted ? undefined : after.violation,
     answer: ({ context }) => ({ context })
   }
@@ -92,13 +92,13 @@ function takesTicks(version: Sibling): boolean {
 
 // If no handler has run, the timer is removed, because it could never do anything.
 function contentAfter(
-  ctx: EventContext,
+  facts: EventFacts,
   version: Sibling,
   tick: Tick,
   outcome: Outcome | undefined
 ): { readonly content: Content; readonly violation?: Failure | undefined } {
   const { dot: _, timers, ...content } = version
-  const { now } = ctx
+  const { now } = facts
   if (outcome === undefined)
     return { content: { ...content, ...sorted((timers ?? []).filter(({ name }) => name !== tick.name)) } }
   const failed = (violation?: Failure) => {
@@ -111,9 +111,9 @@ function contentAfter(
   const isMigrating = tick.name === MIGRATION_TIMER && isInstance(version)
   const actions = outcome.timers ?? []
   const hurried = actions.filter(({ name }) => isMigrating && name === tick.name)
-  const after = applyTimerActions(applyTimerActions(advance(timers, tick), actions, ctx).timers, hurried, {
-    ...ctx,
-    options: { ...ctx.options, timerLeastMs: 0 }
+  const after = applyTimerActions(applyTimerActions(advance(timers, tick), actions, facts).timers, hurried, {
+    ...facts,
+    options: { ...facts.options, timerLeastMs: 0 }
   })
   const state = outcome.stateChanged ? { state: outcome.state, writtenAt: now } : {}
   const violation = timersFull(after.timers)
@@ -125,22 +125,22 @@ function givenUp({ name }: Tick): Failure {
   return { code: 'TIMER_INVALID', message }
 }
 
-function replicaStep(ctx: EventContext<TickRequest>): Step {
-  const { live, now, ticks, outcomes, local, caller } = ctx
-  const id = `${caller.id}\n${ctx.request.key}`
+function replicaStep(facts: EventFacts<TickRequest>): Step {
+  const { live, now, ticks, outcomes, local, caller } = facts
+  const id = `${caller.id}\n${facts.request.key}`
   const next = (timer: Timer) => (timer.on === 'replica' ? nextAtReplica(id, live, timer, ticks) : undefined)
   const timer = earliest(mergeTimers(live), next, now)
   const version = timer === undefined ? undefined : versionWithTimer(live, timer.name)
   const answer: (Step & { do: 'commit' })['answer'] = ({ context }) => ({ context })
   if (timer === undefined || version === undefined)
-    return { do: 'commit', edits: [], quorum: ctx.quorum, answer }
+    return { do: 'commit', edits: [], quorum: facts.quorum, answer }
   const due = dueAtReplica(id, timer, ticks.get(timer.name)) as number
   const fullTick = tickOf({ ...timer, due }, now)
   // Before its first tick of this timer, the node does not know how long it has had the object. So no tick counts as missed.
   const tick = ticks.has(timer.name) ? fullTick : { ...fullTick, missed: 0 }
   const [outcome] = outcomes
   const selects = timer.name === SELECT_TIMER && handles(version, SELECT_HANDLER)
-  if (outcome === undefined && !selects && takesTicks(version)) return invokeTick(ctx, version, tick)
+  if (outcome === undefined && !selects && takesTicks(version)) return invokeTick(facts, version, tick)
   const after = outcome?.ok === true && outcome.localChanged ? outcome.local : (local ?? NO_STATE)
   const lastDue = due + (timer.every ?? 0) * fullTick.missed
   const retryAt = now + Math.min(retryPauseMs(now - due), timer.every ?? Number.POSITIVE_INFINITY)
@@ -150,10 +150,10 @@ function replicaStep(ctx: EventContext<TickRequest>): Step {
     edits: [],
     local: after,
     ticks: ticksAfter(
-      ctx,
+      facts,
       isRepeated ? [retryName(live, timer.name), Math.round(retryAt)] : [timer.name, lastDue]
     ),
-    quorum: ctx.quorum,
+    quorum: facts.quorum,
     ...(selects ? { selects } : {}),
     answer
   }
@@ -179,8 +179,8 @@ function changedBy({ stateChanged, deleteSelf, timers }: Succeeded): string | un
   return timers === undefined ? undefined : 'set or cleared a timer of the object'
 }
 
-function invokeTick(ctx: EventContext, { code, state }: Sibling, timer: Tick): Step {
-  return invoke(ctx, code as NonNullable<Sibling['code']>, 'timer', { state, timer })
+function invokeTick(facts: EventFacts, { code, state }: Sibling, timer: Tick): Step {
+  return invoke(facts, code as NonNullable<Sibling['code']>, 'timer', { state, timer })
 }
 
 /** The latest version that has the timer. */
@@ -204,7 +204,7 @@ function earliest(
 }
 
 /** The ticks with the new entry, without those of timers that no longer exist. */
-function ticksAfter({ live, ticks }: EventContext, entry: readonly [string, number]): Ticks {
+function ticksAfter({ live, ticks }: EventFacts, entry: readonly [string, number]): Ticks {
   const names = new Set(mergeTimers(live).flatMap(({ name }) => [name, retryName(live, name)]))
   return new Map([...ticks, entry].filter(([known]) => names.has(known)))
 }

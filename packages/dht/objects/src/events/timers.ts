@@ -26,7 +26,7 @@ export interface TimersOptions {
 }
 
 /** What the due time of a new timer depends on. */
-export interface TimerContext {
+export interface TimerFacts {
   readonly key: Key
   readonly now: Millis
   readonly options: TimersOptions
@@ -43,7 +43,7 @@ const LONGEST_RETRY_MS = 300_000
 export function applyTimerActions(
   timers: readonly Timer[] | undefined,
   actions: readonly TimerAction[] | undefined,
-  timerContext: TimerContext
+  timerContext: TimerFacts
 ): Pick<Content, 'timers'> {
   const setsOwn = actions?.some(({ type, name }) => type === 'set' && name !== SELECT_TIMER) === true
   const kept = (timers ?? []).filter(({ given: isDefault }) => !(setsOwn && isDefault))
@@ -64,7 +64,7 @@ export function applyTimerActions(
 export function firstTimers(
   { handlers, timers }: Pick<Succeeded, 'handlers' | 'timers'>,
   replaced: readonly Pick<Content, 'code' | 'timers'>[],
-  timerContext: TimerContext
+  timerContext: TimerFacts
 ): Pick<Content, 'timers'> {
   const { selectEveryMs, timerEveryMs } = timerContext.options
   const needsDefaultTimer =
@@ -103,7 +103,7 @@ export function upgradedTimers(
     readonly handlers: readonly string[]
     readonly isInstance?: true
   },
-  timerContext: TimerContext
+  timerContext: TimerFacts
 ): Pick<Content, 'timers'> {
   const kept = (former.timers ?? [])
     .filter(({ name }) =>
@@ -209,7 +209,7 @@ export function sorted(timers: readonly Timer[]): Pick<Content, 'timers'> {
 // A timer with on: 'replica' gets no jitter here: each replica adds its own.
 function timerOf(
   { name, after, at, every, on, isExact }: TimerAction & { type: 'set' },
-  { key, now, options }: TimerContext
+  { key, now, options }: TimerFacts
 ): Timer {
   const span = on === 'replica' && every !== undefined ? 0 : (every ?? after ?? 0)
   const wanted = (at ?? now + (after ?? every ?? 0)) + jitterOf(`${name}\n${key}`, span)

@@ -38,7 +38,7 @@ type Tree = Database<Uint8Array, Uint8Array>
 
 const BYTES = { keyEncoding: 'binary', encoding: 'binary' } as const
 
-/** Short texts about the database itself, such as its format, actor and owner. They are not in any space. */
+/** Short texts about the database itself, such as its format, actor and node id. They are not in any space. */
 export interface Notes {
   get(name: string): string | undefined
   /** Resolves when the note is durable. */

@@ -155,7 +155,7 @@ async function storageOf(
   }
   const storage = await openLmdbStorage({
     folder: data,
-    owner: id,
+    nodeId: id,
     replaceDamaged: refill,
     compact,
     vital: REQUIRED_NOTES,

@@ -432,7 +432,7 @@ const OBJECTS: readonly Mutation[] = [
     what: 'deletes more than the context covers',
     caughtBy: 178,
     file: 'dht/objects/src/events/delete.ts',
-    find: 'live.filter((sibling) => dotsOf(ctx, sibling).some((dot) => covers(context, dot)))',
+    find: 'live.filter((sibling) => dotsOf(facts, sibling).some((dot) => covers(context, dot)))',
     replace: 'live'
   },
   {
@@ -452,8 +452,8 @@ const OBJECTS: readonly Mutation[] = [
     what: 'supersedes only one of the versions that it has merged',
     caughtBy: 'leased-by-the-other-half.txt',
     file: 'dht/objects/src/events/merge.ts',
-    find: 'versions.flatMap((version) => dotsOf(ctx, version))',
-    replace: 'versions.slice(-1).flatMap((version) => dotsOf(ctx, version))'
+    find: 'versions.flatMap((version) => dotsOf(facts, version))',
+    replace: 'versions.slice(-1).flatMap((version) => dotsOf(facts, version))'
   }
 ]
 
@@ -993,7 +993,7 @@ const ORDERED: readonly Mutation[] = [
     caughtBy: 1,
     file: 'dht/objects/src/cache-stamps.ts',
     family: 'o',
-    find: 'found.term === ctx?.term && sameDot(found.dot, version.dot)',
+    find: 'found.term === facts?.term && sameDot(found.dot, version.dot)',
     replace: 'true'
   },
   {

@@ -79,29 +79,29 @@ export class Syntax {
   changedBy(node: Node): Node | undefined {
     const call = this.methodCall(node)
     if (call !== undefined) {
-      if (this.text(node.firstChild) === 'Object.assign') return this.#owner(argumentsOf(node)[0])
-      return MUTATORS.has(call.method) ? this.#owner(call.object) : undefined
+      if (this.text(node.firstChild) === 'Object.assign') return this.#rootOf(argumentsOf(node)[0])
+      return MUTATORS.has(call.method) ? this.#rootOf(call.object) : undefined
     }
     const isPrefix =
       node.name === 'UnaryExpression' && /^(?:\+\+|--|delete)$/.test(this.text(node.firstChild))
     const isInfix = node.name === 'AssignmentExpression' || node.name === 'PostfixExpression'
     const target = isPrefix ? node.lastChild : isInfix ? node.firstChild : null
-    return target?.name === 'VariableName' ? target : this.#owner(target)
+    return target?.name === 'VariableName' ? target : this.#rootOf(target)
   }
 
   // Follows `a.b[c]` to `a`, and a function's own `const a = this.list` on to `this`.
-  #owner(part: Node | null | undefined, depth = 0): Node | undefined {
+  #rootOf(part: Node | null | undefined, depth = 0): Node | undefined {
     if (part === null || part === undefined || depth > 64) return undefined
     if (part.name === 'this') return part
-    if (part.name === 'MemberExpression') return this.#owner(part.firstChild, depth + 1)
-    if (part.name === 'ParenthesizedExpression') return this.#owner(inner(part), depth + 1)
+    if (part.name === 'MemberExpression') return this.#rootOf(part.firstChild, depth + 1)
+    if (part.name === 'ParenthesizedExpression') return this.#rootOf(inner(part), depth + 1)
     const call = this.methodCall(part)
     if (call !== undefined)
-      return ['get', 'find', 'at'].includes(call.method) ? this.#owner(call.object, depth + 1) : undefined
+      return ['get', 'find', 'at'].includes(call.method) ? this.#rootOf(call.object, depth + 1) : undefined
     if (part.name !== 'VariableName') return undefined
     const definition = this.definitionOf(part)
     const isLocal = definition !== undefined && functionOf(definition) !== undefined
-    return (isLocal ? this.#owner(initialiserOf(definition), depth + 1) : undefined) ?? part
+    return (isLocal ? this.#rootOf(initialiserOf(definition), depth + 1) : undefined) ?? part
   }
 }
 

@@ -178,9 +178,9 @@ function isObject({ syntax, object }: Module, variable: Node): boolean {
   return object !== undefined && idOf(syntax.resolve(variable)) === idOf(object)
 }
 
-function isState(module: Module, owner: Node | undefined): boolean {
-  if (owner?.name !== 'this') return owner !== undefined && isObject(module, owner)
-  const receiver = receiverOf(owner)
+function isState(module: Module, root: Node | undefined): boolean {
+  if (root?.name !== 'this') return root !== undefined && isObject(module, root)
+  const receiver = receiverOf(root)
   return (
     receiver !== undefined &&
     [...module.members.values()].some((member) => idOf(module.syntax.resolve(member)) === idOf(receiver))

@@ -56,7 +56,7 @@ export async function compileClass(
   const checks = new ArgumentChecks(names)
   const tableOf = async (isStatic: boolean): Promise<string> => {
     const entries = (await publicMethods(chain, sources, isStatic)).map(
-      ({ name, method, owner }) => `${JSON.stringify(name)}: ${checks.entryOf(method, owner)}`
+      ({ name, method, declarer }) => `${JSON.stringify(name)}: ${checks.entryOf(method, declarer)}`
     )
     return `{ __proto__: null, ${entries.join(', ')} }`
   }

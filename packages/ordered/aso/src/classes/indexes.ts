@@ -30,7 +30,7 @@ export function declaredIndexes(chain: readonly Declared[], names: TypeNames): I
   const call = member && 'value' in member && member.value ? withoutTypes(member.value) : undefined
   const definitions =
     module && isCallOf('indexes', module, call) ? read(call, module, chain, names) : undefined
-  for (const owner of chain) checkQueries(owner, chain, definitions ?? {})
+  for (const declarer of chain) checkQueries(declarer, chain, definitions ?? {})
   return definitions
 }
 

@@ -12,14 +12,14 @@ import type { Declared } from './fields.ts'
 export interface PublicMethod {
   readonly name: string
   readonly method: ClassMethod
-  readonly owner: Declared
+  readonly declarer: Declared
 }
 
 /** `default`: the method has no modifier, in code that could have one. */
 type Visibility = 'public' | 'default' | 'hidden' | 'unknown'
 
 interface Level {
-  readonly owner: Declared
+  readonly declarer: Declared
   /** It is JavaScript that hides none of its methods, so a compiler may have dropped their modifiers without a trace. */
   readonly isUnmarked?: boolean
   visibilityOf(name: string): Visibility | undefined
@@ -53,15 +53,15 @@ export async function publicMethods(
 ): Promise<PublicMethod[]> {
   const levels: Level[] = []
   const modules = chain.map(({ module }) => module)
-  for (const [at, owner] of chain.entries())
-    levels.push(await levelOf(owner, modules.slice(0, at), sources, isStatic))
+  for (const [at, declarer] of chain.entries())
+    levels.push(await levelOf(declarer, modules.slice(0, at), sources, isStatic))
   const found: PublicMethod[] = []
   const taken = new Set(HANDLERS)
   for (const [at, level] of levels.entries()) {
-    const { owner } = level
-    const { path, name: file } = owner.module
+    const { declarer } = level
+    const { path, name: file } = declarer.module
     const unknown: string[] = []
-    for (const [name, members] of membersOf(owner.node, isStatic)) {
+    for (const [name, members] of membersOf(declarer.node, isStatic)) {
       if (taken.has(name) || members.every(({ type }) => type === 'TSDeclareMethod')) continue
       taken.add(name)
       const method = members.at(-1)
@@ -76,14 +76,14 @@ export async function publicMethods(
         visibility === 'public' ||
         (visibility === 'default' && mayInherit(name, levels.slice(at), sources))
       )
-        found.push({ name, method, owner })
+        found.push({ name, method, declarer })
     }
-    if (!isStatic && level.isUnmarked) warnOfHelpers(owner, found, sources)
+    if (!isStatic && level.isUnmarked) warnOfHelpers(declarer, found, sources)
     if (unknown.length === 0) continue
     const why = `${file} seems to be compiled, and no .d.ts says whether ${unknown.join(', ')} ${unknown.length === 1 ? 'is' : 'are'} public`
     const advice =
       'use its TypeScript source, compile it with "declaration": true, or mark public methods with /** @public */; if it is written by hand, set "allowJs" in tsconfig.json'
-    if (at === 0 && found.length === 0) throw owner.module.mistake(owner.node, `${why}; ${advice}`)
+    if (at === 0 && found.length === 0) throw declarer.module.mistake(declarer.node, `${why}; ${advice}`)
     sources.warnings.push({ kind: 'warning', message: `${why}, so clients cannot call that; ${advice}` })
   }
   return found
@@ -95,7 +95,7 @@ function mayInherit(name: string, [level, ...bases]: readonly Level[], sources: 
     .map((base) => base.visibilityOf(name))
     .find((one) => one === 'hidden' || one === 'public')
   if (level === undefined || inherited !== 'hidden') return true
-  const { path, name: file } = level.owner.module
+  const { path, name: file } = level.declarer.module
   const isPublic = isTypeScript(path)
   const advice = isPublic
     ? 'and clients can call it; mark it protected, or public if they should'
@@ -108,41 +108,41 @@ function mayInherit(name: string, [level, ...bases]: readonly Level[], sources: 
 }
 
 /** A method that the class calls itself is the kind that its author may have declared private. */
-function warnOfHelpers(owner: Declared, found: readonly PublicMethod[], { warnings }: Sources): void {
-  const text = owner.module.textOf(owner.node)
-  const helpers = found.flatMap(({ name, owner: its }) =>
-    its === owner && text.includes(`this.${name}(`) ? name : []
+function warnOfHelpers(declarer: Declared, found: readonly PublicMethod[], { warnings }: Sources): void {
+  const text = declarer.module.textOf(declarer.node)
+  const helpers = found.flatMap(({ name, declarer: its }) =>
+    its === declarer && text.includes(`this.${name}(`) ? name : []
   )
   if (helpers.length === 0) return
   warnings.push({
     kind: 'warning',
-    message: `clients can call ${helpers.join(', ')}, which ${owner.module.name} also calls itself; mark that /** @private */ or /** @public */. If the file is compiled, keep its .d.ts beside it`
+    message: `clients can call ${helpers.join(', ')}, which ${declarer.module.name} also calls itself; mark that /** @private */ or /** @public */. If the file is compiled, keep its .d.ts beside it`
   })
 }
 
 async function levelOf(
-  owner: Declared,
+  declarer: Declared,
   subclasses: readonly Module[],
   sources: Sources,
   isStatic: boolean
 ): Promise<Level> {
-  const written = (name: string) => writtenVisibility(owner, name, isStatic)
-  if (isTypeScript(owner.module.path)) return { owner, visibilityOf: written }
-  if (!(await isCompiled(owner.module, subclasses, sources))) {
-    const methods = [...membersOf(owner.node, isStatic)].filter(
+  const written = (name: string) => writtenVisibility(declarer, name, isStatic)
+  if (isTypeScript(declarer.module.path)) return { declarer, visibilityOf: written }
+  if (!(await isCompiled(declarer.module, subclasses, sources))) {
+    const methods = [...membersOf(declarer.node, isStatic)].filter(
       ([, [first]]) => first?.type !== 'ClassProperty'
     )
     const isUnmarked = methods.every(([name]) => !/^[_#]/.test(name) && written(name) === 'default')
-    return { owner, isUnmarked, visibilityOf: written }
+    return { declarer, isUnmarked, visibilityOf: written }
   }
-  const originals = await originalsOf(owner, sources)
+  const originals = await originalsOf(declarer, sources)
   const visibilityOf = (name: string): Visibility | undefined => {
     const declared = originals.map((one) => writtenVisibility(one, name, isStatic))
     if ([written(name), ...declared].includes('hidden')) return 'hidden'
     if (written(name) !== 'default') return written(name)
     return declared.length === 0 || declared.includes(undefined) ? 'unknown' : 'public'
   }
-  return { owner, visibilityOf }
+  return { declarer, visibilityOf }
 }
 
 /** By the modifiers and JSDoc tags of the member and its overloads. Undefined if the class has no such member. */

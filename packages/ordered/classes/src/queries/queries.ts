@@ -31,7 +31,7 @@ import { type ClassRecord, latestOf } from '../classes/record.ts'
 import type { Sources } from '../classes/sources.ts'
 import { readFor } from './reads.ts'
 import { ask, type FunctionCall, keyOf, type Result, runFunction, type Surroundings } from './run.ts'
-import { type RunContext, type Watcher, Watches, type WatchesInit } from './watches.ts'
+import { type RunHost, type Watcher, Watches, type WatchesInit } from './watches.ts'
 
 /** Errors that waiting cannot cure, so they end a watch, unless they are those of a read. */
 const PERMANENT_ERRORS = /^(METHOD_WRITES|METHOD_UNKNOWN|ARGUMENTS_INVALID|CLASS_UNKNOWN)$/
@@ -214,19 +214,19 @@ export class Queries {
     }
   }
 
-  async #attempt(call: FunctionCall, version: VersionView, context: RunContext): Promise<Attempt> {
+  async #attempt(call: FunctionCall, version: VersionView, host: RunHost): Promise<Attempt> {
     const parts = { ...this.#parts, reads: this.#reads, run: this.#run }
     let refusal: Attempt['refusal']
     const result = await this.#runVersion(call, version, {
-      time: context.time,
-      charge: context.charge,
+      time: host.time,
+      charge: host.charge,
       answer: async (question) => {
-        const found = await context.answer(question)
+        const found = await host.answer(question)
         if ('error' in found && found.error.code === 'INDEX_BUILDING')
           refusal = { index: question.index, error: found.error }
         return found
       },
-      read: (read) => readFor(parts, call, read, context)
+      read: (read) => readFor(parts, call, read, host)
     })
     return { version, result, refusal }
   }

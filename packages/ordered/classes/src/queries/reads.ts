@@ -8,7 +8,7 @@ import { nestedRead, OPEN_NETWORK, type ReadCall, resultOfRead, usageOfRead } fr
 import type { InstanceReads } from '../calls/reads.ts'
 import type { ClassParts } from '../classes/parts.ts'
 import { type FunctionCall, keyOf, type ReadResult } from './run.ts'
-import type { RunContext, WatchesInit } from './watches.ts'
+import type { RunHost, WatchesInit } from './watches.ts'
 
 export interface ReadParts extends Pick<ClassParts, 'self' | 'isPrivate'> {
   readonly reads: InstanceReads
@@ -19,7 +19,7 @@ export async function readFor(
   { self, isPrivate, reads, run }: ReadParts,
   reader: FunctionCall,
   call: ReadCall,
-  context: RunContext
+  host: RunHost
 ): Promise<ReadResult> {
   const { id, key, method, payload } = call
   const rejected = (failure: Failure): ReadResult => ({ result: { id, ok: false, failure } })
@@ -28,17 +28,14 @@ export async function readFor(
   const object = keyOf(reader.className)
   if (call.type === 'object') {
     const response = await reads.read(call, object)
-    context.charge(priceOfWork(usageOfRead(response)))
+    host.charge(priceOfWork(usageOfRead(response)))
     const result = resultOfRead(call, response)
     if ('code' in result) return { outage: errorOf(result) }
-    context.onRead?.(seenRead(call, response))
+    host.onRead?.(seenRead(call, response))
     return { result }
   }
   const caller = { id: self, object }
-  const found = await run(
-    { className: key, name: method, payload, caller, hidden: [], isRead: true },
-    context
-  )
+  const found = await run({ className: key, name: method, payload, caller, hidden: [], isRead: true }, host)
   if ('value' in found)
     return { result: { id, ok: true, answer: { value: found.value } }, isFleeting: found.isFleeting }
   // Only a run from which the caller is hidden has needs.

@@ -35,7 +35,7 @@ const REFUSED_MS = 10_000
 const PARALLEL_RUNS = 32
 
 /** What a run gets from its call or its watch. The functions that it reads get the same. */
-export interface RunContext extends Pick<Surroundings, 'time' | 'answer' | 'charge'> {
+export interface RunHost extends Pick<Surroundings, 'time' | 'answer' | 'charge'> {
   /** Is told each read of an instance. */
   onRead?(read: SeenRead): void
 }
@@ -43,7 +43,7 @@ export interface RunContext extends Pick<Surroundings, 'time' | 'answer' | 'char
 export interface WatchesInit extends Pick<ClassParts, 'steady' | 'wall' | 'sleep' | 'stopping'> {
   readonly indexes: Indexes
   readonly reads: InstanceReads
-  run(call: FunctionCall, context: RunContext): Promise<Result>
+  run(call: FunctionCall, host: RunHost): Promise<Result>
 }
 
 export interface Watcher {

@@ -86,16 +86,16 @@ export function identify(request: ClientRequest, caller: Caller, attempt: Attemp
 function numberedOf({ id: origin, user = '' }: Caller, scope: string, id: string): Numbered | undefined {
   const numbered: Mutable<Numbered> | undefined = parseNumbered(id)
   if (numbered === undefined) return undefined
-  const owner = scope === origin ? '' : user
-  const last = lastOwner(numbered.session)
-  if (last.name === '' || last.scope !== scope || last.user !== owner)
-    Object.assign(last, { scope, user: owner, name: `${numbered.session}\n${scope}\n${owner}` })
+  const signer = scope === origin ? '' : user
+  const last = lastName(numbered.session)
+  if (last.name === '' || last.scope !== scope || last.user !== signer)
+    Object.assign(last, { scope, user: signer, name: `${numbered.session}\n${scope}\n${signer}` })
   numbered.session = last.name
   return numbered
 }
 
 /** The name that a session had last. The same string for each request is quick to look up. */
-const lastOwner = memoize(4_096, (_session: string) => ({ scope: '', user: '', name: '' }))
+const lastName = memoize(4_096, (_session: string) => ({ scope: '', user: '', name: '' }))
 
 const UNKNOWN: ClientResponse = { ok: false, failure: OUTCOME_UNKNOWN }
 

@@ -1,8 +1,8 @@
 // Fair scheduling for the outbox: FIFO queues, called lanes, that share a limited number of slots. A task holds a slot while it works on a
 // lane. A lane is served by one task at a time, so its items keep their order, and a lane that pauses holds up no other.
 //
-// Each lane has an owner, such as the object that sent its webhook, and the owners take turns. An owner gets a slot only while it holds
-// fewer than are free. Of 32 slots, one slow owner thus takes at most 16, a second one 8, and so on, which leaves slots for the others.
+// Each lane has a tenant, such as the object that sent its webhook, and the tenants take turns. A tenant gets a slot only while it holds
+// fewer than are free. Of 32 slots, one slow tenant thus takes at most 16, a second one 8, and so on, which leaves slots for the others.
 import type { Millis } from '@halley/model'
 
 /** Works on the first items of a lane, and deletes those that it is done with. It calls `done` once, with the lane's pause. */
@@ -12,9 +12,9 @@ export class Lanes<T> {
   readonly #serve: Serve<T>
   readonly #later: (ms: Millis, task: () => void) => void
   readonly #lanes = new Map<string, Set<T>>()
-  /** The lanes that wait for a slot, by owner. */
+  /** The lanes that wait for a slot, by tenant. */
   readonly #ready = new Map<string, Set<string>>()
-  /** The number of slots that each owner holds. */
+  /** The number of slots that each tenant holds. */
   readonly #held = new Map<string, number>()
   #free: number
 
@@ -29,10 +29,10 @@ export class Lanes<T> {
     return this.#next() !== undefined
   }
 
-  add(lane: string, item: T, owner = lane): void {
+  add(lane: string, item: T, tenant = lane): void {
     if (this.#lanes.get(lane)?.add(item) !== undefined) return
     this.#lanes.set(lane, new Set([item]))
-    this.#wait(owner, lane)
+    this.#wait(tenant, lane)
   }
 
   /** Fills each free slot at most once. */
@@ -40,37 +40,37 @@ export class Lanes<T> {
     for (let left = this.#free; left > 0; left--) {
       const next = this.#next()
       if (next === undefined) return
-      const [owner, lanes] = next
+      const [tenant, lanes] = next
       const lane = lanes.values().next().value as string
       lanes.delete(lane)
-      // The owner goes to the back of the queue.
-      this.#ready.delete(owner)
-      if (lanes.size > 0) this.#ready.set(owner, lanes)
-      this.#hold(owner, 1)
+      // The tenant goes to the back of the queue.
+      this.#ready.delete(tenant)
+      if (lanes.size > 0) this.#ready.set(tenant, lanes)
+      this.#hold(tenant, 1)
       const items = this.#lanes.get(lane) as Set<T>
-      const resume = (): void => void (items.size === 0 ? this.#lanes.delete(lane) : this.#wait(owner, lane))
+      const resume = (): void => void (items.size === 0 ? this.#lanes.delete(lane) : this.#wait(tenant, lane))
       this.#serve(items, (pauseMs) => {
-        this.#hold(owner, -1)
+        this.#hold(tenant, -1)
         if (pauseMs > 0) this.#later(pauseMs, resume)
         else resume()
       })
     }
   }
 
-  #next(): [owner: string, lanes: Set<string>] | undefined {
+  #next(): [tenant: string, lanes: Set<string>] | undefined {
     if (this.#free === 0) return undefined
     for (const next of this.#ready) if ((this.#held.get(next[0]) ?? 0) < this.#free) return next
     return undefined
   }
 
-  #wait(owner: string, lane: string): void {
-    this.#ready.set(owner, (this.#ready.get(owner) ?? new Set<string>()).add(lane))
+  #wait(tenant: string, lane: string): void {
+    this.#ready.set(tenant, (this.#ready.get(tenant) ?? new Set<string>()).add(lane))
   }
 
-  #hold(owner: string, change: 1 | -1): void {
-    const held = (this.#held.get(owner) ?? 0) + change
+  #hold(tenant: string, change: 1 | -1): void {
+    const held = (this.#held.get(tenant) ?? 0) + change
     this.#free -= change
-    if (held === 0) this.#held.delete(owner)
-    else this.#held.set(owner, held)
+    if (held === 0) this.#held.delete(tenant)
+    else this.#held.set(tenant, held)
   }
 }

@@ -15,7 +15,7 @@ export interface Backup {
   readonly isComplete: boolean
 }
 
-interface Owner {
+interface Cluster {
   readonly tag: string
   /** The id of its Raft groups. Asked only if there is a file without a tag. */
   readonly groups: () => Promise<string | undefined>
@@ -42,20 +42,20 @@ export function backupFile(folder: string, at: number, tag: string): string {
   return join(folder, `${new Date(at).toISOString().slice(0, 19).replaceAll(':', '-')}Z-${tag}.jsonl`)
 }
 
-/** The owner's backups, without those from the future, which would suspend the schedule. Removes the owner's abandoned drafts. */
-export async function findBackups(folder: string, owner: Owner): Promise<Backup[]> {
+/** The backups of this cluster, without those from the future, which would suspend the schedule. Removes its abandoned drafts. */
+export async function findBackups(folder: string, own: Cluster): Promise<Backup[]> {
   const backups: Backup[] = []
   let groups: Promise<string | undefined> | undefined
   for (const name of await readdir(folder)) {
     const [, hour, minute, second, tag, part] = NAME.exec(name) ?? []
     const [at, file] = [Date.parse(`${hour}:${minute}:${second}Z`), join(folder, name)]
-    if (hour === undefined || !(at <= wallMs()) || (tag !== undefined && tag !== owner.tag)) continue
+    if (hour === undefined || !(at <= wallMs()) || (tag !== undefined && tag !== own.tag)) continue
     const ends = await endsOf(file)
     if (ends === undefined) continue
     if (tag === undefined) {
       const [, cluster] = /^\{"halley":"export",[^\n]*"cluster":"([^"]+)"/.exec(ends.head) ?? []
       if (cluster === undefined) continue
-      groups ??= owner.groups()
+      groups ??= own.groups()
       if (cluster !== (await groups)) continue
     }
     const [last] = /\n\{"end":true,[^\n]*\}\s*$/.exec(ends.tail) ?? []
