@@ -28,7 +28,7 @@ export const LIBRARY_ERRORS = {
   },
   OPTION_UNKNOWN: {
     means:
-      'an option does not exist, and asks for a protection. Only release 0.4.0 fails with it; later ones warn',
+      'an option does not exist, and asks for a protection. This release only warns, but [an earlier one](../operate/upgrading.md) fails',
     advice: 'The message names the option to use.'
   },
   CLUSTER_INVALID: {

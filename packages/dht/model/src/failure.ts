@@ -84,7 +84,7 @@ export const FAILURES = {
   },
   READ_UNSUPPORTED: {
     means:
-      'a constructor, an upgrade or a migration [reads another instance](../build/reads.md), one of the two classes is always-writable, or the cluster is open or has a node of 0.3.0',
+      'a constructor, an upgrade or a migration [reads another instance](../build/reads.md), one of the two classes is always-writable, or the cluster is open or has a node that is [too old](../operate/upgrading.md#releases)',
     advice: 'The message says which. Read in a method of an ordered class, in a private cluster.'
   },
   INSTANCE_UNREACHABLE: {
@@ -114,7 +114,7 @@ export const FAILURES = {
     advice: 'The message is the one that the class has given. The client does not join again by itself.'
   },
   ROOMS_UNSUPPORTED: {
-    means: 'the node has no rooms, because it runs a [version](../operate/upgrading.md) before 0.3.0',
+    means: 'the node runs a [version](../operate/upgrading.md#releases) without rooms',
     advice: 'Update that node. `halley peers` shows the versions.'
   },
   // ordered objects
@@ -177,7 +177,7 @@ export const FAILURES = {
   },
   INDEX_UNSUPPORTED: {
     means:
-      'a member of the cluster runs a [version](../operate/upgrading.md) without indexes (before 0.3.0), or without unique ones and filters (0.3.0)',
+      'a member of the cluster runs a [version](../operate/upgrading.md) without indexes, or without unique ones and filters',
     advice: 'Update all nodes.'
   },
   // messages and webhooks
@@ -244,7 +244,7 @@ export const FAILURES = {
   },
   CONDITIONS_UNSUPPORTED: {
     means:
-      'the node that decides about the object runs [version](../operate/upgrading.md) 0.1.0, which knows neither conditions nor `set` and `deploy`, or is below protocol level 12 and was asked to keep a lifetime; nothing was written',
+      'the node that decides about the object runs a [version](../operate/upgrading.md) that lacks conditions, `set` and `deploy`, or cannot keep a lifetime; nothing was written',
     advice: 'Update that node.'
   },
   SIBLINGS_FULL: {

@@ -139,9 +139,8 @@ export const CLI_ERRORS = {
   },
   DOWNGRADE_UNSAFE: {
     means:
-      '`halley downgrade` has found [runs](../operate/upgrading.md#the-rules-of-workflows) that version 0.3.0 may replay differently, classes that use [what it lacks](../operate/upgrading.md), or objects that versions below [protocol level](../operate/upgrading.md) 20 would remove as damaged, and nothing was changed; details: keys',
-    advice:
-      'Let the runs end, or cancel them, and deploy the classes without what is listed. Version 0.3.0 keeps the objects, so add `--force` to go back to it. To go back further, first export the objects, and delete or shrink them. The only later run that is accepted is an uncancelled run of 0.4 whose code is one function without callbacks, streams, other runs, progress, locales, random numbers, lists of signals, or globals that throw a `DOMException`.',
+      '`halley downgrade` has found runs that an earlier release may replay differently, classes that use what it lacks, or objects that it would remove as damaged, and nothing was changed; details: keys',
+    advice: '[Going back](../operate/upgrading.md#going-back) says what to do for each release.',
     retry: false
   },
   STOP_UNSAFE: {

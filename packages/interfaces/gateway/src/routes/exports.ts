@@ -60,7 +60,7 @@ const EXPORT: RouteDescription = {
 const BATCH_OBJECTS = 128
 
 const IMPORT: RouteDescription = {
-  does: 'Stores an object from an export in place of the current one. No handler runs. A value without an `owner` under the key of an instance [becomes that instance](../operate/backup.md#initial-data).',
+  does: 'Stores an object from an export in place of the current one. No handler runs. A value without an `owner` under the key of an instance [becomes that instance](../build/loading.md#importing-values).',
   right: 'operate',
   query: {
     ifNoneMatch: '`*`: only if there is no object',
@@ -73,7 +73,7 @@ const IMPORT: RouteDescription = {
   },
   body: {
     key: 'name of the object',
-    ordered: '`true` for an ordered object. A node below protocol level 14 refuses this property',
+    ordered: '`true` for an ordered object',
     ...VERSION,
     versions: 'instead of these, if there are concurrent versions: a list of them',
     rows: 'the [rows](../build/rows.md) of an ordered object, each with `key` and `value`: at most 1,000, with 1 MiB. An export lists the connections of a room here too, marked with `connection`',

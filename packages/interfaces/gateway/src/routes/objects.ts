@@ -42,9 +42,8 @@ const PROOF =
   'signed by the user of the client ([client.md](../build/client.md#users)), for the handlers’ `caller.user`'
 // The command line sends its conditions in the query. Version 0.1.0 refuses unknown parameters, but would ignore an unknown header and write.
 const CONDITIONS = {
-  ifMatch: 'the same as the header `If-Match`. Version 0.1.0 refuses this parameter, but ignores the header',
-  ifNoneMatch:
-    'the same as the header `If-None-Match`. Version 0.1.0 refuses this parameter, but ignores the header'
+  ifMatch: 'the same as the header `If-Match`',
+  ifNoneMatch: 'the same as the header `If-None-Match`'
 }
 const CONDITION_HEADERS = {
   'If-Match':

@@ -178,7 +178,7 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
   compact(): Promise<Compacted>
   /**
    * Stores an object from an export in place of the existing one. No handler runs. A value without an `owner` under the key of an
-   * instance [becomes that instance](../operate/backup.md#initial-data).
+   * instance [becomes that instance](../build/loading.md#importing-values).
    * @returns no versions if all had expired, and nothing was written
    * @throws HalleyError PRECONDITION_FAILED with `ifAbsent`, if there is an object
    */
@@ -282,7 +282,7 @@ export interface OrderedObjects extends ObjectStore {
   cut(options: CutOptions): Promise<Cut>
   /**
    * How many messages have taken effect between classes, by `SENDER/RECEIVER`. `halley undo` compares these counts.
-   * @throws HalleyError ORDERED_UNSUPPORTED while a member runs 0.4.0
+   * @throws HalleyError ORDERED_UNSUPPORTED while a member is [too old](../operate/upgrading.md#deploys-and-undo)
    */
   traffic(): Promise<Record<string, number>>
   /** Gives up the sends of an object that wait. Its onAnswer gets the error SEND_CANCELLED. @returns how many */

@@ -209,7 +209,7 @@ function intactCopy(storage: Storage, key: Key, damaged: Set<Key>, known?: Uint8
 export interface Oversized {
   /** Code over 64 KiB, or code with a state over 100 KiB. Versions without `--max-code` remove them. */
   readonly objects: readonly string[]
-  /** Values without code over 100 KiB. Only version 0.1.0 removes them. */
+  /** Values without code over 100 KiB. [One earlier release](../operate/upgrading.md#going-back) removes them. */
   readonly values: readonly string[]
   /** The names, as in their source, of classes over 1 MiB, whose calls earlier versions fail. */
   readonly classes?: readonly string[]

@@ -10,8 +10,9 @@ export interface Connection<Info = unknown> extends Pick<Caller, 'user' | 'claim
 
 /**
  * - `left`: the client has left, or its socket has closed in a room without a grace period
- * - `lost`: its gateway has stopped, or was silent for too long, or the client has joined again
- * - `expired`: its token has ended, or `onJoin` no longer admits it as it did
+ * - `lost`: its gateway has stopped, or was silent for too long; the client has joined again; a backup was restored; or its socket has
+ *   closed in a room with a grace period
+ * - `expired`: its token or JWT has ended, or `onJoin` no longer admits it as it did
  * - `disconnected`: the class has ended it
  */
 export type LeaveReason = 'left' | 'lost' | 'expired' | 'disconnected'

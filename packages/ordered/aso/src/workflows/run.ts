@@ -92,7 +92,7 @@ export interface JournalEntry {
   readonly more?: true
   /** Who sent a start, a signal or a cancellation. */
   readonly caller?: RunCaller
-  /** In a start: the revision of the engine's rules that the journal follows. Release 0.3.0 has revision 1, and writes none. */
+  /** In a start: the revision of the engine's rules that the journal follows. Absent means revision 1. */
   readonly rules?: number
   /** The size of the entry. */
   readonly bytes: number

@@ -55,7 +55,7 @@ export interface Classes extends IndexReader, RoomCommands {
   runs(name: string, options?: RunsOptions): Promise<RunsPage>
   /** Counts the runs of a workflow by their state. */
   countRuns(name: string): Promise<RunCounts>
-  /** Whether leaders keep answers by session, as they have since 0.3.0. The gateway then lets clients number their calls. */
+  /** Whether leaders keep answers by session. The gateway then lets clients number their calls. */
   hasSessions?(): boolean
   /**
    * Calls a method. `node.object` is the typed form.
@@ -139,7 +139,7 @@ export interface TriedUpgrade {
   readonly tried: number
   readonly changed: number
   readonly failed: number
-  /** The instances that an index would no longer hold. `failures` says why. Absent if the node runs 0.3.0, which does not try that. */
+  /** The instances that an index would no longer hold. `failures` says why. Absent if the node is too old to try that. */
   readonly unindexed?: number
   /** For each unique index: the instances that would have the key of an earlier one, and two that would share a key. */
   readonly duplicates?: readonly TriedDuplicates[]

@@ -13,7 +13,7 @@ export function addDowngrade(program: Command, terminal: Terminal): void {
     .argument('<folder>', 'data folder that no node uses')
     .option(
       '--force',
-      'continue although runs of workflows or classes may fail on 0.3.0, or versions before it would remove large objects'
+      'continue although runs or classes may fail on the earlier release, or it may remove large objects'
     )
     .action(async (folder: string, { force }: { force?: boolean }) => {
       if (!hasDatabase(folder))
