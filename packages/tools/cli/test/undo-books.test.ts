@@ -10,6 +10,7 @@ import { isInShare } from '@halley/model'
 import { createNode } from 'halley'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { until } from '../../../../test/support/wait.ts'
+import { run } from '../src/program.ts'
 import { captured } from './captured.ts'
 import { startProxy } from './proxy.ts'
 
@@ -63,7 +64,7 @@ async function bank(t: TestContext, files: Record<string, string>, keys: readonl
   }
   await deploy(files)
   for (const key of keys) await call(key, 'earn', 1)
-  return { node, url: gateway.url, attempt, halley, deploy, call, balances, holdMessages }
+  return { folder, node, url: gateway.url, attempt, halley, deploy, call, balances, holdMessages }
 }
 
 test('the sum stays the same, although money moves during the deploy and the undo', async (t) => {
@@ -121,6 +122,59 @@ test('a write during an undo waits for its end, and is kept', async (t) => {
   await halley('undo', '--yes', '--node', proxy.url)
   await write
   assert.deepEqual(await balances(), [1008])
+})
+
+test('an undo overwrites no write that its operator has not been told of', async (t) => {
+  const keys = keysOf('account', 1)
+  const { folder, node, url, attempt, deploy, call, balances } = await bank(t, { account: account('') }, keys)
+  await deploy({ account: ZEROING })
+  const undo = (...answers: (() => Promise<boolean>)[]) =>
+    run(['undo', '--saves', join(folder, 'saves'), '--node', url], {
+      ...{ out() {}, err() {}, colour: false },
+      confirm: () => (answers.shift() ?? assert.fail('one question too many'))()
+    })
+
+  await t.test('it asks again after a write during its question', async () => {
+    assert.equal(
+      await undo(
+        () => call('account/0', 'earn', 1).then(() => true),
+        async () => false
+      ),
+      1
+    )
+    assert.deepEqual(await balances(), [1])
+  })
+
+  // The hold runs out before a renewal, before a replacement, and before a deletion.
+  for (const [step, key] of [
+    ['/rollback', 'account/0'],
+    ['whileHeld', 'account/0'],
+    ['whileHeld', 'account/new']
+  ] as const)
+    await t.test(`it stops if its hold runs out, at ${step} for ${key}`, async (t) => {
+      await until(async () => (await node.classes.status('account')).state === 'current')
+      await call(key, 'earn', 1)
+      const proxy = await startProxy(t, url)
+      let written: Promise<number> | undefined
+      const write = async () => {
+        await node.classes.hold('account', 1)
+        await call(key, 'earn', 7)
+        return call(key, 'read')
+      }
+      proxy.handle = (path, _, pass) => {
+        if (path.includes(step)) written ??= write()
+        void Promise.allSettled([written]).then(pass)
+      }
+      const { code, err } = await attempt('undo', '--yes', '--node', proxy.url)
+      assert.match(err, /has run out.*not finished/)
+      assert.notEqual(code, 0)
+      assert.equal(await call(key, 'read'), await written)
+    })
+
+  await t.test('it asks once if nothing was written', async () => {
+    assert.equal(await undo(async () => true), 0)
+    assert.deepEqual(await balances(), [1001])
+  })
 })
 
 function unlessBusy(error: { code: string }): false {

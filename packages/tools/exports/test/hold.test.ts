@@ -1,32 +1,23 @@
-// The hold of an undo says when it has failed to keep calls out, or to let them in again.
+// The hold of an undo says when it has failed to let calls in again.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { CliError, type Retries } from '@halley/cli-kit'
 import { holding } from '../src/undo/hold.ts'
 
-async function warningsOf(ask: (request: { body: { leaseMs: number } }) => unknown, work = () => {}) {
+async function warningsOf(ask: (request: { body: { leaseMs: number } }) => unknown) {
   const warnings: string[] = []
   const retries = { ask: async (request: never) => ask(request) } as unknown as Retries
   await holding(
     ['seats'],
     retries,
     (warning) => warnings.push(warning),
-    async () => work()
+    async () => {}
   )
   return warnings
 }
 
 test('a hold that lasts gives no warning', async () => {
   assert.deepEqual(await warningsOf(() => {}), [])
-})
-
-test('a hold that has lapsed is reported', async (t) => {
-  const later = performance.now() + 120_000
-  const warnings = await warningsOf(
-    () => {},
-    () => void t.mock.method(performance, 'now', () => later)
-  )
-  assert.match(warnings.join(), /may be lost/)
 })
 
 test('a hold that cannot be ended is reported', async () => {

@@ -118,9 +118,12 @@ const HOLD: RouteDescription = {
   right: 'operate',
   path: PATH,
   headers: OWNER_HEADER,
-  body: { leaseMs: 'the hold ends after this time, unless it is renewed. At most an hour; 0 ends it' },
+  body: {
+    leaseMs: 'the hold ends after this time, unless it is renewed. At most an hour; 0 ends it',
+    isRenewal: '`true`: fail if the hold has run out'
+  },
   statuses: { 200: 'all nodes follow it' },
-  errors: ['a body', 'a class', 'NOT_OWNER'],
+  errors: ['a body', 'a class', 'NOT_OWNER', 'CONFLICT'],
   example: `http://127.0.0.1:7070/v1/classes/seats/hold -H 'content-type: application/json' -d '{"leaseMs": 0}'`
 }
 
@@ -208,8 +211,8 @@ export function classRoutes(classes: Classes): Route[] {
     route('POST', `${path}/pause`, PAUSE, (name, _, call) => classes.pause(name, readOwner(call))),
     route('POST', `${path}/resume`, RESUME, (name, _, call) => classes.resume(name, readOwner(call))),
     route('POST', `${path}/hold`, HOLD, async (name, _, call) => {
-      const { leaseMs } = readProperties(call, 'the body is JSON such as {"leaseMs": 60000}')
-      await classes.hold(name, leaseMs as number, readOwner(call))
+      const { leaseMs, isRenewal } = readProperties(call, 'the body is JSON such as {"leaseMs": 60000}')
+      await classes.hold(name, leaseMs as number, { ...readOwner(call), isRenewal: isRenewal === true })
       return {}
     }),
     route('GET', '/v1/classes', LIST, async () => ({ classes: await classes.list() })),

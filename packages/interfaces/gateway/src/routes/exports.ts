@@ -64,6 +64,7 @@ const IMPORT: RouteDescription = {
   right: 'operate',
   query: {
     ifNoneMatch: '`*`: only if there is no object',
+    whileHeld: '`true`: replace an instance only while its class is held for at least another 15 seconds',
     dryRun: '`true`: only check the body, and store nothing'
   },
   headers: {
@@ -95,6 +96,7 @@ const IMPORT: RouteDescription = {
     'an ordered object',
     'a write',
     'PRECONDITION_FAILED',
+    'CONFLICT',
     'NOT_OWNER',
     'ROWS_FULL',
     'CONDITIONS_UNSUPPORTED',
@@ -150,6 +152,7 @@ export function exportRoutes(node: HalleyNode): Route[] {
         const options = {
           ifAbsent: ifNoneMatch === '*',
           ...(readFlag(query, 'dryRun') && { dryRun: true }),
+          ...(readFlag(query, 'whileHeld') && { whileHeld: true }),
           ...readOwner(call),
           keepRevisions: call.headers['halley-keep-revisions'] === 'true'
         }
@@ -208,6 +211,7 @@ async function exportPage(
 interface ImportOptions {
   readonly ifAbsent: boolean
   readonly dryRun?: boolean
+  readonly whileHeld?: boolean
   readonly keepRevisions: boolean
   readonly ownerProof?: string
 }

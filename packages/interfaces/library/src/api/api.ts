@@ -302,6 +302,8 @@ export interface OrderedObjects extends ObjectStore {
 export type ImportOptions = Ownership & {
   /** Only if there is no object. */
   readonly ifAbsent?: boolean
+  /** Replaces an instance only while `classes.hold` holds back the calls of its class, for at least another 15 seconds. */
+  readonly whileHeld?: boolean
   /** Only checks the input, and stores nothing. */
   readonly dryRun?: boolean
 }

@@ -40,9 +40,10 @@ export interface Classes extends IndexReader, RoomCommands {
    * Holds back the calls of a class, as `halley undo` does while it replaces the instances. A call waits a few seconds, and then fails with
    * BUSY. Watches and queries continue. Nothing happens if there never was such a class.
    * @param leaseMs the hold ends after this time, unless it is renewed. At most an hour; 0 ends it now
-   * @throws HalleyError REQUEST_INVALID, NOT_OWNER
+   * @param options with `isRenewal`, it fails if the hold has run out
+   * @throws HalleyError REQUEST_INVALID, NOT_OWNER, CONFLICT
    */
-  hold(name: string, leaseMs: number, ownership?: Ownership): Promise<void>
+  hold(name: string, leaseMs: number, options?: Ownership & { readonly isRenewal?: boolean }): Promise<void>
   /** Refuses all further calls, and deletes the class and its instances in the background, without asking their onDelete. */
   remove(name: string, ownership?: Ownership): Promise<void>
   /** All deployed classes. */

@@ -11,7 +11,7 @@ import type { Ownership } from './api.ts'
 import { CATALOG_KEY, type Catalog, type Change, merged } from './catalog.ts'
 import { adopted, checkOwner, ownedRelease, RELEASES_KEY } from './owners.ts'
 import type { ClassParts } from './parts.ts'
-import { type ClassRecord, latestOf, reopened, unlessRemoved } from './record.ts'
+import { type ClassRecord, lapsedHold, latestOf, reopened, unlessRemoved } from './record.ts'
 import type { Admitted, Seeds } from './seeds.ts'
 
 /** An import counts as over when nothing has come for this long. */
@@ -21,6 +21,8 @@ const RENEW_MS = 5_000
 const CHECK_MS = 500
 /** An always-writable object is imported without a majority too, so it does not wait longer for the catalog. */
 const CATALOG_WAIT_MS = 1_000
+/** A hold has to outlast the import that relies on it, also by the clocks of the other nodes. */
+const HOLD_MARGIN_MS = 15_000
 
 export class Arrivals {
   readonly #parts: ClassParts
@@ -42,8 +44,13 @@ export class Arrivals {
   readonly admit = async (
     key: string,
     versions: readonly ExportedVersion[],
-    ownership: Ownership = {}
+    ownership: Ownership & { readonly whileHeld?: boolean } = {}
   ): Promise<Admitted> => {
+    if (ownership.whileHeld && this.#catalog.classOf(key) !== undefined) {
+      const name = this.#catalog.nameOf(key)
+      const { heldUntil = 0 } = this.#catalog.records.get(name) as ClassRecord
+      if (heldUntil < this.#parts.wall() + HOLD_MARGIN_MS) throw lapsedHold(name)
+    }
     if (key === orderedKey(RELEASES_KEY)) return this.#admitReleases(versions, ownership)
     if (key !== orderedKey(CATALOG_KEY)) return this.#seeds.admit(key, versions, ownership)
     const records = (await this.#parts.hasGroups()) ? (await this.#catalog.read()).records : new Map()

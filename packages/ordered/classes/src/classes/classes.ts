@@ -59,6 +59,7 @@ import {
   type ClassRecord,
   type Description,
   deployed,
+  lapsedHold,
   latestOf,
   migratingOf,
   paused,
@@ -121,7 +122,7 @@ export class NodeClasses {
       rollback: (name, version, ownership) => this.#rollback(name, version, ownership),
       pause: (name, ownership) => this.#changeRollout(name, (record) => paused(name, record), ownership),
       resume: (name, ownership) => this.#changeRollout(name, resumed, ownership),
-      hold: (name, leaseMs, ownership) => this.#hold(name, leaseMs, ownership),
+      hold: (...asked) => this.#hold(...asked),
       remove: (name, ownership) => this.#remove(name, ownership),
       list: () => this.#list(),
       status: (name) => this.#status(name),
@@ -358,15 +359,16 @@ export class NodeClasses {
     return viewOf(name, changed)
   }
 
-  async #hold(name: string, leaseMs: number, ownership?: Ownership): Promise<void> {
+  async #hold(...[name, leaseMs, options]: Parameters<Classes['hold']>): Promise<void> {
     checked(() => parseClassName(name))
     if (!Number.isInteger(leaseMs) || leaseMs < 0 || leaseMs > LONGEST_HOLD_MS)
       throw new HalleyError('REQUEST_INVALID', `"leaseMs" has to be from 0 to ${LONGEST_HOLD_MS}`)
     if (!(await this.#parts.hasGroups())) return
     const changed = await this.catalog.update(name, (record) => {
       if (record === undefined) return record
-      checkOwner(this.#parts, `the class ${name}`, unlessRemoved(record), ownership)
-      const { heldUntil: _, ...free } = record
+      checkOwner(this.#parts, `the class ${name}`, unlessRemoved(record), options)
+      const { heldUntil = Number.POSITIVE_INFINITY, ...free } = record
+      if (options?.isRenewal && heldUntil <= this.#parts.wall()) throw lapsedHold(name)
       return leaseMs === 0 ? free : { ...free, heldUntil: Math.round(this.#parts.wall()) + leaseMs }
     })
     if (changed !== undefined) await this.catalog.spread()

@@ -128,6 +128,13 @@ function holdOf(record: ClassRecord | undefined): Pick<ClassRecord, 'heldUntil'>
   return record?.heldUntil === undefined ? {} : { heldUntil: record.heldUntil }
 }
 
+export function lapsedHold(name: string): HalleyError {
+  return new HalleyError(
+    'CONFLICT',
+    `the hold on the calls of ${name} has run out, so it may have new writes`
+  )
+}
+
 export function takesCalls(
   record: ClassRecord | undefined
 ): record is ClassRecord & { state: 'current' | 'upgrading' } {

@@ -43,6 +43,8 @@ export interface Selection extends Pick<ObjectOptions, 'ordered'> {
 export interface StoreOptions extends ObjectOptions {
   readonly ifAbsent?: boolean
   readonly after?: string
+  /** For an undo (../undo/hold.ts). */
+  readonly whileHeld?: boolean
 }
 
 /** Adds the options of `storeObjects`. */
@@ -143,7 +145,7 @@ class Upload {
 
   constructor(options: StoreOptions, terminal: Terminal) {
     this.#retries = new Retries(options, terminal)
-    this.#path = `/v1/import${options.ifAbsent ? '?ifNoneMatch=*' : ''}`
+    this.#path = `/v1/import${options.ifAbsent ? '?ifNoneMatch=*' : options.whileHeld ? '?whileHeld=true' : ''}`
     this.#batches = new Batches(options, this.#path)
     this.#last = options.after
   }

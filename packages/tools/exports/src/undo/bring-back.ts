@@ -2,6 +2,7 @@
 //
 //   plan, and ask ──► hold calls ──► save the present ──► pause, and plan again ──► code ──► delete what is newer ──► objects ──► sends ──► page
 //
+// If objects were written while the question waited, it is asked again with the second plan.
 // Nothing changes before the step "code". From there on each step is idempotent, so the same command finishes one that has failed.
 
 import type { Terminal } from '@halley/cli-kit'
@@ -28,7 +29,7 @@ import {
 } from './classes.ts'
 import { holding } from './hold.ts'
 import { type Plan, planOf, showPlan, summaryOf, type Wanted } from './plan.ts'
-import { type Save, type SaveOptions, saveFirst } from './saves.ts'
+import { digestOf, type SaveOptions, saveFirst } from './saves.ts'
 import { instancesOf, LISTING_MS } from './scope.ts'
 
 export interface BringBackOptions extends SaveOptions {
@@ -64,43 +65,94 @@ export async function bringBack(
 ): Promise<boolean> {
   const retries = new Retries(options, terminal)
   const contents = await Contents.of(wanted.lines())
-  const plan = await planOf(wanted, contents, options, retries)
-  const summary = summaryOf(plan, contents)
+  const first = await planOf(wanted, contents, options, retries)
+  const scope = scopeOf(first)
+  const digest = () => digestOf(scope, first.goesBack, retries)
+  const seen = options.yes || options.dryRun || !terminal.confirm ? undefined : await digest()
+  const show = (plan: Plan) => options.json || terminal.out(showPlan(wanted.title, summaryOf(plan, contents)))
+  const warn = (warning: string): void => terminal.err(printableLine(`warning: ${warning}`))
   // Without a question, the plan is shown once calls are held, so that it counts all that is lost.
-  const isShownLater = options.yes === true && !options.dryRun && plan.risk === undefined
-  if (!options.json && !isShownLater) terminal.out(showPlan(wanted.title, summary))
-  if (!options.dryRun) checkRisk(plan, options)
-  if (!options.json && plan.risk !== undefined) terminal.err(printableLine(`warning: ${plan.risk}`))
+  if (!options.yes || options.dryRun || (first.risk !== undefined && !options.force)) show(first)
+  if (!options.dryRun) checkRisk(first, options)
+  if (!options.json && first.risk !== undefined) warn(first.risk)
   if (options.dryRun) {
-    if (options.json) terminal.out(JSON.stringify({ ...summary, changed: false }))
+    if (options.json) terminal.out(JSON.stringify({ ...summaryOf(first, contents), changed: false }))
     return false
   }
   await confirm(command, options, terminal)
 
-  await checkRoom(linesOf(wanted, plan), retries)
-  await checkImport(linesOf(wanted, plan), contents, retries, options)
-  const existing = (views: readonly ClassView[]) =>
-    plan.present.filter(({ name, state }) => state !== 'removing' && views.some((view) => view.name === name))
-  const classes = existing(plan.classes.map(({ view }) => view))
-  const code = existing(plan.code).filter((view) => !classes.includes(view))
-  const canHold = (await levelOf(retries)) >= FORMS.locks
-  const warn = (warning: string): void => terminal.err(printableLine(`warning: ${warning}`))
-  if (!canHold)
-    warn(
-      `a node runs 0.4.0 or earlier, so calls continue, and writes during the ${wanted.action} may be lost`
-    )
-  const done = await holding(canHold ? classesThatGoBack(plan) : [], retries, warn, async (renew) => {
-    const own = await saveFirst(wanted.action, { classes, code, keys: plan.keys }, options, terminal)
-    return new Reversal(wanted, contents, options, terminal, renew).run(plan, own, isShownLater)
+  await checkRoom(linesOf(wanted, first), retries)
+  await checkImport(linesOf(wanted, first), contents, retries, options)
+  const { action } = wanted
+  const whileHeld = (await levelOf(retries)) >= FORMS.locks
+  if (!whileHeld)
+    warn(`a node runs 0.4.0 or earlier, so calls continue, and writes during the ${action} may be lost`)
+  const done = await holding(whileHeld ? classesThatGoBack(first) : [], retries, warn, async (renewHold) => {
+    const own = await saveFirst(action, scope, options, terminal)
+    // Otherwise a timer or a message of an instance that is about to be replaced could change one that is back already.
+    const pause = first.hasOutboxes ? await HeldCut.take(retries, 'import') : undefined
+    const paused: string[] = []
+    let plan: Plan
+    try {
+      // Instances have upgraded and messages have arrived since the first plan. Both stop now, so that the second one holds.
+      for await (const name of pauseRollouts(wanted, first, retries)) paused.push(name)
+      plan = await planOf(wanted, contents, options, retries)
+      checkRisk(plan, options)
+      if (options.yes) show(plan)
+      else if (seen !== (await digest())) {
+        show(plan)
+        warn(
+          'these were written while the question waited, and that would be lost too. Calls now wait for your answer'
+        )
+        await confirm(command, options, terminal)
+      }
+      await renewHold()
+      const spared = plan.classes.flatMap(({ scope }) => scope.spared)
+      for (const save of [wanted.save, own]) await save?.noteSpared(spared)
+    } catch (error) {
+      await pause?.end()
+      await own?.discard()
+      for (const name of paused) await retries.ask({ method: 'POST', path: classPath(name, 'resume') })
+      throw error
+    }
+    try {
+      await bringBackCode(plan.code, contents, options, retries)
+      await renewHold()
+      await bringBackObjects(wanted, plan, contents, { ...options, whileHeld }, terminal)
+      if (pause !== undefined) await storeSends(retries, plan.books.sends)
+      if ((await pause?.end()) === false)
+        throw new CliError('IMPORT_INCOMPLETE', 'the pause of timers and sends may have ended early')
+      if (plan.release !== undefined) await returnToRelease(options, plan.release, terminal)
+      return plan
+    } catch (error) {
+      await pause?.end()
+      const isOfImport =
+        error instanceof CliError && error.cause instanceof CliError && 'imported' in error.details
+      throw resumable(
+        isOfImport ? error.cause : error,
+        `the ${action} is not finished; run the same command again`
+      )
+    }
   })
   const result = { ...summaryOf(done, contents), changed: true }
-  terminal.out(options.json ? JSON.stringify(result) : `the ${wanted.action} is complete`)
+  terminal.out(options.json ? JSON.stringify(result) : `the ${action} is complete`)
   return true
 }
 
-function classesThatGoBack({ classes, keys, present }: Plan): string[] {
+/** What the plan replaces, as it is now. */
+function scopeOf(plan: Plan) {
+  const existing = (views: readonly ClassView[]) =>
+    plan.present.filter(({ name, state }) => state !== 'removing' && views.some((view) => view.name === name))
+  const classes = existing(plan.classes.map(({ view }) => view))
+  return { classes, code: existing(plan.code).filter((view) => !classes.includes(view)), keys: plan.keys }
+}
+
+function classesThatGoBack({ classes, code, keys, present }: Plan): string[] {
   const ofKeys = new Set(Array.from(keys, (key) => classOf(bareKey(key))))
-  const views = [...classes.map(({ view }) => view), ...present.filter(({ name }) => ofKeys.has(name))]
+  const views = [
+    ...classes.map(({ view }) => view),
+    ...[...present, ...code].filter(({ name }) => ofKeys.has(name))
+  ]
   return [...new Set(views.map(({ name }) => name))]
 }
 
@@ -119,116 +171,44 @@ async function* linesOf({ lines }: Wanted, { goesBack }: Plan): AsyncGenerator<L
   }
 }
 
-/** The steps from the pause on. */
-class Reversal {
-  readonly #wanted: Wanted
-  readonly #contents: Contents
-  readonly #options: BringBackOptions
-  readonly #terminal: Terminal
-  readonly #retries: Retries
-  readonly #renewHold: () => Promise<void>
-  /** The classes whose rollouts this command has paused. */
-  readonly #paused: string[] = []
-
-  constructor(
-    wanted: Wanted,
-    contents: Contents,
-    options: BringBackOptions,
-    terminal: Terminal,
-    renewHold: () => Promise<void>
-  ) {
-    this.#renewHold = renewHold
-    this.#wanted = wanted
-    this.#contents = contents
-    this.#options = options
-    this.#terminal = terminal
-    this.#retries = new Retries(options, terminal)
-  }
-
-  /** Resolves to the plan that it has carried out. @param own the save of this command */
-  async run(first: Plan, own: Save | undefined, showsPlan: boolean): Promise<Plan> {
-    // Otherwise a timer or a message of an instance that is about to be replaced could change one that is back already.
-    const pause = first.hasOutboxes ? await HeldCut.take(this.#retries, 'import') : undefined
+/** Pauses the rollouts that could still reach spared instances, and yields the names of their classes. */
+async function* pauseRollouts({ save }: Wanted, { classes, present }: Plan, retries: Retries) {
+  for (const { name, isPaused } of present) {
+    const hasSpared = classes.some(({ view, scope }) => view.name === name && scope.spared.length > 0)
+    if (!hasSpared || isPaused || save?.about.action !== 'deploy') continue
+    if (!(await honoursPauses(retries))) return
     try {
-      const plan = await this.#finalPlan(first, own)
-      if (showsPlan && !this.#options.json)
-        this.#terminal.out(showPlan(this.#wanted.title, summaryOf(plan, this.#contents)))
-      await this.#carryOut(plan, pause).catch((error: unknown) => {
-        const cause =
-          error instanceof CliError && error.cause instanceof CliError && 'imported' in error.details
-            ? error.cause
-            : error
-        throw resumable(cause, `the ${this.#wanted.action} is not finished; run the same command again`)
-      })
-      return plan
+      await retries.ask({ method: 'POST', path: classPath(name, 'pause') })
+      yield name
     } catch (error) {
-      await pause?.end()
-      throw error
+      // The rollout has ended.
+      if (!(error instanceof CliError && error.code === 'REQUEST_INVALID')) throw error
     }
-  }
-
-  /** Instances have upgraded and messages have arrived since the first plan. Both stop now, so that this one holds. */
-  async #finalPlan(first: Plan, own: Save | undefined): Promise<Plan> {
-    try {
-      await this.#pauseRollouts(first)
-      const plan = await planOf(this.#wanted, this.#contents, this.#options, this.#retries)
-      checkRisk(plan, this.#options)
-      const spared = plan.classes.flatMap(({ scope }) => scope.spared)
-      for (const save of [this.#wanted.save, own]) await save?.noteSpared(spared)
-      return plan
-    } catch (error) {
-      await own?.discard()
-      for (const name of this.#paused)
-        await this.#retries.ask({ method: 'POST', path: classPath(name, 'resume') })
-      throw error
-    }
-  }
-
-  async #pauseRollouts({ classes, present }: Plan): Promise<void> {
-    for (const { name, isPaused } of present) {
-      const hasSpared = classes.some(({ view, scope }) => view.name === name && scope.spared.length > 0)
-      if (!hasSpared || isPaused || this.#wanted.save?.about.action !== 'deploy') continue
-      if (!(await honoursPauses(this.#retries))) return
-      try {
-        await this.#retries.ask({ method: 'POST', path: classPath(name, 'pause') })
-        this.#paused.push(name)
-      } catch (error) {
-        // The rollout has ended.
-        if (!(error instanceof CliError && error.code === 'REQUEST_INVALID')) throw error
-      }
-    }
-  }
-
-  async #carryOut(plan: Plan, pause: HeldCut | undefined): Promise<void> {
-    const [contents, options, retries] = [this.#contents, this.#options, this.#retries]
-    await bringBackCode(plan.code, contents, options, retries)
-    await this.#renewHold()
-    const deployed = await deployedClasses(retries)
-    const newer = new Set([...plan.absent, ...plan.books.senders])
-    // A call that began before the hold may have created an instance since the plan.
-    for (const view of deployed.filter(({ name }) => plan.classes.some(({ view }) => view.name === name)))
-      for (const key of (await instancesOf(view, retries)).versions.keys()) newer.add(key)
-    await erase(
-      [...newer].filter((key) => plan.goesBack(key) && !contents.keys.has(key)),
-      retries
-    )
-    if (contents.keys.values().some(plan.goesBack)) {
-      const lines = renumbered(linesOf(this.#wanted, plan), deployed)
-      await storeObjects(
-        lines,
-        { ...options, keys: [], isPartial: true },
-        { ...this.#terminal, out: () => {} }
-      )
-    }
-    if (pause !== undefined) await storeSends(retries, plan.books.sends)
-    if ((await pause?.end()) === false)
-      throw new CliError('IMPORT_INCOMPLETE', 'the pause of timers and sends may have ended early')
-    if (plan.release !== undefined) await returnToRelease(options, plan.release, this.#terminal)
   }
 }
 
+async function bringBackObjects(
+  wanted: Wanted,
+  plan: Plan,
+  contents: Contents,
+  options: BringBackOptions & { readonly whileHeld: boolean },
+  terminal: Terminal
+): Promise<void> {
+  const retries = new Retries(options, terminal)
+  const deployed = await deployedClasses(retries)
+  const newer = new Set([...plan.absent, ...plan.books.senders])
+  // A call that began before the hold may have created an instance since the plan.
+  for (const view of deployed.filter(({ name }) => plan.classes.some(({ view }) => view.name === name)))
+    for (const key of (await instancesOf(view, retries)).versions.keys()) newer.add(key)
+  const gone = [...newer].filter((key) => plan.goesBack(key) && !contents.keys.has(key))
+  await erase(gone, options.whileHeld, retries)
+  if (!contents.keys.values().some(plan.goesBack)) return
+  const lines = renumbered(linesOf(wanted, plan), deployed)
+  await storeObjects(lines, { ...options, keys: [], isPartial: true }, { ...terminal, out: () => {} })
+}
+
 /** An onDelete could refuse, or send. So each object first becomes a plain value, which expires if the command is killed. */
-async function erase(keys: readonly string[], retries: Retries): Promise<void> {
+async function erase(keys: readonly string[], whileHeld: boolean, retries: Retries): Promise<void> {
   const eraseOne = async (marked: string): Promise<void> => {
     const [key, ordered] = [bareKey(marked), isOrdered(marked)]
     const body = {
@@ -237,7 +217,7 @@ async function erase(keys: readonly string[], retries: Retries): Promise<void> {
       value: null,
       expiresAt: Math.round(wallMs()) + LISTING_MS
     }
-    await retries.ask({ method: 'POST', path: '/v1/import', body })
+    await retries.ask({ method: 'POST', path: `/v1/import${whileHeld ? '?whileHeld=true' : ''}`, body })
     await retries.ask({ method: 'DELETE', path: objectPath(key, '', ordered) }).catch((error: CliError) => {
       if (error.code !== 'NOT_FOUND') throw error
     })

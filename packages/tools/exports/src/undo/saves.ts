@@ -21,12 +21,12 @@ import {
   unwritable
 } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
-import { bareKey, isOrdered } from '@halley/model'
+import { bareKey, isOrdered, sha256 } from '@halley/model'
 import { type Command, Option } from 'commander'
 import type { ClassView, Status } from 'halley'
 import { Collector, type Part } from '../export/collect.ts'
 import { openOutput } from '../export/write.ts'
-import { CATALOG_KEY, classOf, deployedClasses, sourceHashOf } from './classes.ts'
+import { CATALOG_KEY, classOf, deployedClasses, markedKeyOf, sourceHashOf } from './classes.ts'
 import {
   type ClassCode,
   linksSince,
@@ -234,6 +234,20 @@ export async function saveFirst(
   // An undo may be about to read the oldest one, and a deploy may still be refused.
   if (action !== 'undo' && action !== 'deploy') await save.discardOldest()
   return save
+}
+
+/** A number that changes with each write to the wanted objects of a scope, as far as the nodes hand them out. */
+export async function digestOf(scope: Scope, isWanted: (key: string) => boolean, retries: Retries) {
+  const { part, ordered } = partOf(scope)
+  let sum = 0n
+  const write = async (lines: readonly object[]): Promise<void> => {
+    for (const line of lines)
+      if ('key' in line && isWanted(markedKeyOf(line))) sum += BigInt(`0x${sha256(JSON.stringify(line))}`)
+  }
+  await new Collector(retries, ordered, part).collect({ write }).catch((error: unknown) => {
+    if (!(error instanceof CliError && NEVER_SAVED.has(error.code))) throw error
+  })
+  return sum
 }
 
 /** Creates nothing. @throws CliError FILE_UNWRITABLE unless a save could be made in this folder */
