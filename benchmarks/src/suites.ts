@@ -100,12 +100,6 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     heading: 'At rest',
     load: () => import('./suites/footprint.ts')
   },
-  watching: {
-    what: 'how soon 10,000 watchers of an object see a write',
-    takes: '5 min',
-    heading: 'Watching',
-    load: () => import('./suites/watching.ts')
-  },
   rooms: {
     what: 'cursors of 50 users beside workerd, a broadcast to 10,000 listeners, and keystrokes in Yjs documents; needs Linux',
     takes: '3 min',
@@ -189,11 +183,6 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     input: 'a number of minutes, by default 30',
     heading: 'Over time',
     load: () => import('./suites/soak.ts')
-  },
-  where: {
-    what: 'which parts of Halley take the CPU time of a request',
-    takes: '1 min',
-    load: () => import('./suites/where.ts')
   },
   bittorrent: {
     what: 'announcements and queries that a BitTorrent gateway answers, beside opentracker if it is installed',

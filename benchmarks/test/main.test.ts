@@ -30,7 +30,7 @@ test('a wrong name or input ends the program before it measures anything', () =>
     wrong.stderr,
     /^There is no suite piers\. The suites are counters, compare, peers, joins, load, /
   )
-  assert.match(run('Where=3').stderr, /^where takes no input/)
+  assert.match(run('Bulk=3').stderr, /^bulk takes no input/)
   const peers = run('peers=3,reddis', '--short')
   assert.equal(peers.status, 2)
   assert.match(peers.stderr, /3,reddis is not a list .*\(halley, .*redis\)/)

@@ -33,10 +33,6 @@ export const start: StartInMemory = async ({ bootstrap, data, quorum, checkout, 
     put: (key, value) => client.put(key, { value }),
     get: (key) => client.get(key),
     putActive: (key, code) => client.put(key, { code }),
-    watch: async (key, shown) => {
-      for await (const { value } of node.watch(key)) shown(value)
-    },
-    messagesSent: () => node.status().counters.messagesSent ?? 0,
     connections: () => node.libp2p.getConnections().length,
     async serve() {
       const { startGateway } = await importPackage<Gateway>('@halley/gateway', checkout)

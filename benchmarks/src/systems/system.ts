@@ -23,14 +23,10 @@ export interface System {
   get(key: string): Promise<unknown>
   /** Puts an active object, if the system has them. */
   putActive?(key: string, code: string): Promise<void>
-  /** Calls `shown` with each state of an object, as bytes. */
-  watch?(key: string, shown: (value: unknown) => void): void
   /** Starts an HTTP gateway to the node, and resolves to its URL. */
   serve?(): Promise<string>
   /** Like `serve`, but starts an HTTP server that answers at once and does nothing else. */
   serveNothing?(): Promise<string>
-  /** Messages sent to other nodes since the start. */
-  messagesSent?(): number
   /** The open connections, if the system has any. */
   connections?(): number
   stop(): Promise<void>
