@@ -6,7 +6,7 @@ import { show } from '../src/suites/scale.ts'
 test('a request with more of something costs proportionally more', () => {
   const costs = (cpuMs: number) =>
     (['get', 'put'] as const).map((op) => {
-      return { op, cpuMs, p50Ms: 1, failed: 0, networkBytes: 300, diskBytes: 8_000 }
+      return { op, cpuMs, p50Ms: 1, answered: 9, failed: 0, networkBytes: 300, diskBytes: 8_000 }
     })
   const text = show({
     clients: [

@@ -134,17 +134,18 @@ export class Processes {
 const PATIENT_MS = 60_000
 
 /** Waits until every node is connected to every other. */
-export async function acquainted(nodes: readonly Started[]): Promise<void> {
+export async function acquainted(nodes: readonly Started[], token?: string): Promise<void> {
   let peers: number[] = []
   const isComplete = async () => {
-    peers = await Promise.all(nodes.map(peersOf))
+    peers = await Promise.all(nodes.map((node) => peersOf(node, token)))
     return peers.every((count) => count === nodes.length - 1)
   }
   await until(isComplete, () => `all to be connected; they have ${peers.join(' ')} peers`, 1.5 * PATIENT_MS)
 }
 
-async function peersOf({ http }: Started): Promise<number> {
-  const answer = await fetch(`${http}/v1/status`, { signal: AbortSignal.timeout(PATIENT_MS) })
+async function peersOf({ http }: Started, token?: string): Promise<number> {
+  const headers = token === undefined ? {} : { authorization: `Bearer ${token}` }
+  const answer = await fetch(`${http}/v1/status`, { headers, signal: AbortSignal.timeout(PATIENT_MS) })
   return ((await answer.json()) as { peers: number }).peers
 }
 

@@ -152,6 +152,10 @@ export class Programs {
   async stop(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
     await Promise.all([...this.#started].map((program) => program.stop(signal)))
   }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop()
+  }
 }
 
 /** A TCP port that is free now. */

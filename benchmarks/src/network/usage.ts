@@ -88,3 +88,12 @@ export async function watch<Result>(
     diskBytes: Math.max(0, after.writtenBytes - before.writtenBytes - sentBytes)
   }
 }
+
+/** The CPU time of the processes for one of the `times` requests that `act` makes, in milliseconds. */
+export async function cpuMsEach(
+  pids: readonly number[],
+  times: number,
+  act: () => Promise<unknown>
+): Promise<number> {
+  return (1_000 * (await watch(pids, act)).cpuSeconds) / times
+}

@@ -1,9 +1,9 @@
 // One broadcast to many listeners: what it costs the leader in messages, and how soon the last listener has it.
-import type { Started } from '../../../test/force/processes.ts'
+import type { Status } from 'halley'
 import { until } from '../../../test/support/wait.ts'
 import { figure, median, quantile } from '../figures.ts'
 import { watch } from '../network/usage.ts'
-import type { Cluster } from './cluster.ts'
+import { ask, type Nodes } from '../nodes.ts'
 
 const SOCKETS = 30
 const ROUNDS = 20
@@ -18,13 +18,12 @@ export interface Broadcast {
   readonly joinsPerSecond: number
 }
 
-export async function measureBroadcast(cluster: Cluster, isShort: boolean): Promise<Broadcast> {
+export async function measureBroadcast(nodes: Nodes, isShort: boolean): Promise<Broadcast> {
   const listeners = isShort ? 300 : 10_000
-  const goal = (node: Started) => cluster.ask(node, 'POST', '/v1/classes/stadium/final/goal')
-  const { coordinator } = JSON.parse(await goal(cluster.nodes[0] as Started))
-  const leader = cluster.nodes.find(({ id }) => id === coordinator) as Started
-  const sent = async () =>
-    Number(/^halley_messages_sent_total (\d+)/m.exec(await cluster.ask(leader, 'GET', '/metrics'))?.[1])
+  const goal = (url: string) => ask<{ coordinator: string }>(`${url}/v1/classes/stadium/final/goal`, 'POST')
+  const { coordinator } = await goal(nodes.url())
+  const leader = nodes.url(nodes.all.findIndex(({ id }) => id === coordinator))
+  const sent = async () => (await ask<Status>(`${leader}/v1/status`)).counters.messagesSent ?? 0
   let heard = 0
   /** The lower quartile leaves out the heartbeats, which fall into many rounds. */
   const rounds = async (expected: number) => {
@@ -43,7 +42,7 @@ export async function measureBroadcast(cluster: Cluster, isShort: boolean): Prom
     return { messages: quantile(messages, 0.25), lastMs: median(delays) }
   }
   const empty = await rounds(0)
-  const clients = Array.from({ length: SOCKETS }, (_, at) => cluster.connect(at, 'operator'))
+  const clients = Array.from({ length: SOCKETS }, (_, at) => nodes.connect(at))
   const joining = await watch([], () =>
     Promise.all(
       Array.from({ length: listeners }, (_, at) => {
@@ -53,10 +52,10 @@ export async function measureBroadcast(cluster: Cluster, isShort: boolean): Prom
       })
     )
   )
-  const { result, cpuSeconds } = await watch(cluster.pids, () => rounds(listeners))
+  const { result, cpuSeconds } = await watch(nodes.pids, () => rounds(listeners))
   return {
     listeners,
-    gateways: cluster.nodes.length - 1,
+    gateways: nodes.all.length - 1,
     messages: result.messages - empty.messages,
     lastMs: figure(result.lastMs),
     cpuMs: figure((1_000 * cpuSeconds) / ROUNDS),

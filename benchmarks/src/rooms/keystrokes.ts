@@ -5,7 +5,7 @@ import { HalleyProvider } from '../../../packages/interfaces/client/src/yjs/prov
 import { until } from '../../../test/support/wait.ts'
 import { figure } from '../figures.ts'
 import { watch } from '../network/usage.ts'
-import type { Cluster } from './cluster.ts'
+import type { Nodes } from '../nodes.ts'
 
 export interface Keystrokes {
   readonly characters: number
@@ -22,19 +22,19 @@ const WRITERS = 10
 /** The document's timer compacts a second after it is set. */
 const COMPACTED_MS = 1_500
 
-export async function measureKeystrokes(cluster: Cluster, isShort: boolean): Promise<Keystrokes[]> {
+export async function measureKeystrokes(nodes: Nodes, isShort: boolean): Promise<Keystrokes[]> {
   const typed = isShort ? 500 : 1_500
   // V8 compiles the node's code meanwhile.
-  await measure(cluster, 0, 4 * typed, WRITERS)
+  await measure(nodes, 0, 4 * typed, WRITERS)
   const rows: Keystrokes[] = []
   for (const writers of [1, WRITERS])
     for (const characters of [1_000, 100_000, 2_000_000])
-      rows.push(await measure(cluster, characters, typed, writers))
+      rows.push(await measure(nodes, characters, typed, writers))
   return rows
 }
 
 async function measure(
-  cluster: Cluster,
+  nodes: Nodes,
   characters: number,
   typed: number,
   writers: number
@@ -42,7 +42,7 @@ async function measure(
   using docs = new DisposableStack()
   const open = (doc: Y.Doc) => {
     docs.defer(() => doc.destroy())
-    return new HalleyProvider(cluster.connect(0, 'visitor'), 'text', `${characters}-${writers}`, doc)
+    return new HalleyProvider(nodes.connect(0, 'visitor'), 'text', `${characters}-${writers}`, doc)
   }
   const doc = new Y.Doc()
   const text = doc.getText()
@@ -67,7 +67,7 @@ async function measure(
       await new Promise((resolve) => writer.once('saved', resolve))
     }
   }
-  const { cpuSeconds } = await watch(cluster.pids, async () => {
+  const { cpuSeconds } = await watch(nodes.pids, async () => {
     await Promise.all(all.slice(0, writers).map(type))
     await settled(length + typed)
   })

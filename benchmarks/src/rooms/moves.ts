@@ -1,16 +1,13 @@
 // Users who move their cursors, and see those of all others: on Halley, and on a Durable Object with WebSockets.
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { WebSocket } from 'ws'
 import { GATEWAY_LIMITS } from '../../../packages/interfaces/gateway/src/limits.ts'
 import { startWorkerd } from '../counters/workerd.ts'
 import { figure, quantile, sum } from '../figures.ts'
 import { watch } from '../network/usage.ts'
-import type { Cluster } from './cluster.ts'
+import { type Nodes, temporaryFolder } from '../nodes.ts'
 
 export const USERS = 50
 export const MOVES_PER_SECOND = 20
@@ -73,10 +70,10 @@ interface Cursor {
 /** Connects a user, and returns the function that moves it. */
 type Connect = (user: number, see: (cursor: Cursor) => void) => Promise<(cursor: Cursor) => void>
 
-export async function movesOnHalley(cluster: Cluster, seconds: Seconds): Promise<Moves> {
+export async function movesOnHalley(nodes: Nodes, seconds: Seconds): Promise<Moves> {
   await using rooms = new AsyncDisposableStack()
   const connect: Connect = async (user, see) => {
-    const room = rooms.use(cluster.connect(user, 'visitor').room('cursors', 'board'))
+    const room = rooms.use(nodes.connect(user, 'visitor').room('cursors', 'board'))
     room.onPeers((peers, { updated }) => {
       for (const { id, presence } of peers)
         if (presence !== null && updated.includes(id)) see(presence as Cursor)
@@ -84,13 +81,12 @@ export async function movesOnHalley(cluster: Cluster, seconds: Seconds): Promise
     await room.ready
     return (cursor) => room.setPresence(cursor)
   }
-  return { system: 'Halley', ...(await measure(cluster.pids, connect, seconds)) }
+  return { system: 'Halley', ...(await measure(nodes.pids, connect, seconds)) }
 }
 
 export async function movesOnWorkerd(relay: Relay, seconds: Seconds): Promise<Moves> {
   await using cleanups = new AsyncDisposableStack()
-  const folder = await mkdtemp(join(tmpdir(), 'halley-workerd-'))
-  cleanups.defer(() => rm(folder, { recursive: true }))
+  const folder = cleanups.use(await temporaryFolder()).path
   const { urls, pids } = cleanups.adopt(await startWorkerd(folder, workerOf(relay)), ({ stop }) => stop())
   const connect: Connect = async (user, see) => {
     const socket = cleanups.adopt(new WebSocket(String(urls[0]).replace('http', 'ws')), (open) =>

@@ -1,13 +1,14 @@
 // Compares `halley serve archive` on three machines with `rclone serve restic`: how long restic takes to back up and to restore the same files.
+
 import { randomBytes } from 'node:crypto'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { freePort, type Program, Programs } from '../../../test/support/program.ts'
 import { startServed } from '../../../test/support/served.ts'
 import { eventually } from '../../../test/support/wait.ts'
 import { figure, median, table } from '../figures.ts'
 import { watch } from '../network/usage.ts'
+import { temporaryFolder } from '../nodes.ts'
 import { isInstalled } from '../systems/program.ts'
 
 const MEGABYTES = 100
@@ -26,8 +27,9 @@ export async function bench(_input?: string, isShort = false): Promise<ArchiveRe
   if (!isInstalled('restic') || !isInstalled('rclone'))
     throw new RangeError('This suite needs restic and rclone. Debian has them in packages of these names.')
   const [rounds, megabytes] = isShort ? [1, 5] : [ROUNDS, MEGABYTES]
-  const folder = await mkdtemp(join(tmpdir(), 'halley-archive-'))
-  const programs = new Programs()
+  await using temporary = await temporaryFolder()
+  const folder = temporary.path
+  await using programs = new Programs()
   const env = { ...process.env, RESTIC_PASSWORD: 'secret', RESTIC_CACHE_DIR: join(folder, 'cache') }
   const serverOf = (address: string, processes: readonly Program[]) => ({
     restic: (...args: readonly string[]) =>
@@ -42,39 +44,34 @@ export async function bench(_input?: string, isShort = false): Promise<ArchiveRe
     const data = ['--data', join(folder, name)]
     return { address, ...(await startServed(programs, 'archive', address, ...data, ...bootstrap)) }
   }
-  try {
-    const first = await start('a')
-    const machines = [first, await start('b', first.bootstrap), await start('c', first.bootstrap)]
-    const halley = serverOf(
-      first.address,
-      machines.map(({ program }) => program)
-    )
-    const address = `127.0.0.1:${await freePort()}`
-    const rclone = serverOf(address, [
-      programs.start('rclone', ['serve', 'restic', '--addr', address, join(folder, 'rclone')])
-    ])
-    await eventually(() => fetch(`http://${address}`))
-    for (const { restic } of [halley, rclone]) await restic('init')
-    const [source, target] = [join(folder, 'source'), join(folder, 'target')]
-    const words = { backup: [source], restore: ['latest', '--target', target] }
-    for (let round = 0; round < rounds; round++) {
-      await writeFile(source, randomBytes(megabytes * 1e6))
-      for (const task of TASKS)
-        for (const { restic, pids, costs } of [halley, rclone]) {
-          await rm(target, { recursive: true, force: true })
-          const { seconds, cpuSeconds } = await watch(pids, () => restic(task, ...words[task]))
-          costs[task].push({ seconds, cpuMsPerMegabyte: (1_000 * cpuSeconds) / megabytes })
-        }
-    }
-    const both = (task: (typeof TASKS)[number]) => ({
-      halley: medianOf(halley.costs[task]),
-      rclone: medianOf(rclone.costs[task])
-    })
-    return { backup: both('backup'), restore: both('restore') }
-  } finally {
-    await programs.stop()
-    await rm(folder, { recursive: true, force: true, maxRetries: 5 })
+  const first = await start('a')
+  const machines = [first, await start('b', first.bootstrap), await start('c', first.bootstrap)]
+  const halley = serverOf(
+    first.address,
+    machines.map(({ program }) => program)
+  )
+  const address = `127.0.0.1:${await freePort()}`
+  const rclone = serverOf(address, [
+    programs.start('rclone', ['serve', 'restic', '--addr', address, join(folder, 'rclone')])
+  ])
+  await eventually(() => fetch(`http://${address}`))
+  for (const { restic } of [halley, rclone]) await restic('init')
+  const [source, target] = [join(folder, 'source'), join(folder, 'target')]
+  const words = { backup: [source], restore: ['latest', '--target', target] }
+  for (let round = 0; round < rounds; round++) {
+    await writeFile(source, randomBytes(megabytes * 1e6))
+    for (const task of TASKS)
+      for (const { restic, pids, costs } of [halley, rclone]) {
+        await rm(target, { recursive: true, force: true })
+        const { seconds, cpuSeconds } = await watch(pids, () => restic(task, ...words[task]))
+        costs[task].push({ seconds, cpuMsPerMegabyte: (1_000 * cpuSeconds) / megabytes })
+      }
   }
+  const both = (task: (typeof TASKS)[number]) => ({
+    halley: medianOf(halley.costs[task]),
+    rclone: medianOf(rclone.costs[task])
+  })
+  return { backup: both('backup'), restore: both('restore') }
 }
 
 function medianOf(costs: readonly Cost[]): Cost {

@@ -1,15 +1,17 @@
 // Measures announcements by UDP at a BitTorrent gateway, beside opentracker if that is installed, and `get_peers` of the Mainline DHT. All
 // trackers run at once and take turns, so that a busy machine slows them alike. This process is the client.
+
 import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { chmod, mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { freePort, Program } from '../../../test/support/program.ts'
+import { freePort, Programs } from '../../../test/support/program.ts'
 import { count, failed, figure, median, percent, quantile, sum, table } from '../figures.ts'
 import { failuresOf } from '../network/network.ts'
 import { usageOf } from '../network/usage.ts'
+import { ALONE } from '../nodes.ts'
 import { type HalleyProgram, startHalley } from '../systems/halley-http.ts'
 import { isInstalled } from '../systems/program.ts'
 import {
@@ -66,9 +68,7 @@ export async function bench(_input?: string, isShort = false): Promise<Bittorren
   await using stack = new AsyncDisposableStack()
   const client = stack.adopt(await Client.open(), (one) => one.close())
   const folderIn = async (parent: string) =>
-    stack.adopt(await mkdtemp(join(parent, 'halley-bench-bittorrent-')), (path) =>
-      rm(path, { recursive: true, force: true })
-    )
+    stack.use(await mkdtempDisposable(join(parent, 'halley-bench-'))).path
   const startNetwork = async (system: string, parent: string, size: number, quorum: readonly string[]) => {
     const nodes: HalleyProgram[] = []
     while (nodes.length < size) {
@@ -92,12 +92,11 @@ export async function bench(_input?: string, isShort = false): Promise<Bittorren
   const durable = await startNetwork(DURABLE, tmpdir(), 3, [])
   const contenders: Contender[] = [durable]
   if (existsSync('/dev/shm'))
-    contenders.push(
-      await startNetwork('Halley, 1 node without a disk', '/dev/shm', 1, ['--n', '1', '--r', '1', '--w', '1'])
-    )
-  contenders.push(await startEcho(stack))
-  if (isInstalled(OPENTRACKER))
-    contenders.push(await startOpentracker(stack, await folderIn(tmpdir()), [few, small]))
+    contenders.push(await startNetwork('Halley, 1 node without a disk', '/dev/shm', 1, ALONE))
+  const folder = await folderIn(tmpdir())
+  const programs = stack.use(new Programs())
+  contenders.push(await startEcho(programs))
+  if (isInstalled(OPENTRACKER)) contenders.push(await startOpentracker(programs, folder, [few, small]))
   await setTimeout(SETTLE_MS)
 
   const measure = async (
@@ -147,7 +146,7 @@ export async function bench(_input?: string, isShort = false): Promise<Bittorren
 }
 
 /** What Node.js takes to receive a packet and send an answer of the same size as a tracker's, without any work in between. */
-async function startEcho(stack: AsyncDisposableStack): Promise<Contender> {
+async function startEcho(programs: Programs): Promise<Contender> {
   const source = `
     const socket = require('node:dgram').createSocket({ type: 'udp4', lookup: (at, _, done) => done(null, at, 4) })
     socket.on('message', (request, { address, port }) => {
@@ -156,17 +155,16 @@ async function startEcho(stack: AsyncDisposableStack): Promise<Contender> {
       socket.send(answer, port, address)
     })
     socket.bind(0, '127.0.0.1', () => console.log('port', socket.address().port))`
-  const program = stack.adopt(
-    new Program(process.execPath, ['--input-type=commonjs', '--eval', source], { stderr: 'inherit' }),
-    async (one) => void (await one.stop('SIGKILL'))
-  )
+  const program = programs.start(process.execPath, ['--input-type=commonjs', '--eval', source], {
+    stderr: 'inherit'
+  })
   const port = Number(/\d+$/.exec(await program.says('port'))?.[0])
   return { system: 'Node.js, only an echo', port, pids: [program.child.pid as number], inFlight: 128 }
 }
 
 /** Debian's build serves only the torrents of its list. */
 async function startOpentracker(
-  stack: AsyncDisposableStack,
+  programs: Programs,
   folder: string,
   all: readonly Swarms[]
 ): Promise<Contender> {
@@ -176,24 +174,9 @@ async function startOpentracker(
     all.flatMap(({ hashes }) => hashes.map((hash) => `${hash.toString('hex')}\n`)).join('')
   )
   const port = await freePort()
-  const words = [
-    '-i',
-    '127.0.0.1',
-    '-p',
-    `${port}`,
-    '-P',
-    `${port}`,
-    '-d',
-    folder,
-    '-u',
-    'nobody',
-    '-w',
-    'list'
-  ]
-  const program = stack.adopt(
-    new Program(OPENTRACKER, words, { stderr: 'inherit' }),
-    async (one) => void (await one.stop('SIGKILL'))
-  )
+  const place = ['-i', '127.0.0.1', '-p', `${port}`, '-P', `${port}`]
+  const words = [...place, '-d', folder, '-u', 'nobody', '-w', 'list']
+  const program = programs.start(OPENTRACKER, words, { stderr: 'inherit' })
   // More would overflow its socket's buffer.
   return { system: OPENTRACKER, port, pids: [program.child.pid as number], inFlight: 128 }
 }

@@ -1,13 +1,12 @@
 // Measures the CPU time that `halley import` takes for each object, in the command and in the nodes.
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { acquainted, Processes, type Started } from '../../../test/force/processes.ts'
 import { count, figure, table } from '../figures.ts'
 import { watch } from '../network/usage.ts'
+import { startNodes, temporaryFolder } from '../nodes.ts'
 
 const VALUE_BYTES = 100
-const ALONE = ['--n', '1', '--r', '1', '--w', '1']
 
 interface Row {
   readonly nodes: number
@@ -19,43 +18,24 @@ interface Row {
 
 export async function bench(_input?: string, isShort = false): Promise<readonly Row[]> {
   const objects = isShort ? 200 : 50_000
-  const folder = await mkdtemp(join(tmpdir(), 'halley-bulk-'))
-  try {
-    const file = join(folder, 'objects.jsonl')
-    const value = 'x'.repeat(VALUE_BYTES)
-    const lines = Array.from({ length: objects }, (_, at) => `${JSON.stringify({ key: `k${at}`, value })}\n`)
-    await writeFile(file, lines.join(''))
-    return [await measure(1, file, objects), await measure(3, file, objects)]
-  } finally {
-    await rm(folder, { recursive: true })
-  }
+  await using folder = await temporaryFolder()
+  const file = join(folder.path, 'objects.jsonl')
+  const value = 'x'.repeat(VALUE_BYTES)
+  const lines = Array.from({ length: objects }, (_, at) => `${JSON.stringify({ key: `k${at}`, value })}\n`)
+  await writeFile(file, lines.join(''))
+  return [await measure(1, file, objects), await measure(3, file, objects)]
 }
 
-async function measure(size: number, file: string, objects: number): Promise<Row> {
-  const processes = await Processes.create()
-  try {
-    const nodes: Started[] = []
-    while (nodes.length < size)
-      nodes.push(await processes.start(`n${nodes.length}`, nodes[0]?.addresses, size === 1 ? ALONE : []))
-    await acquainted(nodes)
-    const pids = nodes.map(({ process }) => process.pid as number)
-    const before = await secondsOfChildren()
-    const { result, seconds, cpuSeconds } = await watch(pids, () =>
-      processes.run('import', file, '--node', nodes[0]?.http as string)
-    )
-    if (result.code !== 0) throw new Error(`the import failed: ${result.err}`)
-    const each = (all: number): number => figure((1_000 * all) / objects)
-    const commandMs = each((await secondsOfChildren()) - before)
-    return {
-      nodes: size,
-      objects,
-      perSecond: figure(objects / seconds),
-      commandMs,
-      nodesMs: each(cpuSeconds)
-    }
-  } finally {
-    await processes.close()
-  }
+async function measure(nodes: number, file: string, objects: number): Promise<Row> {
+  await using network = await startNodes(nodes)
+  const before = await secondsOfChildren()
+  const { result, seconds, cpuSeconds } = await watch(network.pids, () =>
+    network.processes.run('import', file, '--node', network.url())
+  )
+  if (result.code !== 0) throw new Error(`the import failed: ${result.err}`)
+  const each = (all: number): number => figure((1_000 * all) / objects)
+  const commandMs = each((await secondsOfChildren()) - before)
+  return { nodes, objects, perSecond: figure(objects / seconds), commandMs, nodesMs: each(cpuSeconds) }
 }
 
 /** The CPU time of the child processes that have ended. Linux counts it in hundredths of a second. */

@@ -1,13 +1,15 @@
 // Benchmarks classes: the disk space of an instance, the CPU cost of a call, and the rollout of a new version. Three processes of `halley
 // start` with default flags are called through halley-dht/client.
+
 import { setTimeout } from 'node:timers/promises'
 import type { ClassStatus, Status } from 'halley'
 import { type Client, createClient } from '../../../packages/interfaces/client/src/index.ts'
 import { Cluster } from '../../../test/force/cluster.ts'
 import { type Counter, counterCode } from '../../../test/support/class-code.ts'
-import { eventually } from '../../../test/support/wait.ts'
-import { count, figure, median, table } from '../figures.ts'
-import { watch } from '../network/usage.ts'
+import { count, figure, table } from '../figures.ts'
+import { cpuMsEach } from '../network/usage.ts'
+import { ask, deploy } from '../nodes.ts'
+import { inTurns, repeat } from '../requests.ts'
 
 const NAMES = ['a', 'b', 'c']
 const INSTANCES = 100_000
@@ -42,10 +44,10 @@ export async function bench(input = String(INSTANCES), isShort = false): Promise
   // Each client begins at another node, and knows all.
   const clients = urls.map((_, at) => createClient({ nodes: [...urls.slice(at), ...urls.slice(0, at)] }))
   try {
-    await eventually(() => deploy(cluster, 1))
+    await deployEdition(cluster, 1)
     await cluster.healthy()
     const before = await compactedBytes(cluster)
-    await repeat(clients, instances, (client, at) => counterAt(client, at).add())
+    await spread(clients, instances, (client, at) => counterAt(client, at).add())
     const bytesEach = figure(((await compactedBytes(cluster)) - before) / instances)
     const cpuMs = await compare(cluster, clients, isShort ? 1 : ROUND.count)
     return { instances, bytesEach, cpuMs, rollout: await rollOut(cluster, clients, instances) }
@@ -58,15 +60,14 @@ export async function bench(input = String(INSTANCES), isShort = false): Promise
 async function compare(cluster: Cluster, clients: Client[], rounds: number): Promise<ClassesResult['cpuMs']> {
   const { requests, objects } = ROUND
   const pids = NAMES.map((name) => cluster.pid(name) as number)
-  await repeat(clients, objects, (client, at) => client.ordered.put(`single/${at}`, { code: SINGLE }))
-  const cost = async (request: (client: Client, at: number) => Promise<unknown>): Promise<number> =>
-    (1_000 * (await watch(pids, () => repeat(clients, requests, request))).cpuSeconds) / requests
-  const [calls, updates]: [number[], number[]] = [[], []]
-  for (let round = 0; round < rounds; round++) {
-    updates.push(await cost((client, at) => client.ordered.put(`single/${at % objects}`, { value: 1 })))
-    calls.push(await cost((client, at) => counterAt(client, at % objects).add(1)))
+  await spread(clients, objects, (client, at) => client.ordered.put(`single/${at}`, { code: SINGLE }))
+  const kinds = {
+    update: (client: Client, at: number) => client.ordered.put(`single/${at % objects}`, { value: 1 }),
+    call: (client: Client, at: number) => counterAt(client, at % objects).add(1)
   }
-  return { call: figure(median(calls)), update: figure(median(updates)) }
+  return inTurns({ warmUp: 0, rounds }, kinds, (request: Request) =>
+    cpuMsEach(pids, requests, () => spread(clients, requests, request))
+  )
 }
 
 /** The node that deploys, and so most likely sweeps, is cut off soon after. */
@@ -88,61 +89,41 @@ async function rollOut(
   }
   const loads = Array.from({ length: LOAD }, (_, at) => load(clients[at % clients.length] as Client))
   const begun = performance.now()
-  await deploy(cluster, 2)
+  await deployEdition(cluster, 2)
   await setTimeout(2_000)
   await cluster.proxies.between(['a'], ['b', 'c'], { cut: true })
   await setTimeout(SPLIT_MS)
   await cluster.proxies.between(['a'], ['b', 'c'], {})
   const isSwept = async (): Promise<boolean> =>
-    (await ask<{ classes: ClassStatus[] }>(cluster, 'b', 'GET', '/v1/classes')).classes[0]?.state ===
-    'current'
+    (await ask<{ classes: ClassStatus[] }>(`${cluster.http('b')}/v1/classes`)).classes[0]?.state === 'current'
   while (!(await isSwept())) await setTimeout(1_000)
   const seconds = figure((performance.now() - begun) / 1_000)
   isOver = true
   await Promise.all(loads)
-  const status = await ask<ClassStatus>(cluster, 'b', 'GET', '/v1/classes/counter')
+  const status = await ask<ClassStatus>(`${cluster.http('b')}/v1/classes/counter`)
   if (status.instances !== instances)
     throw new Error(`${status.instances} of ${instances} instances are left`)
   return { seconds, ...tally, outdated: status.outdated }
 }
 
-async function deploy(cluster: Cluster, edition: number): Promise<void> {
+async function deployEdition(cluster: Cluster, edition: number): Promise<void> {
   const code = await counterCode(edition, 'onUpgrade() { this.count++ }')
-  await ask(cluster, 'a', 'PUT', '/v1/classes/counter', code)
+  await deploy(cluster.http('a') as string, 'counter', code)
 }
 
 async function compactedBytes(cluster: Cluster): Promise<number> {
-  await ask(cluster, 'b', 'POST', '/v1/compact')
-  return (await ask<Status>(cluster, 'b', 'GET', '/v1/status')).disk?.databaseBytes ?? Number.NaN
+  await ask(`${cluster.http('b')}/v1/compact`, 'POST')
+  return (await ask<Status>(`${cluster.http('b')}/v1/status`)).disk?.databaseBytes ?? Number.NaN
 }
 
 function counterAt(client: Client, at: number) {
   return client.object<Counter>('counter', `instance-${at}`)
 }
 
-async function repeat(
-  clients: readonly Client[],
-  times: number,
-  request: (client: Client, at: number) => Promise<unknown>
-): Promise<void> {
-  let next = 0
-  const work = async (client: Client): Promise<void> => {
-    while (next < times) await request(client, next++)
-  }
-  await Promise.all(Array.from({ length: AT_ONCE }, (_, at) => work(clients[at % clients.length] as Client)))
-}
+type Request = (client: Client, at: number) => Promise<unknown>
 
-async function ask<T>(
-  cluster: Cluster,
-  name: string,
-  method: string,
-  path: string,
-  code?: string
-): Promise<T> {
-  const body = code === undefined ? {} : { body: code, headers: { 'content-type': 'text/javascript' } }
-  const answer = await fetch(cluster.http(name) + path, { method, ...body })
-  if (!answer.ok) throw new Error(`${method} ${path}: ${await answer.text()}`)
-  return (await answer.json()) as T
+function spread(clients: readonly Client[], times: number, request: Request): Promise<void> {
+  return repeat(times, AT_ONCE, (at) => request(clients[at % clients.length] as Client, at))
 }
 
 export function show({ instances, bytesEach, cpuMs, rollout }: ClassesResult): string {

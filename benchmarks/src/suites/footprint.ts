@@ -1,7 +1,7 @@
 // Measures what an idle node uses, in a network of three and alone with many active objects, and how long it takes to start with these
 // objects. The nodes are programs, `halley start`.
-import { glob, mkdtemp, rm, stat } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+
+import { glob, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { createNode } from 'halley'
@@ -9,7 +9,8 @@ import { eventually } from '../../../test/support/wait.ts'
 import { count, figure, median, percent, table } from '../figures.ts'
 import { fill } from '../network/load.ts'
 import { type Usage, usageOf, watch } from '../network/usage.ts'
-import { type HalleyProgram, startHalley } from '../systems/halley-http.ts'
+import { ALONE, startNodes, temporaryFolder } from '../nodes.ts'
+import { startHalley } from '../systems/halley-http.ts'
 import { httpClient } from '../systems/program.ts'
 import { HANDLERS } from './peers.ts'
 
@@ -28,7 +29,7 @@ export interface FootprintResult {
     readonly residentMb: number
     readonly anonymousMb: number
     readonly coreEach: number
-    readonly sentBytesPerHour?: number
+    readonly sentBytesPerHour: number
   }
   /** The difference between a node with the objects and one without. */
   readonly bytesPerObject: { readonly resident: number; readonly anonymous: number; readonly onDisk: number }
@@ -45,48 +46,38 @@ export async function bench(input = '1000000', isShort = false): Promise<Footpri
   const objects = isShort ? 1_000 : Number(input)
   if (!Number.isInteger(objects) || objects < 1) throw new RangeError(`${input} is not a number of objects`)
   const shorter = isShort ? 0.05 : 1
-  const folder = await mkdtemp(join(tmpdir(), 'halley-bench-footprint-'))
-  try {
-    const idle = await watchIdle(folder, shorter)
-    const [none, all] = [join(folder, 'none'), join(folder, 'all')]
-    await putObjects(none, 1)
-    await putObjects(all, objects)
-    const [without, withAll] = [await timeStarts(none, shorter), await timeStarts(all, shorter)]
-    const more = (of: keyof Usage): number => figure((withAll.usage[of] - without.usage[of]) / objects)
-    return {
-      objects,
-      idle,
-      bytesPerObject: {
-        resident: more('residentBytes'),
-        anonymous: more('anonymousBytes'),
-        onDisk: figure(((await sizeOf(all)) - (await sizeOf(none))) / objects)
-      },
-      start: { none: without.started, all: withAll.started }
-    }
-  } finally {
-    await rm(folder, { recursive: true, force: true })
+  const idle = await watchIdle(shorter)
+  await using folder = await temporaryFolder()
+  const [none, all] = [join(folder.path, 'none'), join(folder.path, 'all')]
+  await putObjects(none, 1)
+  await putObjects(all, objects)
+  const [without, withAll] = [await timeStarts(none, shorter), await timeStarts(all, shorter)]
+  const more = (of: keyof Usage): number => figure((withAll.usage[of] - without.usage[of]) / objects)
+  return {
+    objects,
+    idle,
+    bytesPerObject: {
+      resident: more('residentBytes'),
+      anonymous: more('anonymousBytes'),
+      onDisk: figure(((await sizeOf(all)) - (await sizeOf(none))) / objects)
+    },
+    start: { none: without.started, all: withAll.started }
   }
 }
 
-async function watchIdle(folder: string, shorter: number): Promise<FootprintResult['idle']> {
-  const nodes: HalleyProgram[] = []
-  try {
-    for (const name of ['a', 'b', 'c'])
-      nodes.push(await startHalley(join(folder, name), nodes[0]?.addresses ?? []))
-    const pids = nodes.map(({ pid }) => pid)
-    await setTimeout(1_000 * COMPILE_SECONDS * shorter)
-    const { cpuSeconds, sentBytes, seconds } = await watch(pids, () =>
-      setTimeout(1_000 * WATCH_SECONDS * shorter)
-    )
-    const { residentBytes, anonymousBytes } = usageOf(pids)
-    return {
-      residentMb: figure(residentBytes / nodes.length / 1e6),
-      anonymousMb: figure(anonymousBytes / nodes.length / 1e6),
-      coreEach: figure(cpuSeconds / seconds / nodes.length),
-      sentBytesPerHour: figure((3_600 * sentBytes) / seconds / nodes.length)
-    }
-  } finally {
-    for (const node of nodes) await node.stop()
+async function watchIdle(shorter: number): Promise<FootprintResult['idle']> {
+  await using nodes = await startNodes(3)
+  const { pids } = nodes
+  await setTimeout(1_000 * COMPILE_SECONDS * shorter)
+  const { cpuSeconds, sentBytes, seconds } = await watch(pids, () =>
+    setTimeout(1_000 * WATCH_SECONDS * shorter)
+  )
+  const { residentBytes, anonymousBytes } = usageOf(pids)
+  return {
+    residentMb: figure(residentBytes / pids.length / 1e6),
+    anonymousMb: figure(anonymousBytes / pids.length / 1e6),
+    coreEach: figure(cpuSeconds / seconds / pids.length),
+    sentBytesPerHour: figure((3_600 * sentBytes) / seconds / pids.length)
   }
 }
 
@@ -111,7 +102,7 @@ async function timeStarts(data: string, shorter: number): Promise<{ started: Sta
   const [up, answers]: [number[], number[]] = [[], []]
   for (let at = 1; ; at++) {
     const begun = performance.now()
-    const node = await startHalley(data, [], ['--n', '1', '--r', '1', '--w', '1'])
+    const node = await startHalley(data, [], ALONE)
     up.push(performance.now() - begun)
     const http = httpClient(node.http)
     try {
@@ -151,9 +142,7 @@ export function show({ objects, idle, bytesPerObject, start }: FootprintResult):
           `${count(residentMb)} MB, ${count(anonymousMb)} MB of them without mapped files`
         ],
         ['CPU of a node at rest', `${percent(coreEach)} of a core`],
-        ...(sentBytesPerHour === undefined
-          ? []
-          : [['sent by a node at rest', `${count(figure(sentBytesPerHour / 1e6))} MB an hour`]]),
+        ['sent by a node at rest', `${count(figure(sentBytesPerHour / 1e6))} MB an hour`],
         ['memory of one more object', `${count(bytesPerObject.anonymous)} bytes`],
         ['disk of one more object', `${count(bytesPerObject.onDisk)} bytes`],
         [

@@ -7,7 +7,7 @@ import { parentPort, workerData } from 'node:worker_threads'
 import { signedText } from '@halley/model'
 import { httpClient } from '../systems/program.ts'
 
-export const TOKENS = { operator: 'o'.repeat(32), page: 'p'.repeat(32), owned: 'w'.repeat(32) }
+export const TOKENS = { page: 'p'.repeat(32), owned: 'w'.repeat(32) }
 
 export const SEATS = `export default class Seats {
   booked = 0

@@ -1,14 +1,13 @@
 // Measures classes that do real work, on one `halley start` that is asked through halley-dht/client: a long call, what it does to the calls
 // of other instances, and a Yjs document that an instance keeps in its cache.
+
 import { fileURLToPath } from 'node:url'
-import { createClient } from '@halley/client'
 import { createPrng } from '@halley/model'
 import * as Y from 'yjs'
-import { classCode } from '../../../test/support/class-code.ts'
-import { eventually } from '../../../test/support/wait.ts'
-import { startHalley } from '../counters/halley.ts'
 import { count, figure, median, quantile, table } from '../figures.ts'
-import { usageOf } from '../network/usage.ts'
+import { cpuMsEach } from '../network/usage.ts'
+import { startNodes } from '../nodes.ts'
+import { latenciesOf, repeat } from '../requests.ts'
 
 const RECORDS = 50_000
 const CHARACTERS = 100_000
@@ -92,56 +91,28 @@ export interface HeavyResult extends Typing {
 type CpuMs = (times: number, work: (time: number) => Promise<unknown>) => Promise<number>
 
 export async function bench(_input?: string, isShort = false): Promise<HeavyResult> {
-  const { urls, pids, stop } = await startHalley({ nodes: 1, rttMs: 0 }, [])
-  const client = createClient({ nodes: urls, timeoutMs: 60_000 })
-  const cpuMs: CpuMs = async (times, work) => {
-    const before = usageOf(pids).cpuSeconds
-    for (let time = 0; time < times; time++) await work(time)
-    return figure((1_000 * (usageOf(pids).cpuSeconds - before)) / times)
-  }
-  try {
-    for (const [name, text] of Object.entries({ worker: WORKER, notebook: NOTEBOOK })) {
-      const request = {
-        method: 'PUT',
-        headers: { 'content-type': 'text/javascript' },
-        body: await classCode(text)
-      }
-      await eventually(async () => {
-        const answer = await fetch(`${urls[0]}/v1/classes/${name}`, request)
-        if (!answer.ok) throw new Error(await answer.text())
-      })
-    }
-    const worker = (id: string) => client.object<Worker>('worker', id)
-    const short = () => worker('short').add(SHORT_ROUNDS)
-    const sorts = isShort ? 2 : 10
-    await latenciesDuring(worker('long').sort(RECORDS), short)
-    const sortMs = await cpuMs(sorts, () => worker('long').sort(RECORDS))
-    const alone = await latenciesDuring(cpuMs(100 * sorts, short), () => worker('other').add(SHORT_ROUNDS))
-    const besideLong = await latenciesDuring(
-      cpuMs(sorts, () => worker('long').sort(3 * RECORDS)),
-      short
-    )
-    const loops = Array.from({ length: isShort ? 4 : LOOPS }, (_, at) => worker(`loop ${at}`).loop())
-    const besideLoops = await latenciesDuring(Promise.allSettled(loops), short)
-    const typing = await type((id) => client.object<Notebook>('notebook', id), cpuMs, isShort ? 300 : 3_000)
-    return { sortMs, alone, besideLong, besideLoops, ...typing }
-  } finally {
-    client.close()
-    await stop()
-  }
+  await using nodes = await startNodes(1, { classes: { worker: WORKER, notebook: NOTEBOOK } })
+  const client = nodes.client()
+  const cpuMs: CpuMs = async (times, work) =>
+    figure(await cpuMsEach(nodes.pids, times, () => repeat(times, 1, work)))
+  const worker = (id: string) => client.object<Worker>('worker', id)
+  const short = () => worker('short').add(SHORT_ROUNDS)
+  const sorts = isShort ? 2 : 10
+  await latenciesDuring(worker('long').sort(RECORDS), short)
+  const sortMs = await cpuMs(sorts, () => worker('long').sort(RECORDS))
+  const alone = await latenciesDuring(cpuMs(100 * sorts, short), () => worker('other').add(SHORT_ROUNDS))
+  const besideLong = await latenciesDuring(
+    cpuMs(sorts, () => worker('long').sort(3 * RECORDS)),
+    short
+  )
+  const loops = Array.from({ length: isShort ? 4 : LOOPS }, (_, at) => worker(`loop ${at}`).loop())
+  const besideLoops = await latenciesDuring(Promise.allSettled(loops), short)
+  const typing = await type((id) => client.object<Notebook>('notebook', id), cpuMs, isShort ? 300 : 3_000)
+  return { sortMs, alone, besideLong, besideLoops, ...typing }
 }
 
 async function latenciesDuring(work: Promise<unknown>, call: () => Promise<unknown>): Promise<Latencies> {
-  let isOver = false
-  const samples: number[] = []
-  const measure = async (): Promise<void> => {
-    while (!isOver) {
-      const since = performance.now()
-      await call()
-      samples.push(performance.now() - since)
-    }
-  }
-  await Promise.all([measure(), work.finally(() => (isOver = true))])
+  const samples = await latenciesOf(call, work)
   return {
     median: figure(median(samples)),
     p99: figure(quantile(samples, 0.99)),

@@ -1,13 +1,13 @@
 // Benchmarks indexes: a page beside an ordered read, what an index adds to a call, and a build under load. Three processes of `halley start`
 // with default flags are called through halley-dht/client.
+
 import { setTimeout } from 'node:timers/promises'
-import { type Client, createClient } from '../../../packages/interfaces/client/src/index.ts'
 import type { IndexStatus } from '../../../packages/ordered/class-model/src/index.ts'
-import { Processes } from '../../../test/force/processes.ts'
 import { classCode } from '../../../test/support/class-code.ts'
-import { eventually } from '../../../test/support/wait.ts'
 import { count, figure, median, quantile, table } from '../figures.ts'
-import { watch } from '../network/usage.ts'
+import { cpuMsEach, watch } from '../network/usage.ts'
+import { ask, deploy, startNodes } from '../nodes.ts'
+import { inTurns, latenciesOf, repeat } from '../requests.ts'
 
 const [FEW, MANY] = [1_000, 50_000]
 const PAGE = 20
@@ -15,7 +15,6 @@ const SCORES = 1_000_000
 /** Calls in flight while instances are created or costs are compared, and during the build. */
 const AT_ONCE = 96
 const LOAD = 4
-/** The things that are compared take turns, so that a disturbance hits them alike. */
 const ROUNDS = { count: 7, requests: 300, calls: 3_000 }
 
 const player = (indexes?: string) => `import { indexes, query } from 'halley-dht/object'
@@ -50,124 +49,65 @@ export interface IndexesResult {
 
 export async function bench(input = String(MANY), isShort = false): Promise<IndexesResult> {
   const instances = isShort ? 2 * FEW : Number(input)
-  const rounds = isShort ? 1 : ROUNDS.count
-  const processes = await Processes.create()
-  const clients: Client[] = []
-  try {
-    const first = await processes.start('a', [], [])
-    const nodes = [
-      first,
-      ...(await Promise.all(['b', 'c'].map((name) => processes.start(name, first.addresses, []))))
-    ]
-    clients.push(...nodes.map(({ http }) => createClient({ nodes: [http] })))
-    const pids = nodes.map(({ process }) => process.pid as number)
-    const ask = async <T>(path: string, request?: RequestInit): Promise<T> => {
-      const answer = await fetch(first.http + path, request)
-      if (!answer.ok) throw new Error(`${path}: ${await answer.text()}`)
-      return (await answer.json()) as T
-    }
-    const deploy = async (name: string, indexes?: string): Promise<void> => {
-      const [headers, body] = [{ 'content-type': 'text/javascript' }, await classCode(player(indexes))]
-      await eventually(() => ask(`/v1/classes/${name}`, { method: 'PUT', headers, body }))
-    }
-    const repeat = async (times: number, request: (client: Client, at: number) => Promise<unknown>) => {
-      let next = 0
-      const work = async (client: Client): Promise<void> => {
-        while (next < times) await request(client, next++)
-      }
-      await Promise.all(Array.from({ length: AT_ONCE }, (_, at) => work(clients[at % 3] as Client)))
-    }
-    for (const [name, length, indexes] of [
-      ['plain', FEW],
-      ['few', FEW, BEST],
-      ['many', instances, BEST]
-    ] as const) {
-      await deploy(name, indexes)
-      // A score of 0 would change nothing, and so store no instance.
-      await repeat(length, (client, at) => client.object<Player>(name, `p${at}`).play(1 + below(SCORES)))
-    }
-    const anyOf = (client: Client, name: string, length = FEW) =>
-      client.object<Player>(name, `p${below(length)}`)
-
-    const page = (name: string) => (client: Client) =>
-      client.queries(name).below?.(SCORES / 2 + below(SCORES / 2))
-    const ms = await inTurns(
-      rounds,
-      { read: (client: Client) => anyOf(client, 'few').read(), few: page('few'), many: page('many') },
-      async (request) => median(await latencies(clients, request, ({ length }) => length === ROUNDS.requests))
+  const turns = { rounds: isShort ? 1 : ROUNDS.count }
+  await using nodes = await startNodes(3, {
+    classes: { plain: player(), few: player(BEST), many: player(BEST) }
+  })
+  const lengths = { plain: FEW, few: FEW, many: instances }
+  // A score of 0 would change nothing, and so store no instance.
+  for (const [name, length] of Object.entries(lengths))
+    await repeat(length, AT_ONCE, (at) =>
+      nodes
+        .client(at)
+        .object<Player>(name, `p${at}`)
+        .play(1 + below(SCORES))
     )
+  const anyOf = (name: keyof typeof lengths, at: number) =>
+    nodes.client(at).object<Player>(name, `p${below(lengths[name])}`)
+  const play = (name: keyof typeof lengths) => (at: number) => anyOf(name, at).play(below(SCORES))
+  const page = (name: string) => (at: number) =>
+    nodes
+      .client(at)
+      .queries(name)
+      .below?.(SCORES / 2 + below(SCORES / 2))
 
-    const cpuMs = await inTurns(
-      rounds,
-      {
-        plain: (client: Client) => anyOf(client, 'plain').play(below(SCORES)),
-        changing: (client: Client) => anyOf(client, 'few').play(below(SCORES)),
-        leaving: (client: Client) => anyOf(client, 'few').visit()
-      },
-      async (call) =>
-        (1_000 * (await watch(pids, () => repeat(ROUNDS.calls, call))).cpuSeconds) / ROUNDS.calls
-    )
-
-    const p99While = async (work: Promise<unknown>): Promise<number> => {
-      let isOver = false
-      const call = (client: Client) => anyOf(client, 'many', instances).play(below(SCORES))
-      const loads = Array.from({ length: LOAD }, () => latencies(clients, call, () => isOver))
-      await work.finally(() => {
-        isOver = true
-      })
-      return figure(quantile((await Promise.all(loads)).flat(), 0.99))
-    }
-    const calmP99Ms = await p99While(setTimeout(isShort ? 500 : 5_000))
-    const built = async (): Promise<void> => {
-      await deploy('many', `${BEST}, local: { key: ['country', 'score'] }`)
-      const isReady = ({ state, entries }: IndexStatus): boolean => state === 'ready' && entries === instances
-      while (!(await ask<{ indexes: IndexStatus[] }>('/v1/indexes/many')).indexes.every(isReady))
-        await setTimeout(200)
-    }
-    const { result: p99Ms, seconds } = await watch([], () => p99While(built()))
-    return { instances, ms, cpuMs, build: { seconds: figure(seconds), p99Ms, calmP99Ms } }
-  } finally {
-    for (const client of clients) client.close()
-    await processes.close()
+  const reads = {
+    read: (at: number): unknown => anyOf('few', at).read(),
+    few: page('few'),
+    many: page('many')
   }
+  const ms = await inTurns(turns, reads, async (read) => median(await latenciesOf(read, ROUNDS.requests)))
+
+  const calls = {
+    plain: play('plain'),
+    changing: play('few'),
+    leaving: (at: number) => anyOf('few', at).visit()
+  }
+  const cpuMs = await inTurns(turns, calls, (call) =>
+    cpuMsEach(nodes.pids, ROUNDS.calls, () => repeat(ROUNDS.calls, AT_ONCE, call))
+  )
+
+  const p99While = async (work: Promise<unknown>): Promise<number> => {
+    const loads = Array.from({ length: LOAD }, () => latenciesOf(play('many'), work))
+    return figure(quantile((await Promise.all(loads)).flat(), 0.99))
+  }
+  const calmP99Ms = await p99While(setTimeout(isShort ? 500 : 5_000))
+  const built = async (): Promise<void> => {
+    await deploy(
+      nodes.url(),
+      'many',
+      await classCode(player(`${BEST}, local: { key: ['country', 'score'] }`))
+    )
+    const isReady = ({ state, entries }: IndexStatus): boolean => state === 'ready' && entries === instances
+    while (!(await ask<{ indexes: IndexStatus[] }>(`${nodes.url()}/v1/indexes/many`)).indexes.every(isReady))
+      await setTimeout(200)
+  }
+  const { result: p99Ms, seconds } = await watch([], () => p99While(built()))
+  return { instances, ms, cpuMs, build: { seconds: figure(seconds), p99Ms, calmP99Ms } }
 }
 
 function below(bound: number): number {
   return Math.floor(Math.random() * bound)
-}
-
-type Request = (client: Client) => unknown
-
-/** The median of each request's measurements. A first round warms the nodes up. */
-async function inTurns<Name extends string, One extends Request>(
-  rounds: number,
-  requests: Record<Name, One>,
-  measure: (request: One) => Promise<number>
-): Promise<Record<Name, number>> {
-  const all = Object.entries<One>(requests).map(([name, request]) => ({
-    name,
-    request,
-    samples: [] as number[]
-  }))
-  for (let round = 0; round <= rounds; round++)
-    for (const { request, samples } of all) samples.push(await measure(request))
-  const medians = all.map(({ name, samples }) => [name, figure(median(samples.slice(1)))])
-  return Object.fromEntries(medians)
-}
-
-/** Of requests that follow each other, to the nodes in turn. */
-async function latencies(
-  clients: readonly Client[],
-  request: Request,
-  isOver: (samples: readonly number[]) => boolean
-): Promise<number[]> {
-  const samples: number[] = []
-  while (!isOver(samples)) {
-    const begun = performance.now()
-    await request(clients[samples.length % clients.length] as Client)
-    samples.push(performance.now() - begun)
-  }
-  return samples
 }
 
 export function show({ instances, ms, cpuMs, build }: IndexesResult): string {

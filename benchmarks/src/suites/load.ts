@@ -19,7 +19,7 @@ const SHARES = [0.1, 0.25, 0.5, 0.75, 0.9] as const
 
 export interface LoadResult {
   readonly rounds: number
-  readonly inFlight?: readonly ({ readonly inFlight: number } & Measured)[]
+  readonly inFlight: readonly ({ readonly inFlight: number } & Measured)[]
   readonly cases: readonly ({
     readonly valueBytes: number
     readonly gets: number
@@ -65,7 +65,7 @@ export async function bench(_input?: string, isShort = false): Promise<LoadResul
   return { rounds, inFlight, cases, paced }
 }
 
-export function show({ rounds, inFlight = [], cases, paced }: LoadResult): string {
+export function show({ rounds, inFlight, cases, paced }: LoadResult): string {
   const heads = ['a second', 'p50 ms', 'p99 ms', 'failed']
   const cells = ({ perSecond, p50Ms, p99Ms, failures }: Measured) => [
     perSecond,
@@ -86,15 +86,11 @@ export function show({ rounds, inFlight = [], cases, paced }: LoadResult): strin
   return [
     `A client asks one of ${NODES} nodes for plain values, and each figure is the median of ${rounds} rounds. The first table has ${IN_FLIGHT} requests in flight, and varies the size of the values, the share of puts, and whether some keys are popular (the key of rank i then has a share of 1 / i^0.99). Milliseconds are p50 / p99. \`SIBLINGS_FULL\` means that too many puts of one key overlapped, which does not happen with \`set\` or \`update\`.`,
     table(['', ...GETS.flatMap((gets) => [`${percent(gets)} gets, a second`, 'ms']), 'failed'], sizes),
-    ...(inFlight.length === 0
-      ? []
-      : [
-          `With more requests in flight; ${percent(GETS[0])} of them are gets, of 128 bytes:`,
-          table(
-            ['in flight', ...heads],
-            inFlight.map((one) => [count(one.inFlight), ...cells(one)])
-          )
-        ]),
+    `With more requests in flight; ${percent(GETS[0])} of them are gets, of 128 bytes:`,
+    table(
+      ['in flight', ...heads],
+      inFlight.map((one) => [count(one.inFlight), ...cells(one)])
+    ),
     'At fixed rates, with latency measured from the scheduled start. `BUSY`: a node refuses a sudden burst.',
     table(
       ['of the highest rate', ...heads],

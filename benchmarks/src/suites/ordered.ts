@@ -1,10 +1,13 @@
 // Benchmarks ordered objects: latency, throughput, failover time and idle cost. Three processes of `halley start` are called over HTTP, and
 // proxies between them add network delay.
+
 import { setTimeout } from 'node:timers/promises'
 import { Cluster } from '../../../test/force/cluster.ts'
 import { eventually, until } from '../../../test/support/wait.ts'
 import { count, figure, median, percent, table } from '../figures.ts'
 import { usageOf, watch } from '../network/usage.ts'
+import { ask } from '../nodes.ts'
+import { latenciesOf } from '../requests.ts'
 import { type HttpConnection, openHttp } from '../systems/http-connection.ts'
 
 const NAMES = ['a', 'b', 'c']
@@ -87,17 +90,7 @@ async function atRest(cluster: Cluster, shorter: number): Promise<OrderedResult[
 /** Two nodes are not the leader, and take equally long. */
 async function timeReads(cluster: Cluster): Promise<number> {
   const medians = await withClients(cluster, NAMES, (clients) =>
-    Promise.all(
-      clients.map(async (client) => {
-        const times: number[] = []
-        while (times.length < READS) {
-          const begun = performance.now()
-          await ask(client, 'GET', PATH)
-          times.push(performance.now() - begun)
-        }
-        return median(times)
-      })
-    )
+    Promise.all(clients.map(async (client) => median(await latenciesOf(() => send(client, 'GET'), READS))))
   )
   return figure(Math.max(...medians))
 }
@@ -109,7 +102,7 @@ function change(cluster: Cluster, forSeconds: number): Promise<Omit<Served, 'rea
     const end = performance.now() + 1_000 * forSeconds
     let changes = 0
     const work = async (client: HttpConnection): Promise<void> => {
-      for (; performance.now() < end; changes++) await ask(client, 'PUT', PATH, { value: 0 })
+      for (; performance.now() < end; changes++) await send(client, 'PUT', { value: 0 })
     }
     const { cpuSeconds, seconds } = await watch(pidsOf(cluster), () => Promise.all(clients.map(work)))
     return { perSecond: figure(changes / seconds), cpuMs: figure((1_000 * cpuSeconds) / changes) }
@@ -132,15 +125,14 @@ async function timeFailover(cluster: Cluster, name: string, how: 'killed' | 'pau
 
 async function untilLeadersSpread(cluster: Cluster): Promise<void> {
   const isSpread = async (): Promise<boolean> => {
-    const answer = await fetch(`${cluster.http('a')}/v1/groups`)
-    const { groups } = (await answer.json()) as { groups: { leader?: string }[] }
+    const { groups } = await ask<{ groups: { leader?: string }[] }>(`${cluster.http('a')}/v1/groups`)
     return new Set(groups.flatMap(({ leader }) => leader ?? [])).size === NAMES.length
   }
   await until(isSpread, 'each node to lead a group')
 }
 
 function put(cluster: Cluster, name: string, path: string, body: object): Promise<void> {
-  return withClients(cluster, [name], ([client]) => ask(client as HttpConnection, 'PUT', path, body))
+  return ask(cluster.http(name) + path, 'PUT', body)
 }
 
 async function withClients<Result>(
@@ -156,14 +148,9 @@ async function withClients<Result>(
   }
 }
 
-async function ask(
-  client: HttpConnection,
-  method: 'GET' | 'PUT',
-  path: string,
-  body?: object
-): Promise<void> {
-  const answer = await client.ask(method, path, body)
-  if (answer.status !== 200) throw new Error(`${method} ${path}: ${answer.body}`)
+async function send(client: HttpConnection, method: 'GET' | 'PUT', body?: object): Promise<void> {
+  const answer = await client.ask(method, PATH, body)
+  if (answer.status !== 200) throw new Error(`${method} ${PATH}: ${answer.body}`)
 }
 
 function pidsOf(cluster: Cluster): number[] {

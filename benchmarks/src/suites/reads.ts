@@ -1,15 +1,15 @@
 // Benchmarks a call that reads another instance, beside a client that makes both calls itself. Three processes of `halley start` with
 // default flags are called through halley-dht/client.
-import { type Client, createClient } from '../../../packages/interfaces/client/src/index.ts'
-import { Processes } from '../../../test/force/processes.ts'
-import { classCode } from '../../../test/support/class-code.ts'
-import { eventually } from '../../../test/support/wait.ts'
+
+import type { Client } from '../../../packages/interfaces/client/src/index.ts'
 import { count, figure, median, table } from '../figures.ts'
+import { startNodes } from '../nodes.ts'
+import { inTurns, latenciesOf } from '../requests.ts'
 
 /** Enough that the leaders of a project, of its organization and the client's node meet in every combination. */
 const INSTANCES = 100
-/** The ways take turns, so that a disturbance hits them alike. V8 needs about a minute of this load to compile their paths. */
-const ROUNDS = { warming: 10, measured: 9, calls: 600 }
+/** V8 needs about a minute of this load to compile the calls' paths. */
+const ROUNDS = { warmUp: 10, rounds: 9, calls: 600 }
 
 const CLASSES = {
   org: `export default class Org {
@@ -51,45 +51,12 @@ type Way = keyof typeof WAYS
 export type ReadsResult = Readonly<Record<Way, number>>
 
 export async function bench(_input?: string, isShort = false): Promise<ReadsResult> {
-  const processes = await Processes.create()
-  const clients: Client[] = []
-  try {
-    const first = await processes.start('a', [], [])
-    const others = await Promise.all(['b', 'c'].map((name) => processes.start(name, first.addresses, [])))
-    clients.push(...[first, ...others].map(({ http }) => createClient({ nodes: [http] })))
-    for (const [name, text] of Object.entries(CLASSES)) await deploy(first.http, name, text)
-    for (let at = 0; at < INSTANCES; at++) await clients[0]?.object<Org>('org', `${at}`).add('ann')
-
-    const samples: Record<Way, number[]> = { plain: [], reading: [], twice: [] }
-    const { warming, measured, calls } = isShort ? { warming: 1, measured: 1, calls: INSTANCES } : ROUNDS
-    for (let round = 0; round < warming + measured; round++)
-      for (const way of Object.keys(WAYS) as Way[]) samples[way].push(await medianMs(clients, way, calls))
-    const of = (way: Way): number => figure(median(samples[way].slice(warming)))
-    return { plain: of('plain'), reading: of('reading'), twice: of('twice') }
-  } finally {
-    for (const client of clients) client.close()
-    await processes.close()
-  }
-}
-
-async function deploy(http: string, name: string, text: string): Promise<void> {
-  const [headers, body] = [{ 'content-type': 'text/javascript' }, await classCode(text)]
-  await eventually(async () => {
-    const answer = await fetch(`${http}/v1/classes/${name}`, { method: 'PUT', headers, body })
-    if (!answer.ok) throw new Error(await answer.text())
-    return true
-  })
-}
-
-/** Of calls that follow each other, to the nodes in turn. */
-async function medianMs(clients: readonly Client[], way: Way, calls: number): Promise<number> {
-  const samples: number[] = []
-  for (let at = 0; at < calls; at++) {
-    const begun = performance.now()
-    await WAYS[way](clients[at % clients.length] as Client, `${at % INSTANCES}`)
-    samples.push(performance.now() - begun)
-  }
-  return median(samples)
+  await using nodes = await startNodes(3, { classes: CLASSES })
+  for (let at = 0; at < INSTANCES; at++) await nodes.client().object<Org>('org', `${at}`).add('ann')
+  const { calls, ...turns } = isShort ? { rounds: 1, calls: INSTANCES } : ROUNDS
+  return await inTurns(turns, WAYS, async (way) =>
+    median(await latenciesOf((at) => way(nodes.client(at), `${at % INSTANCES}`), calls))
+  )
 }
 
 export function show(ms: ReadsResult): string {

@@ -1,8 +1,10 @@
 // Replaces a member of a large ordered object by an empty node while a client writes, and waits until that is a current member of all groups.
+
 import { setTimeout } from 'node:timers/promises'
 import type { GroupView } from 'halley'
 import { count, figure } from '../figures.ts'
 import { usageOf } from '../network/usage.ts'
+import { ask } from '../nodes.ts'
 import { NAMES, startShelves } from './shelves.ts'
 
 const MB = 1_000_000
@@ -19,7 +21,7 @@ export async function bench(input = '1000', isShort = false): Promise<Replacemen
   const mb = isShort ? 2 : Number(input)
   if (!(mb >= 1 && mb <= 1_050)) throw new RangeError('An object holds 1 to 1050 MB of rows.')
   await using shelves = await startShelves()
-  const { cluster, pids, ask, add, check } = shelves
+  const { cluster, pids, add, check } = shelves
   // A tenth in many small rows, and the rest in large ones, which fill the object faster.
   for (let kb = 0; kb < 100 * mb; kb += 200) await add('large', 200, 1_000, false)
   for (let filled = mb / 10; filled < mb; filled += 0.9) await add('large', 15, 60_000, false)
@@ -39,7 +41,7 @@ export async function bench(input = '1000', isShort = false): Promise<Replacemen
     while (!isCopied) {
       await setTimeout(1_000)
       during = Math.max(during, memory())
-      isCopied = (await ask<{ groups: GroupView[] }>('/v1/groups')).groups.every(isWhole)
+      isCopied = (await ask<{ groups: GroupView[] }>(`${cluster.http('a')}/v1/groups`)).groups.every(isWhole)
     }
   }
   await Promise.all([writing(), waiting()])

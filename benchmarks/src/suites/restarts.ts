@@ -1,5 +1,6 @@
 // Measures how soon a class serves again after all five nodes were killed, three times in a row, and after a partition has healed
 // (restarts-healing.ts). The nodes keep their ports.
+
 import { loadavg } from 'node:os'
 import { setTimeout } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
@@ -11,6 +12,7 @@ import { type Counter, counterCode } from '../../../test/support/class-code.ts'
 import { freePort, Program } from '../../../test/support/program.ts'
 import { eventually, until } from '../../../test/support/wait.ts'
 import { count, figure, table } from '../figures.ts'
+import { ask } from '../nodes.ts'
 
 /** Outgoing sockets are not bound to this address. So a node's ports stay free while the node is down. */
 export const HOST = '127.0.0.2'
@@ -175,12 +177,7 @@ function firstNumber(fits: (text: string) => boolean): string {
 }
 
 function send(method: string, url: string, body: object): Promise<void> {
-  return eventually(async () => {
-    const headers = { 'content-type': 'application/json' }
-    const answer = await fetch(url, { method, headers, body: JSON.stringify(body) })
-    const text = await answer.text()
-    if (!answer.ok) throw new Error(`${method} ${url}: ${text}`)
-  }, PATIENT_MS)
+  return eventually(() => ask(url, method, body), PATIENT_MS)
 }
 
 export function show(result: RestartsResult): string {

@@ -1,13 +1,33 @@
 // Measures rooms through real gateways and clients: the cursors of 50 users beside a Durable Object on workerd, one broadcast to 10,000
 // listeners, and a keystroke in Yjs documents of several sizes.
+
+import { join } from 'node:path'
 import { installWorkerd, WORKERD_VERSION } from '../counters/workerd.ts'
 import { count, percent, table } from '../figures.ts'
+import { OPERATOR, startNodes } from '../nodes.ts'
 import { type Broadcast, measureBroadcast } from '../rooms/broadcast.ts'
-import { Cluster } from '../rooms/cluster.ts'
 import { type Keystrokes, measureKeystrokes } from '../rooms/keystrokes.ts'
 import { MOVES_PER_SECOND, type Moves, movesOnHalley, movesOnWorkerd, USERS } from '../rooms/moves.ts'
 
 const PARTS = ['moves', 'broadcast', 'keystrokes']
+
+const Y_DOCUMENT = join(import.meta.dirname, '../../../packages/interfaces/client/src/yjs/document.ts')
+
+const classes = {
+  cursors: "import { Room } from 'halley-dht/object'\nexport default class extends Room {}",
+  stadium: `import { Room } from 'halley-dht/object'
+    export default class extends Room {
+      static roomOptions = { presence: false }
+      score = 0
+      goal() { this.room.broadcast('score', ++this.score) }
+    }`,
+  text: `import { YDocument } from ${JSON.stringify(Y_DOCUMENT)}\nexport default class extends YDocument {}`
+}
+
+const SETUP = {
+  classes,
+  files: { '--tokens': `operate ${OPERATOR}\ncall:${Object.keys(classes)} visitor\n` }
+}
 
 export interface RoomsResult {
   readonly workerd: string
@@ -29,16 +49,16 @@ export async function bench(input?: string, isShort = false): Promise<RoomsResul
     for (const relay of ['each move', 'in batches'] as const) moves.push(await movesOnWorkerd(relay, seconds))
   }
   if (parts.includes('moves') || parts.includes('keystrokes')) {
-    await using cluster = await Cluster.start(1)
-    if (parts.includes('moves')) moves.push(await movesOnHalley(cluster, seconds))
-    if (parts.includes('keystrokes')) keystrokes.push(...(await measureKeystrokes(cluster, isShort)))
+    await using nodes = await startNodes(1, SETUP)
+    if (parts.includes('moves')) moves.push(await movesOnHalley(nodes, seconds))
+    if (parts.includes('keystrokes')) keystrokes.push(...(await measureKeystrokes(nodes, isShort)))
   }
   const result = { workerd: WORKERD_VERSION, moves, keystrokes }
   if (!parts.includes('moves') && !parts.includes('broadcast')) return result
-  await using cluster = await Cluster.start(3)
-  if (parts.includes('moves')) moves.push(await movesOnHalley(cluster, seconds))
+  await using nodes = await startNodes(3, SETUP)
+  if (parts.includes('moves')) moves.push(await movesOnHalley(nodes, seconds))
   return parts.includes('broadcast')
-    ? { ...result, broadcast: await measureBroadcast(cluster, isShort) }
+    ? { ...result, broadcast: await measureBroadcast(nodes, isShort) }
     : result
 }
 

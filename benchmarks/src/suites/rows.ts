@@ -1,9 +1,11 @@
 // Measures what it costs to add a row to a small object and to a large one. All traffic between the nodes passes the proxies, so their own
 // writes tell it from the nodes' writes to the disk.
+
 import { setTimeout } from 'node:timers/promises'
 import { LOG_WAIT_MS } from '../../../packages/dht/storage/src/limits.ts'
 import { count, figure, table } from '../figures.ts'
 import { usageOf } from '../network/usage.ts'
+import { repeat } from '../requests.ts'
 import { type Shelves, startShelves } from './shelves.ts'
 
 const LARGE_MB = 100
@@ -52,11 +54,7 @@ async function costOf(
     return { nodes: usageOf(pids()), network: usageOf([cluster.proxies.pid]).writtenBytes }
   }
   const before = await used()
-  let left = times
-  const work = async (): Promise<void> => {
-    while (left-- > 0) await add()
-  }
-  await Promise.all(Array.from({ length: AT_ONCE }, work))
+  await repeat(times, AT_ONCE, add)
   const after = await used()
   const network = after.network - before.network
   return {

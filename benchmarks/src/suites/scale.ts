@@ -20,7 +20,7 @@ const ALONE = { n: 1, r: 1, w: 1 } as const
 interface Cost {
   readonly op: 'get' | 'put'
   readonly p50Ms: number
-  readonly answered?: number
+  readonly answered: number
   readonly failed: number
   /** Per request. */
   readonly cpuMs: number
@@ -43,7 +43,6 @@ const VARIED = {
   clients: 'requests in flight',
   keys: 'objects on a node',
   versions: 'earlier versions of an object',
-  objects: 'objects',
   copies: 'copies',
   valueBytes: 'bytes of a value'
 } as const
@@ -57,7 +56,7 @@ interface Plan {
   some<Value>(all: readonly Value[]): readonly Value[]
 }
 
-const MEASURES: Readonly<Partial<Record<Varied, (plan: Plan) => Promise<Row[]>>>> = {
+const MEASURES: Readonly<Record<Varied, (plan: Plan) => Promise<Row[]>>> = {
   async nodes(plan) {
     const rows = []
     for (const at of plan.some([5, 20, 50])) {
@@ -90,7 +89,7 @@ const MEASURES: Readonly<Partial<Record<Varied, (plan: Plan) => Promise<Row[]>>>
       for (; written < at / plan.fewer; written++) await network.call(0, 'fill', hot, 0, 1)
       const costs = await costsOf(network, hot, plan, 1, false)
       rows.push({ at: written, costs })
-      written += sum(costs.map(({ op, answered = 0 }) => (op === 'put' ? answered : 0)))
+      written += sum(costs.map(({ op, answered }) => (op === 'put' ? answered : 0)))
     }
     return rows
   },
@@ -132,7 +131,7 @@ export async function bench(input = Object.keys(MEASURES).join(), isShort = fals
   const unknown = names.find((name) => !Object.hasOwn(MEASURES, name))
   if (unknown !== undefined)
     throw new RangeError(`${unknown} cannot be varied. These can: ${Object.keys(MEASURES).join(', ')}`)
-  for (const name of names as Varied[]) result[name] = (await MEASURES[name]?.(plan)) ?? []
+  for (const name of names as Varied[]) result[name] = await MEASURES[name](plan)
   return result
 }
 

@@ -1,16 +1,12 @@
 // Measures the latency of a page's visitors while one of them sends the most expensive requests that it can (heavy-visitor.ts). One process
 // of `halley start` serves them all, and phases with and without the heavy visitor alternate.
+
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
-import { classCode } from '../../../test/support/class-code.ts'
-import { LAUNCHER, Programs } from '../../../test/support/program.ts'
-import { eventually } from '../../../test/support/wait.ts'
 import { count, figure, quantile, table } from '../figures.ts'
+import { OPERATOR, startNodes } from '../nodes.ts'
 import { type HttpClient, httpClient } from '../systems/program.ts'
 import { FLOODS, type Flood, headersOf, IN_FLIGHT, SEATS, type Tally, TOKENS } from './heavy-visitor.ts'
 
@@ -31,27 +27,12 @@ export interface SharesResult {
 }
 
 export async function bench(_input: string | undefined, isShort = false): Promise<SharesResult> {
-  const folder = await mkdtemp(join(tmpdir(), 'halley-shares-'))
-  const programs = new Programs()
-  try {
-    const tokens = join(folder, 'tokens')
-    await writeFile(tokens, `operate ${TOKENS.operator}\ncall:seats ${TOKENS.page}\nowned ${TOKENS.owned}\n`)
-    const flags = [
-      '--data',
-      join(folder, 'data'),
-      '--tokens',
-      tokens,
-      '--http',
-      '127.0.0.1:0',
-      '--http-proxy',
-      '127.0.0.1'
-    ]
-    const node = programs.start(process.execPath, [LAUNCHER, 'start', '--json', '--n', '1', ...flags])
-    return await measure(JSON.parse(await node.says('"http"')).http, isShort ? 0.05 : 1)
-  } finally {
-    await programs.stop()
-    await rm(folder, { recursive: true, force: true })
-  }
+  await using nodes = await startNodes(1, {
+    flags: ['--http-proxy', '127.0.0.1'],
+    files: { '--tokens': `operate ${OPERATOR}\ncall:seats ${TOKENS.page}\nowned ${TOKENS.owned}\n` },
+    classes: { seats: SEATS }
+  })
+  return await measure(nodes.url(), isShort ? 0.05 : 1)
 }
 
 /** @param scale shortens the phases */
@@ -64,12 +45,6 @@ async function measure(url: string, scale: number): Promise<SharesResult> {
   }
   const phase = (name: keyof typeof PHASE_MS) => visit(client, scale * PHASE_MS[name])
   try {
-    const code = await classCode(SEATS)
-    await eventually(async () => {
-      const headers = { authorization: `Bearer ${TOKENS.operator}`, 'content-type': 'text/javascript' }
-      const { status, body } = await client.ask('PUT', '/v1/classes/seats', code, headers)
-      if (status >= 300) throw new Error(body)
-    })
     await phase('warmUp')
     const [quiet, floods]: [number[], SharesResult['floods'][number][]] = [[], []]
     for (const flood of Object.keys(FLOODS) as Flood[]) {

@@ -44,7 +44,7 @@ export interface SoakResult {
   readonly perSecond: { readonly passive: number; readonly active: number }
   readonly slices: readonly Slice[]
   /** What the nodes did at the end, and those of a new network beside them. */
-  readonly beside?: { readonly old: Turn; readonly fresh: Turn }
+  readonly beside: { readonly old: Turn; readonly fresh: Turn }
 }
 
 interface Turn {
@@ -156,9 +156,7 @@ function loadOf(objects: Objects, pace: Pace, seed: string) {
 const WATCHED = [
   ['heap of a node, MB', 'heapMb'],
   ['memory of a node, MB', 'residentMb'],
-  ['open files of a node', 'openFiles'],
-  ['median latency, ms', 'p50Ms'],
-  ['p99 latency, ms', 'p99Ms']
+  ['open files of a node', 'openFiles']
 ] as const
 
 export function show({ minutes, perSecond, slices, beside }: SoakResult): string {
@@ -169,24 +167,20 @@ export function show({ minutes, perSecond, slices, beside }: SoakResult): string
     `${NODES} nodes ran at half their peak throughput for ${count(minutes)} minutes: ${count(perSecond.passive)} requests a second for passive objects and ${count(perSecond.active)} for active ones. Growth is a least-squares fit over the last two thirds. Failed: ${failed(failures)} of ${count(sum(slices.map(({ answered }) => answered)) + sum(Object.values(failures)))} requests.`,
     table(
       ['', 'mean', 'growth'],
-      WATCHED.filter(([, name]) => beside === undefined || !name.endsWith('Ms')).map(([what, name]) => {
+      WATCHED.map(([what, name]) => {
         const values = late.map((slice) => slice[name])
         return [what, figure(mean(values)), percent(growthOf(values))]
       })
     ),
-    ...(beside === undefined
-      ? []
-      : [
-          'Afterwards, beside a new network under the same load:',
-          table(
-            ['', `after ${count(minutes)} minutes`, 'new'],
-            [
-              ['median latency, ms', beside.old.p50Ms, beside.fresh.p50Ms],
-              ['p99 latency, ms', beside.old.p99Ms, beside.fresh.p99Ms],
-              ['CPU of a request, ms', beside.old.cpuMs, beside.fresh.cpuMs]
-            ]
-          )
-        ])
+    'Afterwards, beside a new network under the same load:',
+    table(
+      ['', `after ${count(minutes)} minutes`, 'new'],
+      [
+        ['median latency, ms', beside.old.p50Ms, beside.fresh.p50Ms],
+        ['p99 latency, ms', beside.old.p99Ms, beside.fresh.p99Ms],
+        ['CPU of a request, ms', beside.old.cpuMs, beside.fresh.cpuMs]
+      ]
+    )
   ].join('\n\n')
 }
 

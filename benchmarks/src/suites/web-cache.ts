@@ -1,11 +1,13 @@
 // Compares `halley serve web-cache` with nginx as a caching proxy: requests a second for a page that is cached, and for one that may not be.
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { freePort, Programs } from '../../../test/support/program.ts'
 import { startServed } from '../../../test/support/served.ts'
 import { eventually } from '../../../test/support/wait.ts'
-import { count, figure, median, table } from '../figures.ts'
+import { count, figure, table } from '../figures.ts'
+import { temporaryFolder } from '../nodes.ts'
+import { inTurns } from '../requests.ts'
 import { isInstalled } from '../systems/program.ts'
 
 const PAGE_BYTES = 10_000
@@ -28,18 +30,19 @@ export async function bench(_input?: string, isShort = false): Promise<WebCacheR
       'This suite needs wrk and nginx. Debian has them in the packages wrk and nginx-light.'
     )
   const [rounds, seconds] = isShort ? [1, 1] : [3, 2]
-  const folder = await mkdtemp(join(tmpdir(), 'halley-web-cache-'))
-  const programs = new Programs()
+  await using temporary = await temporaryFolder()
+  const folder = temporary.path
+  await using programs = new Programs()
   const startNginx = async (name: string, server: string, more = ''): Promise<string> => {
     const address = `127.0.0.1:${await freePort()}`
     const file = join(folder, `${name}.conf`)
-    const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
+    const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
       (use) => `${use}_temp_path ${use};`
     )
     await writeFile(
       file,
       `daemon off; master_process off; pid ${name}.pid; error_log stderr; events {}
-      http { access_log off; ${temporary.join(' ')} ${more} server { listen ${address}; ${server} } }`
+      http { access_log off; ${paths.join(' ')} ${more} server { listen ${address}; ${server} } }`
     )
     programs.start('nginx', ['-c', file, '-p', folder], { stderr: 'inherit' })
     return address
@@ -49,39 +52,32 @@ export async function bench(_input?: string, isShort = false): Promise<WebCacheR
     if (/Non-2xx|Socket errors/.test(said)) throw new Error(`requests have failed:\n${said}`)
     return Number(/Requests\/sec:\s*([\d.]+)/.exec(said)?.[1])
   }
-  try {
-    await writeFile(join(folder, 'page'), 'x'.repeat(PAGE_BYTES))
-    const site = await startNginx(
-      'site',
-      `root ${folder}; expires 10m; location /private/ { alias ${folder}/; expires off; add_header Cache-Control private; }`
-    )
-    const nginx = await startNginx(
-      'proxy',
-      `location / { proxy_pass http://${site}; proxy_cache pages; }`,
-      'proxy_cache_path cache keys_zone=pages:1m;'
-    )
-    const tuned = await startNginx(
-      'tuned',
-      'location / { proxy_pass http://site; proxy_cache pages; proxy_http_version 1.1; proxy_set_header Connection ""; }',
-      `proxy_cache_path more keys_zone=pages:1m; upstream site { server ${site}; keepalive ${CLIENTS}; }`
-    )
-    const halley = `127.0.0.1:${await freePort()}`
-    await startServed(programs, 'web-cache', halley, '--copies', '1', '--site', `127.0.0.1=http://${site}`)
-    const urls = [halley, nginx, tuned].flatMap((proxy) =>
-      Object.values(PATHS).map((path) => `http://${proxy}${path}`)
-    )
-    for (const url of urls) await eventually(async () => (await fetch(url)).arrayBuffer())
-    const rates = urls.map((): number[] => [])
-    // The first round warms up, and does not count.
-    for (let round = 0; round <= rounds; round++)
-      for (const [at, url] of urls.entries()) rates[at]?.push(await rate(url))
-    const of = (at: number): number => figure(median(rates[at]?.slice(1) ?? []))
-    const both = (proxy: number): Rates => ({ hits: of(2 * proxy), uncacheable: of(2 * proxy + 1) })
-    return { halley: both(0), nginx: both(1), tuned: both(2) }
-  } finally {
-    await programs.stop()
-    await rm(folder, { recursive: true, force: true, maxRetries: 5 })
+  await writeFile(join(folder, 'page'), 'x'.repeat(PAGE_BYTES))
+  const site = await startNginx(
+    'site',
+    `root ${folder}; expires 10m; location /private/ { alias ${folder}/; expires off; add_header Cache-Control private; }`
+  )
+  const nginx = await startNginx(
+    'proxy',
+    `location / { proxy_pass http://${site}; proxy_cache pages; }`,
+    'proxy_cache_path cache keys_zone=pages:1m;'
+  )
+  const tuned = await startNginx(
+    'tuned',
+    'location / { proxy_pass http://site; proxy_cache pages; proxy_http_version 1.1; proxy_set_header Connection ""; }',
+    `proxy_cache_path more keys_zone=pages:1m; upstream site { server ${site}; keepalive ${CLIENTS}; }`
+  )
+  const halley = `127.0.0.1:${await freePort()}`
+  await startServed(programs, 'web-cache', halley, '--copies', '1', '--site', `127.0.0.1=http://${site}`)
+  const ratesOf = async (path: string) => {
+    const urlOf = (proxy: string) => `http://${proxy}${path}`
+    for (const proxy of [halley, nginx, tuned])
+      await eventually(async () => (await fetch(urlOf(proxy))).arrayBuffer())
+    return inTurns({ rounds }, { halley, nginx, tuned }, (proxy) => rate(urlOf(proxy)))
   }
+  const [hits, uncacheable] = [await ratesOf(PATHS.hits), await ratesOf(PATHS.uncacheable)]
+  const of = (proxy: keyof WebCacheResult): Rates => ({ hits: hits[proxy], uncacheable: uncacheable[proxy] })
+  return { halley: of('halley'), nginx: of('nginx'), tuned: of('tuned') }
 }
 
 export function show({ halley, nginx, tuned }: WebCacheResult): string {

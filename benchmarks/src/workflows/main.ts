@@ -1,16 +1,15 @@
 // The program behind the suites `workflows` and `sleeping`. It runs in a network namespace with loopback only, and prints its results as JSON. Its
 // arguments are `--short`, and `sleeping` for that suite.
+
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { enterNamespace, isolated } from '../../../test/interop/namespace.ts'
 import { figure, median } from '../figures.ts'
-import { usageOf } from '../network/usage.ts'
+import { usageOf, watch } from '../network/usage.ts'
+import { repeat } from '../requests.ts'
 import type { SleepingResult } from '../suites/sleeping.ts'
 import { LOAD, type Rate, type WorkflowsResult } from '../suites/workflows.ts'
 import { startHalley } from './halley.ts'
@@ -21,7 +20,6 @@ const isShort = process.argv.includes('--short')
 interface Contender {
   readonly pids: readonly number[]
   run(url: string, rounds: number, width: number): Promise<unknown>
-  stop(): Promise<void>
 }
 
 /** The destination. It answers 1, and notes when the requests for a path under /timed arrive. */
@@ -73,23 +71,16 @@ async function roundsOf(halley: Contender, url: string): Promise<WorkflowsResult
   return { firstMs: figure(median(first)), lastMs: figure(median(last)) }
 }
 
-async function sleepersOf({
-  pids,
-  startSleeper
-}: Awaited<ReturnType<typeof startHalley>>): Promise<SleepingResult> {
+async function measureSleepers(): Promise<SleepingResult> {
+  await using halley = await startHalley(3, url)
+  const { pids, startSleeper } = halley
   const total = isShort ? 4_000 : 100_000
   const rows = []
   let runs = 0
   for (const until of [total / 4, total / 2, total]) {
-    const [begun, before] = [performance.now(), runs]
-    const keepStarting = async (): Promise<void> => {
-      while (runs < until) {
-        runs++
-        await startSleeper()
-      }
-    }
-    await Promise.all(Array.from({ length: 192 }, keepStarting))
-    const perSecond = figure((1_000 * (runs - before)) / (performance.now() - begun))
+    const { seconds } = await watch([], () => repeat(until - runs, 192, startSleeper))
+    const perSecond = figure((until - runs) / seconds)
+    runs = until
     rows.push({ runs, perSecond, megabytes: figure(usageOf(pids).anonymousBytes / pids.length / 1e6) })
   }
   // The nodes first write their logs to their databases.
@@ -104,32 +95,23 @@ if (!isolated()) process.exit(enterNamespace())
 execFileSync('mount', ['-t', 'proc', 'proc', '/proc'])
 await once(service.listen(0, '127.0.0.1'), 'listening')
 const url = `http://127.0.0.1:${(service.address() as AddressInfo).port}/`
-const folder = await mkdtemp(join(tmpdir(), 'halley-workflows-'))
-
-async function using<C extends Contender, T>(
-  starting: Promise<C>,
-  measure: (contender: C) => Promise<T>
-): Promise<T> {
-  const contender = await starting
-  return measure(contender).finally(() => contender.stop())
-}
 
 async function measureSteps(): Promise<WorkflowsResult> {
-  const one = await using(startHalley(1, url, folder), (halley) => rateOf('Halley, one node', halley, url))
-  const [three, rounds] = await using(
-    startHalley(3, url, folder),
-    async (halley) => [await rateOf('Halley, three nodes', halley, url), await roundsOf(halley, url)] as const
-  )
-  const temporal = await using(startTemporal(), (contender) => rateOf('Temporal', contender, url))
-  return { rates: [one, three, temporal], rounds }
+  const rates: Rate[] = []
+  let rounds: WorkflowsResult['rounds']
+  {
+    await using halley = await startHalley(1, url)
+    rates.push(await rateOf('Halley, one node', halley, url))
+  }
+  {
+    await using halley = await startHalley(3, url)
+    rates.push(await rateOf('Halley, three nodes', halley, url))
+    rounds = await roundsOf(halley, url)
+  }
+  await using temporal = await startTemporal()
+  return { rates: [...rates, await rateOf('Temporal', temporal, url)], rounds }
 }
 
-try {
-  const result = process.argv.includes('sleeping')
-    ? await using(startHalley(3, url, folder), sleepersOf)
-    : await measureSteps()
-  process.stdout.write(`${JSON.stringify(result)}\n`)
-} finally {
-  await rm(folder, { recursive: true, force: true, maxRetries: 5 })
-}
+const result = await (process.argv.includes('sleeping') ? measureSleepers() : measureSteps())
+process.stdout.write(`${JSON.stringify(result)}\n`)
 process.exit(0)

@@ -66,7 +66,7 @@ export async function startTemporal() {
     pids: [server, worker].map(({ child }) => child.pid as number),
     run: (...args: [url: string, rounds: number, width: number]): Promise<unknown> =>
       workflow.execute('steps', { taskQueue: 'steps', workflowId: String(++runs), args }),
-    async stop(): Promise<void> {
+    async [Symbol.asyncDispose](): Promise<void> {
       await connection.close()
       await Promise.all([worker.stop('SIGKILL'), server.stop('SIGKILL')])
     }

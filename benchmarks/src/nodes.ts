@@ -1,0 +1,71 @@
+// Starts the nodes that a suite measures, as processes of `halley start`, and deploys classes on them.
+import { mkdtempDisposable, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { type Client, createClient } from '@halley/client'
+import { acquainted, Processes, type Started } from '../../test/force/processes.ts'
+import { classCode } from '../../test/support/class-code.ts'
+import { eventually, LIMIT_MS } from '../../test/support/wait.ts'
+
+/** The flags of a node without peers. */
+export const ALONE = ['--n', '1', '--r', '1', '--w', '1']
+
+/** The token that a suite's own requests carry. Nodes without tokens ignore it. */
+export const OPERATOR = 'o'.repeat(32)
+
+export const temporaryFolder = () => mkdtempDisposable(join(tmpdir(), 'halley-bench-'))
+
+export interface Setup {
+  readonly flags?: readonly string[]
+  /** The contents of files, by the flags that name them. */
+  readonly files?: Readonly<Record<string, string>>
+  /** The sources of the classes to deploy, by their names. */
+  readonly classes?: Readonly<Record<string, string>>
+}
+
+export type Nodes = Awaited<ReturnType<typeof startNodes>>
+
+/** Starts a network with default flags, and waits until its nodes know each other. */
+export async function startNodes(count: number, { flags = [], files = {}, classes = {} }: Setup = {}) {
+  await using starting = new AsyncDisposableStack()
+  const processes = starting.adopt(await Processes.create(), (all) => all.close())
+  const words = [...flags, ...(count === 1 ? ALONE : [])]
+  for (const [flag, text] of Object.entries(files)) {
+    await writeFile(processes.folderOf(flag), text)
+    words.push(flag, processes.folderOf(flag))
+  }
+  const all: Started[] = []
+  while (all.length < count)
+    all.push(await processes.start(`n${all.length}`, all[0]?.addresses, words, { hasAllWorkers: true }))
+  await acquainted(all, OPERATOR)
+  const url = (at = 0): string => (all[at % count] as Started).http
+  for (const [name, source] of Object.entries(classes)) await deploy(url(), name, await classCode(source))
+  const opened = starting.move()
+  /** A new client of one node. It is closed with the nodes. */
+  const connect = (at: number, token = OPERATOR): Client =>
+    opened.adopt(createClient({ nodes: url(at), token, timeoutMs: LIMIT_MS }), (client) => client.close())
+  const clients: Client[] = []
+  return {
+    all,
+    processes,
+    pids: all.map(({ process }) => process.pid as number),
+    url,
+    connect,
+    /** The shared client of a node. Here and in `url` and `connect`, the number wraps around. */
+    client: (at = 0): Client => (clients[at % count] ??= connect(at)),
+    [Symbol.asyncDispose]: () => opened.disposeAsync()
+  }
+}
+
+/** Deploys compiled code. A new network refuses that until it has its groups. */
+export async function deploy(url: string, name: string, code: string): Promise<void> {
+  await eventually(() => ask(`${url}/v1/classes/${name}`, 'PUT', { code }))
+}
+
+/** Makes a request as the operator, and returns the JSON of its response. @throws Error unless it succeeds */
+export async function ask<T>(url: string, method = 'GET', body?: object): Promise<T> {
+  const headers = { authorization: `Bearer ${OPERATOR}`, ...(body && { 'content-type': 'application/json' }) }
+  const answer = await fetch(url, { method, headers, body: JSON.stringify(body) })
+  if (!answer.ok) throw new Error(`${method} ${url}: ${await answer.text()}`)
+  return (await answer.json()) as T
+}
