@@ -1,15 +1,5 @@
-// The command line of the simulator. Only this file and those in cli/ use the real clock, files and threads.
-//
-//   node packages/measuring/simulator/src/main.ts --seed 7 [--trace]      one run, with its trace
-//   node packages/measuring/simulator/src/main.ts --plan FILE [--trace]   one run of a plan from a file
-//   node packages/measuring/simulator/src/main.ts --shrink 7              the smallest plan that fails as the seed does
-//   node packages/measuring/simulator/src/main.ts --seeds 1..200          many runs; the exit code is 1 if any failed
-//   … --seeds 1..200 --digest                                   also a hash of each run, to compare before and after a refactoring
-//   … --ordered                                                 the same for worlds with ordered objects, which have seeds of their own
-//   … --dishonest                                               the same for worlds with owned keys and nodes that lie
-//   … --odd                                                     the same for worlds with odd participants
-//   node packages/measuring/simulator/src/main.ts --minutes 10            new seeds until the time is up; failures are kept as tests
-//   node packages/measuring/simulator/src/main.ts --measure NAME          a measurement, as JSON (see measure/)
+// The command line of the simulator (`npm run sim`), which CONTRIBUTING.md describes. Only this file and those in cli/ use the real clock,
+// files and threads.
 import { readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { type Command, readCommand, USAGE } from './cli/arguments.ts'
@@ -72,14 +62,8 @@ function figures({ name, rest }: Command & { what: 'measure' }): number {
   return 0
 }
 
-async function seeds({
-  family,
-  from,
-  to,
-  digest,
-  fair,
-  workers
-}: Command & { what: 'seeds' }): Promise<number> {
+async function seeds(command: Command & { what: 'seeds' }): Promise<number> {
+  const { family, from, to, digest, fair, workers } = command
   let at = from
   const next = (): string | undefined => (at <= to ? family + at++ : undefined)
   const tally = new Tally({ fair, family, from })

@@ -208,7 +208,39 @@ export function createSimulation({
 }: SimulationOptions = {}): Simulation {
   const names = typeof nodes === 'number' ? Array.from({ length: nodes }, (_, at) => `n${at}`) : [...nodes]
   const farthestMs = typeof latencyMs === 'number' ? latencyMs : farthest(names, latencyMs)
-  const worldOptions = worldOptionsOf({ options, latencyMs, storingMs, coordinates, loss, bytes }, farthestMs)
+  const worldOptions: WorldOptions = {
+    node: {
+      ...SIMULATED_DEFAULTS,
+      ...(coordinates ? { coordinatesEveryMs: NODE_DEFAULTS.coordinatesEveryMs } : {}),
+      ...options
+    },
+    links: {
+      latency: exactly(farthestMs),
+      ...(typeof latencyMs === 'number' ? {} : { between: latencyMs }),
+      farthest: 1,
+      loss,
+      duplication: 0,
+      ordered: true
+    },
+    disk: {
+      storing: exactly(storingMs),
+      loading: exactly(0),
+      storeFails: 0,
+      loadFails: 0,
+      commits: 'alone',
+      sharedCode: SHARED_CODE_CHARACTERS
+    },
+    // The options of a real node (packages/dht/network/src/options.ts), so that a request takes no longer than there.
+    overlay: { ...OVERLAY_DEFAULTS, refreshMs: 60_000 },
+    presence: {
+      told: 1,
+      noticing: exactly(farthestMs),
+      connecting: exactly(2 * farthestMs),
+      forgetAfterMs: OVERLAY_DEFAULTS.forgetAfterMs
+    },
+    handling: exactly(1),
+    bytes
+  }
   const build: Build = (init) => new Node({ ...init, classOf: (key) => classOf?.(init.self, key) })
   const world = new World(seed, worldOptions, build, { handle, rejecting })
   world.outside = outside
@@ -275,12 +307,8 @@ export function createSimulation({
     lines: () => world.trace.events.map(line),
     ask,
     watch: (node, request, caller, seen) => {
-      const watch: { seen?: WatchCursor; broken: boolean; end(): void } = {
-        broken: false,
-        end: () => {
-          if (id !== undefined) world.unwatch(node, id)
-        }
-      }
+      const end = () => id !== undefined && world.unwatch(node, id)
+      const watch: { seen?: WatchCursor; broken: boolean; end(): void } = { broken: false, end }
       const watcher = {
         shown: (next: WatchCursor) => {
           watch.seen = next
@@ -312,7 +340,7 @@ export function createSimulation({
     groups: (node) => world.host(node).groups,
     readByAll: (node) => world.host(node).readByAll,
     reaches: (node, peer) => world.host(node).reaches(peer),
-    advance: (ms, stop) => world.agenda.run(world.agenda.now + ms, stop),
+    advance: (ms, stop) => world.agenda.pass(ms, stop),
     skip,
     clock: (node) => world.host(node).reading,
     coordinates: (node) => world.host(node).coordinates,
@@ -321,7 +349,7 @@ export function createSimulation({
       return isUp && !isStalled && !world.links.nat.isBehind(node)
     },
     answer: (call) => {
-      world.agenda.run(world.agenda.now + 60_000, () => call.response !== undefined || call.broken)
+      world.agenda.pass(60_000, () => call.response !== undefined || call.broken)
       if (call.response !== undefined) return call.response
       throw new Error(call.broken ? 'the node crashed before it answered' : 'no answer within a minute')
     },
@@ -331,13 +359,8 @@ export function createSimulation({
         world.links.cut(other, node)
       }
       names.push(node)
-      world.add(
-        node,
-        [via],
-        { offsetMs: time - EPOCH_MS + skippedMs + aheadMs, drift: 0 },
-        behindNat,
-        machine
-      )
+      const clock = { offsetMs: time - EPOCH_MS + skippedMs + aheadMs, drift: 0 }
+      world.add(node, [via], clock, behindNat, machine)
     }),
     stop: fault((node, { leave = false } = {}) => {
       if (!leave) world.close(node, false)
@@ -369,54 +392,6 @@ export function createSimulation({
       if (gone) return { record: EMPTY_RECORD, local: null }
       return isOrdered(key) ? { record: recordOnDisk(disk.order, key), local: null } : disk.copy(key)
     }
-  }
-}
-
-function worldOptionsOf(
-  {
-    options,
-    latencyMs,
-    storingMs,
-    coordinates,
-    loss,
-    bytes
-  }: Required<
-    Pick<SimulationOptions, 'options' | 'latencyMs' | 'storingMs' | 'coordinates' | 'loss' | 'bytes'>
-  >,
-  farthestMs: Millis
-): WorldOptions {
-  return {
-    node: {
-      ...SIMULATED_DEFAULTS,
-      ...(coordinates ? { coordinatesEveryMs: NODE_DEFAULTS.coordinatesEveryMs } : {}),
-      ...options
-    },
-    links: {
-      latency: exactly(farthestMs),
-      ...(typeof latencyMs === 'number' ? {} : { between: latencyMs }),
-      farthest: 1,
-      loss,
-      duplication: 0,
-      ordered: true
-    },
-    disk: {
-      storing: exactly(storingMs),
-      loading: exactly(0),
-      storeFails: 0,
-      loadFails: 0,
-      commits: 'alone',
-      sharedCode: SHARED_CODE_CHARACTERS
-    },
-    // The options of a real node (packages/dht/network/src/options.ts), so that a request takes no longer than there.
-    overlay: { ...OVERLAY_DEFAULTS, refreshMs: 60_000 },
-    presence: {
-      told: 1,
-      noticing: exactly(farthestMs),
-      connecting: exactly(2 * farthestMs),
-      forgetAfterMs: OVERLAY_DEFAULTS.forgetAfterMs
-    },
-    handling: exactly(1),
-    bytes
   }
 }
 

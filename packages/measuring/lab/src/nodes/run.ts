@@ -161,6 +161,7 @@ class Run {
       presence: SILENT,
       links: {
         between,
+        ...(nat.share > 0 && { relays: RELAYS }),
         ...(bandwidth !== undefined && {
           occupies: (_, message) => (1_000 * this.#sizeOf(message)) / bandwidth
         })
@@ -171,7 +172,6 @@ class Run {
         refreshMs: REFRESH_MS,
         ...('ms' in overlay.timeout && { timeoutMs: overlay.timeout.ms })
       },
-      ...(nat.share > 0 && { relays: RELAYS }),
       ...(programs && { handlers: { handle: programs.handle } }),
       listen: (event) => this.#listen(event)
     })

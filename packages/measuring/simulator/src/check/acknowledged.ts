@@ -51,19 +51,14 @@ class WriteSafety {
   readonly #overtaken: readonly Overtaken[]
   readonly #safe = new Map<string, boolean>()
   /** All operations of a key. Any of them may have superseded another one. */
-  readonly #writes = new Map<string, Operation[]>()
+  readonly #writes: ReadonlyMap<string, readonly Operation[]>
 
   constructor(story: Story, plan: Plan) {
     this.#story = story
     this.#plan = plan
     this.#overtaken = overtaken(story)
     this.tags = new TagHistory(story)
-    for (const operation of story.operations) {
-      const { key } = operation.request
-      const writes = this.#writes.get(key)
-      if (writes === undefined) this.#writes.set(key, [operation])
-      else writes.push(operation)
-    }
+    this.#writes = Map.groupBy(story.operations, ({ request }) => request.key)
   }
 
   /** Whether the write can be read, has expired, or was superseded by a safe write. */

@@ -14,7 +14,7 @@ import { Holders } from './holders.ts'
 import { homesOf } from './homes.ts'
 import { Absences, WITNESSES, wasKeptForAll } from './sleepers.ts'
 import { type Checker, type Story, successOf, type Violation } from './story.ts'
-import { mayResurrect, nameOf, supersedes, VersionAuthors } from './versions.ts'
+import { mayResurrect, nameOf, supersedes } from './versions.ts'
 
 /** A tombstone that an acknowledged delete wrote. */
 interface Tombstone {
@@ -42,10 +42,8 @@ export const buried: Checker = (story, plan) => {
       !wasKeptForAll(story, absent, key, homes)
     )
   }
-  const authors = new VersionAuthors()
-  for (const event of story.only('sent', 'stored')) authors.note(event)
   const mayBeOnlyCopy = (key: Key, dot: Dot): boolean =>
-    quorumOf(plan, key).w === 1 && absences.wasAway(authors.of(nameOf(key, dot)))
+    quorumOf(plan, key).w === 1 && absences.wasAway(story.authors.get(nameOf(key, dot)))
   const violations: Violation[] = []
   for (const operation of story.operations) {
     const success = successOf(operation)

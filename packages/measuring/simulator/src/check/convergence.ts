@@ -35,11 +35,10 @@ export const convergence: Checker = (story, plan) => {
  * record, and no other node holds a copy, unless it has granted a lease.
  */
 export const healing: Checker = (story, plan) => {
-  const { damages } = story
+  const { damages, healedAt } = story
   const disks = disksWhenHealed(story)
   const live = liveNodes(story)
   const promised = promisedWhenHealed(story, plan)
-  const healedAt = story.events.find((event) => event.type === 'phase' && event.name === 'reading')?.at ?? 0
   const now = story.clocks.latest(healedAt)
   // A copy whose lease has ended is dropped by the second background sweep after that.
   const sweptMs = 3 * plan.world.node.sweepEveryMs + SWEEP_MS

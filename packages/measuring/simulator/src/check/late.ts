@@ -3,9 +3,9 @@
 import type { Key, Millis, NodeId } from '@halley/model'
 import type { Checker, Operation, Violation } from './story.ts'
 import { tagOf, tagsIn } from './tags.ts'
-import { nameOf, VersionAuthors } from './versions.ts'
+import { nameOf } from './versions.ts'
 
-export const late: Checker = ({ only, operations, byCall }, plan) => {
+export const late: Checker = ({ only, operations, byCall, authors }, plan) => {
   const plainKeys = new Set(plan.keys.filter(({ program }) => program === undefined).map(({ key }) => key))
   const answeredAt = new Map<string, Millis>()
   for (const { request, answers } of operations) {
@@ -16,7 +16,6 @@ export const late: Checker = ({ only, operations, byCall }, plan) => {
   const resumesAt = new Map<NodeId, Millis>()
   /** For each put that was waiting at a paused node, by `node key tag`: when that node resumed. */
   const waitedUntil = new Map<string, Millis>()
-  const authors = new VersionAuthors()
   /** The versions that were checked already. */
   const checked = new Set<string>()
   const violations: Violation[] = []
@@ -35,9 +34,8 @@ export const late: Checker = ({ only, operations, byCall }, plan) => {
     const message = `${node} was paused, and then makes ${tag} under ${key}, though its client had been answered`
     violations.push({ check: 'late', message, at: askedAt })
   }
-  for (const event of only('paused', 'crashed', 'phase', 'sent', 'received', 'stored')) {
+  for (const event of only('paused', 'crashed', 'phase', 'received', 'stored')) {
     const { node, at } = event
-    authors.note(event)
     if (event.type === 'paused') resumesAt.set(node, Math.max(resumesAt.get(node) ?? 0, at + event.ms))
     else if (event.type === 'crashed') resumesAt.delete(node)
     // All stalls end with the faults.
@@ -51,7 +49,7 @@ export const late: Checker = ({ only, operations, byCall }, plan) => {
     } else if (event.type === 'stored') {
       for (const { dot, state } of event.record?.siblings ?? []) {
         const name = nameOf(event.key, dot)
-        if (checked.has(name) || authors.of(name) !== node) continue
+        if (checked.has(name) || authors.get(name) !== node) continue
         checked.add(name)
         for (const tag of tagsIn(state)) checkWrite(node, event.key, tag, event.askedAt)
       }

@@ -5,13 +5,13 @@
 // load or for a signature. A refusal for lack of room speaks for all attempts, unless the client itself has marked it. So does any other,
 // except for an attempt that was carried out by another coordinator, whose write the refusing one had not seen (docs/internals/replication.md,
 // "Retries").
-import { type Dot, type Failure, includesDot, type Key, type Millis, type NodeId } from '@halley/model'
+import type { Dot, Failure, Key, Millis, NodeId } from '@halley/model'
 import { effectOf } from '@halley/model/retries'
 import type { Plan } from '../plan/plan.ts'
 import { missesOtherWriters } from './once.ts'
 import type { Checker, Operation, Story, Violation } from './story.ts'
 import { TagHistory, tagOf } from './tags.ts'
-import { knows, nameOf, supersedes, VersionAuthors } from './versions.ts'
+import { knows, nameOf, supersedes } from './versions.ts'
 
 /** Refusals that a node gives without looking for earlier attempts, or that it does not remember for later ones. */
 const OF_ONE_ATTEMPT = /^(BUSY|BUDGET_EXCEEDED|PROOF_\w+)$/
@@ -22,8 +22,6 @@ const OF_ALL_ATTEMPTS =
 
 export const refusals: Checker = (story, plan) => {
   const tags = new TagHistory(story)
-  const authors = new VersionAuthors()
-  for (const event of story.only('sent', 'stored')) authors.note(event)
   return story.operations.flatMap(({ call, request, isRetry, answers: [answer] }): Violation[] => {
     const tag = tagOf(request)
     if (tag === undefined || answer?.response.ok !== false) return []
@@ -36,7 +34,7 @@ export const refusals: Checker = (story, plan) => {
     const isExcused = (dot: Dot): boolean =>
       isRetry &&
       code !== 'STORAGE_EXCEEDED' &&
-      isUnseen(story, plan, attempt, failure, dot, authors.of(nameOf(request.key, dot)))
+      isUnseen(story, plan, attempt, failure, dot, story.authors.get(nameOf(request.key, dot)))
     if (firstVersions(story, request.key, tags.dotsOf(request.key, tag)).every(isExcused)) return []
     const message = `call ${call} was refused with ${code}, and ${tag} was written all the same`
     return [{ check: 'refusals', message, at: answer.at }]
@@ -58,13 +56,9 @@ function isMarkedByClient({ byCall }: Story, { id, call }: Operation): boolean {
 /** The versions with a tag that the put itself has made. An object that collects tags passes them on to its later versions. */
 function firstVersions({ stores }: Story, key: Key, dots: readonly Dot[]): Dot[] {
   return dots.filter((dot) => {
-    const first = stores.find(
-      (one) =>
-        one.key === key &&
-        includesDot(
-          one.record.siblings.map((version) => version.dot),
-          dot
-        )
+    const name = nameOf(key, dot)
+    const first = stores.find((one) =>
+      one.record.siblings.some((version) => nameOf(one.key, version.dot) === name)
     )
     return !dots.some((other) => first !== undefined && other !== dot && supersedes(first.record, other))
   })

@@ -16,7 +16,7 @@ import {
 } from '@halley/model'
 import { hasSmallQuotas, isRoomy, quorumOf } from '../plan/plan.ts'
 import { type Checker, successOf, type Violation } from './story.ts'
-import { knows, mayResurrect, nameOf, supersedes, VersionAuthors } from './versions.ts'
+import { knows, mayResurrect, nameOf, supersedes } from './versions.ts'
 
 /**
  * A disk has to be over its quota for this long, because a write may wait nearly as long for its disk. A node that starts first has to
@@ -27,16 +27,15 @@ const FULL_FOR_MS = 10_000
 /** Stands for all owners together. */
 const ALL: OwnerMark = -1
 
-export const room: Checker = ({ only }, plan) => {
+export const room: Checker = ({ only, authors }, plan) => {
   if (!hasSmallQuotas(plan)) return []
   const options = plan.world.node
   const disks = new Map<NodeId, DiskUsage>()
   /** All records that any disk ever held, by key. */
   const records = new Map<string, ObjectRecord[]>()
-  const makers = new VersionAuthors()
-  /** Versions that their coordinator (maker) has stored, or failed to store. The latter may come back from nodes that received them. */
+  /** Versions that their author has stored, or failed to store. The latter may come back from nodes that received them. */
   const seen = new Set<string>()
-  /** Versions that were sent to other nodes, by `node key` of their makers. */
+  /** Versions that were sent to other nodes, by `node key` of their authors. */
   const sent = new Map<string, Set<string>>()
   const found: Violation[] = []
   for (const event of only('started', 'clock', 'paused', 'sent', 'unstored', 'stored', 'phase')) {
@@ -46,12 +45,11 @@ export const room: Checker = ({ only }, plan) => {
     disks.set(node, usage)
     if (event.type === 'started' || event.type === 'clock') usage.begin(at)
     if (event.type === 'paused') usage.begin(at + event.ms)
-    makers.note(event)
     if (event.type === 'sent' && event.message.type === 'write') {
       const { key, record } = event.message
       const names = sent.get(`${node} ${key}`) ?? new Set()
       for (const { dot } of record.siblings)
-        if (makers.of(nameOf(key, dot)) === node) names.add(nameOf(key, dot))
+        if (authors.get(nameOf(key, dot)) === node) names.add(nameOf(key, dot))
       sent.set(`${node} ${key}`, names)
     }
     if (event.type === 'unstored') for (const name of sent.get(`${node} ${event.key}`) ?? []) seen.add(name)
@@ -59,7 +57,7 @@ export const room: Checker = ({ only }, plan) => {
     const { key, record } = event
     const fresh = (record?.siblings ?? []).filter(({ dot }) => {
       const name = nameOf(key, dot)
-      return makers.of(name) === node && !seen.has(name)
+      return authors.get(name) === node && !seen.has(name)
     })
     for (const { dot } of fresh) seen.add(nameOf(key, dot))
     const change = usage.store(event)

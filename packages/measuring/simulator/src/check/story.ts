@@ -2,10 +2,12 @@
 //
 // A checker does not trust the nodes. It knows what clients asked and were answered, which messages passed, and what the disks hold. The
 // only thing taken from a node's own report is its work in flight.
+
 import type { ClientRequest, ClientResponse, Key, Member, Millis, NodeId, ObjectRecord } from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
 import type { Phase, TraceEvent } from '../world/trace.ts'
 import { Clocks } from './clocks.ts'
+import { authorsIn } from './versions.ts'
 
 /** Returns the violations in a run. The plan says how the world was configured. */
 export type Checker = (story: Story, plan: Plan) => Violation[]
@@ -44,6 +46,10 @@ export interface Story {
   /** Copies that were damaged at some time, as `node key`. */
   readonly damages: ReadonlySet<string>
   readonly clocks: Clocks
+  /** The node that made each version, by its `nameOf`. */
+  readonly authors: ReadonlyMap<string, NodeId>
+  /** When the healing phase ended, in which clients send no requests. */
+  readonly healedAt: Millis
   /** When the run ended. */
   readonly endedAt: Millis
 }
@@ -53,57 +59,26 @@ export type Stored = TraceEvent & { type: 'stored'; record: ObjectRecord }
 export function readStory(events: readonly TraceEvent[]): Story {
   const only = indexByType(events)
   const byCall = gatherOperations(only('phase', 'asked', 'answered', 'crashed', 'paused', 'clock'))
-  const nodes = new Set<NodeId>()
-  const starts: TraceEvent[] = []
-  const gone = new Set<NodeId>()
-  const left = new Set<NodeId>()
-  const members = new Map<NodeId, readonly Member[]>()
-  const stores: Stored[] = []
+  const nodesOf = (type: TraceEvent['type']) => new Set(only(type).map(({ node }) => node))
   const held = new Map<Key, Map<NodeId, ObjectRecord>>()
-  const damages = new Set<string>()
-  for (const event of only('started', 'gone', 'left', 'members', 'damaged', 'stored', 'holds')) {
-    switch (event.type) {
-      case 'started':
-        nodes.add(event.node)
-        starts.push(event)
-        break
-      case 'gone':
-        gone.add(event.node)
-        break
-      case 'left':
-        left.add(event.node)
-        break
-      case 'members':
-        members.set(event.node, event.members)
-        break
-      case 'damaged':
-        damages.add(`${event.node} ${event.key}`)
-        break
-      case 'stored':
-        if (event.record === undefined) break
-        stores.push(event as Stored)
-        break
-      case 'holds': {
-        const copies = held.get(event.key) ?? new Map<NodeId, ObjectRecord>()
-        held.set(event.key, copies.set(event.node, event.record))
-      }
-    }
-  }
-  const operations = joinAttempts(byCall.values())
+  for (const { key, node, record } of only('holds'))
+    held.set(key, (held.get(key) ?? new Map()).set(node, record))
   return {
     events,
     only,
-    operations,
+    operations: joinAttempts(byCall.values()),
     byCall,
-    nodes,
-    starts,
-    gone,
-    left,
-    members,
-    stores,
+    nodes: nodesOf('started'),
+    starts: only('started'),
+    gone: nodesOf('gone'),
+    left: nodesOf('left'),
+    members: new Map(only('members').map(({ node, members }) => [node, members])),
+    stores: only('stored').filter((event): event is Stored => event.record !== undefined),
     held,
-    damages,
+    damages: new Set(only('damaged').map(({ node, key }) => `${node} ${key}`)),
     clocks: new Clocks(only('started', 'clock')),
+    authors: authorsIn(only('sent', 'stored')),
+    healedAt: only('phase').find(({ name }) => name === 'reading')?.at ?? 0,
     endedAt: events.at(-1)?.at ?? 0
   }
 }
@@ -160,18 +135,8 @@ function gatherOperations(events: readonly TraceEvent[]): Map<number, Operation>
         const stalledMs = Math.max(0, (stalledUntil.get(node) ?? 0) - at)
         const isRetry = id !== undefined && ids.has(id)
         ids.add(id)
-        const operation = {
-          call,
-          client,
-          node,
-          request,
-          id,
-          isRetry,
-          phase,
-          askedAt: at,
-          answers: [],
-          stalledMs
-        }
+        const attempt = { call, client, node, request, id, isRetry }
+        const operation = { ...attempt, phase, askedAt: at, answers: [], stalledMs }
         operations.set(call, operation)
         open.set(node, (open.get(node) ?? new Set()).add(operation))
         break

@@ -1,6 +1,3 @@
-// Checks the network traffic of a simulated run: a request takes a bounded number of messages, an idle network becomes quiet, and nodes
-// stop probing dead peers.
-import type { Millis } from '@halley/model'
 import { isGossip } from '@halley/request-path'
 import { isCalm, quorumOf, refusesCopies } from '../plan/plan.ts'
 import { PROGRAMS } from '../world/programs.ts'
@@ -30,17 +27,16 @@ const MESSAGES_PER_EXCHANGE = 10
 /** The maximum number of probes of dead nodes in the quiet time, for each pair of a live and a dead node. */
 const PROBES_PER_DEAD_PEER = 0.4
 
-export const traffic: Checker = ({ events, byCall, nodes, gone }, plan) => {
+export const traffic: Checker = ({ events, byCall, nodes, gone, healedAt }, plan) => {
   const violations: Violation[] = []
   const report = (message: string): number => violations.push({ check: 'traffic', message })
-  const healedUntil = phaseEnd(events)
   let messages = 0
   let idle = 0
   let probes = 0
   for (const event of events) {
     if (event.type !== 'sent' || isGossip(event.message)) continue
     if (event.message.type !== 'ping' && event.message.type !== 'pong') messages++
-    if (event.at < healedUntil - QUIET_MS || event.at >= healedUntil) continue
+    if (event.at < healedAt - QUIET_MS || event.at >= healedAt) continue
     idle++
     if (event.message.type === 'ping' && gone.has(event.to)) probes++
   }
@@ -69,9 +65,4 @@ export const traffic: Checker = ({ events, byCall, nodes, gone }, plan) => {
   const quiet = (live * rate + leaseRate + watchRate) * QUIET_MS
   if (idle > quiet) report(`${idle} messages in ${QUIET_MS} ms in which nothing was asked`)
   return violations
-}
-
-/** The end of the healing phase, in which clients send no requests. */
-function phaseEnd(events: Parameters<Checker>[0]['events']): Millis {
-  return events.find((event) => event.type === 'phase' && event.name === 'reading')?.at ?? 0
 }

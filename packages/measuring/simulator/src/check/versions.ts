@@ -141,27 +141,17 @@ export function isPurgeable({ siblings }: ObjectRecord, { world: { node } }: Pla
   )
 }
 
-/** The node that made each version: the first one to send it or to store it. The other homes may store it before its coordinator has. */
-export class VersionAuthors {
-  readonly #makers = new Map<string, NodeId>()
-
-  /** Processes the next event of the trace. */
-  note(event: TraceEvent): void {
-    const { node } = event
-    if (event.type === 'sent' && event.message.type === 'write')
-      this.#note(node, event.message.key, event.message.record)
-    else if (event.type === 'stored' && event.record !== undefined) this.#note(node, event.key, event.record)
+/**
+ * The node that made each version, by its `nameOf`: the first one to send it or to store it. The other homes may store it before its
+ * coordinator has.
+ */
+export function authorsIn(events: readonly TraceEvent[]): Map<string, NodeId> {
+  const authors = new Map<string, NodeId>()
+  for (const event of events) {
+    const written = event.type === 'sent' && event.message.type === 'write' ? event.message : undefined
+    const { key = '', record } = event.type === 'stored' ? event : (written ?? {})
+    for (const { dot } of record?.siblings ?? [])
+      if (!authors.has(nameOf(key, dot))) authors.set(nameOf(key, dot), event.node)
   }
-
-  /** @param name the version's name, from `nameOf` */
-  of(name: string): NodeId | undefined {
-    return this.#makers.get(name)
-  }
-
-  #note(node: NodeId, key: Key, { siblings }: ObjectRecord): void {
-    for (const { dot } of siblings) {
-      const name = nameOf(key, dot)
-      if (!this.#makers.has(name)) this.#makers.set(name, node)
-    }
-  }
+  return authors
 }

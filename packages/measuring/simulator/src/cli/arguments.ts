@@ -5,38 +5,24 @@ import { DISHONEST_SEED, ODD_SEED, ORDERED_SEED } from '../plan/plan.ts'
 export const USAGE =
   'use --seed N [--trace], --plan FILE [--trace], --shrink N, --seeds A..B [--digest], --minutes M or --measure NAME; --fair runs without faults; --ordered draws worlds with ordered objects, --dishonest with owned keys and nodes that lie, --odd with odd participants; --workers N sets the number of threads'
 
-export type Command =
-  | { readonly what: 'seed'; readonly seed: string; readonly trace: boolean; readonly fair: boolean }
-  | { readonly what: 'plan'; readonly file: string; readonly trace: boolean }
-  | { readonly what: 'shrink'; readonly seed: string; readonly fair: boolean }
-  | {
-      readonly what: 'seeds'
-      /** What the seeds begin with. */
-      readonly family: string
-      readonly from: number
-      readonly to: number
-      readonly digest: boolean
-      readonly fair: boolean
-      readonly workers: number
-    }
-  | {
-      readonly what: 'hunt'
-      readonly minutes: number
-      readonly family: string
-      readonly fair: boolean
-      readonly workers: number
-    }
-  | { readonly what: 'measure'; readonly name: string; readonly rest: readonly string[] }
+/** The flags that choose a family of worlds, and what the seeds of each begin with. */
+export const FAMILIES = [
+  { flag: 'ordered', prefix: ORDERED_SEED },
+  { flag: 'dishonest', prefix: DISHONEST_SEED },
+  { flag: 'odd', prefix: ODD_SEED }
+] as const
+
+export type Command = ReturnType<typeof readCommand>
 
 /**
  * @param threads the number of threads, unless --workers says otherwise
  * @throws Error with one line that says what is wrong
  */
-export function readCommand(args: string[], threads: number): Command {
+export function readCommand(args: string[], threads: number) {
   const [first, name, ...rest] = args
   if (first === '--measure') {
     if (name === undefined) throw new Error('--measure takes a name')
-    return { what: 'measure', name, rest }
+    return { what: 'measure' as const, name, rest }
   }
   const { values } = parseArgs({
     args,
@@ -56,24 +42,19 @@ export function readCommand(args: string[], threads: number): Command {
     }
   })
   const { seed, plan, shrink, seeds, minutes, trace, digest, fair } = values
-  const family = values.ordered
-    ? ORDERED_SEED
-    : values.dishonest
-      ? DISHONEST_SEED
-      : values.odd
-        ? ODD_SEED
-        : ''
+  const family = FAMILIES.find(({ flag }) => values[flag])?.prefix ?? ''
   if ([seed, plan, shrink, seeds, minutes].filter((value) => value !== undefined).length !== 1)
     throw new Error('name exactly one thing to run')
   if (trace && seed === undefined && plan === undefined) throw new Error('--trace goes with --seed or --plan')
   if (digest && seeds === undefined) throw new Error('--digest goes with --seeds')
-  if (seed !== undefined) return { what: 'seed', seed: family + whole('--seed', seed), trace, fair }
-  if (plan !== undefined) return { what: 'plan', file: plan, trace }
-  if (shrink !== undefined) return { what: 'shrink', seed: family + whole('--shrink', shrink), fair }
+  if (seed !== undefined) return { what: 'seed' as const, seed: family + whole('--seed', seed), trace, fair }
+  if (plan !== undefined) return { what: 'plan' as const, file: plan, trace }
+  if (shrink !== undefined) return { what: 'shrink' as const, seed: family + whole('--shrink', shrink), fair }
   const workers = Math.max(1, whole('--workers', values.workers))
-  if (minutes === undefined) return { what: 'seeds', ...range(seeds ?? ''), family, digest, fair, workers }
+  if (minutes === undefined)
+    return { what: 'seeds' as const, ...range(seeds ?? ''), family, digest, fair, workers }
   if (!/^\d+(\.\d+)?$/.test(minutes)) throw new Error(`--minutes takes a number, not "${minutes}"`)
-  return { what: 'hunt', minutes: Number(minutes), family, fair, workers }
+  return { what: 'hunt' as const, minutes: Number(minutes), family, fair, workers }
 }
 
 function range(seeds: string): { from: number; to: number } {

@@ -1,4 +1,5 @@
 // Runs the simulations of many seeds on several worker threads. Each thread asks for a few seeds at a time.
+import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
 import { type Mode, type Report, reportSeed } from './report.ts'
 
@@ -32,7 +33,9 @@ async function runOnThread(
   const worker = new Worker(new URL('./worker.ts', import.meta.url), { workerData: mode })
   try {
     for (let seeds = take(next); seeds.length > 0; seeds = take(next)) {
-      for (const found of await answerOf(worker, seeds)) note(found)
+      worker.postMessage(seeds)
+      const [reports] = await once(worker, 'message')
+      for (const report of reports) note(report)
     }
   } finally {
     await worker.terminate()
@@ -47,24 +50,4 @@ function take(next: () => string | undefined): string[] {
     seeds.push(seed)
   }
   return seeds
-}
-
-function answerOf(worker: Worker, seeds: readonly string[]): Promise<readonly Report[]> {
-  return new Promise((resolve, reject) => {
-    const settle = (): void => {
-      worker.off('message', answered)
-      worker.off('error', failed)
-    }
-    const answered = (reports: readonly Report[]): void => {
-      settle()
-      resolve(reports)
-    }
-    const failed = (error: unknown): void => {
-      settle()
-      reject(error as Error)
-    }
-    worker.once('message', answered)
-    worker.once('error', failed)
-    worker.postMessage(seeds)
-  })
 }

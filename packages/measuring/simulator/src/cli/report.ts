@@ -1,11 +1,13 @@
 // What the simulator's command line prints: a summary of one run, or the failures and the totals of many.
-import type { NodeId } from '@halley/model'
+
 import type { Way } from '@halley/request-path'
 import { ORDERED_WAYS } from '../ordered/ways.ts'
-import { DISHONEST_SEED, ODD_SEED, ORDERED_SEED } from '../plan/plan.ts'
+import { ORDERED_SEED } from '../plan/plan.ts'
 import { type RunResult, runSeed } from '../run/run.ts'
 import { digestRun } from '../world/digest.ts'
+import type { TraceEvent } from '../world/trace.ts'
 import { hashOf } from '../world/trace-text.ts'
+import { FAMILIES } from './arguments.ts'
 
 /** The result of a run, small enough to be sent from one thread to another. */
 export interface Report {
@@ -55,22 +57,16 @@ export function report({ plan, trace, ways, violations }: RunResult): Report {
 /** A summary of one run, in a few lines. */
 export function summary({ plan, trace, violations, tookMs }: RunResult): string {
   const { nodes, behindNat, world, clients, keys, faults } = plan
-  const counts = new Map<string, number>()
-  const answers = new Map<string, number>()
-  const gone: NodeId[] = []
-  for (const event of trace.events) {
-    counts.set(event.type, (counts.get(event.type) ?? 0) + 1)
-    if (event.type === 'gone') gone.push(event.node)
-    if (event.type !== 'answered') continue
-    const what = event.response.ok ? `${event.response.op} ok` : event.response.failure.code
-    answers.set(what, (answers.get(what) ?? 0) + 1)
-  }
-  const count = (type: string): number => counts.get(type) ?? 0
+  const byType = Map.groupBy(trace.events, ({ type }) => type)
+  const count = (type: TraceEvent['type']): number => byType.get(type)?.length ?? 0
+  const gone = (byType.get('gone') ?? []).map(({ node }) => node)
+  const responses = trace.events.flatMap((event) => (event.type === 'answered' ? event.response : []))
+  const answers = Map.groupBy(responses, (one) => (one.ok ? `${one.op} ok` : one.failure.code))
   const { n, r, w } = world.node.quorum
   return [
     `seed ${plan.seed}: ${nodes.length} nodes${behindNat.length === 0 ? '' : ` (${behindNat.length} behind NAT)`}, ${clients.length} clients, ${keys.length} keys, quorum (${n},${r},${w})`,
     `  faults: ${faults.length === 0 ? 'none' : `${count('crashed')} crashes, ${count('paused')} stalls, ${count('cut')} cuts, ${count('lost')} losses noticed, ${count('dropped')} messages dropped`}${gone.length === 0 ? '' : `; gone for good: ${gone.join(' ')}`}`,
-    `  ${count('asked')} requests: ${[...answers].map(([what, number]) => `${number} ${what}`).join(', ')}`,
+    `  ${count('asked')} requests: ${[...answers].map(([what, { length }]) => `${length} ${what}`).join(', ')}`,
     `  ${count('sent')} messages, ${count('stored')} stores, ${(tookMs / 1_000).toFixed(1)} s of virtual time`,
     `  trace ${hashOf(trace.events)}, ${trace.events.length} events`,
     ...violations.map(
@@ -81,11 +77,7 @@ export function summary({ plan, trace, violations, tookMs }: RunResult): string 
   ].join('\n')
 }
 
-const FLAG_OF_FAMILY: Readonly<Record<string, string>> = {
-  [ORDERED_SEED]: '--ordered ',
-  [DISHONEST_SEED]: '--dishonest ',
-  [ODD_SEED]: '--odd '
-}
+const FLAG_OF_FAMILY = Object.fromEntries(FAMILIES.map(({ flag, prefix }) => [prefix, `--${flag} `]))
 
 /** A failed seed: the first violation, and the command that repeats the run. */
 export function failure({ seed, failed, first }: Report, fair: boolean): string {

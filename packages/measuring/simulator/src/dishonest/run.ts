@@ -58,21 +58,20 @@ export function runDishonest(plan: Plan, world: World): Violation[] {
   const clients = plan.clients.map((client) => new OwnedClient(client, world, written))
   for (const client of clients) client.begin()
   for (const [at, watcher] of plan.watchers.entries()) new Watching(watcher, `w${at}`, world).begin()
-  agenda.run(agenda.now + HEALING_MS, () => clients.every(({ isDone }) => isDone))
+  agenda.pass(HEALING_MS, () => clients.every(({ isDone }) => isDone))
   const isStuck = !clients.every(({ isDone }) => isDone)
 
   trace.add('', { type: 'phase', name: 'healed' })
   faults.end()
-  agenda.run(agenda.now + HEALING_MS)
+  agenda.pass(HEALING_MS)
 
   trace.add('', { type: 'phase', name: 'last look' })
   const lastLookAt = agenda.now
   const isHonest = (node: NodeId): boolean => liesOf(plan, node).length === 0
   const readers = plan.nodes.filter(isHonest)
   for (const { key } of plan.keys)
-    for (const node of readers)
-      world.ask(node, 'reader', { op: 'get', key, everyHome: true }, { answered() {}, broken() {} })
-  agenda.run(agenda.now + LAST_LOOK_MS)
+    for (const node of readers) world.ask(node, 'reader', { op: 'get', key, everyHome: true })
+  agenda.pass(LAST_LOOK_MS)
 
   const sightings = sightingsIn(trace.events).filter(({ node }) => isHonest(node))
   const lastOf = (how: Sighting['how'], key: Key): Sighting[] => [

@@ -6,19 +6,14 @@
 import { createPrng, type Prng } from '@halley/model'
 import type { ClientPlan, ClientStep, FaultStep, KeyPlan, Plan } from '../plan/plan.ts'
 import { runPlan } from '../run/run.ts'
-import { exactly } from '../world/latency.ts'
-import { OVERLAY_DEFAULTS } from '../world/network/overlay.ts'
-import { SIMULATED_DEFAULTS } from '../world/world.ts'
-import type { Results } from './large-world.ts'
+import { type Results, worldOptionsOf } from './large-world.ts'
 
-export interface CartOptions {
+export const CART_DEFAULTS = {
   /** Runs, each with its own seed. */
-  readonly runs: number
+  runs: 40,
   /** The share of sessions that use the cart of another client. */
-  readonly shared: number
+  shared: 0.002
 }
-
-export const CART_DEFAULTS: CartOptions = { runs: 40, shared: 0.002 }
 
 const NODES = 10
 const CLIENTS = 40
@@ -26,7 +21,7 @@ const SESSIONS = 10
 /** How often a session reads and writes its cart. */
 const ROUNDS = 3
 
-export function measureCart({ runs, shared }: CartOptions): Results {
+export function measureCart({ runs, shared }: typeof CART_DEFAULTS): Results {
   const versions = [0, 0, 0, 0, 0]
   let requests = 0
   let failed = 0
@@ -71,6 +66,10 @@ function cartPlan(seed: string, shared: number): Plan {
   const prng = createPrng(`${seed}/plan`)
   const nodes = Array.from({ length: NODES }, (_, at) => `n${at}`)
   const keys = Array.from({ length: CLIENTS }, (_, at): KeyPlan => ({ key: `cart${at}` }))
+  const world = worldOptionsOf({
+    links: { latency: { leastMs: 0.2, spreadMs: 5, slowChance: 0.001, slowMs: 500 }, loss: 0.0005 },
+    presence: { connecting: { leastMs: 1, spreadMs: 100, slowChance: 0.1, slowMs: 1_000 } }
+  })
   return {
     seed,
     nodes,
@@ -78,30 +77,8 @@ function cartPlan(seed: string, shared: number): Plan {
     behindNat: [],
     clocks: nodes.map(() => ({ offsetMs: 0, drift: 0 })),
     world: {
-      node: SIMULATED_DEFAULTS,
-      links: {
-        latency: { leastMs: 0.2, spreadMs: 5, slowChance: 0.001, slowMs: 500 },
-        farthest: 2,
-        loss: 0.0005,
-        duplication: 0,
-        ordered: true
-      },
-      disk: {
-        storing: { leastMs: 0.1, spreadMs: 5, slowChance: 0.001, slowMs: 200 },
-        loading: exactly(0),
-        storeFails: 0,
-        loadFails: 0,
-        commits: 'batches'
-      },
-      overlay: OVERLAY_DEFAULTS,
-      presence: {
-        told: 0.9,
-        noticing: { leastMs: 1, spreadMs: 50, slowChance: 0.1, slowMs: 3_000 },
-        connecting: { leastMs: 1, spreadMs: 100, slowChance: 0.1, slowMs: 1_000 },
-        forgetAfterMs: OVERLAY_DEFAULTS.forgetAfterMs + 3_000
-      },
-      handling: exactly(1),
-      bytes: false
+      ...world,
+      disk: { ...world.disk, storing: { leastMs: 0.1, spreadMs: 5, slowChance: 0.001, slowMs: 200 } }
     },
     keys,
     clients: keys.map(({ key }, at) => shopper(prng, `c${at}`, key, keys, nodes, shared)),

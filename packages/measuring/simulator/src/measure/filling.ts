@@ -6,16 +6,14 @@
 import { bytesByOwner, encodeValue, type Millis, type NodeId } from '@halley/model'
 import { largeWorld, type Results } from './large-world.ts'
 
-export interface FillingOptions {
-  readonly nodes: number
+export const FILLING_DEFAULTS = {
+  nodes: 40,
   /** Objects that fit into a node. */
-  readonly room: number
+  room: 50,
   /** Keys that a client tries for an object, one after another, while nodes refuse it. */
-  readonly tries: number
-  readonly seed: string
+  tries: 1,
+  seed: 'filling'
 }
-
-export const FILLING_DEFAULTS: FillingOptions = { nodes: 40, room: 50, tries: 1, seed: 'filling' }
 
 const COPIES = 3
 const VALUE_BYTES = 744
@@ -26,10 +24,10 @@ const OFFERED = 1.5
 const CONCURRENCY = 20
 const BATCH_MS: Millis = 1_000
 
-export function measureFilling({ nodes, room, tries, seed }: FillingOptions): Results {
+export function measureFilling({ nodes, room, tries, seed }: typeof FILLING_DEFAULTS): Results {
   const storageBytes = room * BYTES
   const held = new Map<NodeId, Map<string, number>>()
-  const { world, prng, live, grow } = largeWorld({
+  const { world, prng, live, populate } = largeWorld({
     seed,
     reach: 'near',
     node: { storageBytes, ownerStorageBytes: storageBytes },
@@ -40,12 +38,8 @@ export function measureFilling({ nodes, room, tries, seed }: FillingOptions): Re
       held.set(event.node, keys.set(event.key, bytes))
     }
   })
-  const pass = (ms: Millis): void => world.agenda.run(world.agenda.now + ms)
-  for (let at = 0; at < nodes; at++) {
-    grow()
-    pass(1_000)
-  }
-  pass(120_000)
+  populate(nodes, 1_000)
+  world.agenda.pass(120_000)
 
   const value = encodeValue('x'.repeat(VALUE_BYTES))
   let [put, refused, failed] = [0, 0, 0]
@@ -57,8 +51,7 @@ export function measureFilling({ nodes, room, tries, seed }: FillingOptions): Re
         if (response.failure.code !== 'STORAGE_EXCEEDED') failed++
         else if (attempt < tries) insert(object, attempt + 1)
         else refused++
-      },
-      broken: () => {}
+      }
     })
   }
   /** The share of the room that is used, and the bytes beyond the room of full nodes, as a share of all room. */
@@ -76,13 +69,13 @@ export function measureFilling({ nodes, room, tries, seed }: FillingOptions): Re
   let refusedAt95: number | undefined
   while (put < (OFFERED * nodes * room) / COPIES) {
     for (let at = 0; at < CONCURRENCY; at++) insert(put++, 1)
-    pass(BATCH_MS)
+    world.agenda.pass(BATCH_MS)
     const { used } = usage()
     while (refusedAt.length < 10 && used >= (refusedAt.length + 1) / 10)
       refusedAt.push(percent(refused / put))
     if (used >= 0.95) refusedAt95 ??= percent(refused / put)
   }
-  pass(60_000)
+  world.agenda.pass(60_000)
   const { used, beyond } = usage()
   return {
     nodes,

@@ -5,24 +5,14 @@ import { type GroupView, NODE_DEFAULTS, type Placement } from '@halley/request-p
 import { exactly } from '../world/latency.ts'
 import { type LargeWorld, largeWorld, type Results } from './large-world.ts'
 
-export interface GroupsOptions {
-  readonly nodes: number
-  readonly groups: number
-  readonly placement: string
-  /** The partitions of a ring. Each node computes all of them at each change, which takes long for many nodes in one process. */
-  readonly partitions: number
-  readonly writes: number
-  /** Nodes that join at the end. */
-  readonly joining: number
-  readonly seed: string
-}
-
-export const GROUPS_DEFAULTS: GroupsOptions = {
+export const GROUPS_DEFAULTS = {
   nodes: 50,
   groups: 1_024,
   placement: 'xor',
+  /** The partitions of a ring. Each node computes all of them at each change, which takes long for many nodes in one process. */
   partitions: 256,
   writes: 5_000,
+  /** Nodes that join at the end. */
   joining: 1,
   seed: 'groups'
 }
@@ -31,7 +21,7 @@ export const GROUPS_DEFAULTS: GroupsOptions = {
 const REST_MS = NODE_DEFAULTS.preferenceAgeMs + 2 * NODE_DEFAULTS.restMs
 const GIVE_UP_MS = 20 * REST_MS
 
-export function measureGroups(options: GroupsOptions): Results {
+export function measureGroups(options: typeof GROUPS_DEFAULTS): Results {
   const { nodes, groups, placement, partitions, writes, joining, seed } = options
   const messages = new Map<NodeId, number>()
   const large = largeWorld({
@@ -46,7 +36,7 @@ export function measureGroups(options: GroupsOptions): Results {
     }
   })
   for (let born = 0; born < nodes; born++) large.grow()
-  pass(large, 10_000)
+  large.world.agenda.pass(10_000)
   write(large, 1)
   const formedMs = rest(large)
   const before = statusOf(large)
@@ -77,10 +67,6 @@ export function measureGroups(options: GroupsOptions): Results {
   }
 }
 
-function pass({ world: { agenda } }: LargeWorld, ms: Millis, stop?: () => boolean): void {
-  agenda.run(agenda.now + ms, stop)
-}
-
 /** One write each millisecond. Returns how many have failed. */
 function write(large: LargeWorld, writes: number): number {
   const { world, prng, live } = large
@@ -91,12 +77,11 @@ function write(large: LargeWorld, writes: number): number {
       answered: ({ ok }) => {
         answered++
         if (!ok) failed++
-      },
-      broken: () => {}
+      }
     })
-    pass(large, 1)
+    large.world.agenda.pass(1)
   }
-  pass(large, GIVE_UP_MS, () => answered === writes)
+  large.world.agenda.pass(GIVE_UP_MS, () => answered === writes)
   return failed + writes - answered
 }
 
@@ -107,7 +92,7 @@ function rest(large: LargeWorld): Millis {
   for (let now = 0; now - changedAt < REST_MS; now += 1_000) {
     if (now > GIVE_UP_MS) throw new Error('the members or leaders of the groups keep changing')
     if (changes() !== last) [last, changedAt] = [changes(), now]
-    pass(large, 1_000)
+    large.world.agenda.pass(1_000)
   }
   return changedAt
 }
@@ -119,20 +104,8 @@ function countsOf(
   return live.map((node) => world.host(node).counts?.[name] ?? 0)
 }
 
-function statusOf(large: LargeWorld): readonly GroupView[] {
-  let groups: readonly GroupView[] | undefined
-  large.world.question(
-    large.live[0] as NodeId,
-    { type: 'order.survey' },
-    {
-      told: (report) => {
-        if (report.type === 'operator.surveyed') groups = report.groups
-      },
-      broken: () => {}
-    }
-  )
-  pass(large, GIVE_UP_MS, () => groups !== undefined)
-  return groups ?? []
+function statusOf({ world, live }: LargeWorld): readonly GroupView[] {
+  return world.survey(live[0] as NodeId, GIVE_UP_MS) ?? []
 }
 
 function membersOf({ members }: GroupView): NodeId[] {

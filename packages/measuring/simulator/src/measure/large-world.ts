@@ -1,15 +1,14 @@
 // A simulated network with many nodes, for the measurements in this folder. It keeps no trace, which would not fit in memory: events are
 // passed to a listener.
-import { createPrng, type Key, type NodeId, type ObjectRecord, type Prng } from '@halley/model'
+import { createPrng, type Key, type Millis, type NodeId, type ObjectRecord } from '@halley/model'
 import { NODE_DEFAULTS, type NodeOptions } from '@halley/request-path'
 import type { Build } from '../world/host.ts'
 import { exactly } from '../world/latency.ts'
 import type { LinksOptions } from '../world/network/links.ts'
-import type { RelayOptions } from '../world/network/nat.ts'
 import { OVERLAY_DEFAULTS, type OverlayOptions } from '../world/network/overlay.ts'
 import type { PresenceOptions } from '../world/network/presence.ts'
 import type { TraceEvent } from '../world/trace.ts'
-import { type Handlers, SIMULATED_DEFAULTS, World } from '../world/world.ts'
+import { type Handlers, SIMULATED_DEFAULTS, World, type WorldOptions } from '../world/world.ts'
 
 /** The result of a measurement: numbers by name, printed as JSON. */
 export type Results = Readonly<Record<string, number | string | readonly number[]>>
@@ -21,8 +20,6 @@ export interface LargeWorldOptions {
   readonly coordinates?: boolean
   /** The nodes that a node connects to: all, or only those in its routing table. */
   readonly reach: 'all' | 'near'
-  /** How well relays work for nodes behind NAT. */
-  readonly relays?: RelayOptions
   /** How the network differs from the usual one. */
   readonly links?: Partial<LinksOptions>
   readonly overlay?: Partial<OverlayOptions>
@@ -34,90 +31,76 @@ export interface LargeWorldOptions {
   /** All nodes of a ring have the same weight, and no zone. */
   readonly areAlike?: boolean
   /** Is called with each event. */
-  readonly listen: (event: TraceEvent) => void
+  readonly listen?: (event: TraceEvent) => void
 }
 
-export interface LargeWorld {
-  readonly world: World
-  readonly prng: Prng
-  /** Nodes that are up. */
-  readonly live: NodeId[]
-  /** Adds a new node, which knows one of the others. */
-  grow(behindNat?: boolean): NodeId
-  /** The node dies. */
-  leave(node: NodeId): void
-  /** The record on the node's disk. */
-  holds(node: NodeId, key: Key): ObjectRecord
-}
+export type LargeWorld = ReturnType<typeof largeWorld>
 
-export function largeWorld(options: LargeWorldOptions): LargeWorld {
+export function largeWorld(options: LargeWorldOptions) {
   const prng = createPrng(options.seed)
   const world = emptyWorld(options)
+  /** The nodes that are up. */
   const live: NodeId[] = []
-  let born = 0
+  /** Adds a new node, which knows one of the others. */
+  const grow = (behindNat?: boolean): NodeId => {
+    const id = `n${world.hosts.size}`
+    world.add(id, live.length === 0 ? [] : [prng.pick(live)], { offsetMs: 0, drift: 0 }, behindNat)
+    live.push(id)
+    return id
+  }
   return {
     world,
     prng,
     live,
-    grow: (behindNat) => {
-      const id = `n${born++}`
-      world.add(id, live.length === 0 ? [] : [prng.pick(live)], { offsetMs: 0, drift: 0 }, behindNat)
-      live.push(id)
-      return id
+    grow,
+    /** Adds nodes, one every `everyMs`. Those after the first `open` are behind NAT. */
+    populate(nodes: number, everyMs: Millis, open = nodes): void {
+      for (let at = 0; at < nodes; at++) {
+        grow(at >= open)
+        world.agenda.pass(everyMs)
+      }
     },
-    leave: (id) => {
+    /** The node dies. */
+    leave(id: NodeId): void {
       live.splice(live.indexOf(id), 1)
       world.crash(id, true)
     },
-    holds: (id, key) => world.host(id).disk.copy(key).record
+    /** The record on the node's disk. */
+    holds: (id: NodeId, key: Key): ObjectRecord => world.host(id).disk.copy(key).record
   }
 }
 
 /** A large world without nodes. */
 export function emptyWorld(options: LargeWorldOptions): World {
-  const {
-    seed,
-    node = {},
-    coordinates = false,
-    reach,
-    relays,
-    links,
-    overlay,
-    presence,
-    handlers,
-    areAlike = false,
-    listen
-  } = options
-  const world = new World(
-    seed,
-    {
-      node: { ...(coordinates ? NODE_DEFAULTS : SIMULATED_DEFAULTS), ...node },
-      links: {
-        latency: { leastMs: 1, spreadMs: 80, slowChance: 0, slowMs: 0 },
-        farthest: 2,
-        loss: 0,
-        duplication: 0,
-        ordered: true,
-        ...(relays === undefined ? {} : { relays }),
-        ...links
-      },
-      disk: { storing: exactly(1), loading: exactly(0), storeFails: 0, loadFails: 0, commits: 'batches' },
-      overlay: { ...OVERLAY_DEFAULTS, ...overlay },
-      presence: {
-        told: 0.9,
-        noticing: { leastMs: 1, spreadMs: 50, slowChance: 0.1, slowMs: 3_000 },
-        connecting: exactly(50),
-        forgetAfterMs: OVERLAY_DEFAULTS.forgetAfterMs + 3_000,
-        reach,
-        ...presence
-      },
-      handling: exactly(1),
-      bytes: false,
-      areAlike
-    },
-    options.build,
-    handlers
-  )
-  world.trace.listen(listen)
+  const world = new World(options.seed, worldOptionsOf(options), options.build, options.handlers)
+  world.trace.listen(options.listen ?? (() => {}))
   return world
+}
+
+export function worldOptionsOf(options: Partial<LargeWorldOptions>): WorldOptions {
+  const { node, coordinates, reach, links, overlay, presence, areAlike = false } = options
+  return {
+    node: { ...(coordinates ? NODE_DEFAULTS : SIMULATED_DEFAULTS), ...node },
+    links: {
+      latency: { leastMs: 1, spreadMs: 80, slowChance: 0, slowMs: 0 },
+      farthest: 2,
+      loss: 0,
+      duplication: 0,
+      ordered: true,
+      ...links
+    },
+    disk: { storing: exactly(1), loading: exactly(0), storeFails: 0, loadFails: 0, commits: 'batches' },
+    overlay: { ...OVERLAY_DEFAULTS, ...overlay },
+    presence: {
+      told: 0.9,
+      noticing: { leastMs: 1, spreadMs: 50, slowChance: 0.1, slowMs: 3_000 },
+      connecting: exactly(50),
+      forgetAfterMs: OVERLAY_DEFAULTS.forgetAfterMs + 3_000,
+      ...(reach && { reach }),
+      ...presence
+    },
+    handling: exactly(1),
+    bytes: false,
+    areAlike
+  }
 }

@@ -13,26 +13,16 @@ import {
 } from '@halley/model'
 import { largeWorld, type Results } from './large-world.ts'
 
-export interface NatOptions {
-  readonly nodes: number
-  /** The share of the nodes that is behind NAT. */
-  readonly behind: number
-  /** Probability that a relay connects two nodes when it is asked. */
-  readonly connects: number
-  /** Probability that a direct link replaces a relayed one. */
-  readonly punches: number
-  readonly requests: number
-  /** How often a node that relays is killed. It restarts ten seconds later. */
-  readonly restartSeconds: number
-  readonly seed: string
-}
-
-export const NAT_DEFAULTS: NatOptions = {
+export const NAT_DEFAULTS = {
   nodes: 20,
+  /** The share of the nodes that is behind NAT. */
   behind: 0.6,
+  /** Probability that a relay connects two nodes when it is asked. */
   connects: 0.9,
+  /** Probability that a direct link replaces a relayed one. */
   punches: 0.7,
   requests: 20_000,
+  /** How often a node that relays is killed. It restarts ten seconds later. */
   restartSeconds: 60,
   seed: 'nat'
 }
@@ -43,18 +33,14 @@ const KEYS = 20
 /** The one-way latency of a message: much longer than a node's own work, and short enough for every timeout. */
 const ONE_WAY_MS: Millis = 20
 
-export function measureNat(options: NatOptions): Results {
+export function measureNat(options: typeof NAT_DEFAULTS): Results {
   const { nodes, behind, connects, punches, requests, restartSeconds, seed } = options
-  const large = largeWorld({ seed, reach: 'all', relays: { connects, punches }, listen: () => {} })
+  const large = largeWorld({ seed, reach: 'all', links: { relays: { connects, punches } } })
   const { world, prng, live } = large
-  const pass = (ms: Millis): void => world.agenda.run(world.agenda.now + ms)
   const open = Math.max(1, Math.round(nodes * (1 - behind)))
-  for (let at = 0; at < nodes; at++) {
-    large.grow(at >= open)
-    pass(1_000)
-  }
+  large.populate(nodes, 1_000, open)
   const relays = live.slice(0, open)
-  pass(30_000)
+  world.agenda.pass(30_000)
 
   const failures = new Map<string, number>()
   const tookMs: Millis[] = []
@@ -92,9 +78,9 @@ export function measureNat(options: NatOptions): Results {
       world.agenda.after(DOWN_MS, () => world.start(relay))
     }
     ask(at % 4 === 0 ? 'put' : 'get')
-    pass(REQUEST_EVERY_MS)
+    world.agenda.pass(REQUEST_EVERY_MS)
   }
-  pass(60_000)
+  world.agenda.pass(60_000)
   tookMs.sort((a, b) => a - b)
   const getMs = (share: number): Millis => Math.round(tookMs[Math.floor(share * tookMs.length)] ?? 0)
   return {
@@ -110,29 +96,16 @@ export function measureNat(options: NatOptions): Results {
 }
 
 /** A histogram: for each number of round trips, starting at 0, how many gets took that many. */
-function roundTrips({ nodes, seed }: NatOptions, behind: number): readonly number[] {
-  const relays = { connects: 1, punches: 0 }
-  const { world, live, grow } = largeWorld({
-    seed,
-    reach: 'all',
-    relays,
-    links: { between: () => ONE_WAY_MS },
-    listen: () => {}
-  })
-  const pass = (ms: Millis): void => world.agenda.run(world.agenda.now + ms)
+function roundTrips({ nodes, seed }: typeof NAT_DEFAULTS, behind: number): readonly number[] {
+  const links = { relays: { connects: 1, punches: 0 }, between: () => ONE_WAY_MS }
+  const { world, live, populate } = largeWorld({ seed, reach: 'all', links })
   const open = Math.max(1, Math.round(nodes * (1 - behind)))
-  for (let at = 0; at < nodes; at++) {
-    grow(at >= open)
-    pass(1_000)
-  }
+  populate(nodes, 1_000, open)
   const counts: number[] = []
   const ask = (node: NodeId, request: ClientRequest, answered: (tookMs: Millis) => void): void => {
     const askedAt = world.agenda.now
-    world.ask(node, 'client', request, {
-      answered: () => answered(world.agenda.now - askedAt),
-      broken: () => {}
-    })
-    pass(1_000)
+    world.ask(node, 'client', request, { answered: () => answered(world.agenda.now - askedAt) })
+    world.agenda.pass(1_000)
   }
   for (let at = 0; at < KEYS; at++) {
     const key = `key ${at}`

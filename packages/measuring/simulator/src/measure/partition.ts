@@ -1,22 +1,15 @@
 // Measures, in a simulation, how long replicas take to converge after a partition. While the network is split, both halves write. Then it
 // heals, and nobody reads: the nodes find the differences through anti-entropy.
-import { encodeValue, type Key, type Millis } from '@halley/model'
+import { type ClientResponse, encodeValue, type Key, type Millis } from '@halley/model'
 import { versionsOf } from '../check/versions.ts'
 import { nearestToKey } from '../world/network/overlay.ts'
 import type { TraceEvent } from '../world/trace.ts'
 import { type LargeWorld, largeWorld, type Results } from './large-world.ts'
 
-export interface PartitionOptions {
-  readonly nodes: number
-  readonly keys: number
-  /** Keys that are written while the network is split. */
-  readonly written: number
-  readonly seed: string
-}
-
-export const PARTITION_DEFAULTS: PartitionOptions = {
+export const PARTITION_DEFAULTS = {
   nodes: 10,
   keys: 10_000,
+  /** Keys that are written while the network is split. */
   written: 1_000,
   seed: 'partition'
 }
@@ -27,7 +20,7 @@ const COMPARE_EVERY_MS = 100
 /** When the measurement gives up. */
 const GIVE_UP_MS = 3_600_000
 
-export function measurePartition(options: PartitionOptions): Results {
+export function measurePartition(options: typeof PARTITION_DEFAULTS): Results {
   const { nodes, keys: count, written, seed } = options
   let messages = 0
   const listen = (event: TraceEvent): void => {
@@ -35,31 +28,17 @@ export function measurePartition(options: PartitionOptions): Results {
   }
   const large = largeWorld({ seed, reach: 'all', listen })
   const { world, prng, live } = large
-  const pass = (ms: Millis): void => world.agenda.run(world.agenda.now + ms)
-  for (let at = 0; at < nodes; at++) {
-    large.grow()
-    pass(1_000)
-  }
-  pass(10_000)
+  large.populate(nodes, 1_000)
+  world.agenda.pass(10_000)
   const keys = Array.from({ length: count }, (_, at) => `key ${at}`)
   const outcome = { answered: 0, failed: 0 }
   const put = (key: Key, text: string, from: readonly string[]): void => {
-    world.ask(
-      prng.pick(from),
-      'writer',
-      { op: 'put', key, value: encodeValue(text) },
-      {
-        answered: ({ ok }) => {
-          if (ok) outcome.answered++
-          else outcome.failed++
-        },
-        broken: () => {}
-      }
-    )
-    pass(PUT_EVERY_MS)
+    const answered = ({ ok }: ClientResponse) => outcome[ok ? 'answered' : 'failed']++
+    world.ask(prng.pick(from), 'writer', { op: 'put', key, value: encodeValue(text) }, { answered })
+    world.agenda.pass(PUT_EVERY_MS)
   }
   for (const key of keys) put(key, `${key} first`, live)
-  pass(30_000)
+  world.agenda.pass(30_000)
   const [loaded, loadedFailed] = [outcome.answered, outcome.failed]
 
   const sides = [live.slice(0, nodes / 2), live.slice(nodes / 2)] as const
@@ -71,9 +50,9 @@ export function measurePartition(options: PartitionOptions): Results {
       }
   }
   across((from, to) => world.cut(from, to))
-  pass(10_000)
+  world.agenda.pass(10_000)
   for (let at = 0; at < written; at++) put(prng.pick(keys), `second ${at}`, sides[at % 2] as string[])
-  pass(20_000)
+  world.agenda.pass(20_000)
 
   across((from, to) => world.heal(from, to))
   const healedAt = world.agenda.now
@@ -112,6 +91,6 @@ function until(large: LargeWorld, keys: readonly Key[], from: Millis): Results {
     for (const [name, share] of Object.entries(marks))
       if (left.length <= share * keys.length) reached[name] ??= passed
     if (left.length === 0 || passed > GIVE_UP_MS) return { ...reached, leftInTheEnd: left.length }
-    agenda.run(agenda.now + COMPARE_EVERY_MS)
+    agenda.pass(COMPARE_EVERY_MS)
   }
 }

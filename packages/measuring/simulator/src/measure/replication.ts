@@ -9,17 +9,10 @@ import { type Program, sourceOf } from '../world/programs.ts'
 import type { TraceEvent } from '../world/trace.ts'
 import { largeWorld, type Results } from './large-world.ts'
 
-export interface ReplicationOptions {
-  readonly nodes: number
-  readonly hours: number
-  /** The size of the object's state. */
-  readonly bytes: number
-  readonly seed: string
-}
-
-export const REPLICATION_DEFAULTS: ReplicationOptions = {
+export const REPLICATION_DEFAULTS = {
   nodes: 24,
   hours: 24,
+  /** The size of the object's state. */
   bytes: 2_000,
   seed: 'replication'
 }
@@ -30,7 +23,7 @@ const KEY = 'letter'
 /** Messages that ask for a copy, send it, or confirm it. */
 const ABOUT_COPIES: ReadonlySet<string> = new Set(['lease', 'leased', 'write', 'stored'])
 
-export function measureReplication(options: ReplicationOptions): Results {
+export function measureReplication(options: typeof REPLICATION_DEFAULTS): Results {
   const mirror = dayOf('mirror', options)
   const chooser = dayOf('chooser', options)
   const rounds = options.hours * 6
@@ -68,21 +61,21 @@ interface Day {
   readonly answerBytes: number
 }
 
-function dayOf(program: Program, { nodes, hours, bytes: stateBytes, seed }: ReplicationOptions): Day {
+function dayOf(
+  program: Program,
+  { nodes, hours, bytes: stateBytes, seed }: typeof REPLICATION_DEFAULTS
+): Day {
   const sent: Message[] = []
   const listen = (event: TraceEvent): void => {
     if (event.type === 'sent' && ABOUT_COPIES.has(event.message.type)) sent.push(event.message)
   }
-  const { world, live, grow, holds } = largeWorld({ seed, reach: 'all', listen })
-  for (let at = 0; at < nodes; at++) {
-    grow()
-    world.agenda.run(world.agenda.now + 1_000)
-  }
-  world.agenda.run(world.agenda.now + 120_000)
+  const { world, live, populate, holds } = largeWorld({ seed, reach: 'all', listen })
+  populate(nodes, 1_000)
+  world.agenda.pass(120_000)
   const [first = ''] = live
   const value = encodeValue({ text: 'x'.repeat(stateBytes) })
-  world.ask(first, 'writer', { op: 'put', key: KEY, code: sourceOf(program), value }, IGNORED)
-  world.agenda.run(world.agenda.now + hours * HOUR_MS)
+  world.ask(first, 'writer', { op: 'put', key: KEY, code: sourceOf(program), value })
+  world.agenda.pass(hours * HOUR_MS)
   const sizes = sent.map((message) => encodeMessage(message).length)
   const sizeOf = (type: Message['type']): number =>
     sizes[sent.findIndex((message) => message.type === type)] ?? 0
@@ -95,5 +88,3 @@ function dayOf(program: Program, { nodes, hours, bytes: stateBytes, seed }: Repl
     answerBytes: sizeOf('stored')
   }
 }
-
-const IGNORED = { answered: () => {}, broken: () => {} }

@@ -7,18 +7,10 @@ import { createSimulation, type Simulation, type Watch } from '../scenario.ts'
 import { sourceOf } from '../world/programs.ts'
 import type { Results } from './large-world.ts'
 
-export interface WatchingOptions {
-  readonly nodes: number
-  readonly watchers: number
-  /** `yes`: the object has an `onGet`, which runs for each watcher. */
-  readonly handler: string
-  readonly writes: number
-  readonly seed: string
-}
-
-export const WATCHING_DEFAULTS: WatchingOptions = {
+export const WATCHING_DEFAULTS = {
   nodes: 20,
   watchers: 10_000,
+  /** `yes`: the object has an `onGet`, which runs for each watcher. */
   handler: 'no',
   writes: 5,
   seed: 'watching'
@@ -31,7 +23,7 @@ const GIVE_UP_MS = 60_000
 /** Long enough for all notices and checks that a write causes. */
 const REST_MS = 6_000
 
-export function measureWatching(options: WatchingOptions): Results {
+export function measureWatching(options: typeof WATCHING_DEFAULTS): Results {
   const { nodes, watchers, writes, seed, handler } = options
   const latencyMs = (from: string, to: string): Millis =>
     1 + ((7 * Number(from.slice(1)) + 7 * Number(to.slice(1))) % 10)

@@ -75,7 +75,7 @@ export class Aftermath {
       const message = wrong()
       const recoveredAt = this.#faults.recoveries.slice(0, RECOVERIES).at(-1)?.at ?? since
       if (message === undefined || agenda.now > Math.max(since, recoveredAt) + ms) return message
-      agenda.run(agenda.now + POLL_MS)
+      agenda.pass(POLL_MS)
     }
   }
 
@@ -125,7 +125,7 @@ export class Aftermath {
     this.#faults.recover(this.#anyNode(), () => {
       isDone = true
     })
-    this.#world.agenda.run(this.#world.agenda.now + REQUEST_MS, () => isDone)
+    this.#world.agenda.pass(REQUEST_MS, () => isDone)
   }
 
   #unanswered(): string | undefined {
@@ -225,19 +225,7 @@ export class Aftermath {
   }
 
   #survey(): readonly GroupView[] {
-    const { agenda } = this.#world
-    let groups: readonly GroupView[] | undefined
-    this.#world.question(
-      this.#anyNode(),
-      { type: 'order.survey' },
-      {
-        told: (report) => {
-          if (report.type === 'operator.surveyed') groups = report.groups
-        },
-        broken: () => {}
-      }
-    )
-    agenda.run(agenda.now + REQUEST_MS, () => groups !== undefined)
+    const groups = this.#world.survey(this.#anyNode(), REQUEST_MS)
     return groups ?? [{ group: -1, state: 'electing', members: [], revision: 0, era: 0 }]
   }
 

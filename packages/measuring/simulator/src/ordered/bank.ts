@@ -4,24 +4,15 @@
 // - each account has received exactly what the others have sent it, in their order, and the sum of all balances is unchanged;
 // - the receiver has seen the webhook of each committed transfer, always under one id, and none of a discarded run;
 // - each send has had one answer, which is its own.
-import {
-  type ClientRequest,
-  type ClientResponse,
-  createPrng,
-  decodeValue,
-  encodeValue,
-  type Millis,
-  orderedKey,
-  PLAIN_VALUE_BYTES,
-  type Prng
-} from '@halley/model'
+
+import { decodeValue, encodeValue, orderedKey, PLAIN_VALUE_BYTES } from '@halley/model'
 import type { Violation } from '../check/story.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { Outside } from '../world/outside.ts'
 import { sourceOf } from '../world/programs.ts'
 import type { World } from '../world/world.ts'
 import { type Account, OPENING_BALANCE, REFUSED_AMOUNT } from './account.ts'
-import type { OrderedWay } from './ways.ts'
+import { Workload } from './workload.ts'
 
 /** A key with a slash makes the receiver's leader look for a class first. */
 const ACCOUNTS = ['ann', 'ben', 'bank/cy', 'bank/dee']
@@ -33,33 +24,19 @@ const REQUESTS = 50
 /** After the faults, the outboxes have this long to drain. That covers the backoff of a webhook which has failed all the time. */
 const DRAIN_MS = 120_000
 
-export class Bank {
-  readonly ways = new Set<OrderedWay>()
-  readonly #plan: Plan
-  readonly #world: World
-  readonly #prng: Prng
+export class Bank extends Workload {
   /** The ids under which the receiver has seen each item. */
   readonly #seen = new Map<string, Set<string>>()
-  #isOpen = true
 
   constructor(plan: Plan, world: World) {
-    this.#plan = plan
-    this.#world = world
-    this.#prng = createPrng(`${plan.seed}/bank`)
+    super('bank', plan, world)
     world.outside = { ...world.outside, post: this.#receive }
-  }
-
-  begin(): void {
     this.#transfer(REQUESTS)
   }
 
-  /** No further transfer begins, and the receiver becomes reliable. */
-  close(): void {
-    this.#isOpen = false
-  }
-
-  check(): Violation[] {
-    const { agenda } = this.#world
+  check(hasLostNothing: boolean): Violation[] {
+    if (!hasLostNothing) return []
+    const { agenda } = this.world
     const until = agenda.now + DRAIN_MS
     for (;;) {
       // Webhooks and answers cause no further sends, so an outbox that is empty stays empty.
@@ -68,14 +45,14 @@ export class Bank {
       if (accounts !== undefined) return this.#violations(accounts)
       if (agenda.now > until)
         return [{ check: 'drained', message: waiting ?? 'the accounts cannot be read', at: agenda.now }]
-      agenda.run(agenda.now + 2_000)
+      agenda.pass(2_000)
     }
   }
 
   /** The first put of an account only creates it. */
   #transfer(left: number): void {
-    const prng = this.#prng
-    if (left === 0 || !this.#isOpen) return
+    const prng = this.prng
+    if (left === 0 || !this.isOpen) return
     const from = prng.pick(ACCOUNTS)
     const transfers = Array.from({ length: prng.pick([1, 1, 2, 5]) }, (_, at) => ({
       to: prng.pick(ACCOUNTS),
@@ -88,21 +65,22 @@ export class Bank {
       code: sourceOf('account'),
       value: encodeValue({ transfers })
     } as const
-    this.#world.ask(prng.pick(this.#plan.nodes), 'teller', request, { answered: () => {}, broken: () => {} })
-    this.#world.agenda.after(prng.below(prng.pick([10, 800])), () => this.#transfer(left - 1))
+    this.send(prng.pick(this.plan.nodes), request)
+    this.world.agenda.after(prng.below(prng.pick([10, 800])), () => this.#transfer(left - 1))
   }
 
+  /** The receiver becomes reliable when the faults have ended. */
   readonly #receive: Outside['post'] = (_, { id, path: item }, done) => {
     const ids = this.#seen.get(item)
     if (ids !== undefined) this.ways.add('repeated webhook')
     this.#seen.set(item, (ids ?? new Set<string>()).add(id))
-    const mood = this.#isOpen ? this.#prng.pick(['fine', 'fine', 'fine', 'fails', 'hangs']) : 'fine'
+    const mood = this.isOpen ? this.prng.pick(['fine', 'fine', 'fine', 'fails', 'hangs']) : 'fine'
     const result = mood === 'fails' ? { status: 503 } : { status: 200, body: encodeValue(item) }
-    if (mood !== 'hangs') this.#world.agenda.after(this.#prng.below(300), () => done(result))
+    if (mood !== 'hangs') this.world.agenda.after(this.prng.below(300), () => done(result))
   }
 
   #waitingAt(name: string): string | undefined {
-    const response = this.#ask({ op: 'inspect', key: orderedKey(name) })
+    const response = this.answerTo({ op: 'inspect', key: orderedKey(name) })
     if (response?.ok !== true || response.op !== 'inspect') return `${name} cannot be inspected`
     const [first] = response.outbox?.waiting ?? []
     return first && `${name} still has ${JSON.stringify(first)}`
@@ -111,24 +89,12 @@ export class Bank {
   #readAll(): Map<string, Account> | undefined {
     const accounts = new Map<string, Account>()
     for (const name of ACCOUNTS) {
-      const response = this.#ask({ op: 'get', key: orderedKey(name) })
+      const response = this.answerTo({ op: 'get', key: orderedKey(name) })
       if (response?.ok !== true || response.op !== 'get') return undefined
       for (const { value } of response.replies)
         accounts.set(name, decodeValue(value, name, PLAIN_VALUE_BYTES) as Account)
     }
     return accounts
-  }
-
-  #ask(request: ClientRequest, withinMs: Millis = 10_000): ClientResponse | undefined {
-    const { agenda, hosts } = this.#world
-    let response: ClientResponse | undefined
-    const answered = (found: ClientResponse): void => {
-      response = found
-    }
-    const { id } = this.#prng.pick([...hosts.values()].filter(({ isUp }) => isUp))
-    this.#world.ask(id, 'auditor', request, { answered, broken: () => {} })
-    agenda.run(agenda.now + withinMs, () => response !== undefined)
-    return response
   }
 
   #violations(accounts: ReadonlyMap<string, Account>): Violation[] {

@@ -5,22 +5,13 @@
 // - When the faults have healed, both indexes equal a scan of the instances, also after a recovery.
 
 import { type IndexDefinition, type IndexItem, indexId, itemOfEntry, spanOfRange } from '@halley/class-model'
-import {
-  type ClientRequest,
-  type ClientResponse,
-  createPrng,
-  encodeValue,
-  type Millis,
-  type NodeId,
-  orderedKey,
-  type Prng
-} from '@halley/model'
+import { encodeValue, type Millis, type NodeId, orderedKey } from '@halley/model'
 import type { IndexCatalog } from '@halley/request-path'
 import type { Violation } from '../check/story.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { World } from '../world/world.ts'
 import { itemsOf, TERMS } from './clients.ts'
-import type { OrderedWay } from './ways.ts'
+import { Workload } from './workload.ts'
 
 /** A plan with this key has a league. */
 export const LEAGUE_KEY = 'league/other'
@@ -50,11 +41,7 @@ const ROUNDS = 60
 /** After the faults, the indexes have this long to be built again. */
 const BUILD_MS = 30_000
 
-export class League {
-  readonly ways = new Set<OrderedWay>()
-  readonly #plan: Plan
-  readonly #world: World
-  readonly #prng: Prng
+export class League extends Workload {
   /** The items that calls have been answered for, with their players. */
   readonly #answered: (readonly [player: string, item: string])[] = []
   /** Each page, with the number of calls that were answered before its query began. */
@@ -63,33 +50,22 @@ export class League {
     readonly answered: number
     readonly at: Millis
   }[] = []
-  #isOpen = true
 
   constructor(plan: Plan, world: World) {
-    this.#plan = plan
-    this.#world = world
-    this.#prng = createPrng(`${plan.seed}/league`)
+    super('league', plan, world)
     const heardAt = new Map(
-      plan.nodes.map((node) => [node, world.agenda.now + 2_000 + this.#prng.below(4_000)])
+      plan.nodes.map((node) => [node, world.agenda.now + 2_000 + this.prng.below(4_000)])
     )
     const indexes = (node: NodeId) => CATALOGS[Number(world.agenda.now >= (heardAt.get(node) ?? 0))]
     world.outside = { ...world.outside, indexes }
-  }
-
-  begin(): void {
     this.#play(ROUNDS)
   }
 
-  close(): void {
-    this.#isOpen = false
-  }
-
-  /** @param hasLostNothing whether all that was committed must still be there */
   check(hasLostNothing: boolean): Violation[] {
-    const { agenda } = this.#world
+    const { agenda } = this.world
     const until = agenda.now + BUILD_MS
     // A call that was delayed may still arrive, so only a difference that stays counts.
-    for (; ; agenda.run(agenda.now + 2_000)) {
+    for (; ; agenda.pass(2_000)) {
       const scan = this.#scan()
       const message = this.#difference(scan)
       if (message === undefined) return hasLostNothing ? this.#checkPages(scan) : []
@@ -99,26 +75,26 @@ export class League {
 
   /** Several calls at once make a batch, and the query follows their answers closely. */
   #play(left: number): void {
-    const prng = this.#prng
-    if (left === 0 || !this.#isOpen) return
-    const [player, node] = [prng.pick(PLAYERS), prng.pick(this.#plan.nodes)]
+    const prng = this.prng
+    if (left === 0 || !this.isOpen) return
+    const [player, node] = [prng.pick(PLAYERS), prng.pick(this.plan.nodes)]
     const key = orderedKey(`league/${player}`)
-    if (!LASTING.includes(player) && prng.chance(0.3)) this.#send(node, { op: 'delete', key }, () => {})
+    if (!LASTING.includes(player) && prng.chance(0.3)) this.send(node, { op: 'delete', key })
     for (let calls = prng.pick([1, 1, 4]); calls > 0; calls--) {
       const item = `${prng.below(1_000)}.${left}.${calls}`
       const request = { op: 'call', key, payload: encodeValue([item, 'ranked']), instance: TERMS } as const
-      this.#send(node, request, ({ ok }) => {
+      this.send(node, request, ({ ok }) => {
         if (ok) this.#answered.push([player, item])
         if (ok && calls === 1) this.#observe()
       })
     }
-    this.#world.agenda.after(prng.below(20), () => this.#observe())
-    this.#world.agenda.after(prng.below(prng.pick([10, 800])), () => this.#play(left - 1))
+    this.world.agenda.after(prng.below(20), () => this.#observe())
+    this.world.agenda.after(prng.below(prng.pick([10, 800])), () => this.#play(left - 1))
   }
 
   #observe(): void {
-    const [answered, at] = [this.#answered.length, this.#world.agenda.now]
-    this.#query(this.#prng.pick([...this.#world.hosts.keys()]), RANKS, (items) => {
+    const [answered, at] = [this.#answered.length, this.world.agenda.now]
+    this.#query(this.prng.pick([...this.world.hosts.keys()]), RANKS, (items) => {
       if (items === undefined) return
       this.ways.add('index')
       this.#pages.push({ items, answered, at })
@@ -147,8 +123,7 @@ export class League {
   #scan(): Map<string, readonly string[]> {
     const scan = new Map<string, readonly string[]>()
     for (const player of PLAYERS) {
-      const key = orderedKey(`league/${player}`)
-      const response = this.#await<ClientResponse>((node, done) => this.#send(node, { op: 'get', key }, done))
+      const response = this.answerTo({ op: 'get', key: orderedKey(`league/${player}`) })
       if (response?.ok) scan.set(player, itemsOf(response) ?? [])
     }
     return scan
@@ -157,7 +132,7 @@ export class League {
   #difference(scan: ReadonlyMap<string, readonly string[]>): string | undefined {
     for (const definition of [RANKS, ITEMS]) {
       const [field = ''] = definition.key
-      const page = this.#await<IndexItem[] | undefined>((node, done) => this.#query(node, definition, done))
+      const page = this.waitFor<IndexItem[] | undefined>((node, done) => this.#query(node, definition, done))
       const found = page?.filter(({ id }) => scan.has(id)).map(({ id, fields }) => `${fields[field]} ${id}`)
       const expected = [...scan]
         .flatMap(([id, items]) =>
@@ -170,15 +145,11 @@ export class League {
     return undefined
   }
 
-  #send(node: NodeId, request: ClientRequest, answered: (response: ClientResponse) => void): void {
-    this.#world.ask(node, 'player', request, { answered, broken: () => {} })
-  }
-
   /** `done` gets nothing if the query fails, or if the index is being built. */
   #query(node: NodeId, definition: IndexDefinition, done: (items: IndexItem[] | undefined) => void): void {
     const span = spanOfRange(definition, {})
     const question = { op: 'page', id: indexId('league', definition), span, limit: 1_000 } as const
-    this.#world.question(
+    this.world.question(
       node,
       { type: 'order.ask', question: { kind: 'index', question } },
       {
@@ -190,17 +161,8 @@ export class League {
               ? answer.entries.map((entry) => itemOfEntry(definition, entry))
               : undefined
           )
-        },
-        broken: () => {}
+        }
       }
     )
-  }
-
-  #await<T>(ask: (node: NodeId, done: (answer: T) => void) => void): T | undefined {
-    const { agenda, hosts } = this.#world
-    const answers: T[] = []
-    ask(this.#prng.pick([...hosts.values()].filter(({ isUp }) => isUp)).id, (answer) => answers.push(answer))
-    agenda.run(agenda.now + 10_000, () => answers.length > 0)
-    return answers[0]
   }
 }

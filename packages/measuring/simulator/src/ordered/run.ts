@@ -28,7 +28,7 @@ const FAULTS_MS = 20_000
 const NOTICING_MS = 2_500
 
 /** @param world its first nodes have just started */
-export function runOrdered(plan: Plan, world: World): { violations: Violation[]; ways: OrderedWay[] } {
+export function runOrdered(plan: Plan, world: World): [Violation[], OrderedWay[]] {
   const { agenda, trace } = world
   const history: Call[] = []
   const faults = new Faults(plan, world)
@@ -59,22 +59,19 @@ export function runOrdered(plan: Plan, world: World): { violations: Violation[];
   trace.add('', { type: 'phase', name: 'safety' })
   const clients = plan.clients.map((client) => new OrderedClient(client, plan, world, history))
   for (const client of clients) client.begin()
-  const bank = plan.world.node.destinations && new Bank(plan, world)
-  bank?.begin()
   const hasKey = (wanted: string): boolean => plan.keys.some(({ key }) => bareKey(key) === wanted)
-  const league = hasKey(LEAGUE_KEY) ? new League(plan, world) : undefined
-  league?.begin()
-  const signups = hasKey(SIGNUPS_KEY) ? new Signups(plan, world) : undefined
-  signups?.begin()
+  const workloads = [
+    ...(plan.world.node.destinations ? [new Bank(plan, world)] : []),
+    ...(hasKey(LEAGUE_KEY) ? [new League(plan, world)] : []),
+    ...(hasKey(SIGNUPS_KEY) ? [new Signups(plan, world)] : [])
+  ]
   for (const [at, watcher] of plan.watchers.entries()) new Watching(watcher, `w${at}`, world).begin()
   const areDone = (): boolean => clients.every(({ isDone }) => isDone)
   agenda.run(FOUNDING_MS + Math.max(0, ...plan.faults.map(({ atMs }) => atMs + 1)))
   agenda.run(FOUNDING_MS + FAULTS_MS, areDone)
   agenda.run(Number.POSITIVE_INFINITY, () => faults.isAwake)
   for (const client of clients) client.stop()
-  bank?.close()
-  league?.close()
-  signups?.close()
+  for (const workload of workloads) workload.isOpen = false
 
   trace.add('', { type: 'phase', name: 'healed' })
   faults.end()
@@ -91,9 +88,8 @@ export function runOrdered(plan: Plan, world: World): { violations: Violation[];
     return at < 0 ? undefined : `w${at} has not seen the last write`
   })
 
-  const unbalanced = unwell.length === 0 && aftermath.hasLostNothing ? (bank?.check() ?? []) : []
-  const misindexed = unwell.length === 0 ? (league?.check(aftermath.hasLostNothing) ?? []) : []
-  const duplicated = unwell.length === 0 && aftermath.hasLostNothing ? (signups?.check() ?? []) : []
+  const afterwards =
+    unwell.length > 0 ? unwell : workloads.flatMap((one) => one.check(aftermath.hasLostNothing))
 
   const recoveriesOf = (key: string): Recovery[] =>
     faults.recoveries.filter(
@@ -107,18 +103,13 @@ export function runOrdered(plan: Plan, world: World): { violations: Violation[];
     ...checkMargins(plan, eavesdropper.changes, faults),
     ...checkFencing(plan, history, recoveriesOf),
     ...checkAvailable(plan, history),
-    ...unwell,
-    ...unbalanced,
-    ...misindexed,
-    ...duplicated
+    ...afterwards
   ]
   const has = (is: (call: Call) => boolean | undefined, way: OrderedWay): OrderedWay[] =>
     history.some((call) => isOrdered(call.step.key) && is(call)) ? [way] : []
   const ways: OrderedWay[] = [
     ...eavesdropper.ways,
-    ...(bank?.ways ?? []),
-    ...(league?.ways ?? []),
-    ...(signups?.ways ?? []),
+    ...workloads.flatMap(({ ways }) => [...ways]),
     ...has((call) => decisionsOf(call).length > 1, 'receipt'),
     ...has(
       ({ step, response }) => step.waitMs !== undefined && itemsOf(response) !== undefined,
@@ -129,7 +120,7 @@ export function runOrdered(plan: Plan, world: World): { violations: Violation[];
     ...has(() => rolledBack.length > 0, 'rollback'),
     ...has(({ step }) => recoveriesOf(step.key).length > 0, 'recovery')
   ]
-  return { violations, ways }
+  return [violations, ways]
 }
 
 /** The last write to a recovered group has a later revision than all that clients saw before the first recovery. */

@@ -6,21 +6,13 @@
 // - A name that was refused has had a holder, and one without a holder can be taken.
 
 import { type IndexDefinition, indexId } from '@halley/class-model'
-import {
-  type ClientRequest,
-  type ClientResponse,
-  createPrng,
-  encodeValue,
-  type NodeId,
-  orderedKey,
-  type Prng
-} from '@halley/model'
+import { type ClientResponse, encodeValue, type NodeId, orderedKey } from '@halley/model'
 import type { IndexCatalog } from '@halley/request-path'
 import type { Violation } from '../check/story.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { World } from '../world/world.ts'
 import { itemsOf, TERMS } from './clients.ts'
-import type { OrderedWay } from './ways.ts'
+import { ANSWER_MS, Workload } from './workload.ts'
 
 /** A plan with this key has signups. */
 export const SIGNUPS_KEY = 'member/other'
@@ -47,33 +39,19 @@ interface Signup {
   outcome?: 'answered' | 'refused'
 }
 
-export class Signups {
-  readonly ways = new Set<OrderedWay>()
-  readonly #plan: Plan
-  readonly #world: World
-  readonly #prng: Prng
+export class Signups extends Workload {
   readonly #signups: Signup[] = []
-  #isOpen = true
 
   constructor(plan: Plan, world: World) {
-    this.#plan = plan
-    this.#world = world
-    this.#prng = createPrng(`${plan.seed}/signups`)
+    super('signups', plan, world)
     world.outside = { ...world.outside, indexes: () => CATALOG }
-  }
-
-  begin(): void {
     this.#play(ROUNDS)
   }
 
-  close(): void {
-    this.#isOpen = false
-  }
-
-  /** All that was committed must still be there. */
-  check(): Violation[] {
-    const { agenda } = this.#world
-    for (const until = agenda.now + SETTLING_MS; ; agenda.run(agenda.now + 5_000)) {
+  check(hasLostNothing: boolean): Violation[] {
+    if (!hasLostNothing) return []
+    const { agenda } = this.world
+    for (const until = agenda.now + SETTLING_MS; ; agenda.pass(5_000)) {
       const message = this.#fault()
       if (message === undefined) return []
       if (agenda.now > until) return [{ check: 'unique', message, at: agenda.now }]
@@ -81,11 +59,11 @@ export class Signups {
   }
 
   #play(left: number): void {
-    const [prng, { agenda }] = [this.#prng, this.#world]
-    if (left === 0 || !this.#isOpen) return
+    const [prng, { agenda }] = [this.prng, this.world]
+    if (left === 0 || !this.isOpen) return
     for (let rivals = 2 + prng.below(2); rivals > 0; rivals--)
       agenda.after(prng.below(prng.pick([1, 30])), () =>
-        this.#signUp(`name ${left}`, prng.pick(this.#plan.nodes), (winner) => {
+        this.#signUp(`name ${left}`, prng.pick(this.plan.nodes), (winner) => {
           if (prng.chance(0.6)) agenda.after(prng.below(1_000), () => this.#passOn(winner))
         })
       )
@@ -94,10 +72,10 @@ export class Signups {
 
   /** The successor does not wait for the answer, so it may find the name given up by an entry that is never committed. */
   #passOn({ id, name }: Signup): void {
-    const [prng, { nodes }] = [this.#prng, this.#plan]
-    if (!this.#isOpen) return
+    const [prng, { nodes }] = [this.prng, this.plan]
+    if (!this.isOpen) return
     this.#call(prng.pick(nodes), id, `former ${id}`, () => {})
-    this.#world.agenda.after(prng.below(100), () => this.#signUp(name, prng.pick(nodes)))
+    this.world.agenda.after(prng.below(100), () => this.#signUp(name, prng.pick(nodes)))
   }
 
   #signUp(name: string, node: NodeId, won?: (signup: Signup) => void): Signup {
@@ -133,9 +111,9 @@ export class Signups {
         if (outcome === 'refused' && takers.length === 0)
           return `${id} was refused the ${name}, which nobody took`
       }
-      if (holders.length === 0) newcomers.push(this.#signUp(name, this.#liveNode()))
+      if (holders.length === 0) newcomers.push(this.#signUp(name, this.liveNode()))
     }
-    this.#waitUntil(() => newcomers.every(({ outcome }) => outcome !== undefined))
+    this.world.agenda.pass(ANSWER_MS, () => newcomers.every(({ outcome }) => outcome !== undefined))
     const blocked = newcomers.find(({ outcome }) => outcome !== 'answered')
     return blocked && `nobody has the ${blocked.name}, but ${blocked.id} could not take it`
   }
@@ -145,30 +123,17 @@ export class Signups {
     const items = new Map<string, readonly string[]>()
     let answers = 0
     for (const { id } of this.#signups)
-      this.#send(this.#liveNode(), { op: 'get', key: keyOf(id) }, (response) => {
+      this.send(this.liveNode(), { op: 'get', key: keyOf(id) }, (response) => {
         answers++
         if (response.ok) items.set(id, itemsOf(response) ?? [])
       })
-    this.#waitUntil(() => answers === this.#signups.length)
+    this.world.agenda.pass(ANSWER_MS, () => answers === this.#signups.length)
     return items
   }
 
   #call(node: NodeId, id: string, name: string, answered: (response: ClientResponse) => void): void {
     const payload = encodeValue([name, 'ranked'])
-    this.#send(node, { op: 'call', key: keyOf(id), payload, instance: TERMS }, answered)
-  }
-
-  #send(node: NodeId, request: ClientRequest, answered: (response: ClientResponse) => void): void {
-    this.#world.ask(node, 'member', request, { answered, broken: () => {} })
-  }
-
-  #liveNode(): NodeId {
-    return this.#prng.pick([...this.#world.hosts.values()].filter(({ isUp }) => isUp)).id
-  }
-
-  #waitUntil(isDone: () => boolean): void {
-    const { agenda } = this.#world
-    agenda.run(agenda.now + 10_000, isDone)
+    this.send(node, { op: 'call', key: keyOf(id), payload, instance: TERMS }, answered)
   }
 }
 

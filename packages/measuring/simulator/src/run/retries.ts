@@ -45,7 +45,7 @@ export function callWithRetries(world: World, { client, id, step, request, signe
       next(response)
     }
     const isLost = retry === 0 && lostMs !== undefined
-    const caller: Caller = isLost ? { answered: () => {}, broken: () => {} } : { answered, broken }
+    const caller: Caller = isLost ? {} : { answered, broken }
     const elapsedMs = firstSentAt === undefined ? 0 : Math.floor(agenda.now - firstSentAt) + 1
     const attempt = { id, scope: client, elapsedMs, ...(ttlMs === undefined ? {} : { ttlMs }) }
     // The checkers tell attempts apart by the identity of their requests.

@@ -80,18 +80,12 @@ export function runPlan(plan: Plan, build?: Build): RunResult {
   const phase = (name: Phase): void => world.trace.add('', { type: 'phase', name })
 
   startInitialNodes(plan, world)
-  if (plan.seed.startsWith(ODD_SEED))
-    return { plan, ways: [], violations: runOdd(plan, world), trace: world.trace, tookMs: world.agenda.now }
-  if (plan.keys.some(({ key }) => isOrdered(key)))
-    return { plan, ...runOrdered(plan, world), trace: world.trace, tookMs: world.agenda.now }
-  if (plan.keys.some(({ key }) => isOwned(key)))
-    return {
-      plan,
-      ways: [],
-      violations: runDishonest(plan, world),
-      trace: world.trace,
-      tookMs: world.agenda.now
-    }
+  const resultOf = (violations: Violation[], ways: RunResult['ways'] = []): RunResult => {
+    return { plan, violations, ways, trace: world.trace, tookMs: world.agenda.now }
+  }
+  if (plan.seed.startsWith(ODD_SEED)) return resultOf(runOdd(plan, world))
+  if (plan.keys.some(({ key }) => isOrdered(key))) return resultOf(...runOrdered(plan, world))
+  if (plan.keys.some(({ key }) => isOwned(key))) return resultOf(runDishonest(plan, world))
   const faults = new Faults(plan, world)
   faults.begin()
   world.agenda.run(FOUNDING_MS)
@@ -99,10 +93,8 @@ export function runPlan(plan: Plan, build?: Build): RunResult {
   phase('safety')
   const clients = plan.clients.map((client) => new Client(client, plan.keys, world))
   for (const client of clients) client.begin()
-  plan.watchers.forEach((watcher, at) => {
-    new Watching(watcher, `w${at}`, world).begin()
-  })
-  world.agenda.run(world.agenda.now + SAFETY_MS, () => clients.every(({ isDone }) => isDone))
+  for (const [at, watcher] of plan.watchers.entries()) new Watching(watcher, `w${at}`, world).begin()
+  world.agenda.pass(SAFETY_MS, () => clients.every(({ isDone }) => isDone))
   world.agenda.run(Number.POSITIVE_INFINITY, () => faults.isAwake)
   for (const client of clients) client.stop()
 
@@ -110,34 +102,33 @@ export function runPlan(plan: Plan, build?: Build): RunResult {
   faults.end()
   // Copies that are kept for a dead node can only move once the overlay has forgotten that node.
   const hasDead = [...world.hosts.values()].some(({ gone }) => gone)
-  pass(world, HANDOFF_MS + (hasDead ? plan.world.overlay.forgetAfterMs : 0))
+  world.agenda.pass(HANDOFF_MS + (hasDead ? plan.world.overlay.forgetAfterMs : 0))
 
   const look = (reading: Phase, last: Phase): void => {
     phase(reading)
     for (let round = 0; round < 3; round++) {
       readAll(plan, world, prng.pick)
-      pass(world, plan.world.node.preferenceAgeMs + 5_000)
+      world.agenda.pass(plan.world.node.preferenceAgeMs + 5_000)
     }
     phase(last)
     readAll(plan, world, prng.pick)
-    pass(world, plan.world.node.requestTimeoutMs + 5_000)
+    world.agenda.pass(plan.world.node.requestTimeoutMs + 5_000)
   }
   if (refusesCopies(plan)) {
     look('full', 'full look')
     phase('room')
     Object.assign(options, roomy)
     // Anti-entropy has backed off from the full homes, for about as long as they were full.
-    pass(world, world.agenda.now + HANDOFF_MS)
+    world.agenda.pass(world.agenda.now + HANDOFF_MS)
   }
   look('reading', 'last look')
   // Objects with timers are never finished. So the run ends at a moment when no node has open work.
-  world.agenda.run(world.agenda.now + REST_MS, () => [...world.hosts.values()].every(isAtRest))
+  world.agenda.pass(REST_MS, () => [...world.hosts.values()].every(isAtRest))
   phase('end')
   takeStock(world.hosts, world.trace)
 
-  const { trace } = world
   const ways = [...new Set([...world.hosts.values()].flatMap((host) => host.ways))]
-  return { plan, trace, ways, violations: violations(trace.events, plan), tookMs: world.agenda.now }
+  return resultOf(violations(world.trace.events, plan), ways)
 }
 
 /** Starts the first nodes. Each knows the first one, and most of the others before it. */
@@ -153,14 +144,9 @@ function startInitialNodes(plan: Plan, world: World): void {
 /** Reads every key through three nodes, with a second between them. */
 function readAll(plan: Plan, world: World, pick: <T>(items: readonly T[]) => T): void {
   const live = plan.nodes.filter((id) => world.hosts.get(id)?.isUp === true)
-  for (const { key } of plan.keys) {
-    const nodes: NodeId[] = [pick(live), pick(live), pick(live)]
-    nodes.forEach((node, at) => {
-      world.agenda.after(at * 1_000, () => {
-        world.ask(node, 'reader', { op: 'get', key }, IGNORED)
-      })
-    })
-  }
+  for (const { key } of plan.keys)
+    for (const [at, node] of [pick(live), pick(live), pick(live)].entries())
+      world.agenda.after(at * 1_000, () => world.ask(node, 'reader', { op: 'get', key }))
 }
 
 /** Writes into the trace what is there at the end: all copies, all hints, and what each node has in progress. */
@@ -180,10 +166,3 @@ function isAtRest({ load }: Host): boolean {
   const { hints: _, ...underWay } = load
   return Object.values(underWay).every((count) => count === 0)
 }
-
-function pass(world: World, ms: Millis): void {
-  world.agenda.run(world.agenda.now + ms)
-}
-
-/** The answers are in the trace, so the reader ignores them. */
-const IGNORED = { answered: () => {}, broken: () => {} }

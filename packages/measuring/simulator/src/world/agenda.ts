@@ -37,6 +37,11 @@ export class Agenda {
     }
   }
 
+  /** Lets `ms` pass, or ends earlier if `stop` returns true. */
+  pass(ms: Millis, stop?: () => boolean): void {
+    this.run(this.#now + ms, stop)
+  }
+
   /** Lets time pass until `until`, or until `stop` returns true. */
   run(until: Millis, stop: () => boolean = NEVER): void {
     while (!stop()) {

@@ -23,6 +23,7 @@ import {
 import {
   type CreationFacts,
   type Effect,
+  type GroupView,
   type Input,
   membersOn,
   NODE_DEFAULTS,
@@ -64,7 +65,9 @@ export interface WorldOptions {
   readonly bytes: boolean
 }
 
-/** Options of simulated nodes: those of real ones, but without probation, which would outlast most runs, and without measuring round trips, which makes worlds smaller and faster. */
+/**
+ * The options of real nodes, but without probation, which would outlast most runs, and without measuring round trips, which costs time.
+ */
 export const SIMULATED_DEFAULTS: NodeOptions = {
   ...NODE_DEFAULTS,
   probationMs: 0,
@@ -91,11 +94,11 @@ export type RequestOptions = Partial<Pick<Input & { type: 'client.request' }, 'c
 
 /** A client that waits for the answer to one request. */
 export interface Caller {
-  answered(response: ClientResponse): void
+  answered?(response: ClientResponse): void
   /** The wait for a later reply begins. */
   waits?(): void
   /** The node crashed before it answered. */
-  broken(): void
+  broken?(): void
 }
 
 /** A client that waits for the next state of an object. */
@@ -116,7 +119,7 @@ export type Report = Extract<Effect, { type: 'operator.surveyed' | 'operator.ans
 export interface Operator {
   told(report: Report): void
   /** The node crashed before it answered. */
-  broken(): void
+  broken?(): void
 }
 
 /** How long the validator of an owned key runs. */
@@ -337,7 +340,7 @@ export class World {
     node: NodeId,
     client: string,
     request: ClientRequest,
-    caller: Caller,
+    caller: Caller = {},
     requestOptions: RequestOptions = {}
   ): boolean {
     const host = this.hosts.get(node)
@@ -355,7 +358,18 @@ export class World {
   question(node: NodeId, question: OperatorQuery, operator: Operator): void {
     const host = this.host(node)
     if (host.isUp) host.take({ ...question, id: this.#operators.open(node, operator) })
-    else operator.broken()
+    else operator.broken?.()
+  }
+
+  /** Asks a node for the state of all groups, and lets time pass until it has answered, for at most `ms`. */
+  survey(node: NodeId, ms: Millis): readonly GroupView[] | undefined {
+    let groups: readonly GroupView[] | undefined
+    const told = (report: Report): void => {
+      if (report.type === 'operator.surveyed') groups = report.groups
+    }
+    this.question(node, { type: 'order.survey' }, { told })
+    this.agenda.pass(ms, () => groups !== undefined)
+    return groups
   }
 
   /** The node notices that the connection of a client is closed. */
@@ -516,7 +530,7 @@ export class World {
 
   #respond(node: NodeId, id: number, response: ClientResponse): void {
     this.trace.add(node, { type: 'answered', call: id, response })
-    this.#calls.take(node, id)?.answered(response)
+    this.#calls.take(node, id)?.answered?.(response)
   }
 
   #send(from: NodeId, to: NodeId, message: Message): void {
@@ -646,6 +660,6 @@ class Calls<Client extends Pick<Caller, 'broken'>> {
   broken(node: NodeId): void {
     const calls = this.#open.get(node)
     this.#open.delete(node)
-    for (const caller of calls?.values() ?? []) caller.broken()
+    for (const caller of calls?.values() ?? []) caller.broken?.()
   }
 }
