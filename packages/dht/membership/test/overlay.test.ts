@@ -1,9 +1,9 @@
 // Lookups, joins and regions, in networks of overlay cores whose messages take 10 ms.
 import assert from 'node:assert/strict'
-import { describe, it } from 'node:test'
+import { before, describe, it } from 'node:test'
 import { createPrng, Deadlines, memoize } from '@halley/model'
 import { BUCKET_SIZE as K, nearestTo, targetOf } from '../src/overlay/distance.ts'
-import { Lookup, PATHS } from '../src/overlay/lookup.ts'
+import { Lookup, PATHS, WARY_MS } from '../src/overlay/lookup.ts'
 import { type ClosestOptions, Overlay } from '../src/overlay/overlay.ts'
 import { Roster } from '../src/overlay/roster.ts'
 
@@ -190,6 +190,36 @@ describe('among 400 nodes', () => {
       assert.deepEqual(network.closest('small', key, 3).list, network.truth(key, 3))
     assert.ok(roster.size <= 200)
   })
+
+  describe('of which half begin to name only each other', () => {
+    const liars = keys(400, 'node').filter((_, at) => at % 2 === 1)
+    const askers = Array.from({ length: 30 }, (_, at) => `node ${300 + 2 * at}`)
+    before(() => {
+      for (const id of liars) network.odd.set(id, (position) => nearestTo(position, liars, positionOf, K))
+      for (const [id, { overlay }] of network.nodes) if (!askers.includes(id)) overlay.stop()
+    })
+    const isCaptured = (node: string, key: string): boolean => {
+      const { list } = network.closest(node, key, K)
+      const honest = network.truth(key, K).filter((id) => !liars.includes(id))
+      return !honest.slice(0, 3).some((id) => list.includes(id))
+    }
+
+    it('the first lookup of a visitor finds honest nodes', () => {
+      const captured = askers.filter((via) => {
+        network.add(`guest of ${via}`, { stores: false, via })
+        return isCaptured(`guest of ${via}`, via.toUpperCase())
+      })
+      assert.deepEqual(captured, [])
+    })
+
+    it('an idle node notices that, and stays wary', () => {
+      network.pass(2 * WARY_MS)
+      assert.deepEqual(
+        askers.filter((node) => isCaptured(node, `key of ${node}`)),
+        []
+      )
+    })
+  })
 })
 
 it('a hundred nodes that join in one second all find their neighbours', () => {
@@ -222,27 +252,30 @@ it('many keys at once share their lookups', () => {
   assert.ok(asked.length < 400, `${asked.length} requests`)
 })
 
+it('a node that omits its neighbours is a liar only if it does so again', () => {
+  // Ids are distances. Every node knows all others, except node 1.
+  const all = Array.from({ length: K + 1 }, (_, at) => at + 1)
+  const hasMetLiars = (answers: number[][]): boolean => {
+    const init = { seeds: all, self: -1, distanceOf: (id: number) => id, acquaintanceOf: () => undefined }
+    const lookup = new Lookup({ ...init, width: K, paths: PATHS, k: K, farProbes: 0 })
+    while (!lookup.isOver)
+      for (const id of lookup.next()) lookup.answered(id, id === 1 ? answers.shift()! : all, true)
+    assert.deepEqual(answers, [])
+    return lookup.hasMetLiars
+  }
+  assert.equal(hasMetLiars([[2], all]), false)
+  assert.equal(hasMetLiars([[2], [2]]), true)
+})
+
 it('a lookup gets past liars of one address range, although they have captured all its paths', () => {
   // Ids are distances. The liars are 1 to 20, and only the farthest seed knows the honest node 21.
   const liars = Array.from({ length: K }, (_, at) => at + 1)
   const seeds = [...liars.slice(-PATHS), 100]
   const init = { seeds, self: -1, distanceOf: (id: number) => id, acquaintanceOf: () => undefined }
-  const lookup = new Lookup({ ...init, width: 3, paths: PATHS, k: K })
+  const lookup = new Lookup({ ...init, width: 3, paths: PATHS, k: K, farProbes: 0 })
   for (let toAsk = lookup.next(); toAsk.length > 0; toAsk = lookup.next())
     for (const id of toAsk) lookup.answered(id, id <= K ? liars : [21], true, id <= K ? 'one range' : id)
   assert.ok(lookup.isOver && lookup.respondents.includes(21))
-})
-
-it('lookups find honest nodes while half of the nodes name only each other', () => {
-  const network = new Network(300)
-  network.pass(30_000)
-  const liars = keys(300, 'node').filter((_, at) => at % 2 === 1)
-  for (const id of liars) network.odd.set(id, (position) => nearestTo(position, liars, positionOf, K))
-  const missed = keys(200).filter((key, at) => {
-    const { list } = network.closest(`node ${260 + 2 * (at % 20)}`, key)
-    return !list.includes(network.truth(key, K).find((id) => !liars.includes(id))!)
-  })
-  assert.deepEqual(missed, [])
 })
 
 describe('bad peers', () => {

@@ -6,10 +6,11 @@
 //   2. A path asks its nearest candidate, until that names nobody nearer. For each node that is late or fails, it asks one more at a time.
 //   3. The path then asks the `width` nearest nodes that it has heard of, except those that are known or that another path has asked.
 //   4. If more than two nodes of one address range answer, one attacker may run them all. The paths then continue past them.
-//   5. Liars hide honest nodes by naming only each other. So the lookup ends with probes of the nodes that no nearer node has named: those
-//      among the k nearest, and up to k farther ones if it is wary. It becomes wary when a node next to the target hides its neighbours.
+//   5. Liars hide honest nodes by naming only each other. So the lookup ends with probes of the nodes that no nearer node has named: all
+//      among the k nearest, and as many farther ones as `Wariness` says.
 //
 // A lookup that finds nothing new therefore costs one request for each path.
+import type { Millis } from '@halley/model'
 
 /** The number of disjoint paths. */
 export const PATHS = 4
@@ -23,8 +24,20 @@ const ALPHA = 4
 /** How many nodes of one address range may answer before all of them are distrusted. */
 const PER_RANGE = 2
 
-/** A node is taken for a liar if it hides this many neighbours. An honest one may meet one or two just after it has answered. */
-const HIDDEN = 3
+/** A node is taken for a liar if it hides this many neighbours. An honest one may have lost one. */
+const HIDDEN = 2
+
+/** How many suspects a lookup asks again. While many nodes join at once, most answers are soon out of date. */
+const SUSPECTS = 3
+
+/** How many probes each path may send beyond the k nearest nodes. */
+const FAR_PROBES = { trusting: 0, first: 3, wary: 10 }
+
+/** Probes are sent one after the other, so that each can follow the last, unless they would take more rounds than this. */
+const PROBE_ROUNDS = 5
+
+/** How long a node stays wary after it has caught a liar. */
+export const WARY_MS = 3_600_000
 
 /** A path asks at most this multiple of k nodes, however many nearer ones a liar invents. */
 const REQUESTS_PER_PATH = 2
@@ -50,8 +63,28 @@ export interface LookupInit<Id> {
   readonly paths: number
   /** The size of an honest answer. */
   readonly k: number
-  /** An earlier lookup has met liars. */
-  readonly isWary?: boolean
+  /** What `Wariness` says. */
+  readonly farProbes: number
+}
+
+/**
+ * What a node has seen of liars. A lookup that meets only liars looks like any other, so a node cannot wait for evidence: its first lookup
+ * probes a little, to find an honest node that exposes them. After it has caught a liar, all its lookups probe much for an hour.
+ */
+export class Wariness {
+  #hasLooked = false
+  #until = Number.NEGATIVE_INFINITY
+
+  farProbes(now: Millis): number {
+    if (now < this.#until) return FAR_PROBES.wary
+    return this.#hasLooked ? FAR_PROBES.trusting : FAR_PROBES.first
+  }
+
+  /** To be called after each `next` of a lookup. */
+  note({ isOver, isLarge, hasMetLiars }: Lookup<unknown>, now: Millis): void {
+    this.#hasLooked ||= isOver && isLarge
+    if (hasMetLiars) this.#until = now + WARY_MS
+  }
 }
 
 interface Path {
@@ -73,7 +106,9 @@ interface Candidate<Id> {
   isConfirmed?: true
   isProbed?: true
   askedBy?: Path
-  /** Its answer, if it is a home. */
+  /** The neighbours that its first answer has omitted, if it was therefore asked again. */
+  omitted?: readonly Candidate<Id>[]
+  /** Its answer. */
   named?: readonly Id[]
   range?: string | number | undefined
 }
@@ -123,7 +158,12 @@ export class Lookup<Id> {
     }
     for (const path of arrived) pursue(path, this.#soughtBy(path))
     if (!this.isOver) return toAsk
-    this.hasMetLiars ||= this.#areNeighboursHidden()
+    const suspect = this.hasMetLiars ? undefined : this.#judge()
+    if (suspect?.state === 'new') {
+      suspect.state = 'asked'
+      toAsk.push(suspect.id)
+    }
+    this.isOver = suspect === undefined
     for (const path of arrived) pursue(path, this.#probesOf(path))
     return toAsk
   }
@@ -141,7 +181,7 @@ export class Lookup<Id> {
     for (const path of this.#paths) if (!this.#candidates.some((one) => isOn(path, one))) heardBy |= path.bit
     // kad-dht may add the node whose id is the key.
     const answer = named.slice(0, this.#init.k + 1)
-    if (isHome) candidate.named = answer
+    candidate.named = answer
     for (const other of answer) {
       const one = this.#hear(other, heardBy)
       if (one !== undefined && one.distance > candidate.distance) one.isConfirmed = true
@@ -166,14 +206,17 @@ export class Lookup<Id> {
 
   /** The nodes that have answered, the nearest first. */
   get respondents(): Id[] {
-    return this.#candidates
-      .filter(({ state }) => state === 'answered' || state === 'distrusted')
-      .map(({ id }) => id)
+    return this.#candidates.filter(({ named }) => named !== undefined).map(({ id }) => id)
   }
 
   /** The k nearest nodes that the lookup has heard of, the nearest first, whether they have answered or not. */
   get heard(): Id[] {
     return this.#candidates.slice(0, this.#init.k).map(({ id }) => id)
+  }
+
+  /** Whether it has heard of k nodes. In a smaller network nobody can be caught lying. */
+  get isLarge(): boolean {
+    return this.#candidates.length >= this.#init.k
   }
 
   #setBack(id: Id, state: 'late' | 'failed'): void {
@@ -209,35 +252,49 @@ export class Lookup<Id> {
     return sought
   }
 
-  /** The probe for which the path waits, or else its next one. A late probe is not awaited, because nobody names a dead node either. */
+  /** The probes for which the path waits, and its next ones. A late probe is not awaited, because nobody names a dead node either. */
   #probesOf(path: Path): Candidate<Id>[] {
-    const { k, paths, isWary } = this.#init
-    const awaited = this.#candidates.filter(
+    const farProbes = this.hasMetLiars ? FAR_PROBES.wary : this.#init.farProbes
+    const atOnce = Math.max(1, farProbes / PROBE_ROUNDS)
+    const probes = this.#candidates.filter(
       (one) => one.isProbed && one.askedBy === path && one.state === 'asked'
     )
-    if (awaited.length > 0) return awaited
-    const at = this.#candidates.findIndex((one) => one.state === 'new' && !one.isConfirmed && isOn(path, one))
-    const mayGoFar = (isWary || this.hasMetLiars) && path.probes < k / paths
-    const probe = this.#candidates[at]
-    if (probe === undefined || (at >= k && !mayGoFar)) return []
-    probe.isProbed = true
-    path.probes++
-    return [probe]
+    for (const [at, one] of this.#candidates.entries()) {
+      if (probes.length >= atOnce || (at >= this.#init.k && path.probes >= farProbes)) break
+      if (one.state !== 'new' || one.isConfirmed || !isOn(path, one)) continue
+      one.isProbed = true
+      path.probes++
+      probes.push(one)
+    }
+    return probes
   }
 
   /**
-   * The nodes that share more bits with the target than the k-th does are among each other's k nearest. Two of them that have met must
-   * therefore name each other.
+   * Looks for a home among the k nearest nodes that omits several neighbours which name it, and so have met it. It may have met them after
+   * its answer, so it is a liar only if it omits them again. Returns the suspect whose second answer is needed.
    */
-  #areNeighboursHidden(): boolean {
-    const last = this.#candidates[this.#init.k - 1]
-    if (last === undefined) return false
+  #judge(): Candidate<Id> | undefined {
+    const { k } = this.#init
+    const last = this.#candidates[k - 1]
+    if (last === undefined) return undefined
+    // For a node within the radius, all nodes beyond it share a bucket, which may be full.
     const radius = 2 ** Math.floor(Math.log2(last.distance))
-    const near = this.#candidates.filter((one) => one.distance < radius && one.named !== undefined)
+    const homes = this.#candidates.slice(0, k).filter((one) => one.named && one.acquaintance === 'home')
     const names = (one: Candidate<Id>, other: Candidate<Id>): boolean => one.named!.includes(other.id)
-    return near.some(
-      (one) => near.filter((other) => names(other, one) && !names(one, other)).length >= HIDDEN
-    )
+    const isEnough = homes.filter((one) => one.omitted).length >= SUSPECTS
+    for (const home of homes) {
+      if (home.state === 'asked') return home
+      if (home.state === 'late' || home.state === 'failed' || (isEnough && !home.omitted)) continue
+      const omitted = (home.omitted ?? homes).filter(
+        (other) =>
+          (other.distance < radius || home.distance >= radius) && names(other, home) && !names(home, other)
+      )
+      if (omitted.length < HIDDEN) continue
+      if (home.omitted === undefined) return Object.assign(home, { omitted, state: 'new' })
+      this.hasMetLiars = true
+      break
+    }
+    return undefined
   }
 
   #hear(id: Id, heardBy: number): Candidate<Id> | undefined {

@@ -14,7 +14,7 @@
 // position again after growing pauses. A node that never stores (roles.ts) is asked by nobody, and skips all this.
 import { LruMap, type Millis, type NodeId } from '@halley/model'
 import { roughDistance, sharedPrefixBits, type Target, targetOf } from './distance.ts'
-import { type Acquaintance, LATE_AFTER, Lookup } from './lookup.ts'
+import { type Acquaintance, LATE_AFTER, Lookup, WARY_MS, Wariness } from './lookup.ts'
 import { DROP_AFTER, type Freshness, Regions, targetInBucket } from './regions.ts'
 import type { KnownPeer, Roster } from './roster.ts'
 
@@ -75,9 +75,6 @@ const CONTACT_MS = 3_600_000
 /** Finding a key in bucket b takes 2^(b + 1) hashes. With a million nodes, the k nearest fill all further buckets. */
 const FILLED_BUCKETS = 16
 
-/** How long lookups stay wary (lookup.ts) after one has met liars. */
-export const WARY_MS = 3_600_000
-
 /** Lookups that renew regions start only while fewer than this many run, so that they do not delay those that a caller waits for. */
 const BACKGROUND_LOOKUPS = 2
 /** The limit on lookups that run or wait. Beyond that a caller gets an answer from the roster at once. */
@@ -91,6 +88,8 @@ const REACH_AGAIN_MS = [1_000, 4_000, 16_000]
 
 /** The pause before a node checks its own position. It grows by `factor` each time that the check finds no new neighbour. */
 const CHECK_MS = { first: 1_000, factor: 4, most: 600_000 }
+/** How often a check asks all k neighbours. That exposes the liars among them, before the node ceases to be wary. */
+const FULL_CHECK_MS = WARY_MS / 2
 
 interface Search {
   readonly target: Target
@@ -124,7 +123,7 @@ export class Overlay {
   readonly #bucketTargets = new Map<number, Target | undefined>()
   /** Each join ends the checks of the one before. */
   #joins = 0
-  #waryUntil = Number.NEGATIVE_INFINITY
+  readonly #wariness = new Wariness()
   /** Whether any node has answered a request. */
   #isAnswered = false
   #isStopped = false
@@ -179,11 +178,15 @@ export class Overlay {
   /** Makes this node and its neighbours known to each other, and calls `done` after that. */
   join(done: () => void = () => {}): void {
     const join = ++this.#joins
+    const { after, now } = this.#init
+    let fullAt = now()
     const checkAfter = (ms: Millis): void =>
-      this.#init.after(ms, () => {
+      after(ms, () => {
         if (join !== this.#joins || this.#isStopped) return
+        const isFull = now() - fullAt >= FULL_CHECK_MS
+        if (isFull) fullAt = now()
         const before = this.#neighbours
-        this.#lookUpSelf(false, () =>
+        this.#lookUpSelf(isFull, () =>
           checkAfter(this.#neighbours === before ? Math.min(ms * CHECK_MS.factor, CHECK_MS.most) : ms)
         )
       })
@@ -277,7 +280,7 @@ export class Overlay {
       width,
       paths: until === undefined ? options.paths : 1,
       k: options.k,
-      isWary: now() < this.#waryUntil
+      farProbes: this.#wariness.farProbes(now())
     })
     const timeoutMs = isPatient ? options.lookupTimeoutMs : options.askTimeoutMs
     let isEnded = false
@@ -292,7 +295,7 @@ export class Overlay {
     const advance = (): void => {
       if (isEnded || this.#isStopped || until?.()) return end()
       const toAsk = lookup.next()
-      if (lookup.hasMetLiars) this.#waryUntil = now() + WARY_MS
+      this.#wariness.note(lookup, now())
       if (lookup.isOver) return end(until === undefined ? this.#learn(target, lookup) : undefined)
       if (toAsk.length === 0) return
       for (const id of toAsk)

@@ -1,6 +1,6 @@
 // Kademlia with the lookup that Halley's nodes run (membership/src/overlay/lookup.ts), for the setting `overlay.halley`. A node fills its
 // first table only when it needs it, so a million nodes fit in memory.
-import { BUCKET_CONTACTS, EXACT, LATE_AFTER, Lookup as Paths, WARY_MS } from '@halley/membership'
+import { BUCKET_CONTACTS, EXACT, LATE_AFTER, Lookup as Paths, Wariness } from '@halley/membership'
 import type { Ids } from '../overlay/ids.ts'
 import { Kademlia } from './kademlia.ts'
 import type { Lookup } from './peer.ts'
@@ -8,10 +8,13 @@ import type { Lookup } from './peer.ts'
 export class Halley extends Kademlia {
   /** Until the table is filled: the nodes to fill it from. */
   #all: Ids | undefined
-  #waryUntil = Number.NEGATIVE_INFINITY
+  readonly #wariness = new Wariness()
+  /** Whether the node began with a table, and has yet to make the lookup of its join. */
+  #lacksJoin = false
 
   override fill(all: Ids): void {
     this.#all = all
+    this.#lacksJoin = true
   }
 
   override closest(key: number, count: number): number[] {
@@ -26,31 +29,24 @@ export class Halley extends Kademlia {
 
   /** A refresh is a walk on one path, which ends when its bucket has enough contacts. */
   override route(lookup: Lookup): void {
-    const { k, paths, perRange, replicas, timeout } = this.settings.overlay
+    const { k, paths, replicas, timeout } = this.settings.overlay
     const { key, via, purpose } = lookup
     const isWalk = purpose === 'refresh'
-    const core = new Paths<number>({
-      seeds: [...this.closest(key, k), ...(via === undefined ? [] : [via])],
-      self: this.id,
-      distanceOf: (id) => this.distance(key, id),
-      acquaintanceOf: () => undefined,
-      width: isWalk ? BUCKET_CONTACTS : purpose === 'join' ? k : Math.max(replicas, Math.ceil(EXACT * k)),
-      paths: isWalk ? 1 : paths,
-      k,
-      isWary: this.now < this.#waryUntil
-    })
+    if (this.#lacksJoin) this.#makeUpJoin(lookup)
+    const width = purpose === 'join' ? k : Math.max(replicas, Math.ceil(EXACT * k))
+    const core = isWalk ? this.#begin(key, BUCKET_CONTACTS, 1, via) : this.#begin(key, width, paths, via)
     const advance = (): void => {
       if (!lookup.isRunning) return
       if (isWalk && this.bucket(key).length >= BUCKET_CONTACTS) return lookup.end()
       const toAsk = core.next()
-      if (core.hasMetLiars) this.#waryUntil = this.now + WARY_MS
+      this.#wariness.note(core, this.now)
       if (core.isOver) return lookup.end(this.#resultOf(key, core.respondents))
       for (const id of toAsk) {
         this.ask(id, {
           lookup,
           run: (other) => other.answer(lookup),
           reply: (named) => {
-            core.answered(id, named, true, perRange > 0 ? this.network.rangeOf(id) : undefined)
+            core.answered(id, named, true, this.#rangeOf(id))
             advance()
           },
           timeout: () => {
@@ -66,6 +62,39 @@ export class Halley extends Kademlia {
       }
     }
     advance()
+  }
+
+  #begin(key: number, width: number, paths: number, via?: number): Paths<number> {
+    const { k } = this.settings.overlay
+    return new Paths<number>({
+      seeds: [...this.closest(key, k), ...(via === undefined ? [] : [via])],
+      self: this.id,
+      distanceOf: (id) => this.distance(key, id),
+      acquaintanceOf: () => undefined,
+      width,
+      paths,
+      k,
+      farProbes: this.#wariness.farProbes(this.now)
+    })
+  }
+
+  /** Looks up the node's own id, without time or messages, so that it has seen as much of liars as a node that has joined. */
+  #makeUpJoin(first: Lookup): void {
+    const { k, paths } = this.settings.overlay
+    const core = this.#begin(this.id, k, paths)
+    const request = { key: this.id, returned: first.returned } as Lookup
+    while (!core.isOver)
+      for (const id of core.next()) {
+        const other = this.network.isOnline(id) ? this.network.peer(id) : undefined
+        if (other === undefined) core.failed(id)
+        else core.answered(id, other.answer(request), true, this.#rangeOf(id))
+      }
+    this.#wariness.note(core, this.now)
+    this.#lacksJoin = false
+  }
+
+  #rangeOf(id: number): number | undefined {
+    return this.settings.overlay.perRange > 0 ? this.network.rangeOf(id) : undefined
   }
 
   /** As for the other protocols, a lookup is judged by the honest nodes that it has reached. */
