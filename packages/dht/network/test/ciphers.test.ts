@@ -17,7 +17,7 @@ const inPieces = (bytes: Uint8Array): Bytes =>
 
 describe('the ciphers of a connection', () => {
   it('decrypt what the other implementation encrypted, and the other way round', () => {
-    for (const size of [0, 1, 12, 500, 5_000, 65_519]) {
+    for (const size of [0, 1, 12, 16, 500, 512, 513, 1_024, 1_199, 1_200, 5_000, 65_519]) {
       const plain = randomBytes(size)
       assert.deepEqual(Buffer.from(sealed(channelCrypto, plain)), Buffer.from(sealed(pureJsCrypto, plain)))
       assert.deepEqual(Buffer.from(opened(channelCrypto, sealed(pureJsCrypto, plain))), plain)
@@ -43,15 +43,16 @@ describe('the ciphers of a connection', () => {
   })
 
   it('refuse what was changed, cut short or encrypted with another key', () => {
-    const bytes = sealed(channelCrypto, randomBytes(40))
-    for (let at = 0; at < bytes.length; at++) {
-      const changed = Buffer.from(bytes)
-      changed[at] = (changed[at] as number) ^ 1
-      assert.throws(() => opened(channelCrypto, changed))
+    for (const size of [40, 1_200]) {
+      const bytes = sealed(channelCrypto, randomBytes(size))
+      for (let at = 0; at < bytes.length; at++) {
+        const changed = Buffer.from(bytes)
+        changed[at] = (changed[at] as number) ^ 1
+        assert.throws(() => opened(channelCrypto, changed))
+        assert.throws(() => opened(channelCrypto, bytes.subarray(0, at)))
+      }
+      assert.throws(() => opened(channelCrypto, bytes, randomBytes(32)))
     }
-    for (let length = 0; length < bytes.length; length++)
-      assert.throws(() => opened(channelCrypto, bytes.subarray(0, length)))
-    assert.throws(() => opened(channelCrypto, bytes, randomBytes(32)))
   })
 
   it('agree on the same keys as the other implementation', () => {

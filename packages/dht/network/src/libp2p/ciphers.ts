@@ -1,8 +1,8 @@
 // The cryptographic primitives for Noise, the protocol that encrypts libp2p's connections. They are implemented with Node's crypto module,
-// which is faster than the library's own JavaScript.
+// which is faster than the library's own JavaScript for all but short messages.
 //
-// Key cache. Node turns the bytes of a key into a key object before it encrypts, and that takes four times as long as encrypting a small
-// message. A connection uses the same keys for as long as it lasts, so each key object is made once.
+// Key cache. Node turns the bytes of a key into a key object before it encrypts, and that takes longer than the encryption. A
+// connection uses the same keys for as long as it lasts, so each key object is made once.
 import {
   createCipheriv,
   createDecipheriv,
@@ -13,8 +13,16 @@ import {
   generateKeyPairSync,
   type KeyObject
 } from 'node:crypto'
+import { ChaCha20Poly1305, newInstance } from '@chainsafe/as-chacha20poly1305'
 import { pureJsCrypto } from '@chainsafe/libp2p-noise'
 import { Uint8ArrayList } from 'uint8arraylist'
+
+/**
+ * Shorter messages are encrypted in WebAssembly, as Noise does by default, because Node sets up a cipher for each message. That saves about
+ * a tenth of the CPU time of a lone client's call on three nodes.
+ */
+const SHORT_BYTES = 1_200
+const short = new ChaCha20Poly1305(newInstance())
 
 /** Bytes, in one piece or several. */
 type Bytes = { readonly byteLength: number; subarray(): Uint8Array }
@@ -56,6 +64,7 @@ export const channelCrypto: typeof pureJsCrypto = {
   },
 
   chaCha20Poly1305Encrypt(plain: Bytes, nonce: Uint8Array, ad: Uint8Array, key: Uint8Array) {
+    if (plain.byteLength < SHORT_BYTES) return short.seal(key, nonce, plain.subarray(), ad)
     const cipher = createCipheriv(AEAD, keyObject(key), nonce, SIZES)
     if (ad.length > 0) cipher.setAAD(ad, { plaintextLength: plain.byteLength })
     const text = cipher.update(plain.subarray())
@@ -67,6 +76,11 @@ export const channelCrypto: typeof pureJsCrypto = {
   chaCha20Poly1305Decrypt(sealed: Bytes, nonce: Uint8Array, ad: Uint8Array, key: Uint8Array) {
     const bytes = sealed.subarray()
     const end = bytes.length - TAG_BYTES
+    if (end < SHORT_BYTES) {
+      const plain = end < 0 ? null : short.open(key, nonce, bytes, ad)
+      if (plain === null) throw new Error('the message cannot be decrypted')
+      return plain
+    }
     const decipher = createDecipheriv(AEAD, keyObject(key), nonce, SIZES)
     if (ad.length > 0) decipher.setAAD(ad, { plaintextLength: end })
     decipher.setAuthTag(bytes.subarray(end))

@@ -1,10 +1,29 @@
-// The encryption of connections: libp2p's Noise with Node's ciphers (ciphers.ts), and a limit on unsent bytes.
+// The encryption of connections. libp2p's Noise makes the handshake, and `EncryptedStream` carries the messages that follow it.
+//
+// Noise has such a stream too, but it throws and catches an error after every chunk that it reads. That takes about a tenth of the CPU time
+// of a lone client's call on three nodes, and 4 % with 64 clients. Its stream would also get its backpressure from whichever version of
+// `@libp2p/utils` a project has installed first.
 import { noise } from '@chainsafe/libp2p-noise'
-import type { ConnectionEncrypter, MessageStream, SecuredConnection } from '@libp2p/interface'
+import type {
+  AbortOptions,
+  ConnectionEncrypter,
+  MessageStream,
+  SecureConnectionOptions,
+  SecuredConnection
+} from '@libp2p/interface'
+import { type ByteStream, byteStream, type SendResult } from '@libp2p/utils'
+import { Uint8ArrayList } from 'uint8arraylist'
+import { FrameDecoder } from '../links/frames.ts'
 import { StreamConnection } from '../reach/stream-connection.ts'
 import { channelCrypto } from './ciphers.ts'
+import { Layer } from './layer.ts'
 import { relayedConnections } from './muxer.ts'
 import type { Components } from './types.ts'
+
+/** A message of Noise is a big-endian length, then that many bytes. The last 16 of them are its tag. */
+const LENGTH_BYTES = 2
+const MESSAGE_BYTES = 0xffff
+const PLAIN_BYTES = MESSAGE_BYTES - 16
 
 /**
  * Streams apply backpressure to a slow peer, but yamux's control frames do not. They would pile up for a peer that sends pings and never
@@ -12,20 +31,116 @@ import type { Components } from './types.ts'
  */
 const UNSENT_BYTES = 2 ** 25
 
+/** Each end of a connection: how many messages of the handshake it receives, and with which of the two keys it sends and receives later. */
+const ENDS = {
+  secureOutbound: { messages: 1, sends: 0, receives: 1 },
+  secureInbound: { messages: 2, sends: 1, receives: 0 }
+} as const
+
 export function encrypter(components: Components): ConnectionEncrypter {
-  const plain = noise({ crypto: channelCrypto })(components)
+  const staticKeys = channelCrypto.generateX25519KeyPair()
+  const noiseWith = (getHKDF: typeof channelCrypto.getHKDF) =>
+    noise({
+      staticNoiseKey: staticKeys.privateKey,
+      crypto: { ...channelCrypto, generateX25519KeyPairFromSeed: () => staticKeys, getHKDF }
+    })(components)
+  const secure =
+    (end: keyof typeof ENDS) =>
+    async (raw: MessageStream, options?: SecureConnectionOptions): Promise<SecuredConnection> => {
+      const { messages, sends, receives } = ENDS[end]
+      let keys: ReturnType<typeof channelCrypto.getHKDF> | undefined
+      const handshaker = noiseWith((chainingKey, material) => {
+        const derived = channelCrypto.getHKDF(chainingKey, material)
+        // Only the last step derives keys from no material: Split(), in section 5.2 of Noise's specification.
+        if (material.length === 0) keys = derived
+        return derived
+      })
+      const [bytes, handshake] = [byteStream(raw), new Layer(raw)]
+      const [secured] = await Promise.all([
+        handshaker[end](handshake, options),
+        passOn(messages, bytes, handshake, options)
+      ])
+      if (keys === undefined) throw new Error('the handshake has derived no keys')
+      const connection = new EncryptedStream(bytes.unwrap(), keys[sends], keys[receives])
+      if (raw instanceof StreamConnection) relayedConnections.add(connection)
+      return { ...secured, connection }
+    }
   return {
-    ...plain,
-    secureInbound: async (raw, options) => limited(raw, await plain.secureInbound(raw, options)),
-    secureOutbound: async (raw, options) => limited(raw, await plain.secureOutbound(raw, options))
+    ...noiseWith(channelCrypto.getHKDF),
+    secureInbound: secure('secureInbound'),
+    secureOutbound: secure('secureOutbound')
   }
 }
 
-function limited(raw: MessageStream, secured: SecuredConnection): SecuredConnection {
-  // Noise passes on a write in pieces, and TCP reports a drain after each piece. Unsent bytes would collect there, where the limit misses them.
-  const send = raw.send.bind(raw)
-  raw.send = (message) => send(message.subarray())
-  secured.connection.maxWriteBufferLength = UNSENT_BYTES
-  if (raw instanceof StreamConnection) relayedConnections.add(secured.connection)
-  return secured
+/** Noise gets the messages of the handshake, and nothing that follows them. */
+async function passOn(messages: number, from: ByteStream, to: Layer, options?: AbortOptions): Promise<void> {
+  for (let count = 0; count < messages; count++) {
+    const length = await from.read({ ...options, bytes: LENGTH_BYTES })
+    to.onData(new Uint8ArrayList(length, await from.read({ ...options, bytes: length.getUint16(0) })))
+  }
+}
+
+class EncryptedStream extends Layer {
+  readonly #sending: Cipher
+
+  constructor(raw: MessageStream, sendingKey: Uint8Array, receivingKey: Uint8Array) {
+    super(raw)
+    this.maxWriteBufferLength = UNSENT_BYTES
+    this.#sending = new Cipher(sendingKey)
+    const receiving = new Cipher(receivingKey)
+    const decoder = new FrameDecoder(MESSAGE_BYTES, LENGTH_BYTES)
+    const receiver = { push: (message: Uint8Array) => this.onData(receiving.decrypt(message)) }
+    raw.addEventListener('message', ({ data }) => {
+      try {
+        for (const chunk of data instanceof Uint8Array ? [data] : data) decoder.push(chunk, receiver)
+      } catch (error) {
+        this.abort(error as Error)
+      }
+    })
+    raw.addEventListener('drain', () => this.safeDispatchEvent('drain'))
+    raw.addEventListener('remoteCloseWrite', () => this.onRemoteCloseWrite())
+    raw.addEventListener('close', ({ error, local }) => {
+      if (error === undefined) this.onTransportClosed()
+      else if (local) this.abort(error)
+      else this.onRemoteReset()
+    })
+  }
+
+  override sendData(data: Uint8ArrayList): SendResult {
+    const pieces: Uint8Array[] = []
+    for (let at = 0; at < data.byteLength; at += PLAIN_BYTES) {
+      const message = this.#sending.encrypt(data.subarray(at, Math.min(at + PLAIN_BYTES, data.byteLength)))
+      pieces.push(Uint8Array.of(message.length >> 8, message.length), message)
+    }
+    // TCP would report a drain after each piece. Unsent bytes would then collect there, where the limit misses them.
+    return { sentBytes: data.byteLength, canSendMore: this.below.send(Buffer.concat(pieces)) }
+  }
+}
+
+const NO_DATA = new Uint8Array(0)
+
+/** One direction of a connection. The nonce of a message is its number: four zeros, then eight bytes in little-endian order. */
+class Cipher {
+  readonly #key: Uint8Array
+  readonly #nonce = Buffer.alloc(12)
+  #messages = 0
+
+  constructor(key: Uint8Array) {
+    this.#key = key
+  }
+
+  encrypt(plain: Uint8Array): Uint8Array {
+    return channelCrypto.chaCha20Poly1305Encrypt(plain, this.#nextNonce(), NO_DATA, this.#key).subarray()
+  }
+
+  /** @throws if the message was changed, or is not the next one */
+  decrypt(message: Uint8Array): Uint8Array {
+    return channelCrypto.chaCha20Poly1305Decrypt(message, this.#nextNonce(), NO_DATA, this.#key).subarray()
+  }
+
+  /** @throws RangeError after 2⁴⁸ messages, so no nonce is used twice */
+  #nextNonce(): Uint8Array {
+    this.#nonce.writeUintLE(this.#messages++, 4, 6)
+    return this.#nonce
+  }
 }

@@ -65,15 +65,18 @@ interface Receiver {
 /** Cuts chunks of any size into frames. */
 export class FrameDecoder {
   readonly #maxFrameBytes: number
+  readonly #headerBytes: number
   /** The bytes of an unfinished frame, as they arrived. */
   #parts: Uint8Array[] = []
   /** How many bytes these pieces have together. */
   #bufferedBytes = 0
   /** How many bytes are needed to continue: a header, or a header and its frame. */
-  #wanted = HEADER_BYTES
+  #wanted: number
 
-  constructor(maxFrameBytes: number) {
+  constructor(maxFrameBytes: number, headerBytes = HEADER_BYTES) {
     this.#maxFrameBytes = maxFrameBytes
+    this.#headerBytes = headerBytes
+    this.#wanted = headerBytes
   }
 
   /** Gives `into` the frames that `chunk` completes. @throws NetworkError FRAME_TOO_LARGE, after the frames in front of that one */
@@ -111,14 +114,14 @@ export class FrameDecoder {
   // Takes all complete frames out of `bytes`, and keeps the rest.
   #extractFrames(bytes: Uint8Array, into: Receiver): void {
     let offset = 0
-    this.#wanted = HEADER_BYTES
-    while (bytes.length - offset >= HEADER_BYTES) {
+    this.#wanted = this.#headerBytes
+    while (bytes.length - offset >= this.#headerBytes) {
       const end = offset + this.#frameLength(bytes, offset)
       if (end > bytes.length) {
         this.#wanted = end - offset
         break
       }
-      into.push(bytes.subarray(offset + HEADER_BYTES, end))
+      into.push(bytes.subarray(offset + this.#headerBytes, end))
       offset = end
     }
     if (offset < bytes.length) this.#buffer(offset === 0 ? bytes : bytes.subarray(offset))
@@ -132,8 +135,8 @@ export class FrameDecoder {
   // How long the header at `at` and its frame are together.
   #frameLength(bytes: Uint8Array, at: number): number {
     let length = 0
-    for (let index = 0; index < HEADER_BYTES; index++) length = length * 256 + bytes[at + index]!
-    if (length <= this.#maxFrameBytes) return HEADER_BYTES + length
+    for (let index = 0; index < this.#headerBytes; index++) length = length * 256 + bytes[at + index]!
+    if (length <= this.#maxFrameBytes) return this.#headerBytes + length
     throw new NetworkError(
       'FRAME_TOO_LARGE',
       `a frame of ${length} bytes was announced, the limit is ${this.#maxFrameBytes}`,
