@@ -16,7 +16,10 @@ import type { RoutingTable } from './routing-table.ts'
 
 /** A request has one key. */
 const REQUEST_BYTES = 16 * 1024
-export const RESPONSE_BYTES = 512 * 1024
+const RESPONSE_BYTES = 512 * 1024
+
+export const responsesOf = (stream: Stream): ReturnType<typeof lpStream> =>
+  lpStream(stream, { maxDataLength: RESPONSE_BYTES, maxBufferSize: RESPONSE_BYTES })
 
 /**
  * Asks one node which nodes it knows near a key, and dials it if necessary. The nodes that it names can then be dialled by their ids.
@@ -73,7 +76,7 @@ class Channel {
     this.#named = named
     this.#opened = connection.newStream(KAD_PROTOCOL, { signal }).then((stream) => ({
       stream,
-      messages: lpStream(stream, { maxDataLength: RESPONSE_BYTES, maxBufferSize: RESPONSE_BYTES })
+      messages: responsesOf(stream)
     }))
   }
 

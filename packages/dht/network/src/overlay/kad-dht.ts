@@ -3,11 +3,12 @@
 //
 // This is the only file that reaches into private parts of the library. Tests check each of these parts with the real library, whose
 // version is pinned.
-import { contentRoutingSymbol, type PeerId, type PeerInfo, type Stream } from '@libp2p/interface'
+import { contentRoutingSymbol, type MessageStream, type PeerId, type Stream } from '@libp2p/interface'
 import { type KadDHT, type KadDHTComponents, kadDHT, passthroughMapper } from '@libp2p/kad-dht'
-import { usable } from '../addresses.ts'
-import { limitBytes } from '../faults.ts'
+import { Uint8ArrayList } from 'uint8arraylist'
+import { withinLimit } from '../addresses.ts'
 import { withHandler, withParts } from '../libp2p/components.ts'
+import { Layer } from '../libp2p/layer.ts'
 import type { Components } from '../libp2p/types.ts'
 import type { NetworkTuning } from '../options.ts'
 import {
@@ -18,9 +19,9 @@ import {
   peerTimeoutMs,
   streamLimit
 } from '../protocol.ts'
-import { type AskNearest, askOnOpenStreams, RESPONSE_BYTES, serveLookups } from './find-node.ts'
-import { requireFew } from './kad-messages.ts'
-import type { NamedNodes } from './named-nodes.ts'
+import { type AskNearest, askOnOpenStreams, responsesOf, serveLookups } from './find-node.ts'
+import { decodeResponse, encodeMessage, encodePeer, TYPES, withLength } from './kad-messages.ts'
+import { isUsableAddress, type NamedNodes } from './named-nodes.ts'
 import { type Buckets, RoutingTable } from './routing-table.ts'
 
 /** Concurrent streams to one peer. kad-dht opens one for each request, up to 64, but by default drops incoming ones beyond 32. */
@@ -29,21 +30,7 @@ export const KAD_STREAMS = 64
 /** The longest delay of a timer. */
 const NEVER_MS = 2 ** 31 - 1
 
-/** A response as it is on the wire. */
-interface Answer {
-  readonly closer: { multiaddrs: Uint8Array[] }[]
-  readonly providers: readonly unknown[]
-}
-
-/** kad-dht stores every peer that this event reports. */
-interface Discovery {
-  safeDispatchEvent(name: 'peer', event: { readonly detail: PeerInfo }): void
-}
-
 interface Internals {
-  readonly network: Discovery & {
-    _writeReadMessage(this: Discovery, stream: Stream, request: unknown, options: unknown): Promise<Answer>
-  }
   readonly routingTable: Buckets
   readonly routingTableRefresh: { afterStart(): void }
 }
@@ -88,16 +75,21 @@ export function overlayDht(tuning: NetworkTuning, named: NamedNodes): (component
       (inner) => {
         // Without a topology, kad-dht does not try to add every peer that connects.
         const registrar = { ...inner.registrar, register: async () => '', unregister: () => {} }
-        return create(withParts(inner as Components & KadDHTComponents, { registrar, ping: { ping } }))
+        const manager = inner.connectionManager
+        const connectionManager: Partial<typeof manager> = {
+          isDialable: (...target) => manager.isDialable(...target),
+          openStream: async (...target) => withCheckedResponse(await manager.openStream(...target))
+        }
+        const replaced = { registrar, connectionManager, ping: { ping } }
+        return create(withParts(inner as Components & KadDHTComponents, replaced))
       },
       () =>
         (stream, { remotePeer }) =>
           serveLookups(stream, remotePeer, table, components)
     )(components)
-    const { network, routingTable, routingTableRefresh } = dht as unknown as Internals
+    const { routingTable, routingTableRefresh } = dht as unknown as Internals
     const table = new RoutingTable(routingTable)
     routingTableRefresh.afterStart = () => {}
-    checkResponses(network)
     parts.set(dht, { table, ask: askOnOpenStreams(components, named, timeoutMs) })
     // In libp2p's `contentRouting`, a program's puts would seem to succeed.
     return Object.defineProperty(dht, contentRoutingSymbol, { value: undefined })
@@ -112,20 +104,19 @@ function fixed(ms: number) {
   return { interval: Number.POSITIVE_INFINITY, minTimeout: ms, maxTimeout: ms }
 }
 
-/** In its own searches, kad-dht takes responses of 4 MB, and stores every peer and address in them. This checks each one before it does. */
-function checkResponses(network: Internals['network']): void {
-  const exchange = network._writeReadMessage
-  network._writeReadMessage = async (stream, request, options) => {
-    limitBytes(stream, RESPONSE_BYTES)
-    const named: PeerInfo[] = []
-    const collector: Discovery = { safeDispatchEvent: (_, { detail }) => named.push(detail) }
-    const answer = await exchange.call(collector, stream, request, options)
-    requireFew(answer.closer.length, answer.providers.length)
-    for (const [at, peer] of named.entries()) {
-      const multiaddrs = usable(peer.multiaddrs)
-      answer.closer[at]!.multiaddrs = multiaddrs.map((address) => address.bytes)
-      network.safeDispatchEvent('peer', { detail: { ...peer, multiaddrs } })
-    }
-    return answer
+/** In its own searches, kad-dht takes responses of 4 MB, and stores every peer and address in them. So it gets a checked copy of each. */
+function withCheckedResponse(stream: Stream): Stream {
+  const checked = new Layer(stream)
+  const pass = (response: Uint8ArrayList): void => {
+    const peers = decodeResponse(response.subarray()).map(({ id, addresses }) =>
+      encodePeer(id, withinLimit(addresses.filter(isUsableAddress)))
+    )
+    checked.onData(new Uint8ArrayList(...withLength(encodeMessage(TYPES.findNode, undefined, peers))))
   }
+  responsesOf(stream)
+    .read()
+    .then(pass)
+    .catch((error: Error) => checked.abort(error))
+  // kad-dht only writes, reads and ends it.
+  return checked as MessageStream as Stream
 }

@@ -39,22 +39,21 @@ export function decodeRequest(message: Uint8Array): { type: number; key: Buffer 
 /** @throws NetworkError PROTOCOL_VIOLATED */
 export function decodeResponse(message: Uint8Array): NamedPeer[] {
   const { bytes } = fieldsOf(message)
-  const nearer = bytes(FIELDS.nearer)
-  requireFew(nearer.length, bytes(FIELDS.providers).length)
+  const [nearer, providers] = [bytes(FIELDS.nearer), bytes(FIELDS.providers)]
+  if (nearer.length > RESPONSE_PEERS || providers.length > 0)
+    throw violation(`the answer names ${nearer.length} peers and ${providers.length} providers`)
   return nearer.map((peer) => {
     const { bytes } = fieldsOf(peer)
     return { id: bytes(FIELDS.id).at(-1) ?? Buffer.alloc(0), addresses: bytes(FIELDS.address) }
   })
 }
 
-/** @throws NetworkError PROTOCOL_VIOLATED if no honest response to FIND_NODE names as many */
-export function requireFew(peers: number, providers: number): void {
-  if (peers > RESPONSE_PEERS || providers > 0)
-    throw violation(`the answer names ${peers} peers and ${providers} providers`)
+function field(number: number, value: Uint8Array): Uint8Array[] {
+  return withLength(value, [number * 8 + WIRE.bytes])
 }
 
-function field(number: number, value: Uint8Array): Uint8Array[] {
-  const head = [number * 8 + WIRE.bytes]
+/** @param head the bytes in front of the length, which is a varint */
+export function withLength(value: Uint8Array, head: number[] = []): Uint8Array[] {
   let rest = value.length
   for (; rest >= 128; rest >>>= 7) head.push((rest & 127) | 128)
   return [Uint8Array.of(...head, rest), value]

@@ -53,7 +53,7 @@ export function peerIdOf(multihash: Uint8Array): PeerId {
 }
 
 /** A node may also have addresses of transports that this version of libp2p cannot parse. */
-function isUsableAddress(bytes: Uint8Array): boolean {
+export function isUsableAddress(bytes: Uint8Array): boolean {
   try {
     return isUsable(multiaddr(bytes))
   } catch {
