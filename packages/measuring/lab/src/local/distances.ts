@@ -1,12 +1,13 @@
 // Emulates wide-area latency for experiments with real nodes on one machine (run.ts), by delaying their TCP traffic. A node that has left
 // without notice goes silent, like a machine without power. Otherwise the kernel would close its connections, and its peers would notice at once.
 //
-// The dialling end delays both directions, because only it knows both nodes. To do so, this file patches a private method of libp2p's TCP
-// transport, in the nodes' processes only. A test measures the resulting round-trip times.
+// The dialling end delays both directions, because only it knows both nodes. A test measures the resulting round-trip times.
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
+import type { PeerId, Transport, Upgrader } from '@libp2p/interface'
 import { tcp } from '@libp2p/tcp'
 
 /** What the emulation needs to know about nodes, which are identified by peer id. */
@@ -25,32 +26,43 @@ export interface Distances {
   delivered(delayMs: number, lateMs: number): void
 }
 
-interface Transport {
-  readonly components: { readonly peerId: { toString(): string } }
-  _connect(address: { toString(): string }, options: { readonly signal: AbortSignal }): Promise<Socket>
-}
+/** The factory of a transport of libp2p. */
+export type Tcp = (components: Parameters<ReturnType<typeof tcp>>[0] & { peerId: PeerId }) => Transport
 
-/** Delays all later connections of this process according to `distances`. */
-export function addLatency(distances: Distances): void {
-  const logger = { forComponent: () => () => {} }
-  const transport = Object.getPrototypeOf(tcp()({ logger } as never)) as Transport
-  const connect = transport._connect
-  transport._connect = async function (address, options) {
-    const { signal } = options
-    const self = this.components.peerId.toString()
-    const named = /\/p2p\/(\w+)$/.exec(address.toString())?.[1]
-    const port = Number(/\/tcp\/(\d+)/.exec(address.toString())?.[1])
-    // Halley's reachability test dials without a peer id, and may keep that connection.
-    const peer = () => named ?? distances.at(port)
-    // The node is offline or behind NAT, so the dial hangs until the caller aborts it.
-    if (named !== undefined && (!distances.isOpen(named) || distances.incarnationOf(named) === undefined)) {
-      if (!signal.aborted) await once(signal, 'abort')
-      signal.throwIfAborted()
+/** Node announces each socket here while `net.connect` creates it. */
+const NEW_SOCKETS = 'net.client.socket'
+
+/** libp2p's TCP, with the delays of `distances`. */
+export function delayedTcp(distances: Distances): Tcp {
+  return (components) => {
+    const transport = tcp()(components)
+    const [self, dial] = [components.peerId.toString(), transport.dial.bind(transport)]
+    transport.dial = async (address, options) => {
+      const { signal } = options
+      const named = /\/p2p\/(\w+)$/.exec(address.toString())?.[1]
+      const port = Number(/\/tcp\/(\d+)/.exec(address.toString())?.[1])
+      // Halley's reachability test dials without a peer id, and may keep that connection.
+      const peer = () => named ?? distances.at(port)
+      // The node is offline or behind NAT, so the dial hangs until the caller aborts it.
+      if (named !== undefined && (!distances.isOpen(named) || distances.incarnationOf(named) === undefined)) {
+        if (!signal.aborted) await once(signal, 'abort')
+        signal.throwIfAborted()
+      }
+      let socket: Socket
+      const take = (message: unknown): void => {
+        socket = (message as { socket: Socket }).socket
+      }
+      const upgradeOutbound: Upgrader['upgradeOutbound'] = async (connection, upgrade) => {
+        const { there, back } = delay(socket, self, peer, distances)
+        await setTimeout(there() + back(), undefined, { signal })
+        return options.upgrader.upgradeOutbound(connection, upgrade)
+      }
+      subscribe(NEW_SOCKETS, take)
+      const dialled = dial(address, { ...options, upgrader: { upgradeOutbound } as Upgrader })
+      unsubscribe(NEW_SOCKETS, take)
+      return dialled
     }
-    const socket = await connect.call(this, address, options)
-    const { there, back } = delay(socket, self, peer, distances)
-    await setTimeout(there() + back(), undefined, { signal })
-    return socket
+    return transport
   }
 }
 

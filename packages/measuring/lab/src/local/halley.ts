@@ -8,6 +8,7 @@ import type { PrivateKey } from '@libp2p/interface'
 import { createNode, type HalleyError } from 'halley'
 import type { Settings } from '../experiment/settings.ts'
 import { contentOf, payloadOf } from '../users.ts'
+import type { Tcp } from './distances.ts'
 import type { Outcome, RealNode, Request } from './node.ts'
 
 const PEER_ID = /^12D3KooW\w{44}$/
@@ -22,7 +23,8 @@ export async function startHalley(
   folder: string,
   contacts: readonly string[],
   isHidden: boolean,
-  code: string | undefined
+  code: string | undefined,
+  transport: Tcp
 ): Promise<RealNode> {
   await mkdir(folder, { recursive: true })
   // A node that rejoins finds its identity and its objects there.
@@ -32,6 +34,7 @@ export async function startHalley(
     data: folder,
     bootstrap: contacts,
     workers: 1,
+    transports: [transport],
     ...(isHidden && { listen: [] }),
     placement: overlay.protocol === 'ring' ? 'ring' : 'xor',
     ...(n !== undefined && { n }),

@@ -11,6 +11,7 @@ import { yamux } from '@libp2p/yamux'
 import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
 import type { Settings } from '../experiment/settings.ts'
+import type { Tcp } from './distances.ts'
 import { positionOf } from './identities.ts'
 import type { Outcome, RealNode, Step } from './node.ts'
 
@@ -49,13 +50,14 @@ export async function startKadDht(
   privateKey: PrivateKey,
   { k, alpha, paths, prefix, refresh, timeout }: Settings['overlay'],
   contacts: readonly string[],
-  isHidden: boolean
+  isHidden: boolean,
+  transport: Tcp = tcp()
 ): Promise<RealNode> {
   const ms = 'ms' in timeout ? timeout.ms : USUAL_TIMEOUT_MS
   const libp2p = await createLibp2p({
     privateKey,
     addresses: { listen: ['/ip4/127.0.0.1/tcp/0'] },
-    transports: [tcp()],
+    transports: [transport],
     connectionEncrypters: [noise()],
     streamMuxers: [yamux()],
     connectionManager: {

@@ -8,7 +8,7 @@ import type { Settings } from '../experiment/settings.ts'
 import { createLatency, type Latency, retransmitDelay } from '../overlay/latency.ts'
 import { HANDOVER_MS } from '../script.ts'
 import { type Delays, NO_DELAYS, sumOf } from './delays.ts'
-import { addLatency } from './distances.ts'
+import { delayedTcp, type Tcp } from './distances.ts'
 import { identityOf } from './identities.ts'
 import type { Outcome, RealNode, Request } from './node.ts'
 
@@ -56,6 +56,7 @@ let settings: Settings
 let folder = ''
 let seed = 0
 let latency: Latency
+let transport: Tcp
 let placed = 0
 let isPartitioned = false
 let jitter = createPrng('jitter')
@@ -69,7 +70,7 @@ const functions = {
     const prng = createPrng(`lab ${seed}`)
     latency = createLatency(settings.latency, settings.nodes, prng.fork('latency'))
     jitter = prng.fork('jitter')
-    addLatency({
+    transport = delayedTcp({
       delayMs,
       at: (port) => ports.get(port),
       incarnationOf: (id) => known.get(id)?.incarnation,
@@ -118,9 +119,16 @@ const functions = {
               join(folder, String(number)),
               contacts,
               isHidden,
-              settings.program === undefined ? undefined : readFileSync(settings.program, 'utf8')
+              settings.program === undefined ? undefined : readFileSync(settings.program, 'utf8'),
+              transport
             )
-          : await (await import('./kad-dht.ts')).startKadDht(privateKey, settings.overlay, contacts, isHidden)
+          : await (await import('./kad-dht.ts')).startKadDht(
+              privateKey,
+              settings.overlay,
+              contacts,
+              isHidden,
+              transport
+            )
       nodes.set(number, node)
       return node.addresses
     } catch (error) {
