@@ -64,6 +64,13 @@ describe('the ciphers of a connection', () => {
     )
   })
 
+  it('hash and derive keys like the other implementation', () => {
+    for (const material of [new Uint8Array(0), randomBytes(32)]) {
+      assert.deepEqual(channelCrypto.getHKDF(key, material), pureJsCrypto.getHKDF(key, material))
+      assert.deepEqual(channelCrypto.hashSHA256(inPieces(key)), pureJsCrypto.hashSHA256(key))
+    }
+  })
+
   it('refuse a public key that gives no shared key', () => {
     const { privateKey } = channelCrypto.generateX25519KeyPair()
     assert.throws(() => channelCrypto.generateX25519SharedKey(privateKey, new Uint8Array(32)))

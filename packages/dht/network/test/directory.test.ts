@@ -1,11 +1,9 @@
 // Addresses that a node learned from others, not from the peer itself.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { peerIdFromString } from '@libp2p/peer-id'
-import { multiaddr } from '@multiformats/multiaddr'
 import { createIdentity } from '../src/identity.ts'
 import { bytes, Recorder } from './recorder.ts'
-import { startHost, startNode, stopAll } from './world.ts'
+import { startNode, stopAll } from './world.ts'
 
 after(stopAll)
 
@@ -34,16 +32,4 @@ test('addresses of an invalid peer id, or of this node itself, are ignored', asy
   await at.until('it cannot be delivered', () => at.undeliverable.length === 1)
   node.send(node.self, bytes('to myself'))
   await at.until('it arrives', () => at.frames.length === 1)
-})
-
-test('a stored peer takes only its own bytes, and keeps no pooled buffer alive', async (t) => {
-  const { peerStore } = await startHost(t)
-  const peer = peerIdFromString((await createIdentity()).id)
-  await peerStore.merge(peer, {
-    multiaddrs: [multiaddr('/ip4/127.0.0.1/tcp/1')],
-    metadata: { a: bytes('b') }
-  })
-  // Metadata is decoded as a view of the stored entry.
-  const stored = (await peerStore.get(peer)).metadata.get('a')?.buffer.byteLength
-  assert.ok(stored !== undefined && stored > 1 && stored < 500, `the entry keeps ${stored} bytes`)
 })

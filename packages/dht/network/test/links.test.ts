@@ -69,7 +69,7 @@ async function paperLinks(weWin: boolean, lane?: ConstructorParameters<typeof Li
     remotePeer: peer,
     newStream: () => new Promise((resolve) => opening.push(resolve))
   }
-  const libp2p = { peerId: self, getPeers: () => [peer], dial: async () => connection }
+  const libp2p = { peerId: self, getConnections: () => [connection], dial: async () => connection }
   const recorder = new Recorder()
   const links = new Links(
     libp2p as unknown as Libp2p,

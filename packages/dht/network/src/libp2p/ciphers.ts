@@ -11,10 +11,13 @@ import {
   createSecretKey,
   diffieHellman,
   generateKeyPairSync,
+  hash,
+  hkdfSync,
   type KeyObject
 } from 'node:crypto'
 import { ChaCha20Poly1305, newInstance } from '@chainsafe/as-chacha20poly1305'
 import { pureJsCrypto } from '@chainsafe/libp2p-noise'
+import type { PrivateKey } from '@libp2p/interface'
 import { Uint8ArrayList } from 'uint8arraylist'
 
 /**
@@ -31,35 +34,41 @@ type Bytes = { readonly byteLength: number; subarray(): Uint8Array }
 type Sealed = ReturnType<typeof pureJsCrypto.chaCha20Poly1305Encrypt>
 
 const AEAD = 'chacha20-poly1305'
+const KEY_BYTES = 32
 const TAG_BYTES = 16
 const SIZES = { authTagLength: TAG_BYTES }
-/** The bytes in front of the 32 bytes of an X25519 key in DER: for a private key (PKCS #8), and for a public key (SPKI). */
-const PRIVATE = Buffer.from('302e020100300506032b656e04220420', 'hex')
-const PUBLIC = Buffer.from('302a300506032b656e032100', 'hex')
+const X25519 = { kty: 'OKP', crv: 'X25519' }
 
-/** The option `crypto` of Noise. Hashes are left to Noise's own code, because only the handshake needs them. */
+/** The option `crypto` of Noise. X25519 keys enter and leave Node as JWKs, because OpenSSL takes ten times as long to read DER. */
 export const channelCrypto: typeof pureJsCrypto = {
   ...pureJsCrypto,
 
-  generateX25519KeyPair() {
-    const { publicKey, privateKey } = generateKeyPairSync('x25519', {
-      publicKeyEncoding: { type: 'spki', format: 'der' },
-      privateKeyEncoding: { type: 'pkcs8', format: 'der' }
-    })
-    return {
-      publicKey: publicKey.subarray(PUBLIC.length),
-      privateKey: privateKey.subarray(PRIVATE.length)
-    }
+  hashSHA256: (data: Bytes) => withoutBuffer(hash('sha256', data.subarray(), 'buffer')),
+
+  getHKDF(salt, material) {
+    const bytes = hkdfSync('sha256', material, salt, '', 3 * KEY_BYTES)
+    const part = (at: number) => new Uint8Array(bytes, at * KEY_BYTES, KEY_BYTES)
+    return [part(0), part(1), part(2)]
   },
 
+  generateX25519KeyPair() {
+    // Node's types lack this format.
+    const generate = generateKeyPairSync as (type: 'x25519', options: object) => unknown
+    const encodings = { publicKeyEncoding: { format: 'jwk' }, privateKeyEncoding: { format: 'jwk' } }
+    const { privateKey: key } = generate('x25519', encodings) as { privateKey: { d: string; x: string } }
+    const [privateKey, publicKey] = [key.d, key.x].map(
+      (text) => new Uint8Array(Buffer.from(text, 'base64url'))
+    )
+    keys.set(privateKey!, createPrivateKey({ key, format: 'jwk' }))
+    return { privateKey: privateKey!, publicKey: publicKey! }
+  },
+
+  /** @param privateKey one that `generateX25519KeyPair` has returned */
   generateX25519SharedKey(privateKey: Bytes, publicKey: Bytes) {
-    const [own, other] = [
-      Buffer.concat([PRIVATE, privateKey.subarray()]),
-      Buffer.concat([PUBLIC, publicKey.subarray()])
-    ]
+    const x = Buffer.from(publicKey.subarray()).toString('base64url')
     return diffieHellman({
-      privateKey: createPrivateKey({ key: own, type: 'pkcs8', format: 'der' }),
-      publicKey: createPublicKey({ key: other, type: 'spki', format: 'der' })
+      privateKey: keys.get(privateKey as Uint8Array) as KeyObject,
+      publicKey: createPublicKey({ key: { ...X25519, x }, format: 'jwk' })
     })
   },
 
@@ -87,6 +96,19 @@ export const channelCrypto: typeof pureJsCrypto = {
     const text = decipher.update(bytes.subarray(0, end))
     decipher.final()
     return withoutBuffer(text)
+  }
+}
+
+/** Noise signs the same text, its static key, in every handshake. The same key and text always give the same signature. */
+export function signingOnce(key: PrivateKey): Pick<PrivateKey, 'publicKey' | 'sign'> {
+  let last: { readonly text: Buffer; readonly signature: ReturnType<PrivateKey['sign']> } | undefined
+  return {
+    publicKey: key.publicKey,
+    sign(text) {
+      if (last?.text.equals(text.subarray()) !== true)
+        last = { text: Buffer.from(text.subarray()), signature: key.sign(text) }
+      return last.signature
+    }
   }
 }
 

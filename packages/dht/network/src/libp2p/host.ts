@@ -6,10 +6,10 @@
 import { bootstrap } from '@libp2p/bootstrap'
 import type { Identify, IdentifyPush } from '@libp2p/identify'
 import type {
-  AbortOptions,
   Address,
   ConnectionGater,
   Libp2p,
+  Logger,
   PrivateKey,
   StreamHandler,
   Upgrader
@@ -20,7 +20,6 @@ import { tcp } from '@libp2p/tcp'
 import { loopbackAddressLast, publicAddressesFirst } from '@libp2p/utils'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
-import { isUsable } from '../addresses.ts'
 import { messageOf, NetworkError } from '../errors.ts'
 import { limitBytes } from '../faults.ts'
 import type { NetworkTuning } from '../options.ts'
@@ -28,12 +27,14 @@ import { KAD_STREAMS, overlayDht } from '../overlay/kad-dht.ts'
 import { NamedNodes } from '../overlay/named-nodes.ts'
 import { STREAMS_PER_CONNECTION, streamLimit } from '../protocol.ts'
 import { isRelayed, relayedTransport } from '../reach/relayed-transport.ts'
-import { withHandler } from './components.ts'
+import { signingOnce } from './ciphers.ts'
+import { withHandler, withParts } from './components.ts'
 import { encrypter } from './encrypter.ts'
 import { sendHeartbeats } from './heartbeats.ts'
 import { identifyServices } from './identify.ts'
 import { withLastPorts } from './last-ports.ts'
 import { muxer } from './muxer.ts'
+import { keepPeersInMemory } from './peer-store.ts'
 import { adaptRegistrar, type RegistrarHooks } from './registrar.ts'
 import { ProgramServices } from './services.ts'
 import { withBuiltIn } from './transports.ts'
@@ -48,14 +49,8 @@ export type Host = Libp2p<{
   upgrader: Upgrader
   transportManager: Components['transportManager']
   connectionManager: Components['connectionManager']
-  datastore: Datastore
   events: Components['events']
 }>
-
-/** The part of libp2p's datastore that Halley changes. The peer store keeps its entries there. */
-interface Datastore {
-  put(key: unknown, value: Uint8Array, options?: AbortOptions): unknown
-}
 
 export interface HostSettings {
   readonly privateKey: PrivateKey
@@ -92,6 +87,14 @@ const PARALLEL_DIALS = 512
 /** A ping has 32 bytes, and a stream of its own. */
 const PING_BYTES = 4_096
 
+/** libp2p's own logger creates six functions for each stream, even if the variable DEBUG lets it print nothing. */
+const SILENT: Logger = Object.assign(() => {}, {
+  error() {},
+  trace() {},
+  enabled: false,
+  newScope: () => SILENT
+})
+
 /**
  * The order in which a peer's addresses are dialled. Addresses from the peer itself come first, because anybody can claim others. Relay
  * addresses come before direct ones: only an unreachable node has any, so its direct addresses are private and may not answer.
@@ -117,6 +120,7 @@ export async function createHost(settings: HostSettings): Promise<Host> {
   const host = await createLibp2p({
     start: false,
     privateKey: settings.privateKey,
+    ...(!process.env.DEBUG && { logger: { forComponent: () => SILENT } }),
     addresses: {
       listen: [...settings.listen],
       announce: [...settings.announce],
@@ -134,7 +138,7 @@ export async function createHost(settings: HostSettings): Promise<Host> {
         withLastPorts(one, settings.listen, settings.ports)
       )
     ],
-    connectionEncrypters: [encrypter],
+    connectionEncrypters: [(all) => encrypter(withParts(all, { privateKey: signingOnce(all.privateKey) }))],
     // A relay that slows a stream down has to hold what its window allows, and libp2p ends a stream that holds more than 4 MB.
     streamMuxers: [
       muxer({
@@ -161,13 +165,8 @@ export async function createHost(settings: HostSettings): Promise<Host> {
     },
     // heartbeats.ts replaces this, and the keep-alive of yamux.
     connectionMonitor: { enabled: false },
-    // Ages are measured by the wall clock, which may jump. The directory limits the number of peers instead.
-    peerStore: {
-      maxAddressAge: Number.POSITIVE_INFINITY,
-      maxPeerAge: Number.POSITIVE_INFINITY,
-      addressFilter: (_peer, address) => isUsable(address)
-    },
     services: services.after({
+      peerStore: keepPeersInMemory,
       registrar: (components: Components) => hooks && adaptRegistrar(components, hooks),
       ...identifyServices(
         // `Presence` sends the identify request, and repeats it until there is an answer.
@@ -185,7 +184,6 @@ export async function createHost(settings: HostSettings): Promise<Host> {
       transportManager: ({ transportManager }: Components) => transportManager,
       // An introduction is reported like the result of identify (cluster/introduction.ts).
       events: ({ events }: Components) => events,
-      datastore: ({ datastore }: { readonly datastore: Datastore }) => copyValues(datastore),
       dht: overlayDht(tuning, named)
     }),
     // The default would tell anybody the versions of libp2p and Node.
@@ -228,11 +226,4 @@ function limited(echo: StreamHandler): StreamHandler {
     limitBytes(stream, PING_BYTES)
     return echo(stream, connection)
   }
-}
-
-/** libp2p encodes a peer into Node's buffer pool. Without a copy, each entry of a few hundred bytes would keep 8 KB alive. */
-function copyValues(datastore: Datastore): Datastore {
-  const put = datastore.put.bind(datastore)
-  datastore.put = (key, value, options) => put(key, new Uint8Array(value), options)
-  return datastore
 }

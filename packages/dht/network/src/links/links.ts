@@ -174,7 +174,7 @@ export class Links implements LinkParent {
     const peer = peerIdFromString(link.peer)
     const protocol = this.#protocol
     // Without any connection there is no overlay to search, and libp2p would wait for one until the signal aborts.
-    if (this.#libp2p.getPeers().length === 0 && !(await this.#libp2p.peerStore.has(peer))) {
+    if (this.#libp2p.getConnections().length === 0 && !(await this.#libp2p.peerStore.has(peer))) {
       throw new Error('no address is known, and there is nobody to ask')
     }
     let connection = await this.#connect(peer, signal)

@@ -17,7 +17,7 @@ import { nodePosition } from './nearest.ts'
 export interface Buckets {
   add(peer: PeerId): Promise<void>
   remove(peer: PeerId): Promise<void>
-  addEventListener(name: 'peer:add', listener: (event: { detail: PeerId }) => void): void
+  addEventListener(name: 'peer:add' | 'peer:ping', listener: (event: CustomEvent<PeerId>) => void): void
 }
 
 interface Entry {
@@ -36,6 +36,8 @@ export class RoutingTable {
 
   constructor(buckets: Buckets) {
     this.#buckets = buckets
+    // kad-dht would sort the nodes of these events every five seconds, and have libp2p redial the nearest. The redialer does that.
+    buckets.addEventListener('peer:ping', (event) => event.stopImmediatePropagation())
     buckets.addEventListener('peer:add', ({ detail }) => {
       const entry = this.#offered.get(detail.toString())
       if (entry !== undefined) this.#entries.set(entry.id, entry)

@@ -3,9 +3,9 @@
 // Addresses come from other nodes (`learn`) and from the peers themselves (libp2p's identify protocol). They do not expire, because a
 // member of a cluster with fixed membership (a ring) may be offline for days, and because libp2p measures ages by the wall clock, which may
 // jump. Instead the number of peers is limited.
-import type { IdentifyResult, Libp2p, Peer, PeerId } from '@libp2p/interface'
+import type { IdentifyResult, Libp2p, PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
-import { PEER_ADDRESSES, parseAddress, usable } from '../addresses.ts'
+import { parseAddress, usable } from '../addresses.ts'
 import { messageOf } from '../errors.ts'
 import type { NodeId } from '../port.ts'
 
@@ -32,7 +32,6 @@ export class Directory {
       this.#logFailure(this.#storeOwnAddresses(detail))
     )
     libp2p.addEventListener('peer:discovery', ({ detail }) => this.#logFailure(this.#addAndEvict(detail.id)))
-    libp2p.addEventListener('peer:update', ({ detail }) => this.#logFailure(this.#trim(detail.peer)))
   }
 
   /** Another node says that the peer can be dialled at these addresses. Addresses that are not valid are ignored. */
@@ -77,13 +76,6 @@ export class Directory {
       ...(protocols.length > 0 ? { protocols: protocols.filter(fits) } : {}),
       metadata: {}
     })
-  }
-
-  /** Every answer in the overlay can add addresses to a peer. If there are too many, only those that the peer itself reported stay. */
-  async #trim({ id, addresses }: Peer): Promise<void> {
-    if (addresses.length <= 2 * PEER_ADDRESSES || id.equals(this.#libp2p.peerId)) return
-    const own = addresses.filter(({ isCertified }) => isCertified)
-    if (own.length < addresses.length) await this.#libp2p.peerStore.patch(id, { addresses: own })
   }
 
   // Evicts the oldest peers once there are too many. A peer that is still needed moves to the back instead.
