@@ -183,6 +183,8 @@ class Libp2pNetwork implements Network {
   #stopped: Promise<void> | undefined
   #firstJoin: (() => void) | undefined
   #hasMetOthers = false
+  /** Counts the changes of peers and addresses that the roster does not see. */
+  #changes = 0
 
   constructor(
     host: Host,
@@ -250,14 +252,17 @@ class Libp2pNetwork implements Network {
       if (connection.direction === 'outbound' && isDirect(connection))
         this.#dialledAt.set(connection, connection.remoteAddr.decapsulateCode(CODE_P2P).toString())
     })
+    for (const event of ['peer:identify', 'peer:disconnect', 'self:peer:update'] as const)
+      host.addEventListener(event, () => this.#changes++)
     this.#idle = new IdleConnections(host, tuning, {
       homes: () => this.#presence.connected().filter((peer) => this.#roster.has(peer)),
-      // Others could not dial an unreachable node again, except through a relay.
-      mayPart: (peer) => cluster?.isOpen === true && this.#presence.mayPart(peer) && !reachability.isClosed
+      // The members of a ring watch each other. Others could not dial an unreachable node again, except through a relay.
+      mayPart: (peer) =>
+        cluster?.placement === 'xor' && this.#presence.mayPart(peer) && !reachability.isClosed
     })
     const linkEvents: LinkEvents = {
       onFrame: (from, frame) => {
-        this.#silence.heard(from)
+        this.#silence.received(from)
         this.#idle.use(from)
         if (probe?.takes(from, frame) !== true) events.onFrame(from, frame)
       },
@@ -329,6 +334,10 @@ class Libp2pNetwork implements Network {
 
   get libp2p(): NodeLibp2p {
     return this.#host
+  }
+
+  get revision(): number {
+    return this.#roster.revision + this.#changes
   }
 
   get isVisitor(): boolean {

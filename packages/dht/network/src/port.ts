@@ -53,6 +53,9 @@ export interface Network {
    */
   neighbours(): { readonly id: NodeId; readonly position: Uint8Array; readonly machine?: string }[]
 
+  /** Changes whenever `peers` or `neighbours` have other nodes or addresses. Absent for a network in memory. */
+  readonly revision?: number
+
   /** Makes this node a home, or a visiting node, which `closest` and `neighbours` leave out at all nodes. Absent for a network in memory. */
   setStoring?(stores: boolean): void
 

@@ -5,6 +5,7 @@ import { describe, it } from 'node:test'
 import { type Stream, StreamStateError } from '@libp2p/interface'
 import { multiaddrConnectionPair } from '@libp2p/utils'
 import { yamux } from '@libp2p/yamux'
+import { until } from '../../../../test/support/wait.ts'
 import { muxer, withFewerUpdates } from '../src/libp2p/muxer.ts'
 
 /** A frame without data, as the specification of yamux gives it. */
@@ -69,7 +70,27 @@ describe('window updates', () => {
       sender.send(new Uint8Array(4_096))
       await arrived
     }
-    // One accepts the stream, and then there is one for every eighth message.
-    assert.equal(writes.mock.callCount(), 1 + 15)
+    // One frame accepts the stream, and then there is one for every eighth message.
+    const frames = () => writes.mock.calls.reduce((sum, call) => sum + call.arguments[0].byteLength / 12, 0)
+    await until(() => frames() >= 1 + 15, 'the last update')
+    assert.equal(frames(), 1 + 15)
   })
+})
+
+it('one write opens a stream and carries its first data, and the last frames precede the end of the connection', async (t) => {
+  const [outbound, inbound] = multiaddrConnectionPair({ delay: 0 })
+  const writes = t.mock.method(outbound, 'send')
+  const init = { enableKeepAlive: false }
+  const accepted = once(yamux(init)().createStreamMuxer(inbound), 'stream')
+  const near = muxer(init)().createStreamMuxer(outbound)
+  const sender = await near.createStream()
+  for (const byte of [1, 2]) sender.send(Uint8Array.of(byte))
+  await accepted
+  assert.equal(writes.mock.callCount(), 1)
+  sender.send(Uint8Array.of(3))
+  assert.equal(writes.mock.callCount(), 2, 'the data of an open stream does not wait')
+  const last = await near.createStream()
+  last.send(Uint8Array.of(4))
+  await near.close()
+  assert.equal(writes.mock.callCount(), 3)
 })

@@ -5,6 +5,7 @@ import { after, describe, it } from 'node:test'
 import { freePort } from '../../../../test/support/program.ts'
 import { until } from '../../../../test/support/wait.ts'
 import { createIdentity, type Identity } from '../src/identity.ts'
+import { Silence } from '../src/peers/silence.ts'
 import type { Network } from '../src/port.ts'
 import { startEcho } from './child.ts'
 import { bytes, Recorder } from './recorder.ts'
@@ -144,6 +145,20 @@ describe('a peer', () => {
     node.send(paused.id, bytes('?'))
     await recorder.until('its loss', () => !recorder.connected.has(paused.id), 60_000)
     await stop(node)
+  })
+
+  it('is pinged if it leaves a frame unanswered, but not after an answer to its own', async (t) => {
+    t.mock.timers.enable({ apis: ['setInterval'] })
+    const ping = t.mock.fn(async () => {})
+    const connections = ['asks', 'silent'].map((remotePeer) => ({ remotePeer, muxer: { ping } }))
+    const silence = new Silence({ addEventListener() {}, getConnections: () => connections } as never, 1_000)
+    silence.received('asks')
+    silence.sent('asks')
+    t.mock.timers.tick(200)
+    assert.equal(ping.mock.callCount(), 0)
+    silence.sent('silent')
+    t.mock.timers.tick(200)
+    assert.equal(ping.mock.callCount(), 1)
   })
 
   it('that is unknown to a node alone is undeliverable at once', async () => {

@@ -56,6 +56,8 @@ export class Roster {
   readonly self: NodeId
   /** False while this node is a visiting node. */
   hasSelf = true
+  /** Grows with every change of a node's entry. */
+  revision = 0
   readonly #selfPosition: Uint8Array
   readonly #init: RosterInit
   readonly #shares: Shares
@@ -88,6 +90,7 @@ export class Roster {
   reached(id: NodeId, addresses: readonly string[], nowMs: number, source: Holder = NO_SOURCE): boolean {
     const known = this.#peers.get(id)
     const machine = this.#init.machineOf?.(addresses) ?? id
+    this.revision++
     if (known !== undefined) {
       known.addresses = addresses
       known.machine = machine
@@ -119,6 +122,7 @@ export class Roster {
   lost(id: NodeId, nowMs: number): void {
     const known = this.#peers.get(id)
     if (known === undefined) return
+    this.revision++
     known.connected = false
     known.lastSeenMs = nowMs
   }
@@ -128,6 +132,7 @@ export class Roster {
     const known = this.#peers.get(id)
     if (known === undefined || known.connected) return false
     const { forgetAfterMs } = this.#init
+    this.revision++
     known.failingSinceMs ??= nowMs
     const isGone =
       nowMs - known.failingSinceMs >= forgetAfterMs || nowMs - known.lastSeenMs >= LONG_UNSEEN * forgetAfterMs
@@ -174,6 +179,7 @@ export class Roster {
   }
 
   #forget({ id, release }: KnownPeer): boolean {
+    this.revision++
     release()
     return this.#peers.delete(id)
   }

@@ -1,4 +1,4 @@
-// The stream multiplexer: libp2p's yamux, with fewer window updates.
+// The stream multiplexer: libp2p's yamux, with fewer window updates and fewer writes.
 //
 // After every frame that it receives, yamux tells the sender that there is room for more, which doubles the number of messages. Here the
 // updates of a stream are added up until they reach an eighth of the smallest window. The sender can always continue, since it has the rest.
@@ -7,6 +7,7 @@
 // The package has its own copy of yamux in this module (build.js), so that its streams are those of the `@libp2p/utils` that Halley names.
 import type { MessageStream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface'
 import { type YamuxMuxerInit, yamux } from '@libp2p/yamux'
+import { Uint8ArrayList } from 'uint8arraylist'
 
 const HELD_BACK_BYTES = 32 * 1024
 /** Updates are held back for this many streams of a connection. There is a limit because the end of a stream is not noticed here. */
@@ -14,6 +15,11 @@ const HELD_BACK_STREAMS = 16
 
 /** A window update: version 0 · type 1 · no flags (2 bytes) · stream (4) · bytes of room (4). With flags it would begin or end a stream. */
 const UPDATE = { bytes: 12, start: 0x00_01_0000, streamAt: 4, roomAt: 8 }
+
+/** Frames that wait are sent once they have this many bytes, so that backpressure reaches their streams. */
+const JOINED_BYTES = 4_096
+/** The second byte of the frame that ends a connection. */
+const GO_AWAY = 3
 
 /** The connection below each multiplexer, which libp2p does not show. */
 export const connectionBelow = new WeakMap<StreamMuxer, MessageStream>()
@@ -30,12 +36,43 @@ export function muxer(init: YamuxMuxerInit): () => StreamMuxerFactory {
   return () => ({
     ...plain,
     createStreamMuxer(connection) {
-      connection.send = withFewerUpdates(connection.send.bind(connection))
+      connection.send = withFewerUpdates(withJoinedFrames(connection))
       const created = (relayedConnections.has(connection) ? narrow : plain).createStreamMuxer(connection)
       connectionBelow.set(created, connection)
       return created
     }
   })
+}
+
+/**
+ * A frame without data waits for the end of this turn of the event loop, and takes along the frames that follow it. So one encrypted
+ * message opens a stream, or accepts it, instead of three or four. The data of an open stream never waits on its own.
+ */
+function withJoinedFrames(connection: MessageStream): MessageStream['send'] {
+  const send = connection.send.bind(connection)
+  let waiting: Uint8ArrayList | undefined
+  const flush = (): boolean => {
+    const frames = waiting
+    waiting = undefined
+    return frames === undefined || send(frames)
+  }
+  const flushLater = (): void => {
+    try {
+      if (connection.writeStatus === 'writable') flush()
+    } catch (error) {
+      connection.abort(error as Error)
+    }
+  }
+  return (frame) => {
+    if (waiting === undefined) {
+      if (frame.byteLength !== UPDATE.bytes || connection.writeStatus !== 'writable') return send(frame)
+      waiting = new Uint8ArrayList()
+      setImmediate(flushLater)
+    }
+    waiting.append(frame)
+    const isLast = frame.byteLength === UPDATE.bytes && frame.subarray()[1] === GO_AWAY
+    return isLast || waiting.byteLength >= JOINED_BYTES ? flush() : !connection.writableNeedsDrain
+  }
 }
 
 /** @param send takes one frame of yamux at a time */

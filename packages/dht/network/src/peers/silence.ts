@@ -24,13 +24,24 @@ export class Silence {
     host.addEventListener('connection:open', ({ detail }) => this.#opened(detail))
   }
 
+  /** The first frame after one from the peer is probably its answer, to which nothing will come back. */
   sent(peer: NodeId): void {
-    if ((this.#ticks.get(peer) ?? HEARD) === HEARD) this.#ticks.set(peer, 0)
-    this.#timer ??= setInterval(() => this.#tick(), this.#timeoutMs / TICKS.perTimeout).unref()
+    const ticks = this.#ticks.get(peer) ?? HEARD
+    if (ticks < 0) this.#set(peer, ticks === ASKED ? HEARD : 0)
+  }
+
+  /** A frame has arrived. */
+  received(peer: NodeId): void {
+    this.#set(peer, ASKED)
   }
 
   heard(peer: NodeId): void {
     if (this.#ticks.has(peer)) this.#ticks.set(peer, HEARD)
+  }
+
+  #set(peer: NodeId, ticks: number): void {
+    this.#ticks.set(peer, ticks)
+    this.#timer ??= setInterval(() => this.#tick(), this.#timeoutMs / TICKS.perTimeout).unref()
   }
 
   stop(): void {
@@ -42,7 +53,7 @@ export class Silence {
   #tick(): void {
     for (const [peer, before] of this.#ticks) {
       const ticks = before + 1
-      if (before === HEARD || ticks === TICKS.hangUp) this.#ticks.delete(peer)
+      if (before < 0 || ticks === TICKS.hangUp) this.#ticks.delete(peer)
       else this.#ticks.set(peer, ticks)
       if (ticks === TICKS.ping) this.#ping(peer, this.#connectionsTo(peer))
       if (ticks === TICKS.hangUp)
@@ -78,5 +89,5 @@ export class Silence {
 
 const SILENT = 'no answer to frames or to a ping'
 
-/** Marks a peer until the next tick. Deleting it for each frame would make the map rehash all the time. */
-const HEARD = -1
+/** These mark a peer until the next tick. Deleting it for each frame would make the map rehash all the time. */
+const [HEARD, ASKED] = [-1, -2]
