@@ -86,7 +86,7 @@ export const NETWORK_OPTIONS = {
     default: 48,
     min: 0,
     max: 65_535,
-    meaning: 'in an open network, idle connections are closed while there are more than this many'
+    meaning: 'with xor placement, idle connections are closed while there are more than this many'
   },
   idleMs: { default: 15_000, min: 50, max: 86_400_000, meaning: 'a connection is idle after this long' },
   maxInboundPerSecond: {

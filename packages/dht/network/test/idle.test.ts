@@ -13,10 +13,9 @@ import { addressOf, startNode, stopAll, type Tuning } from './world.ts'
 
 after(stopAll)
 
-const OPEN: ClusterOptions = {
+const XOR: ClusterOptions = {
   kept: { id: 'own', former: [], isShared: true },
   placement: 'xor',
-  isOpen: true,
   known: new Set(),
   isEmpty: () => true,
   keep: () => {}
@@ -27,7 +26,7 @@ async function start(options: Tuning = {}) {
   const recorder = new Recorder()
   const parted: string[] = []
   const events = Object.assign(recorder, { onParted: (peer: string) => void parted.push(peer) })
-  const network = await startNode(events, { cluster: OPEN, idleMs: 100, keptConnections: 0, ...options })
+  const network = await startNode(events, { cluster: XOR, idleMs: 100, keptConnections: 0, ...options })
   return { network, recorder, parted, libp2p: (network as Network & { libp2p: NodeLibp2p }).libp2p }
 }
 

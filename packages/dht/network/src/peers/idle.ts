@@ -1,4 +1,4 @@
-// Closes idle connections, so that their number grows only with the logarithm of an open network.
+// Closes idle connections, so that their number grows only with the logarithm of the network's size.
 //
 // A node with more than `keptConnections` offers to close those that it has not used for `idleMs`, except those to its k nearest neighbours
 // and to two nodes at each greater distance. The peer agrees if it does not need the connection either. Both then know that the other is

@@ -70,6 +70,8 @@ export class Reachability {
   /** The peers that are connected directly. */
   readonly #peers = new Map<Connection, IdentifyInfo>()
   #networks = new OwnNetworks()
+  /** Cache of `#directAddresses`. libp2p parses all addresses, and may list the machine's interfaces, each time that it is asked. */
+  #direct: readonly string[] | undefined
   #isBehindNat = false
   /** The port of the router that leads to this node (upnp.ts). */
   #forwarded: DialBackRequest | undefined
@@ -84,6 +86,8 @@ export class Reachability {
     this.#host = host
     this.#dialBack = dialBack
     this.#announced = announced.map((address) => multiaddr(address))
+    for (const event of ['transport:listening', 'transport:close'] as const)
+      host.addEventListener(event, () => (this.#direct = undefined))
     this.#stopChecks = every(CHECK_MS, () => this.#check())
   }
 
@@ -185,6 +189,7 @@ export class Reachability {
 
   #reset(): void {
     this.#epoch++
+    this.#direct = undefined
     this.#results.clear()
     this.#check()
   }
@@ -258,10 +263,12 @@ export class Reachability {
   }
 
   #toAsk(): Connection[] {
-    const unasked = this.#eligiblePeers().filter(
-      ({ remotePeer }) => !this.#results.has(remotePeer.toString())
-    )
-    return unasked.slice(0, Math.max(0, PEERS - this.#eligibleResults().length))
+    const [peers, results] = [this.#eligiblePeers(), this.#eligibleResults()]
+    const unasked = peers.filter(({ remotePeer }) => !this.#results.has(remotePeer.toString()))
+    // Each test costs a handshake. No router stands between the nodes of one machine, so there one success is enough.
+    const isLocal = peers.every(({ remoteAddr }) => this.#networks.isOwn(ipOf(remoteAddr) ?? ''))
+    const wanted = isLocal && verdictOf(results) !== false ? 1 : PEERS
+    return unasked.slice(0, Math.max(0, wanted - results.length))
   }
 
   async #seekRelays(): Promise<void> {
@@ -328,12 +335,15 @@ export class Reachability {
 
   /** Pushes this node's addresses to all peers. */
   #pushAddresses(): void {
+    this.#direct = undefined
     void this.#host.services.push.push()
   }
 
-  #directAddresses(): string[] {
-    const addresses = this.#announced.length > 0 ? this.#announced.map(String) : this.addresses
-    return addresses.filter((address) => !isRelayed(address))
+  #directAddresses(): readonly string[] {
+    this.#direct ??= (this.#announced.length > 0 ? this.#announced.map(String) : this.addresses).filter(
+      (address) => !isRelayed(address)
+    )
+    return this.#direct
   }
 
   /** Where peers are asked to dial this node. TCP is preferred, because nodes of all versions can dial it. */
