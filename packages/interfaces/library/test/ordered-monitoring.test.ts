@@ -38,7 +38,7 @@ test('groups in good order are not surveyed, so that they can rest', () => {
   assert.equal(surveys(1_200_000, false), 2, 'after a node has gone')
 })
 
-test('without groups, a node among many polls when one goes, but not for each that joins', () => {
+test('without groups, a node among many polls when one goes, but not when it joins or another does', () => {
   const monitor = new GroupsMonitor()
   const polls = (count: number, now: number): boolean => {
     const peers = Array.from({ length: count }, (_, at) => ({ id: `${at}`, up: true, connected: true }))
@@ -46,7 +46,7 @@ test('without groups, a node among many polls when one goes, but not for each th
   }
   assert.deepEqual(
     [polls(20, 0), polls(20, 4_000), polls(21, 8_000), polls(22, 70_000), polls(21, 74_000)],
-    [true, true, false, false, true]
+    [false, false, false, false, true]
   )
 })
 

@@ -110,6 +110,7 @@ export class CountTimes {
   /** Until when the last count holds if there are no writes. */
   #holdsUntil: Millis = 0
   #peers = 0
+  #hasBegun = false
 
   /** Nodes that come and go may change the number of copies. */
   changed(now: Millis): void {
@@ -123,12 +124,20 @@ export class CountTimes {
     this.#holdsUntil = 0
   }
 
-  /** @param writes how many copies this node has written so far */
-  isDue(now: Millis, writes: number): boolean {
+  /**
+   * @param writes how many copies this node has written so far
+   * @param peers how many other nodes are known. A node that has just joined many waits a whole interval for its first count
+   */
+  isDue(now: Millis, writes: number, peers = 0): boolean {
+    if (!this.#hasBegun && this.#peers <= FEW_PEERS && peers > FEW_PEERS) {
+      this.#peers = peers
+      this.#nextAt = now + COUNT_MS * stretchFor(peers)
+    }
     return now >= this.#nextAt && (writes !== this.#writes || now >= this.#holdsUntil)
   }
 
   begun(writes: number): void {
+    this.#hasBegun = true
     this.#writes = writes
     this.#nextAt = Number.POSITIVE_INFINITY
   }

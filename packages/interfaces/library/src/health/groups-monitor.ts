@@ -31,6 +31,7 @@ export class GroupsMonitor {
   /** Those that were up at the last check. */
   #peers = new Set<string>()
   #changedAt = Number.NEGATIVE_INFINITY
+  #firstAt: Millis | undefined
 
   get unavailable(): number {
     const { forming, electing, lost } = this.counts
@@ -54,13 +55,15 @@ export class GroupsMonitor {
     this.#peers = new Set(isSmall ? peers.flatMap(({ id, up }) => (up === false ? [] : id)) : [])
     const hasGone = !before.isSubsetOf(this.#peers)
     const hasCome = !this.#peers.isSubsetOf(before)
-    // A node that joins many others brings no groups of which they do not know.
-    if (hasGone || (hasCome && (hasGroups || before.size <= FEW_PEERS))) this.#changedAt = now
+    // Peers that know of groups say so when they connect. So among many nodes, a node without groups does not poll for a join.
+    if (hasGone || (hasCome && (hasGroups || peers.length <= FEW_PEERS))) this.#changedAt = now
+    this.#firstAt ??= now
     const isStale = this.#begunAt < this.#changedAt + NOTICE_MS
     const discoveryMs = DISCOVERY_MS * Math.max(1, peers.length / FEW_PEERS)
+    const since = peers.length > FEW_PEERS ? Math.max(this.#begunAt, this.#firstAt) : this.#begunAt
     const isWanted = hasGroups
       ? isStale || leaderless + this.unavailable > 0 || (isSmall && this.counts.serving === 0)
-      : isSmall && (isStale || now - this.#begunAt >= discoveryMs)
+      : isSmall && (isStale || now - since >= discoveryMs)
     const intervalMs = Math.max(INTERVAL_MS, INTERVAL_MS_PER_GROUP * groups)
     if (!isWanted || now - this.#begunAt < intervalMs) return false
     this.#begunAt = now

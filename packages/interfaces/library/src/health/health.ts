@@ -215,7 +215,8 @@ export class Health {
     if (this.#groups.begins(snapshot, monitored.node.groups !== undefined, now, monitored.node.groups))
       this.#pollGroups(monitored.groupsInBackground).catch(unlessStopping)
     void this.disk.tryAgain(now)
-    if (this.#countSchedule.isDue(now, this.disk.copiesWritten)) this.#count(monitored).catch(unlessStopping)
+    if (this.#countSchedule.isDue(now, this.disk.copiesWritten, snapshot.peers.length))
+      this.#count(monitored).catch(unlessStopping)
   }
 
   async #pollGroups(ask: MonitoredNode['groups']): Promise<readonly GroupView[]> {

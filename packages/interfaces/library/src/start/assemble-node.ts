@@ -29,6 +29,7 @@ import type { AskLeader } from '../backup/ask.ts'
 import { GetCache } from '../driver/caches/get-cache.ts'
 import { clusterOptions, creationFactsOf } from '../driver/cluster/cluster.ts'
 import {
+  everyChange,
   handoverError,
   handoverFailed,
   Neighbours,
@@ -437,17 +438,17 @@ function keepAddressBook(
   const write = async (): Promise<void> => {
     const peers = network.peers().filter(({ visitor }) => !visitor)
     const hasVote = node.groups === undefined && node.membership === undefined
-    await Promise.all([
-      addressBook.write(peers),
-      hasVote && electorate.update(peers, steadyMs() > settledAt),
-      versionsFile.update(node.peers.versions.stored)
-    ])
+    await Promise.all([addressBook.write(peers), hasVote && electorate.update(peers, steadyMs() > settledAt)])
   }
-  void write()
-  const end = every(ADDRESS_BOOK_MS, () => void write())
+  const writeVersions = (): Promise<void> => versionsFile.update(node.peers.versions.stored)
+  void Promise.all([write(), writeVersions()])
+  const ends = [
+    everyChange(network, ADDRESS_BOOK_MS, () => void write()),
+    every(ADDRESS_BOOK_MS, () => void writeVersions())
+  ]
   return async () => {
-    end()
-    await write()
+    for (const end of ends) end()
+    await Promise.all([write(), writeVersions()])
   }
 }
 

@@ -8,6 +8,20 @@ import type { UntimedEvent } from '../../health/event-monitor.ts'
 /** The network does not report that it has forgotten a node, or that a node's addresses have changed. */
 const POLL_MS = 1_000
 
+/** An unchanged network is looked at this rarely. That repeats what has failed, and does what waits for a time. */
+const UNCHANGED_MS = 10_000
+
+/** Like `every`, but skips most calls while the peers of the network are the same. */
+export function everyChange(network: Network, ms: number, act: () => void): () => void {
+  let [seen, skipped] = [network.revision, 0]
+  return every(ms, () => {
+    if (seen !== undefined && seen === network.revision && ++skipped * ms < UNCHANGED_MS) return
+    seen = network.revision
+    skipped = 0
+    act()
+  })
+}
+
 /** Tells the node its neighbours when they have changed. They decide for which keys it is a home. */
 export class Neighbours {
   readonly stop: () => void
@@ -19,7 +33,7 @@ export class Neighbours {
     this.#network = network
     this.#feed = feed
     this.check()
-    this.stop = every(POLL_MS, () => this.check())
+    this.stop = everyChange(network, POLL_MS, () => this.check())
   }
 
   check(): void {
