@@ -100,16 +100,14 @@ export const channelCrypto: typeof pureJsCrypto = {
 }
 
 /** Noise signs the same text, its static key, in every handshake. The same key and text always give the same signature. */
-export function signingOnce(key: PrivateKey): Pick<PrivateKey, 'publicKey' | 'sign'> {
+export function signingOnce(key: PrivateKey): PrivateKey {
   let last: { readonly text: Buffer; readonly signature: ReturnType<PrivateKey['sign']> } | undefined
-  return {
-    publicKey: key.publicKey,
-    sign(text) {
-      if (last?.text.equals(text.subarray()) !== true)
-        last = { text: Buffer.from(text.subarray()), signature: key.sign(text) }
-      return last.signature
-    }
+  const sign: PrivateKey['sign'] = (text) => {
+    if (last?.text.equals(text.subarray()) !== true)
+      last = { text: Buffer.from(text.subarray()), signature: key.sign(text) }
+    return last.signature
   }
+  return Object.setPrototypeOf({ sign }, key)
 }
 
 /** The same bytes as a Uint8Array. libp2p calls `slice` and expects a copy, and a Buffer's `slice` does not copy. */

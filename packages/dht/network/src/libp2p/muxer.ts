@@ -58,14 +58,14 @@ function withJoinedFrames(connection: MessageStream): MessageStream['send'] {
   }
   const flushLater = (): void => {
     try {
-      if (connection.writeStatus === 'writable') flush()
+      if (connection.status === 'open') flush()
     } catch (error) {
       connection.abort(error as Error)
     }
   }
   return (frame) => {
     if (waiting === undefined) {
-      if (frame.byteLength !== UPDATE.bytes || connection.writeStatus !== 'writable') return send(frame)
+      if (frame.byteLength !== UPDATE.bytes || connection.status !== 'open') return send(frame)
       waiting = new Uint8ArrayList()
       setImmediate(flushLater)
     }

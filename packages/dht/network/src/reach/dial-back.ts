@@ -22,6 +22,7 @@ import {
 
 /** The dial timeout. A router usually drops unwanted connections silently. */
 const DIAL_MS = 4_000
+const OVERTAKEN_MS = 200
 /** The limit on concurrent dials. */
 const MAX_DIALS = 16
 
@@ -31,8 +32,15 @@ export class DialBack {
   readonly #dialling = new Set<NodeId>()
   readonly #shares = new Shares(MAX_DIALS)
 
-  /** Ends a dial when the peer's identity is proved, before it becomes a connection. */
+  /** The peers whose dial this node expects, each with the connection on which it has asked. */
+  readonly #expected = new Map<NodeId, Connection>()
+
+  /** Ends a dial at both ends when the identities are proved. As a connection, it would be given streams in the moment before its end. */
   readonly gater: ConnectionGater = {
+    denyInboundEncryptedConnection: (peer) => {
+      const asked = this.#expected.get(peer.toString())
+      return this.#expected.delete(peer.toString()) && asked?.status === 'open'
+    },
     denyOutboundEncryptedConnection: (_peer, { remoteAddr }) => {
       const address = remoteAddr.toString()
       const isOurs = this.#dials.has(address)
@@ -45,6 +53,8 @@ export class DialBack {
   async ask(connection: Connection, { port, isWebSocket }: DialBackRequest): Promise<DialledBack> {
     const signal = AbortSignal.timeout(2 * DIAL_MS)
     const stream = await connection.newStream(DIAL_BACK_PROTOCOL, { signal })
+    const peer = connection.remotePeer.toString()
+    this.#expected.set(peer, connection)
     try {
       const channel = new JsonChannel(stream, 2 * DIAL_MS)
       await channel.send({ port, isWebSocket })
@@ -52,6 +62,8 @@ export class DialBack {
       if (answer === undefined) throw new Error('the peer refuses to dial back')
       return isWebSocket ? { ...answer, at: `${answer.at}/ws` } : answer
     } finally {
+      // The answer may overtake the end of the handshake.
+      setTimeout(() => this.#expected.delete(peer), OVERTAKEN_MS).unref()
       stream.close().catch((error: Error) => stream.abort(error))
     }
   }
