@@ -1,25 +1,25 @@
 // Reads: a method or a query function awaits a method of another instance (docs/build/reads.md).
 //
-// A read is the get of a watcher, whose caller is an object. So it can change nothing, and the leader answers it only after it has
-// confirmed its leadership and committed all that the method has seen. No client can name an object as the caller.
+// A read is a get with the mark `read`. Like a watcher's get it can change nothing, and the leader answers it only after it has confirmed
+// its leadership and committed all that the method has seen.
 import type { Failure } from './failure.ts'
 import type { ClassVersion } from './instance.ts'
 import { type Key, orderedKey, sha256 } from './key.ts'
-import type { Caller, ClientResponse, GetRequest, InstanceRead, SeenRead } from './request.ts'
+import type { ClientResponse, GetRequest, InstanceRead, SeenRead } from './request.ts'
 
 export function requestOfRead({ key, payload }: InstanceRead, { version, hash }: ClassVersion): GetRequest {
   return {
     op: 'get',
     key: orderedKey(key),
     payload,
+    read: true,
     watching: true,
     instance: { version, hash, mode: 'call' }
   }
 }
 
-/** Nodes of 0.4.0 send reads in this form and no other, so a mark of their own could not replace this test. */
-export function isRead(request: { readonly op: string; readonly watching?: true }, caller: Caller): boolean {
-  return caller.object !== undefined && request.watching === true
+export function isRead(request: { readonly op: string; readonly read?: true }): boolean {
+  return request.read === true
 }
 
 /** What the watcher of a reader has to know, to notice that the read would now give another result. */

@@ -135,6 +135,8 @@ export interface GetRequest extends Extensible {
   readonly source?: true
   /** The get is for a watcher that has had an answer before. Its onGet runs, but its changes are discarded. */
   readonly watching?: true
+  /** A method or a query function reads this instance (reads.ts). The request is also `watching`, and its caller names the reader. */
+  readonly read?: true
   /** Names the version of a class, for the events of an instance that are not calls: a watch, a message, an upgrade or a removal. */
   readonly instance?: InstanceTerms
   readonly mail?: Mail

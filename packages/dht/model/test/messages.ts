@@ -161,6 +161,13 @@ export const MESSAGES: readonly (readonly [string, Message])[] = [
     }
   ],
   [
+    'a read of an instance',
+    {
+      ...{ type: 'request', id: 2, request: { op: 'get', key: 'k', watching: true, read: true } },
+      caller: { id: 'A', object: 'Reader/a' }
+    }
+  ],
+  [
     'a get that a home hands over',
     {
       ...{ type: 'request', id: 2, request: { op: 'get', key: 'k' }, caller: { id: 'A' } },

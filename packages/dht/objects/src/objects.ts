@@ -374,9 +374,9 @@ export class Objects {
    * only from the front of the queue, so that they keep no call out.
    */
   #mayPass(id: number, isNext: boolean, aside: ReadonlySet<number>): boolean {
-    const { request, caller } = this.#turns.get(id) as Turn
+    const { request } = this.#turns.get(id) as Turn
     const isWatcher = (one: number): boolean => isForWatcher((this.#turns.get(one) as Turn).request)
-    return isRead(request, caller) || (isNext && isWatcher(id) && aside.values().every(isWatcher))
+    return isRead(request) || (isNext && isWatcher(id) && aside.values().every(isWatcher))
   }
 
   #reenter(turn: Turn): void {
@@ -535,7 +535,7 @@ export class Objects {
       const message = `this node has ${this.#turns.size} requests in flight; try again in a moment`
       return { code: 'BUSY', message, details: { allowed: turns } }
     }
-    if (!this.#mailboxes.arrive(request.key, isRead(request, caller))) {
+    if (!this.#mailboxes.arrive(request.key, isRead(request))) {
       this.counts.add('busyMailboxes')
       const message = `${mailboxEvents} events are waiting for this object; try again in a moment`
       return { code: 'BUSY', message, details: { allowed: mailboxEvents } }

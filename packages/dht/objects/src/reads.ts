@@ -177,11 +177,11 @@ function pairOf({ request }: Turn, key: Key): string {
 }
 
 function refusalOf(
-  { request, caller, invocation }: Turn,
+  { request, invocation }: Turn,
   { calls, reads = [] }: Waiting
 ): Failure | undefined {
   const { source, event, timer, isDeployed } = invocation as Invocation
-  if (isRead(request, caller)) return nestedRead(bareKey(request.key))
+  if (isRead(request)) return nestedRead(bareKey(request.key))
   if (!isOrdered(request.key) || parseStub(source) === undefined) return UNORDERED_READER
   if (!isDeployed) return OPEN_NETWORK
   if (event === 'put' || event === 'upgrade' || timer?.name === MIGRATION_TIMER) return EARLY_READ

@@ -179,7 +179,7 @@ export class Watchers {
       client,
       request,
       // A read is followed for a client, but the method sees only its reader.
-      caller: isRead(request, caller) ? withoutAddress(caller) : caller,
+      caller: isRead(request) ? withoutAddress(caller) : caller,
       source,
       since: this.#sequence++,
       seen,

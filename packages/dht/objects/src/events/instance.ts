@@ -176,7 +176,7 @@ function methodStep(facts: CallFacts, { mode }: InstanceTerms): Step {
   const rest = merged?.facts ?? facts
   const { outcomes, request } = rest
   if (isForWatcher(request) && outcomes.some((one) => one.ok && (hasSideEffects(one) || one.broadcasts))) {
-    const failure = isRead(request, facts.caller) ? READ_WRITES : METHOD_WRITES
+    const failure = isRead(request) ? READ_WRITES : METHOD_WRITES
     return { do: 'fail', failure, violation: failure }
   }
   if (facts.caller.connection?.event === 'emit' && outcomes.some((one) => one.ok && hasSideEffects(one))) {

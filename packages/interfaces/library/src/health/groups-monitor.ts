@@ -28,7 +28,7 @@ export class GroupsMonitor {
   /** The counts as of the last status poll. */
   counts: GroupCounts = { serving: 0, forming: 0, electing: 0, lost: 0 }
   #begunAt = Number.NEGATIVE_INFINITY
-  /** Those that were up at the last check. */
+  /** The nodes that were up at the last check. */
   #peers = new Set<string>()
   #changedAt = Number.NEGATIVE_INFINITY
   #firstAt: Millis | undefined

@@ -38,7 +38,7 @@ const PLANTED = [
   {
     what: 'lets no read pass a call that waits',
     file: 'dht/objects/src/objects.ts',
-    find: 'return isRead(request, caller) ||',
+    find: 'return isRead(request) ||',
     replace: 'return',
     caught: /failed without a fault/,
     seed: 4

@@ -19,7 +19,7 @@ import type { Catalog } from '../classes/catalog.ts'
 import type { ClassParts } from '../classes/parts.ts'
 
 /** The key of the instance or the query functions that read, and the address of the watcher who pays for following. */
-export type Reader = Pick<Caller, 'object' | 'address'>
+export type Reader = Pick<Caller, 'address'> & { readonly object: string }
 
 /** The version that the instance should have, or why there is none. */
 type VersionOf = (key: string) => Promise<ClassVersion | Failure>
@@ -131,7 +131,8 @@ export class FollowedReads {
   }
 
   stop(): void {
-    this.update([], {})
+    for (const following of this.#followed.values()) following.abort()
+    this.#followed.clear()
     this.#isStopped = true
   }
 

@@ -19,9 +19,9 @@ export class Access {
   readonly #parts: RoomParts
   readonly #connection: Connection
   readonly #name: string
-  readonly #reader: Reader & { readonly object: string }
+  readonly #reader: Reader
 
-  constructor(parts: RoomParts, connection: Connection, name: string, reader: Reader & { object: string }) {
+  constructor(parts: RoomParts, connection: Connection, name: string, reader: Reader) {
     this.#parts = parts
     this.#connection = connection
     this.#name = name
