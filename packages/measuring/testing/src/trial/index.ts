@@ -1,4 +1,6 @@
 // @halley/testing/trial: runs one event of an object without a node, and lints its code, for `halley try` and the console.
+
+export type { Warning } from '@halley/aso/lint'
 export type { AnsweredCall } from './network.ts'
 export { type Replayed, replayJournal } from './replay.ts'
 export {
@@ -12,4 +14,3 @@ export {
   trialLimits,
   warningsAbout
 } from './run-event.ts'
-export type { Warning } from './warnings.ts'

@@ -2,6 +2,8 @@
 // that a node uses.
 //
 // First the module is loaded, and the given state overrides its initial data, as in a put with code and value. Then the handler runs.
+
+import type { Warning } from '@halley/aso/lint'
 import { wallMs } from '@halley/clock'
 import {
   CLASS_BYTES,
@@ -34,7 +36,6 @@ import type {
 } from '@halley/sandbox'
 import { type AnsweredCall, type Ended, NODE, runToCompletion } from './network.ts'
 import { checkSends, runOrdered, trialRefusal } from './ordered.ts'
-import type { Warning } from './warnings.ts'
 
 export const EVENTS = [
   'get',
@@ -136,7 +137,7 @@ export async function runEvent(
 export async function warningsAbout(code: string, { handlers }: Finished): Promise<Warning[]> {
   // Most of a large bundle is packages, and checking them would take seconds.
   if (isBundle(code) && isLargeCode(code)) return []
-  const { warningsOf } = await import('./warnings.ts')
+  const { warningsOf } = await import('@halley/aso/lint')
   const warnings = warningsOf(code, handlers)
   if (!isBundle(code)) return warnings
   const { originOf } = await import('@halley/sandbox')

@@ -1,8 +1,9 @@
 // Finds the places where a class uses the value of `await comet.webhook(…)` or `await comet.send(…).method(…)`. A send returns nothing, so
 // such code continues with `undefined` in place of the answer that its author expects. An `await` whose value is dropped does no harm.
+
 import type { Node } from '@babel/types'
-import { walk } from './module.ts'
-import { followerOf } from './scopes.ts'
+import { Scopes } from '../syntax/scopes.ts'
+import { walk } from '../syntax/tree.ts'
 
 export const AWAITED_SEND =
   'a send returns nothing, so awaiting it gives undefined: a method is a transaction, and the answer goes to onAnswer. Read it there, or wait for the answer in a workflow (docs/build/workflows.md)'
@@ -15,9 +16,9 @@ export function awaitedSends(program: Node): Node[] {
     for (const part of droppedParts(node, unused.has(node))) unused.add(part)
     if (node.type === 'AwaitExpression' && !unused.has(node)) awaited.push(node)
   })
-  const follows = followerOf(program)
+  const scopes = new Scopes(program)
   const isSend = (node: Node): boolean => isCallOf(node, 'send')
-  const isReceiver = (node: Node): boolean => isSend(node) || follows(node, isSend)
+  const isReceiver = (node: Node): boolean => isSend(node) || scopes.holds(node, isSend)
   return awaited.filter(
     ({ argument }) =>
       isCallOf(argument, 'webhook') ||

@@ -10,6 +10,7 @@
 // The bundle is the same in every folder, because hashes identify code. esbuild derives names from paths, and settings from the
 // tsconfig.json and package.json above a file. So the author's files are in a namespace of their own, under relative names, and get only
 // the settings that change their meaning (typescript.ts).
+
 import { realpath } from 'node:fs/promises'
 import { isBuiltin } from 'node:module'
 import { basename, dirname, resolve } from 'node:path'
@@ -32,10 +33,10 @@ import { mistakeAt, SourceError } from '../errors.ts'
 import { isTypeScript, packageOf } from '../files.ts'
 import { GUEST_CONSTANTS } from '../guest/constants.ts'
 import { readGuestFile } from '../guest/files.ts'
+import { parseOutput } from '../syntax/tree.ts'
 import { compileWorkflow, WORKFLOW_BANNER, WORKFLOW_COMET, workflowGroups } from '../workflows/compile.ts'
 import { MARKS_BANNER, withMarks } from '../workflows/marked/marks.ts'
 import { groupsIn, takesReads } from './globals.ts'
-import { parseOutput } from './module.ts'
 import { withoutNeedlessNames } from './names.ts'
 import { checkOutput } from './output.ts'
 import { choosePackageBuilds, NODE_ENV } from './package-builds.ts'

@@ -1,8 +1,9 @@
 // Finds the globals that a bundle has to ask the sandbox for (sandbox/src/web/globals.ts). The sandbox defines them only for code that asks,
 // because they would change the meaning of code that is deployed already: `typeof Intl` would no longer be 'undefined', and `localeCompare` would sort differently.
+
 import type { Node } from '@babel/types'
-import { walk } from './module.ts'
-import { declaredIn } from './scopes.ts'
+import { declaredIn } from '../syntax/scopes.ts'
+import { lastNameIn, walk } from '../syntax/tree.ts'
 
 /** The methods that follow a locale. */
 export const LOCALE_METHODS = /^(?:localeCompare|toLocale(?:(?:Date|Time)?String|(?:Lower|Upper)Case))$/
@@ -76,12 +77,6 @@ export function isRemoteMaker(node: Node): boolean {
 /** The bundler numbers names that it finds twice. */
 const COMET = /^comet\d*$/
 const READS = /^(?:object|queries)$/
-
-/** `c` for `c`, `'c'` and `a.b.c`. */
-export function lastNameIn(node: Node): string {
-  if (node.type === 'MemberExpression') return lastNameIn(node.property)
-  return node.type === 'Identifier' ? node.name : node.type === 'StringLiteral' ? node.value : ''
-}
 
 /** The names of the groups that the code may use. */
 export function groupsIn(program: Node): string[] {

@@ -122,11 +122,6 @@ export function syntaxError(file: string, error: unknown): SourceError {
   return mistakeAt(place, message.replace(/ \(\d+:\d+\)$/, ''), error)
 }
 
-/** The syntax tree of what esbuild has written. Faults in it are for the sandbox to report. */
-export function parseOutput(code: string): Node {
-  return parse(code, { sourceType: 'module', attachComment: false, errorRecovery: true }).program
-}
-
 /** The class or the initial value that a declaration gives to a name. */
 function initialiserIn(node: Node, name: string): Node | undefined {
   if (node.type === 'ClassDeclaration') return node.id?.name === name ? node : undefined
@@ -136,40 +131,4 @@ function initialiserIn(node: Node, name: string): Node | undefined {
 
 export function nameOf(node: Identifier | StringLiteral): string {
   return node.type === 'Identifier' ? node.name : node.value
-}
-
-/** The name of a member, with `#` if it is private. Undefined if it is computed. */
-export function keyOf({
-  key,
-  computed
-}: {
-  readonly key: Node
-  readonly computed?: boolean | null
-}): string | undefined {
-  if (key.type === 'PrivateName') return `#${key.id.name}`
-  if (key.type === 'StringLiteral') return key.value
-  return key.type === 'Identifier' && computed !== true ? key.name : undefined
-}
-
-export function childrenOf(node: Node): Node[] {
-  const children: Node[] = []
-  for (const value of Object.values(node)) {
-    if (typeof value?.type === 'string') children.push(value)
-    else if (Array.isArray(value))
-      for (const item of value) if (typeof item?.type === 'string') children.push(item)
-  }
-  return children
-}
-
-/** Visits a node and all below it, parents first. It does not recurse, because libraries have very deep expressions. */
-export function walk(root: Node, visit: (node: Node, parent: Node | undefined) => void): void {
-  const waiting: [Node, Node | undefined][] = [[root, undefined]]
-  for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
-    visit(...next)
-    for (const child of childrenOf(next[0]).reverse()) waiting.push([child, next[0]])
-  }
-}
-
-export function contains(outer: Node, inner: Node): boolean {
-  return (outer.start ?? 0) <= (inner.start ?? 0) && (inner.end ?? 0) <= (outer.end ?? 0)
 }

@@ -4,8 +4,9 @@
 //
 //   const twice = __name((n) => 2 * n, "twice")             removed
 //   var A = class _A { static { __name(this, "A") } }       kept
+
 import type { Node } from '@babel/types'
-import { keyOf, walk } from './module.ts'
+import { keyOf, walk } from '../syntax/tree.ts'
 
 /** The code with spaces in place of the needless calls, so that its source map still holds. */
 export function withoutNeedlessNames(code: string, program: Node): string {

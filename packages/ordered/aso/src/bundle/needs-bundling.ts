@@ -1,8 +1,10 @@
 // Decides whether a file becomes a bundle or keeps its text. It needs only the parser, so esbuild is not loaded for a file that stays.
+
 import type { Node, Statement } from '@babel/types'
+import { propertyOf, walk } from '../syntax/tree.ts'
 import { workflowIn } from '../workflows/compile.ts'
 import { LOCALE_METHODS } from './globals.ts'
-import { Module, walk } from './module.ts'
+import { Module } from './module.ts'
 
 /** Whether the file imports more than types, has a class or a workflow as its default export, or uses globals that only bundles get. */
 export function needsBundling(text: string, path: string): boolean {
@@ -40,8 +42,4 @@ function needsGlobals(statement: Node): boolean {
     isNeeded ||= options !== undefined || (locale !== undefined && !isEnglish)
   })
   return isNeeded
-}
-
-function propertyOf(node: Node): string {
-  return 'property' in node && node.property.type === 'Identifier' ? node.property.name : ''
 }

@@ -1,11 +1,12 @@
 // Warns of the author's code in a finished bundle that cannot mean there what it means in its file. Code that the bundler has dropped as
 // unused does not count.
+
 import { SourceMap } from 'node:module'
 import type { Node } from '@babel/types'
 import { mistakeAt } from '../errors.ts'
+import { walk } from '../syntax/tree.ts'
 import { AWAITED_SEND, awaitedSends } from './awaited-sends.ts'
 import { unseenMembers } from './globals.ts'
-import { walk } from './module.ts'
 import type { Sources } from './sources.ts'
 import { UNAWAITED_READ, unawaitedReads } from './unawaited-reads.ts'
 

@@ -5,8 +5,8 @@
 import type { Node } from '@babel/types'
 import MagicString from 'magic-string'
 import { packageOf } from '../files.ts'
-import { walk } from './module.ts'
-import { declaredIn } from './scopes.ts'
+import { declaredIn } from '../syntax/scopes.ts'
+import { walk } from '../syntax/tree.ts'
 import type { Section } from './sections.ts'
 
 const SWITCH = '__halley_starting'

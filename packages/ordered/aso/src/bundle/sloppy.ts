@@ -1,8 +1,9 @@
 // Warns of CommonJS that relies on sloppy mode. Node.js runs such a file in sloppy mode unless it says "use strict", but a bundle is one ES
 // module, and so all of it is strict. What is a syntax error there, such as `with`, is refused by esbuild.
+
 import type { Function as FunctionNode, Node } from '@babel/types'
-import { childrenOf } from './module.ts'
-import { declaredIn, namesIn } from './scopes.ts'
+import { declaredIn, namesIn } from '../syntax/scopes.ts'
+import { childrenOf } from '../syntax/tree.ts'
 import type { Section } from './sections.ts'
 
 /** The nearest function that is no arrow function, and what its code does. */

@@ -1,12 +1,14 @@
 // Finds the tsconfig.json that governs a file, as an editor does, and reads its options. esbuild applies none to the files of a plugin, and
 // does not follow `references`.
+
 import { existsSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname, join, resolve, sep } from 'node:path'
 import { parseExpression } from '@babel/parser'
 import type { Node } from '@babel/types'
 import { type BundleWarning, isPlainObject } from '@halley/model'
-import { keyOf, syntaxError } from './module.ts'
+import { keyOf } from '../syntax/tree.ts'
+import { syntaxError } from './module.ts'
 
 export interface Tsconfig {
   readonly path: string

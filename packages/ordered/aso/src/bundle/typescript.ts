@@ -1,10 +1,12 @@
 // Applies the options of tsconfig.json that change what a TypeScript file means. A file that they do not change is bundled as it is, so
 // that its bundle has the same hash under any settings.
+
 import { readFile } from 'node:fs/promises'
 import type { Node } from '@babel/types'
 import { type TransformOptions, transform } from 'esbuild'
 import { isTypeScript } from '../files.ts'
-import { type Module, parseOutput, walk } from './module.ts'
+import { descendantsOf, parseOutput } from '../syntax/tree.ts'
+import type { Module } from './module.ts'
 import { withoutNeedlessNames } from './names.ts'
 import type { Sources } from './sources.ts'
 import { nearest, type Tsconfig } from './tsconfig.ts'
@@ -121,10 +123,5 @@ export function isOurs(module: Module, node: Node, name: string): boolean {
 }
 
 function find({ statements }: Module, test: (node: Node) => boolean): Node | undefined {
-  let found: Node | undefined
-  for (const statement of statements)
-    walk(statement, (node) => {
-      if (test(node)) found ??= node
-    })
-  return found
+  return statements.flatMap(descendantsOf).find(test)
 }

@@ -2,10 +2,11 @@
 // truthy, so such a check admits everybody, and TypeScript accepts most of its forms.
 //
 // It follows variables, functions and the methods of `this`. A name that is assigned to, or whose declarations differ, gives no warning.
+
 import type { Node } from '@babel/types'
-import { isRemoteMaker, lastNameIn } from './globals.ts'
-import { walk } from './module.ts'
-import { followerOf, isFunction, nameOf } from './scopes.ts'
+import { nameOf, Scopes } from '../syntax/scopes.ts'
+import { isFunction, lastNameIn, walk } from '../syntax/tree.ts'
+import { isRemoteMaker } from './globals.ts'
 
 export const UNAWAITED_READ =
   'this condition is a promise, which always counts as true, so it checks nothing; await the result first (docs/build/reads.md)'
@@ -27,10 +28,10 @@ export function unawaitedReads(program: Node): Node[] {
     if (node.type !== 'CallExpression' || node.callee.type !== 'MemberExpression') return
     if (node.arguments[0] && SEARCHES.test(lastNameIn(node.callee))) callbacks.push(node.arguments[0])
   })
-  const follows = followerOf(program)
+  const scopes = new Scopes(program)
   const is = (kind: Kind, node: Node, depth: number): boolean => {
     if (depth === DEPTH) return false
-    if (node.type !== 'CallExpression') return follows(node, (value) => is(kind, value, depth + 1))
+    if (node.type !== 'CallExpression') return scopes.holds(node, (value) => is(kind, value, depth + 1))
     const { callee } = node
     if (isRemoteMaker(callee)) return kind === 'remote'
     if (callee.type === 'MemberExpression' && is('remote', callee.object, depth + 1))
@@ -42,7 +43,7 @@ export function unawaitedReads(program: Node): Node[] {
     // The bundler wraps a function to keep its name (names.ts).
     if (node.type === 'CallExpression' && nameOf(node.callee) === '__name')
       return returns(kind, node.arguments[0] as Node, depth)
-    if (!isFunction(node)) return follows(node, (value) => returns(kind, value, depth + 1))
+    if (!isFunction(node)) return scopes.holds(node, (value) => returns(kind, value, depth + 1))
     if (node.async) return kind === 'promise'
     const last = node.body.type === 'BlockStatement' ? node.body.body.at(-1) : node.body
     const result = last?.type === 'ReturnStatement' ? last.argument : last

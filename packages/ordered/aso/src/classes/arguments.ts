@@ -4,6 +4,7 @@
 // generic or conditional type, accepts every value: a check must never refuse what the compiler accepts.
 //
 // In the generated code, `a` is the array of arguments, and `v` a value under test. The functions that it calls are in ../guest/checks.js.
+
 import type {
   Function as FunctionNode,
   Node,
@@ -11,8 +12,9 @@ import type {
   TSTypeElement,
   TSTypeReference
 } from '@babel/types'
-import { keyOf, type Module } from '../bundle/module.ts'
+import type { Module } from '../bundle/module.ts'
 import { isTypeScript } from '../files.ts'
+import { keyOf } from '../syntax/tree.ts'
 import { Conversions } from './conversions.ts'
 import { genericsOf, type Scope, type Scoped, type TypeNames } from './types.ts'
 

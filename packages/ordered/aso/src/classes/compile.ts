@@ -1,12 +1,14 @@
 // Compiles an author's class, the default export of a file, into an object that nodes can run (../guest/class.js). It follows `extends` through
 // the files, because visibility and types exist only in the source: from them come the table of public methods, and the checks of their
 // arguments.
+
 import { basename } from 'node:path'
 import type { ClassLimits } from '@halley/model'
 import type { PluginBuild } from 'esbuild'
-import { type Binding, keyOf, type Module } from '../bundle/module.ts'
+import type { Binding, Module } from '../bundle/module.ts'
 import type { Sources } from '../bundle/sources.ts'
-import { IS_GENERATED } from '../bundle/typescript.ts'
+import { isOurs } from '../bundle/typescript.ts'
+import { keyOf } from '../syntax/tree.ts'
 import { ArgumentChecks } from './arguments.ts'
 import { unstorableFields } from './field-types.ts'
 import { checkFields, type Declared, declaredFields, renamePrivates } from './fields.ts'
@@ -90,8 +92,7 @@ export async function compileClass(
 
 /** Only the imported class has this meaning. */
 function extendsRoom({ node, module }: Declared): boolean {
-  const base = node.superClass && module.binding(node.superClass)
-  return !!base && 'from' in base && base.name === 'Room' && IS_GENERATED.test(base.from)
+  return !!node.superClass && isOurs(module, node.superClass, 'Room')
 }
 
 /** Finds hooks that would never run, and members that would hide `this.room`. */

@@ -1,7 +1,8 @@
 // Generates the code that gives a method the dates, sets and maps that it declares, when its caller speaks plain JSON and has none of these.
 // It runs only for an argument that has failed its check (arguments.ts), and the check then runs again.
+
 import type { Node } from '@babel/types'
-import { keyOf } from '../bundle/module.ts'
+import { keyOf } from '../syntax/tree.ts'
 import type { Scope, Scoped, TypeNames } from './types.ts'
 
 /** A type within another one, and its place in a value: the value itself, all of its items or properties, or one of them. */

@@ -1,9 +1,10 @@
 // Finds out what a field of a class can hold, as far as an index cares, from its declared type or its initial value. There is no type
 // checker, so what cannot be read in the author's files is `unknown`, and is checked when a call stores it.
+
 import type { Node, ObjectExpression, TSTypeElement } from '@babel/types'
 import type { IndexType } from '@halley/class-model'
-import { keyOf, walk } from '../bundle/module.ts'
-import { type Declared, fieldOf } from './fields.ts'
+import { fieldOf, keyOf, walk } from '../syntax/tree.ts'
+import type { Declared } from './fields.ts'
 import { genericsOf, type Scope, type TypeNames } from './types.ts'
 
 /** One of the things that a field can hold. Null and undefined are left out, because every key may have them. */

@@ -3,10 +3,12 @@
 //
 // There is no type checker, so a type is followed only through the author's files (types.ts), and to the classes of packages. Whatever
 // cannot be read there counts as storable; the sandbox reports such a value when it occurs.
+
 import type { Class, Node, TSTypeReference } from '@babel/types'
-import { type Binding, childrenOf, keyOf, type Module } from '../bundle/module.ts'
+import type { Binding, Module } from '../bundle/module.ts'
 import { SourceError } from '../errors.ts'
-import { type Declared, fieldOf, hasMore } from './fields.ts'
+import { descendantsOf, fieldOf, keyOf } from '../syntax/tree.ts'
+import { type Declared, hasMore } from './fields.ts'
 import { genericsOf, type Scope, type Scoped, type TypeNames } from './types.ts'
 
 /** Global types that are no values. */
@@ -50,13 +52,11 @@ export async function unstorableFields(
 
 /** The names after `new` in the assignments to a field. */
 function constructedFor(field: string | undefined, node: Node, module: Module): string[] {
-  const own =
-    node.type === 'AssignmentExpression' &&
-    node.right.type === 'NewExpression' &&
-    fieldOf(node.left) === field
-      ? [module.textOf(node.right.callee)]
+  return descendantsOf(node).flatMap((one) =>
+    one.type === 'AssignmentExpression' && one.right.type === 'NewExpression' && fieldOf(one.left) === field
+      ? module.textOf(one.right.callee)
       : []
-  return [...own, ...childrenOf(node).flatMap((child) => constructedFor(field, child, module))]
+  )
 }
 
 /** Each method describes a part of a type that cannot be stored, if there is one. */

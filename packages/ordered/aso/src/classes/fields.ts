@@ -2,9 +2,11 @@
 //
 // A stored state is not made by the constructor, so it cannot have private members. They become ordinary ones with `#` in their names:
 // `this.#count` turns into `this['#count']`. Other classes keep their private members.
+
 import type { Class, ClassPrivateProperty, ClassProperty, Node } from '@babel/types'
 import MagicString from 'magic-string'
-import { childrenOf, keyOf, type Module } from '../bundle/module.ts'
+import type { Module } from '../bundle/module.ts'
+import { childrenOf, descendantsOf, fieldOf, keyOf } from '../syntax/tree.ts'
 
 /** A class, and the file that declares it. */
 export interface Declared {
@@ -67,15 +69,13 @@ function initialisedFields({ node }: Declared): string[] {
 /** The fields that may be absent from a state, because their type or the code says so. */
 function optionalFields(chain: readonly Declared[]): string[] {
   const names = new Set<string | undefined>()
-  const visit = (node: Node): void => {
+  for (const node of chain.flatMap((one) => descendantsOf(one.node.body))) {
     if ((node.type === 'ClassProperty' || node.type === 'ClassPrivateProperty') && isOptional(node))
       names.add(keyOf(node))
     if (node.type === 'UnaryExpression' && node.operator === 'delete') names.add(fieldOf(node.argument))
     if (node.type === 'AssignmentExpression' && isUndefined(withoutTypes(node.right)))
       names.add(fieldOf(node.left))
-    for (const child of childrenOf(node)) visit(child)
   }
-  for (const { node } of chain) visit(node.body)
   return [...names].filter((name) => name !== undefined)
 }
 
@@ -89,15 +89,6 @@ function isOptional({ optional, typeAnnotation }: ClassProperty | ClassPrivatePr
 
 function isUndefined(node: Node): boolean {
   return node.type === 'Identifier' && node.name === 'undefined'
-}
-
-/** The name in `this.name`. */
-export function fieldOf(node: Node): string | undefined {
-  if (node.type !== 'MemberExpression' || node.object.type !== 'ThisExpression') return undefined
-  const { property, computed } = node
-  if (property.type === 'PrivateName') return `#${property.id.name}`
-  if (property.type === 'StringLiteral') return property.value
-  return property.type === 'Identifier' && !computed ? property.name : undefined
 }
 
 export function withoutTypes(node: Node): Node {

@@ -2,8 +2,9 @@
 // call of a generated method, which takes and returns values (../guest/http.js).
 //
 // Only the imported function has this meaning. Without it, `onRequest` is an ordinary method, as it was in earlier releases of Halley.
-import { keyOf } from '../bundle/module.ts'
+
 import { isOurs } from '../bundle/typescript.ts'
+import { keyOf } from '../syntax/tree.ts'
 import type { Declared } from './fields.ts'
 
 /** @throws SourceError */

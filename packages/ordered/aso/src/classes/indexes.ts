@@ -2,6 +2,7 @@
 // and `count`. The definitions go into the bundle as plain data, because no code runs to keep an index (ordered/class-model/src/indexes).
 //
 // Only the imported function has this meaning. Any other `static indexes` is an ordinary field, as it was in earlier releases of Halley.
+
 import type { CallExpression, Node } from '@babel/types'
 import {
   type IndexDefinition,
@@ -10,8 +11,9 @@ import {
   parseIndexDefinitions
 } from '@halley/class-model'
 import { ModelError } from '@halley/model'
-import { keyOf, type Module, walk } from '../bundle/module.ts'
+import type { Module } from '../bundle/module.ts'
 import { isOurs } from '../bundle/typescript.ts'
+import { keyOf, walk } from '../syntax/tree.ts'
 import { fieldShapes, type Shape } from './field-shapes.ts'
 import { type Declared, withoutTypes } from './fields.ts'
 import type { TypeNames } from './types.ts'

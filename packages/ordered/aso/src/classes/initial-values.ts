@@ -1,10 +1,12 @@
 // Refuses a field whose initial value cannot be stored, because no instance could ever be created.
 //
 // It reads literals, and the constants at the top of the class's file. The sandbox refuses what only running the code would show.
+
 import type { Node } from '@babel/types'
-import { childrenOf, keyOf, type Module } from '../bundle/module.ts'
+import type { Module } from '../bundle/module.ts'
+import { childrenOf, fieldOf, keyOf } from '../syntax/tree.ts'
 import { NOT_VALUES } from './field-types.ts'
-import { type Declared, fieldOf, withoutTypes } from './fields.ts'
+import { type Declared, withoutTypes } from './fields.ts'
 
 const NOT_FINITE = /^[+-]?(?:Infinity|NaN|Number\.(?:NaN|(?:POSI|NEGA)TIVE_INFINITY))$/
 

@@ -2,10 +2,12 @@
 // a node knows them before it runs any code.
 //
 // Only the imported function has this meaning. Any other `static limits` is an ordinary field, as it was in earlier releases of Halley.
+
 import type { CallExpression, Node } from '@babel/types'
 import { CLASS_LIMITS, type ClassLimits, HIGHEST_OBJECT_LIMITS } from '@halley/model'
-import { keyOf, type Module } from '../bundle/module.ts'
+import type { Module } from '../bundle/module.ts'
 import { isOurs } from '../bundle/typescript.ts'
+import { keyOf } from '../syntax/tree.ts'
 import type { Declared } from './fields.ts'
 
 /**

@@ -1,7 +1,8 @@
 // Finds out whether an onUpgrade migrates by changing the objects in `previous`, and not those in `this`. That works only if the two share
 // them. Any other onUpgrade gets a copy, so that it can empty a field and refill it from `previous` (../guest/upgrade.js).
+
 import type { Node } from '@babel/types'
-import { keyOf, walk } from '../bundle/module.ts'
+import { keyOf, propertyOf, targetOf, walk } from '../syntax/tree.ts'
 import type { Declared } from './fields.ts'
 
 /** `sort` and `reverse` are missing, because code often calls them only to read in another order. */
@@ -46,27 +47,16 @@ export function changesPrevious(chain: readonly Declared[]): boolean {
     } = node
     isChanged ||= isOfObject(callee, 'assign') && isInner(first)
     if (!('object' in callee) || !isPart(callee.object)) return
-    isChanged ||= CHANGING.test(methodOf(callee))
-    if (methodOf(callee) === 'forEach' && first !== undefined && 'params' in first) bind(first.params[0])
+    isChanged ||= CHANGING.test(propertyOf(callee))
+    if (propertyOf(callee) === 'forEach' && first !== undefined && 'params' in first) bind(first.params[0])
   })
   return isChanged || !usesThis
-}
-
-/** What an expression assigns to or deletes. */
-function targetOf(node: Node): Node | undefined {
-  if (node.type === 'AssignmentExpression') return node.left
-  const isDelete = node.type === 'UnaryExpression' && node.operator === 'delete'
-  return isDelete || node.type === 'UpdateExpression' ? node.argument : undefined
-}
-
-function methodOf(callee: Node): string {
-  return 'property' in callee && callee.property.type === 'Identifier' ? callee.property.name : ''
 }
 
 function isOfObject(callee: Node, method: string): boolean {
   const isObject =
     'object' in callee && callee.object.type === 'Identifier' && callee.object.name === 'Object'
-  return isObject && methodOf(callee) === method
+  return isObject && propertyOf(callee) === method
 }
 
 /** The variables that a pattern declares. A rest element is a new object, so it does not count. */

@@ -1,9 +1,11 @@
 // Finds the code of a class that earlier releases of Halley ran differently, so that the first deploy with this one can warn of it. The source shows
 // only where that may be so, and the warnings are worded accordingly.
+
 import type { Node } from '@babel/types'
 import type { BundleWarning } from '@halley/model'
-import { childrenOf, keyOf, type Module } from '../bundle/module.ts'
+import type { Module } from '../bundle/module.ts'
 import { isTypeScript } from '../files.ts'
+import { descendantsOf, keyOf } from '../syntax/tree.ts'
 import type { Declared } from './fields.ts'
 
 export function surprisesIn(chain: readonly Declared[]): BundleWarning[] {
@@ -41,10 +43,6 @@ function methodsWithUncheckedDefaults({ module, node }: Declared): string[] {
       ? (keyOf(member) ?? [])
       : []
   )
-}
-
-function descendantsOf(node: Node): Node[] {
-  return [node, ...childrenOf(node).flatMap(descendantsOf)]
 }
 
 /** The call, if this is a statement that starts async code and ignores its promise. */

@@ -2,10 +2,12 @@
 //
 // The compiler of TypeScript drops `private` and `protected`. So the methods of compiled JavaScript are looked up in what it was compiled
 // from, or in its declarations (compiled.ts).
+
 import type { Class, ClassMethod, Node } from '@babel/types'
-import { keyOf, type Module } from '../bundle/module.ts'
+import type { Module } from '../bundle/module.ts'
 import type { Sources } from '../bundle/sources.ts'
 import { isTypeScript, packageOf } from '../files.ts'
+import { keyOf } from '../syntax/tree.ts'
 import { isCompiled, originalsOf } from './compiled.ts'
 import type { Declared } from './fields.ts'
 

@@ -1,7 +1,9 @@
 // `void this.audit()` says that the author does not care how that promise ends. So its rejection is a warning in the log, whereas that of any
 // other promise which nothing awaits fails the call.
+
 import MagicString from 'magic-string'
-import { type Module, walk } from '../bundle/module.ts'
+import type { Module } from '../bundle/module.ts'
+import { walk } from '../syntax/tree.ts'
 import type { Declared } from './fields.ts'
 
 const HANDLER = '__warnOfVoided'

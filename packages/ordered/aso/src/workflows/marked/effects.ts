@@ -1,10 +1,7 @@
 // What a piece of a workflow's code can do, as far as its syntax shows. The marks depend on it (marks.ts).
-import type { CallExpression, Function as FunctionNode, IfStatement, Node, TryStatement } from '@babel/types'
-import { childrenOf } from '../../bundle/module.ts'
 
-export function isFunction(node: Node): node is FunctionNode {
-  return 'params' in node
-}
+import type { CallExpression, Function as FunctionNode, IfStatement, Node, TryStatement } from '@babel/types'
+import { childrenOf, isFunction, propertyOf, targetOf } from '../../syntax/tree.ts'
 
 /** Whether the node or a part of it passes the test. Functions within it are not entered. */
 export function contains(root: Node, test: (node: Node) => boolean): boolean {
@@ -33,14 +30,12 @@ export function awaits(root: Node): boolean {
 
 function isLog({ callee }: CallExpression): boolean {
   if (callee.type !== 'MemberExpression' || callee.object.type !== 'Identifier') return false
-  const method = callee.property.type === 'Identifier' ? callee.property.name : ''
+  const method = propertyOf(callee)
   return callee.object.name === 'console' || (/^comet\d*$/.test(callee.object.name) && method === 'log')
 }
 
 function isWrite(node: Node): boolean {
-  return (
-    /^(?:Assignment|Update)Expression$/.test(node.type) || ('operator' in node && node.operator === 'delete')
-  )
+  return targetOf(node) !== undefined
 }
 
 /** Whether the code can only compute a value, log, or throw. */

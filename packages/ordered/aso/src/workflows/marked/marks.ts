@@ -7,18 +7,18 @@
 //   }                                }) }
 //
 // Packages get only the marks of functions and awaits, so their own handlers, such as the retries of an SDK, are never cleanup.
+
 import type { CallExpression, Function as FunctionNode, Loop, Node, TryStatement } from '@babel/types'
 import { type Edit, edited } from '../../bundle/edits.ts'
-import { childrenOf, keyOf, parseOutput } from '../../bundle/module.ts'
 import { impliedName } from '../../bundle/names.ts'
-import { declaredIn } from '../../bundle/scopes.ts'
 import { sectionsOf } from '../../bundle/sections.ts'
+import { declaredIn } from '../../syntax/scopes.ts'
+import { childrenOf, isFunction, keyOf, parseOutput } from '../../syntax/tree.ts'
 import { RUN } from '../compile.ts'
 import {
   awaits,
   continuesAfterCatch,
   ignoresErrors,
-  isFunction,
   isInert,
   onlyWaits,
   partsOf,

@@ -1,6 +1,8 @@
 // Tells the ways in which a workflow's code goes on after an error: it pauses, it retries, or its loop turns to compensation. A cancellation
 // ends the first two, and lets the third run (marks.ts).
+
 import type { AssignmentExpression, Function as FunctionNode, Loop, Node, TryStatement } from '@babel/types'
+import { isWithin } from '../../syntax/tree.ts'
 import { awaits, contains, partsOf } from './effects.ts'
 
 /** A function, and how it would call itself, such as `retry` or `this.pay`. */
@@ -45,10 +47,6 @@ function pathsIn(root: Node): string[] {
 
 function mentions(root: Node, path: string): boolean {
   return pathsIn(root).includes(path)
-}
-
-function isWithin(node: Node, outer: Node): boolean {
-  return (node.start ?? 0) >= (outer.start ?? 0) && (node.end ?? 0) <= (outer.end ?? 0)
 }
 
 /** Whether the node is a block that ends with `return`, `throw` or `break`. */

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { readObject } from '@halley/aso'
 import fc from 'fast-check'
-import { warningsOf } from '../src/trial/warnings.ts'
+import { warningsOf } from '../src/lint.ts'
 
 const messages = (code: string) => warningsOf(code, []).map(({ message }) => message)
 

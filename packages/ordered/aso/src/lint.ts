@@ -1,0 +1,338 @@
+// A linter for the code of objects: finds code that runs, but does not do what it seems to.
+//
+// The checks are static, so they cover all handlers, including untried ones. They miss what only a run can show, such as a module variable
+// that a helper changes through its parameter. So they only warn, and never refuse code.
+import type { Node } from '@babel/types'
+import { hasIntl } from '@halley/model'
+import { nameOf, Scopes } from './syntax/scopes.ts'
+import {
+  childrenOf,
+  descendantsOf,
+  isFunction,
+  keyOf,
+  lastNameIn,
+  parseOutput,
+  propertyOf,
+  targetOf
+} from './syntax/tree.ts'
+
+export interface Warning {
+  readonly message: string
+  /** In a bundle: the author's file, from the folder of the main one. */
+  readonly file?: string
+  /** The position in the source. Lines and columns start at 1. */
+  readonly line?: number
+  readonly column?: number
+}
+
+interface Finding {
+  readonly message: string
+  readonly at?: Node | undefined
+}
+
+/** @param handlers the names that loading the code has found, which include those that the syntax does not show */
+export function warningsOf(code: string, handlers: readonly string[]): Warning[] {
+  const module = new ObjectModule(code)
+  const checks = [
+    forgottenChanges,
+    arrowsWithThis,
+    changingGet,
+    nullFromDelete,
+    privateFields,
+    ...(hasIntl(code) ? [] : [localeArguments])
+  ]
+  const found = [...misnamed(module, handlers), ...checks.flatMap((check) => check(module))]
+  const first = new Map(found.toReversed().map(({ message, at }) => [message, at?.loc?.start]))
+  return [...first]
+    .map(([message, at]): Warning => ({ message, ...(at && { line: at.line, column: at.column + 1 }) }))
+    .sort((a, b) => (a.line ?? 0) - (b.line ?? 0) || (a.column ?? 0) - (b.column ?? 0))
+}
+
+/** Methods of arrays, maps and sets that change them. */
+const MUTATORS = /^(?:push|pop|shift|unshift|splice|sort|reverse|fill|copyWithin|set|add|delete|clear)$/
+
+/** A module, the object that it exports, and what its expressions stand for and change. */
+class ObjectModule {
+  readonly nodes: readonly Node[]
+  readonly scopes: Scopes
+  /** The expression after `export default`. */
+  readonly exported: Node
+  /** The properties of the object literal that it stands for, by name. */
+  readonly members: ReadonlyMap<string, Node>
+  readonly #object: Node
+  readonly #code: string
+
+  constructor(code: string) {
+    const program = programOf(code)
+    this.#code = code
+    this.nodes = descendantsOf(program)
+    this.scopes = new Scopes(program)
+    this.exported = this.nodes.map(defaultExportIn).find(Boolean) ?? program
+    const value = this.resolve(this.exported)
+    // The object may be wrapped in a call, such as Object.freeze({ … }).
+    this.#object = this.resolve((value.type === 'CallExpression' && value.arguments[0]) || value)
+    this.members = membersOf(this.#object.type === 'ObjectExpression' ? this.#object.properties : [])
+  }
+
+  text({ start, end }: Node): string {
+    return this.#code.slice(start ?? 0, end ?? 0)
+  }
+
+  /** The expression that the declaration of a variable assigns to it, or destructures. */
+  initialiserOf(node: Node): Node | undefined {
+    return node.type === 'Identifier' ? this.scopes.declarationsOf(node).at(-1)?.source : undefined
+  }
+
+  /** The function whose local variable this is. */
+  functionOfVariable(variable: Node): Node | undefined {
+    const scope = this.scopes.declarationsOf(variable)[0]?.scope
+    return scope && (isFunction(scope) ? scope : this.scopes.above(scope, isFunction))
+  }
+
+  /** The function that decides what `this` is at the node. */
+  receiverOf(node: Node): Node | undefined {
+    return this.scopes.above(node, (one) => isFunction(one) && one.type !== 'ArrowFunctionExpression')
+  }
+
+  /** The expression, function or class that a name or a property stands for. Anything else stands for itself. */
+  resolve(node: Node, depth = 0): Node {
+    const next = node.type === 'ObjectProperty' ? node.value : this.initialiserOf(node)
+    return next === undefined || depth === 16 ? node : this.resolve(next, depth + 1)
+  }
+
+  /** The members of the class that a `new` expression makes an instance of. */
+  classMembersOf(node: Node): readonly Node[] {
+    const made = node.type === 'NewExpression' ? this.resolve(node.callee) : undefined
+    return made?.type === 'ClassDeclaration' || made?.type === 'ClassExpression' ? made.body.body : []
+  }
+
+  /** Whether the variable is the default export, which is the same object as `this`. */
+  isObject(variable: Node): boolean {
+    return this.#object.type === 'ObjectExpression' && this.resolve(variable) === this.#object
+  }
+
+  isState(root: Node | undefined): boolean {
+    if (root?.type !== 'ThisExpression') return root !== undefined && this.isObject(root)
+    const receiver = this.receiverOf(root)
+    return this.members.values().some((member) => this.resolve(member) === receiver)
+  }
+
+  /** The variable, or `this`, that the expression assigns to or changes a part of. */
+  changedBy(node: Node): Node | undefined {
+    const call = methodCall(node)
+    if (call?.method === 'assign' && nameOf(call.object) === 'Object') return this.#rootOf(call.operands[0])
+    if (call !== undefined) return MUTATORS.test(call.method) ? this.#rootOf(call.object) : undefined
+    const target = targetOf(node)
+    return target?.type === 'Identifier' ? target : this.#rootOf(target)
+  }
+
+  /** Follows `a.b[c]` to `a`, and a function's own `const a = this.list` on to `this`. */
+  #rootOf(part: Node | undefined, depth = 0): Node | undefined {
+    if (part === undefined || depth > 64) return undefined
+    if (part.type === 'ThisExpression') return part
+    if ('object' in part) return this.#rootOf(part.object, depth + 1)
+    const call = methodCall(part)
+    if (call !== undefined)
+      return ['get', 'find', 'at'].includes(call.method) ? this.#rootOf(call.object, depth + 1) : undefined
+    if (part.type !== 'Identifier') return undefined
+    return (this.functionOfVariable(part) && this.#rootOf(this.initialiserOf(part), depth + 1)) ?? part
+  }
+}
+
+/** Code that the sandbox has loaded may still be too deep for the parser. Then only the names of its handlers are checked. */
+function programOf(code: string): Node {
+  try {
+    return parseOutput(code)
+  } catch (error) {
+    if (error instanceof SyntaxError || error instanceof RangeError) return parseOutput('')
+    throw error
+  }
+}
+
+function defaultExportIn(node: Node): Node | undefined {
+  if (node.type === 'ExportDefaultDeclaration') return node.declaration
+  return node.type === 'ExportSpecifier' && lastNameIn(node.exported) === 'default' ? node.local : undefined
+}
+
+function membersOf(members: readonly Node[]): Map<string, Node> {
+  return new Map(members.flatMap((member) => ('key' in member ? [[keyOf(member) ?? '', member]] : [])))
+}
+
+/** The parts of `object.method(…operands)`. */
+function methodCall(node: Node): { object: Node; method: string; operands: readonly Node[] } | undefined {
+  if (
+    (node.type !== 'CallExpression' && node.type !== 'OptionalCallExpression') ||
+    !('object' in node.callee)
+  )
+    return undefined
+  const method = 'computed' in node.callee && node.callee.computed ? '' : propertyOf(node.callee)
+  return { object: node.callee.object, method, operands: node.arguments }
+}
+
+const HANDLERS = [
+  'onPut',
+  'onUpdate',
+  'onGet',
+  'onTimer',
+  'onMerge',
+  'onDelete',
+  'onUpgrade',
+  'onMessage',
+  'onAnswer',
+  'selectReplicas'
+]
+
+/** Functions whose names look like that of a handler, but are not. */
+function misnamed(module: ObjectModule, handlers: readonly string[]): Finding[] {
+  const { members } = module
+  const functions = [...members].flatMap(([name, member]) => (isFunction(module.resolve(member)) ? name : []))
+  const plain = (name: string) => name.toLowerCase().replace(/_|s$/g, '')
+  return [...handlers, ...functions].flatMap((name) => {
+    const intended = HANDLERS.find((known) => plain(known) === plain(name))
+    if (intended === name || (intended === undefined && !/^on[A-Z]/.test(name))) return []
+    const instead =
+      intended === undefined ? `the handlers are ${HANDLERS.join(', ')}` : `the handler is called ${intended}`
+    return {
+      message: `${name} is not a handler, and never runs by itself: ${instead}`,
+      at: members.get(name)
+    }
+  })
+}
+
+/** Changes that handlers make to variables of the module, or of a function that ran while the module was loaded. */
+function forgottenChanges(module: ObjectModule): Finding[] {
+  const { scopes } = module
+  const running = runByHandlers(module)
+  return module.nodes.flatMap((node) => {
+    const changed = module.changedBy(node) ?? changedByMethod(module, node)
+    if (changed?.type !== 'Identifier' || !running.has(scopes.above(node, isFunction))) return []
+    if (module.isObject(changed) || isRows(module, changed)) return []
+    const isGlobal = scopes.declarationsOf(changed).length === 0
+    const isLost = isGlobal ? changed.name === 'globalThis' : !running.has(module.functionOfVariable(changed))
+    const message = `a handler changes ${changed.name}, which is forgotten when the event ends: keep what has to last in \`this\` or in \`local\``
+    return isLost ? { message, at: node } : []
+  })
+}
+
+/** Whether the variable is `comet.rows` or a part of it, whose changes are stored. A bundler may have renamed `comet`. */
+function isRows(module: ObjectModule, variable: Node): boolean {
+  return /\.rows$|\.within\b/.test(module.text(module.initialiserOf(variable) ?? variable))
+}
+
+/** The functions that can run in an event: those that the default export leads to, unless they are called while the module loads. */
+function runByHandlers(module: ObjectModule): ReadonlySet<Node | undefined> {
+  const running = new Set<Node>()
+  const seen = new Set<string>()
+  const open = [{ node: module.exported, isLoading: true, isCalled: false }]
+  for (let next = open.pop(); next !== undefined; next = open.pop()) {
+    const { node, isCalled } = next
+    const isLoading = next.isLoading && (isCalled || !isFunction(node))
+    const visit = `${node.type} ${node.start} ${node.end} ${isLoading} ${isCalled}`
+    if (seen.has(visit)) continue
+    seen.add(visit)
+    if (!isLoading && isFunction(node)) running.add(node)
+    const initialiser = module.initialiserOf(node)
+    if (initialiser !== undefined)
+      open.push({ node: initialiser, isLoading: true, isCalled: isLoading && isCalled })
+    // A function that is passed to another one while the module loads is assumed to be called at once, as by `map`.
+    for (const child of childrenOf(node))
+      if (!isNameIn(node, child)) open.push({ node: child, isLoading, isCalled: 'callee' in node })
+  }
+  return running
+}
+
+/** Whether the child only names a property or a declaration, and reads no variable. */
+function isNameIn(parent: Node, child: Node): boolean {
+  if ('computed' in parent && parent.computed) return false
+  return ['id', 'key', 'property'].some((field) => Reflect.get(parent, field) === child)
+}
+
+/** For `store.keep(x)`: `store`, if it is an object or an instance of this module whose method changes `this`. */
+function changedByMethod(module: ObjectModule, node: Node): Node | undefined {
+  const call = methodCall(node)
+  if (call?.object.type !== 'Identifier') return undefined
+  const value = module.resolve(call.object)
+  const members = value.type === 'ObjectExpression' ? value.properties : module.classMembersOf(value)
+  const method = membersOf(members).get(call.method)
+  const changes = (part: Node) => module.changedBy(part)?.type === 'ThisExpression'
+  return method && descendantsOf(method).some(changes) ? call.object : undefined
+}
+
+function arrowsWithThis(module: ObjectModule): Finding[] {
+  return [...module.members].flatMap(([name, member]) => {
+    const arrow = module.resolve(member)
+    if (arrow.type !== 'ArrowFunctionExpression') return []
+    const at = descendantsOf(arrow).find((node) => node.type === 'ThisExpression' && !module.receiverOf(node))
+    const message = `${name} is an arrow function, in which \`this\` is undefined: write it as a method, ${name}() { … }`
+    return at === undefined ? [] : { message, at }
+  })
+}
+
+/** An onGet that changes the object, by itself or through the object's own methods, and never checks whether it runs for a watcher. */
+function changingGet(module: ObjectModule): Finding[] {
+  if (module.nodes.some((node) => lastNameIn(node) === 'watching')) return []
+  const names = new Set(['onGet'])
+  for (const name of names) {
+    const member = module.members.get(name)
+    const body = member === undefined ? [] : descendantsOf(module.resolve(member))
+    // A watcher has no capability, so an onGet that asks for one tells watchers apart.
+    if (body.some((node) => lastNameIn(node) === 'capability')) return []
+    for (const node of body) {
+      const call = methodCall(node)
+      // A deletion that gives the caller nothing is harmless if it is discarded.
+      const deletes =
+        call?.method === 'deleteSelf' && nameOf(call.object) === 'comet' && !returnsNothingAfter(module, node)
+      if (call !== undefined && module.isState(call.object)) names.add(call.method)
+      else if (deletes || module.isState(module.changedBy(node))) return [{ message: CHANGING_GET, at: node }]
+    }
+  }
+  return []
+}
+
+function returnsNothingAfter({ scopes }: ObjectModule, expression: Node): boolean {
+  const statement = scopes.parentOf(expression) as Node
+  const statements = childrenOf(scopes.parentOf(statement) as Node)
+  const next = statements[statements.indexOf(statement) + 1]
+  return next?.type === 'ReturnStatement' && (!next.argument || next.argument.type === 'NullLiteral')
+}
+
+const CHANGING_GET =
+  'onGet changes the object without looking at caller.watching: a watcher gets the answer, but the change is discarded. If the answer uses something up, refuse watchers'
+
+/** `null` refuses in the other handlers, but lets a delete through. */
+function nullFromDelete(module: ObjectModule): Finding[] {
+  const member = module.members.get('onDelete')
+  if (member === undefined) return []
+  const handler = module.resolve(member)
+  const isReturned = (node: Node): boolean => {
+    const user = module.scopes.above(node, ({ type }) => type !== 'ConditionalExpression')
+    return (user?.type === 'ReturnStatement' ? module.scopes.above(user, isFunction) : user) === handler
+  }
+  const at = descendantsOf(handler).find((node) => node.type === 'NullLiteral' && isReturned(node))
+  const message = 'onDelete returns null, which deletes the object: return false to refuse'
+  return at === undefined ? [] : [{ message, at }]
+}
+
+/** Instances with private fields that go into the state, which keeps only public data. */
+function privateFields(module: ObjectModule): Finding[] {
+  const data = [...module.members.values()].map((member) => module.resolve(member))
+  const assigned = module.nodes
+    .filter((node) => module.isState(module.changedBy(node)))
+    .flatMap((change) => ('right' in change ? change.right : (methodCall(change)?.operands ?? [])))
+  return [...data, ...assigned].flatMap((node) => {
+    const value = module.resolve(node)
+    const hasPrivates = module.classMembersOf(value).some(({ type }) => type === 'ClassPrivateProperty')
+    if (value.type !== 'NewExpression' || !hasPrivates) return []
+    const message = `an instance of ${module.text(value.callee)} is stored as a plain object, without its private fields and its methods`
+    return { message, at: node }
+  })
+}
+
+function localeArguments({ nodes }: ObjectModule): Finding[] {
+  return nodes.flatMap((node) => {
+    const { method = '', operands = [] } = methodCall(node) ?? {}
+    const own = method === 'localeCompare' ? 1 : /^toLocale(?:Date|Time)?String$/.test(method) ? 0 : undefined
+    const message = `${method}() gets a locale or options, but this code is not bundled with Intl: English changes nothing, and anything else throws`
+    return own !== undefined && operands.length > own ? { message, at: node } : []
+  })
+}

@@ -1,0 +1,123 @@
+// Finds what the names in a program stand for, for the warnings about it. `@babel/traverse` would do that too, but it recurses, and
+// libraries have expressions that are too deep for that.
+
+import type { Node } from '@babel/types'
+import { fieldOf, isFunction, isWithin, keyOf, walk } from './tree.ts'
+
+interface Declaration {
+  readonly scope: Node
+  /** The function, the class or the initial value. For a variable in a pattern or a loop, the expression that it takes a part of. */
+  readonly source: Node | undefined
+  readonly isPart: boolean
+}
+
+const BLOCK = /^(?:Program|BlockStatement|StaticBlock|SwitchStatement|For(?:In|Of)?Statement)$/
+
+export class Scopes {
+  readonly #program: Node
+  readonly #parents = new Map<Node, Node | undefined>()
+  /** By name. Members are named `.name`, so that they do not meet variables. A class may inherit them, so their scope is the program. */
+  readonly #declarations = new Map<string, Map<Node, Declaration[]>>()
+  readonly #assigned: Map<string, Node[]>
+
+  constructor(program: Node) {
+    this.#program = program
+    const assigned: Node[] = []
+    walk(program, (node, parent) => {
+      this.#parents.set(node, parent)
+      this.#read(node, parent)
+      if (node.type === 'AssignmentExpression') assigned.push(node.left)
+    })
+    this.#assigned = Map.groupBy(assigned, nameOf)
+  }
+
+  parentOf(node: Node): Node | undefined {
+    return this.#parents.get(node)
+  }
+
+  /** The nearest node above this one that passes the test. */
+  above(node: Node, test: (ancestor: Node) => boolean): Node | undefined {
+    let ancestor = this.parentOf(node)
+    while (ancestor !== undefined && !test(ancestor)) ancestor = this.parentOf(ancestor)
+    return ancestor
+  }
+
+  /** The declarations of a variable, or of a member of `this`. A global has none. */
+  declarationsOf(node: Node): readonly Declaration[] {
+    const byScope = this.#declarations.get(nameOf(node))
+    const scope = byScope && this.above(node, (ancestor) => byScope.has(ancestor))
+    return (scope && byScope.get(scope)) ?? []
+  }
+
+  /** Whether a name certainly has a value that passes the test. That is not so if anything assigns to it, or if its declarations differ. */
+  holds(node: Node, test: (value: Node) => boolean): boolean {
+    const declarations = this.declarationsOf(node)
+    const isChanged = (scope: Node) => this.#assigned.get(nameOf(node))?.some((one) => isWithin(one, scope))
+    return (
+      declarations.length > 0 &&
+      declarations.every(
+        ({ scope, source, isPart }) => source && !isPart && test(source) && !isChanged(scope)
+      )
+    )
+  }
+
+  #read(node: Node, parent: Node | undefined): void {
+    const block = () => this.above(node, ({ type }) => BLOCK.test(type))
+    if (node.type === 'VariableDeclaration') {
+      const scope = node.kind === 'var' ? this.above(node, isFunction) : block()
+      const iterated = parent?.type === 'ForOfStatement' ? parent.right : undefined
+      for (const { id, init } of node.declarations)
+        this.#declare(namesIn(id), scope, init ?? iterated, !init || id.type !== 'Identifier')
+    }
+    if (node.type === 'FunctionDeclaration' || node.type === 'ClassDeclaration')
+      this.#declare(namesIn(node.id), block(), node)
+    if (node.type === 'CatchClause') this.#declare(namesIn(node.param), node)
+    if (isFunction(node)) this.#declare(node.params.flatMap(namesIn), node)
+    if (node.type === 'ClassProperty') this.#declare([`.${keyOf(node)}`], this.#program, node.value)
+    if (node.type === 'ClassMethod' || node.type === 'ClassPrivateMethod')
+      this.#declare([`.${keyOf(node)}`], this.#program, node.kind === 'method' ? node : null)
+  }
+
+  #declare(names: readonly string[], scope = this.#program, source?: Node | null, isPart = false): void {
+    for (const name of names) {
+      const byScope = this.#declarations.get(name) ?? new Map<Node, Declaration[]>()
+      byScope.set(scope, [...(byScope.get(scope) ?? []), { scope, source: source ?? undefined, isPart }])
+      this.#declarations.set(name, byScope)
+    }
+  }
+}
+
+/** The name of a variable, or of a member of `this`. Empty for anything else. */
+export function nameOf(node: Node): string {
+  if (node.type === 'Identifier') return node.name
+  return fieldOf(node) === undefined ? '' : `.${fieldOf(node)}`
+}
+
+/** The names that are declared in any scope. esbuild gives no variable the name of a global that the bundle uses, so all others are globals. */
+export function declaredIn(program: Node): Set<string> {
+  const names = new Set<string>()
+  walk(program, (node) => {
+    const id = 'id' in node ? node.id : 'param' in node ? node.param : undefined
+    for (const pattern of [id, ...('params' in node ? node.params : [])])
+      for (const name of namesIn(pattern)) names.add(name)
+  })
+  return names
+}
+
+/** The variables in a parameter, or in the target of a declaration or an assignment. */
+export function namesIn(node: Node | null | undefined): string[] {
+  switch (node?.type) {
+    case 'Identifier':
+      return [node.name]
+    case 'ArrayPattern':
+      return node.elements.flatMap(namesIn)
+    case 'ObjectPattern':
+      return node.properties.flatMap((one) => namesIn('value' in one ? one.value : one))
+    case 'AssignmentPattern':
+      return namesIn(node.left)
+    case 'RestElement':
+      return namesIn(node.argument)
+    default:
+      return []
+  }
+}

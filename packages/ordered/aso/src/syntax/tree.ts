@@ -1,0 +1,77 @@
+// Reads Babel's syntax trees, for the bundler, the compilers and the linter. The console runs the linter, so nothing here needs Node.js.
+import { parse } from '@babel/parser'
+import type { Function as FunctionNode, Node } from '@babel/types'
+
+/** The syntax tree of JavaScript, such as what esbuild has written. Faults in it are for the sandbox to report. */
+export function parseOutput(code: string): Node {
+  return parse(code, { sourceType: 'module', attachComment: false, errorRecovery: true }).program
+}
+
+/** The name of a member, with `#` if it is private. Undefined if it is computed. */
+export function keyOf(member: {
+  readonly key: Node
+  readonly computed?: boolean | null
+}): string | undefined {
+  const { key, computed } = member
+  if (key.type === 'PrivateName') return `#${key.id.name}`
+  if (key.type === 'StringLiteral') return key.value
+  return key.type === 'Identifier' && computed !== true ? key.name : undefined
+}
+
+/** The name in `this.name`. */
+export function fieldOf(node: Node): string | undefined {
+  if (node.type !== 'MemberExpression' || node.object.type !== 'ThisExpression') return undefined
+  return keyOf({ key: node.property, computed: node.computed })
+}
+
+/** `b` for `a.b`. Empty for anything else. */
+export function propertyOf(node: Node): string {
+  return 'property' in node && node.property.type === 'Identifier' ? node.property.name : ''
+}
+
+/** `c` for `c`, `'c'` and `a.b.c`. */
+export function lastNameIn(node: Node): string {
+  if (node.type === 'MemberExpression') return lastNameIn(node.property)
+  return node.type === 'Identifier' ? node.name : node.type === 'StringLiteral' ? node.value : ''
+}
+
+/** What an expression assigns to or deletes. */
+export function targetOf(node: Node): Node | undefined {
+  if (node.type === 'AssignmentExpression') return node.left
+  const isDelete = node.type === 'UnaryExpression' && node.operator === 'delete'
+  return isDelete || node.type === 'UpdateExpression' ? node.argument : undefined
+}
+
+export function isFunction(node: Node): node is FunctionNode {
+  return 'params' in node
+}
+
+export function isWithin(node: Node, outer: Node): boolean {
+  return (node.start ?? 0) >= (outer.start ?? 0) && (node.end ?? 0) <= (outer.end ?? 0)
+}
+
+export function childrenOf(node: Node): Node[] {
+  const children: Node[] = []
+  for (const value of Object.values(node)) {
+    if (typeof value?.type === 'string') children.push(value)
+    else if (Array.isArray(value))
+      for (const item of value) if (typeof item?.type === 'string') children.push(item)
+  }
+  return children
+}
+
+/** Visits a node and all below it, parents first. It does not recurse, because libraries have very deep expressions. */
+export function walk(root: Node, visit: (node: Node, parent: Node | undefined) => void): void {
+  const waiting: [Node, Node | undefined][] = [[root, undefined]]
+  for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
+    visit(...next)
+    for (const child of childrenOf(next[0]).reverse()) waiting.push([child, next[0]])
+  }
+}
+
+/** The node and all below it, parents first. */
+export function descendantsOf(root: Node): Node[] {
+  const nodes: Node[] = []
+  walk(root, (node) => nodes.push(node))
+  return nodes
+}
