@@ -69,6 +69,14 @@ export function refused(why: string): BittorrentError {
   return new BittorrentError('TRACKER_REFUSED', why)
 }
 
+/** The error for a socket that could not be opened. */
+export function listenError(address: string, error: NodeJS.ErrnoException): BittorrentError {
+  if (error.code === 'EADDRINUSE')
+    return new BittorrentError('PORT_IN_USE', `another process listens on ${address}`, { address })
+  const message = `cannot listen on ${address}: ${error.message}`
+  return new BittorrentError('LISTEN_FAILED', message, { address }, error)
+}
+
 /** The error for a request to the network that failed. @param key of the object that the request was for */
 export function swarmError(key: string, error: unknown): BittorrentError {
   if (error instanceof BittorrentError) return error

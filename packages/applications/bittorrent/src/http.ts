@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net'
 import { Shares } from '@halley/network'
 import { canonicalIp, type Endpoint, holderOf, parseEndpoint, showEndpoint } from './addresses.ts'
 import type { BittorrentCounts } from './counts.ts'
-import { BittorrentError } from './errors.ts'
+import { BittorrentError, listenError } from './errors.ts'
 
 /** Largest HTTP header: a scrape has 74 info-hashes of 60 characters and a path. */
 const HEADER_BYTES = 8_192
@@ -94,20 +94,7 @@ export async function closeHttp(server: Server): Promise<void> {
 /** @returns the port @throws BittorrentError PORT_IN_USE, LISTEN_FAILED */
 export function listenHttp(server: Server, { ip, port }: Endpoint, isDualStack: boolean): Promise<number> {
   return new Promise((resolve, reject) => {
-    const failed = (error: NodeJS.ErrnoException) => {
-      const address = showEndpoint({ ip, port })
-      if (error.code === 'EADDRINUSE')
-        reject(new BittorrentError('PORT_IN_USE', `another process listens on ${address}`, { address }))
-      else
-        reject(
-          new BittorrentError(
-            'LISTEN_FAILED',
-            `cannot listen on ${address}: ${error.message}`,
-            { address },
-            error
-          )
-        )
-    }
+    const failed = (error: Error) => reject(listenError(showEndpoint({ ip, port }), error))
     server.once('error', failed)
     server.listen({ host: ip, port, ipv6Only: ip.includes(':') && !isDualStack }, () => {
       server.off('error', failed)

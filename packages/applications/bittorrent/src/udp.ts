@@ -2,7 +2,7 @@
 // lookup.
 import { createSocket } from 'node:dgram'
 import { type Endpoint, type Family, familyOf, showEndpoint } from './addresses.ts'
-import { BittorrentError } from './errors.ts'
+import { listenError } from './errors.ts'
 
 export interface UdpSocket {
   /** The address that the socket listens on. */
@@ -37,15 +37,7 @@ export async function listenUdp(
     socket.bind({ address: at.ip, port: at.port }, resolve)
   }).catch((error: NodeJS.ErrnoException) => {
     socket.close()
-    const address = showEndpoint(at)
-    if (error.code === 'EADDRINUSE')
-      throw new BittorrentError('PORT_IN_USE', `another process listens on ${address}`, { address })
-    throw new BittorrentError(
-      'LISTEN_FAILED',
-      `cannot listen on ${address}: ${error.message}`,
-      { address },
-      error
-    )
+    throw listenError(showEndpoint(at), error)
   })
   socket.removeAllListeners('error')
   // The kernel reports here that an earlier packet could not be delivered, which is not an error of the socket.

@@ -3,7 +3,7 @@
 //
 // A coordinator that has been over a quota for FULL_FOR_MS does not write a version that takes more room than the versions it replaces.
 // Deleting is always possible, and nodes with a secret accept all copies of other coordinators. The checker computes the sizes from the
-// stores in the trace. budgets.ts checks that a refused put has written nothing.
+// stores in the trace. refusals.ts checks that a refused put has written nothing.
 import {
   bytesByOwner,
   type Dot,

@@ -41,14 +41,14 @@ const FAULTS_MS: Millis = 10_000
  *   vectors remember.
  */
 export function mayResurrect(plan: Plan): boolean {
-  if (cached?.plan !== plan) cached = { plan, bringsBack: computeBringsBack(plan) }
-  return cached.bringsBack
+  if (cached?.plan !== plan) cached = { plan, mayResurrect: resurrects(plan) }
+  return cached.mayResurrect
 }
 
 /** A one-entry cache: the checkers ask about the same plan for every store. */
-let cached: { readonly plan: Plan; readonly bringsBack: boolean } | undefined
+let cached: { readonly plan: Plan; readonly mayResurrect: boolean } | undefined
 
-function computeBringsBack(plan: Plan): boolean {
+function resurrects(plan: Plan): boolean {
   const { world, faults } = plan
   const { placement, vectorGraceMs, graceMs } = world.node
   const removed = new Set(faults.map((step) => (step.do === 'remove' ? step.node : undefined)))

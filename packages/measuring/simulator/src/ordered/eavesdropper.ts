@@ -1,4 +1,4 @@
-// Reads the Raft messages ("messages") that simulated nodes send each other, and checks Raft's safety properties from these alone (Ongaro's
+// Reads the Raft messages that simulated nodes send each other, and checks Raft's safety properties from these alone (Ongaro's
 // dissertation, figure 3.2). A violation shows here long before a client could see it. It also tells aims.ts what the leaders are doing, so
 // that faults can be timed.
 import type { Millis, NodeId } from '@halley/model'
