@@ -189,58 +189,12 @@ export interface Simulation {
   keys(node: NodeId): Key[]
 }
 
-export function createSimulation({
-  seed = 'scenario',
-  nodes = 5,
-  options = {},
-  latencyMs = 1,
-  time = EPOCH_MS,
-  storingMs = 1,
-  coordinates = typeof latencyMs === 'function',
-  behindNat = [],
-  loss = 0,
-  bytes = true,
-  story = true,
-  handle = handleAtOnce,
-  rejecting,
-  classOf,
-  outside = NOTHING_OUTSIDE
-}: SimulationOptions = {}): Simulation {
+export function createSimulation(given: SimulationOptions = {}): Simulation {
+  const { seed = 'scenario', nodes = 5, latencyMs = 1, time = EPOCH_MS, behindNat = [], story = true } = given
+  const { handle = handleAtOnce, rejecting, classOf, outside = NOTHING_OUTSIDE } = given
   const names = typeof nodes === 'number' ? Array.from({ length: nodes }, (_, at) => `n${at}`) : [...nodes]
   const farthestMs = typeof latencyMs === 'number' ? latencyMs : farthest(names, latencyMs)
-  const worldOptions: WorldOptions = {
-    node: {
-      ...SIMULATED_DEFAULTS,
-      ...(coordinates ? { coordinatesEveryMs: NODE_DEFAULTS.coordinatesEveryMs } : {}),
-      ...options
-    },
-    links: {
-      latency: exactly(farthestMs),
-      ...(typeof latencyMs === 'number' ? {} : { between: latencyMs }),
-      farthest: 1,
-      loss,
-      duplication: 0,
-      ordered: true
-    },
-    disk: {
-      storing: exactly(storingMs),
-      loading: exactly(0),
-      storeFails: 0,
-      loadFails: 0,
-      commits: 'alone',
-      sharedCode: SHARED_CODE_CHARACTERS
-    },
-    // The options of a real node (packages/dht/network/src/options.ts), so that a request takes no longer than there.
-    overlay: { ...OVERLAY_DEFAULTS, refreshMs: 60_000 },
-    presence: {
-      told: 1,
-      noticing: exactly(farthestMs),
-      connecting: exactly(2 * farthestMs),
-      forgetAfterMs: OVERLAY_DEFAULTS.forgetAfterMs
-    },
-    handling: exactly(1),
-    bytes
-  }
+  const worldOptions = worldOptionsOf(given, farthestMs)
   const build: Build = (init) => new Node({ ...init, classOf: (key) => classOf?.(init.self, key) })
   const world = new World(seed, worldOptions, build, { handle, rejecting })
   world.outside = outside
@@ -392,6 +346,44 @@ export function createSimulation({
       if (gone) return { record: EMPTY_RECORD, local: null }
       return isOrdered(key) ? { record: recordOnDisk(disk.order, key), local: null } : disk.copy(key)
     }
+  }
+}
+
+function worldOptionsOf(given: SimulationOptions, farthestMs: Millis): WorldOptions {
+  const { options, latencyMs = 1, storingMs = 1, loss = 0, bytes = true } = given
+  const { coordinates = typeof latencyMs === 'function' } = given
+  return {
+    node: {
+      ...SIMULATED_DEFAULTS,
+      ...(coordinates ? { coordinatesEveryMs: NODE_DEFAULTS.coordinatesEveryMs } : {}),
+      ...options
+    },
+    links: {
+      latency: exactly(farthestMs),
+      ...(typeof latencyMs === 'number' ? {} : { between: latencyMs }),
+      farthest: 1,
+      loss,
+      duplication: 0,
+      ordered: true
+    },
+    disk: {
+      storing: exactly(storingMs),
+      loading: exactly(0),
+      storeFails: 0,
+      loadFails: 0,
+      commits: 'alone',
+      sharedCode: SHARED_CODE_CHARACTERS
+    },
+    // The options of a real node (packages/dht/network/src/options.ts), so that a request takes no longer than there.
+    overlay: { ...OVERLAY_DEFAULTS, refreshMs: 60_000 },
+    presence: {
+      told: 1,
+      noticing: exactly(farthestMs),
+      connecting: exactly(2 * farthestMs),
+      forgetAfterMs: OVERLAY_DEFAULTS.forgetAfterMs
+    },
+    handling: exactly(1),
+    bytes
   }
 }
 
