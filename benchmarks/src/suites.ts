@@ -33,8 +33,8 @@ export const EXPERIMENTS: Readonly<Record<string, string>> = {
 
 export const SUITES: Readonly<Record<string, Entry>> = {
   counters: {
-    what: 'rate, p99 and CPU time of calls beside workerd and etcd, also with large states and distant nodes; needs wrk and etcd',
-    takes: '7 min',
+    what: 'rate, p99 and CPU time of calls beside workerd and etcd, also with large states; needs wrk and etcd',
+    takes: '5 min',
     input:
       'rows, of one,many,lone,socket,one3,many3,lone3,socket3,10kb,90kb,cores,zod; each takes 1 min, and a choice is not kept',
     isPart: (input) => input !== undefined,
@@ -99,6 +99,12 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     input: 'a number of objects, by default 1000000',
     heading: 'At rest',
     load: () => import('./suites/footprint.ts')
+  },
+  setups: {
+    what: 'calls of always-writable classes and between distant nodes, and the pause after a leader dies; needs wrk and etcd',
+    takes: '3 min',
+    heading: 'Distance and failover',
+    load: () => import('./suites/setups.ts')
   },
   rooms: {
     what: 'cursors of 50 users beside workerd, a broadcast to 10,000 listeners, and keystrokes in Yjs documents; needs Linux',

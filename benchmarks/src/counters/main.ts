@@ -1,5 +1,5 @@
-// The program behind the suite `counters`. It runs all contenders in a network namespace with loopback only, and prints its results as
-// JSON. Its arguments are `--short`, and the names of cases. With names it measures only those.
+// The program behind the suites `counters` and `setups`. It runs all contenders in a network namespace with loopback only, and prints its
+// results as JSON. Its arguments are `--short`, `--setups`, and the names of cases. With names it measures only those.
 import { execFileSync } from 'node:child_process'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -15,15 +15,13 @@ import { CASES, type Case, COLUMNS, type Load } from './loads.ts'
 import { measure } from './measure.ts'
 import { startWorkerd } from './workerd.ts'
 
-const LAYOUTS: readonly Layout[] = [
-  { nodes: 1, rttMs: 0 },
-  { nodes: 3, rttMs: 0 },
-  { nodes: 3, rttMs: 20 }
-]
-
 const isShort = process.argv.includes('--short')
+const isSetups = process.argv.includes('--setups')
 const chosen = process.argv.filter((word) => Object.hasOwn(CASES, word))
 const isFull = chosen.length === 0
+
+const NEAR: Layout = { nodes: 3, rttMs: 0 }
+const LAYOUTS: readonly Layout[] = isSetups ? [NEAR, { nodes: 3, rttMs: 20 }] : [{ nodes: 1, rttMs: 0 }, NEAR]
 
 /** After a kill, a new attempt starts this often, because an earlier one may wait for the dead node. */
 const ATTEMPT_MS = 50
@@ -42,7 +40,7 @@ interface Trial {
 
 async function compare(layout: Layout, folder: string): Promise<{ rows: Row[]; costs: Cost[] }> {
   const cases = Object.entries(CASES).filter(
-    ([name, { nodes }]) => nodes === layout.nodes && layout.rttMs === 0 && (isFull || chosen.includes(name))
+    ([name, { nodes }]) => !isSetups && nodes === layout.nodes && (isFull || chosen.includes(name))
   )
   if (!isFull && cases.length === 0) return { rows: [], costs: [] }
   const systems = await startSystems(layout, folder, cases)
@@ -58,11 +56,10 @@ async function compare(layout: Layout, folder: string): Promise<{ rows: Row[]; c
     ours: trial('ordered', one.load, true),
     theirs: one.peer && trial(peer, one.peer, true)
   }))
-  const lines = [...(isFull ? systems : [])].map(([system, contender]) => ({
-    system,
-    contender,
-    columns: COLUMNS.map((load) => trial(system, load))
-  }))
+  const lines = [...(isFull ? systems : [])].map(([system, contender]) => {
+    const isInCounters = isSetups && layout === NEAR && system !== 'always-writable'
+    return { system, contender, columns: isInCounters ? [] : COLUMNS.map((load) => trial(system, load)) }
+  })
   const script = join(folder, 'wrk.lua')
   await run(trials, layout, script)
   const rows: Row[] = []
@@ -70,7 +67,8 @@ async function compare(layout: Layout, folder: string): Promise<{ rows: Row[]; c
     const figures = columns.map(summary)
     const perSecond = figures.map((one) => one.perSecond)
     const failed = sum(figures.map((one) => one.failed))
-    rows.push({ system, ...layout, perSecond, failed, pauseMs: await timePause(contender) })
+    const pause = isSetups && { pauseMs: await timePause(contender) }
+    rows.push({ system, ...layout, perSecond, failed, ...pause })
   }
   for (const contender of systems.values()) await contender.stop()
   const costs = pairs.map(({ name, ours, theirs }) => ({
@@ -90,7 +88,7 @@ async function startSystems(
   const classes = cases.flatMap(([, { load }]) => load.className ?? [])
   const systems = new Map<Row['system'], Contender>()
   systems.set('ordered', await startHalley(layout, ['counter', ...classes]))
-  if (isFull) systems.set('always-writable', await startHalley(layout, ['merging']))
+  if (isSetups) systems.set('always-writable', await startHalley(layout, ['merging']))
   if (!isFull && cases.every(([, { peer }]) => peer === undefined)) return systems
   if (layout.nodes === 1) return systems.set('workerd', await startWorkerd(folder))
   return systems.set('etcd', await startEtcd(layout, folder))
@@ -119,8 +117,9 @@ async function run(trials: readonly Trial[], { rttMs }: Layout, script: string):
 async function warm(first: Trial, rest: readonly Trial[], script: string): Promise<void> {
   first.firstCpuUs = figure((await measure(first, WARM_SECONDS.first, script)).cpuUs)
   await measure(first, WARM_SECONDS.all - WARM_SECONDS.first, script)
+  const loneSeconds = WARM_SECONDS.lone * first.contender.urls.length
   for (const trial of rest)
-    if (trial.isCase) await measure(trial, trial.load.clients === 1 ? WARM_SECONDS.lone : 2, script)
+    if (trial.isCase) await measure(trial, trial.load.clients === 1 ? loneSeconds : 2, script)
 }
 
 function summary({ rounds }: Trial): Figures {
@@ -141,9 +140,9 @@ function summary({ rounds }: Trial): Figures {
   }
 }
 
-/** From the leader's death until a change succeeds. */
-async function timePause({ killLeader, change }: Contender): Promise<number | null> {
-  if (killLeader === undefined) return null
+async function timePause(contender: Contender): Promise<number> {
+  const { killLeader, change } = contender as Required<Contender>
+  await untilServing(contender)
   const url = await killLeader(FIRST_COUNTER)
   const begun = performance.now()
   const done = new AbortController()

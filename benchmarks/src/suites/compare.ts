@@ -17,7 +17,7 @@ import { usageOf } from '../network/usage.ts'
  * By `settledMs`, an idle node has freed the memory of its start. V8 compiles by the number of calls, but a lone client would need minutes
  * for `warmCalls`, so the warm-up has a time limit too.
  */
-const FULL = { settledMs: 6_000, warmCalls: 40_000, warmMs: 60_000, rounds: 12 }
+const FULL = { settledMs: 6_000, warmCalls: 40_000, warmMs: 60_000, rounds: 24 }
 const SHORT: typeof FULL = { settledMs: 0, warmCalls: 1, warmMs: 10_000, rounds: 1 }
 
 const SLICE_MS = 250

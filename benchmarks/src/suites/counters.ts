@@ -15,7 +15,8 @@ export interface Row {
   /** For each of COLUMNS. */
   readonly perSecond: readonly number[]
   readonly failed: number
-  readonly pauseMs: number | null
+  /** From the death of the leader until a change succeeds. */
+  readonly pauseMs?: number
 }
 
 export interface Figures {
@@ -44,11 +45,11 @@ export interface CountersResult {
   readonly etcd: string
   readonly workerd: string
   readonly rows: readonly Row[]
-  readonly costs?: readonly Cost[]
+  readonly costs: readonly Cost[]
 }
 
 export const ROUNDS = 3
-export const WARM_SECONDS = { first: 10, all: 30, lone: 21 }
+export const WARM_SECONDS = { first: 10, all: 30, lone: 7 }
 
 export const COLUMNS = ['1 object, 1 client', '1 object, 64 clients', '1,000 objects, 64 clients']
 
@@ -56,26 +57,29 @@ export async function bench(input?: string, isShort = false): Promise<CountersRe
   const names = input?.toLowerCase().split(',') ?? []
   if (!names.every((name) => Object.hasOwn(CASES, name)))
     throw new RangeError(`${input} is not a list of rows (${Object.keys(CASES).join(', ')}).`)
+  await installWorkerd()
+  return runContenders(names, isShort)
+}
+
+/** @param words the arguments of counters/main.ts */
+export async function runContenders(words: readonly string[], isShort: boolean): Promise<CountersResult> {
   if (!isInstalled('wrk') || !isInstalled('etcd'))
     throw new RangeError(
       'This suite needs wrk and etcd. Debian has them in the packages wrk and etcd-server.'
     )
-  await installWorkerd()
   const [etcd = ''] = /\d[\d.]+/.exec(await new Program('etcd', ['--version']).succeeds()) ?? []
-  const program = new Program(process.execPath, [MAIN, ...names, ...(isShort ? ['--short'] : [])], {
+  const program = new Program(process.execPath, [MAIN, ...words, ...(isShort ? ['--short'] : [])], {
     stderr: 'inherit',
     limitMs: 1_800_000
   })
   return { etcd, workerd: WORKERD_VERSION, ...JSON.parse(await program.succeeds()) }
 }
 
-export function show({ etcd, workerd, rows, costs = [] }: CountersResult): string {
-  const hasOneNode = costs.some(({ name }) => CASES[name]?.nodes === 1)
-  const aboutWorkerd = ` workerd ${workerd} runs a method of a Durable Object with SQLite. It has one object in each row of the first table, because it is slower with many.`
+export function show({ etcd, workerd, costs }: CountersResult): string {
   return [
-    `These tables show how many durable changes each system makes with its default flags. Halley runs a method of a deployed class, and etcd ${etcd} makes a plain put, which runs no code.${hasOneNode ? aboutWorkerd : ''} A change is acknowledged when it is synced to the one disk, or to two of three. Clients use all nodes, over HTTP with \`wrk\` unless a row says otherwise. Halley is first loaded for ${WARM_SECONDS.all} s, and for ${WARM_SECONDS.lone} s more by the lone client, so that V8 compiles its code. Each figure is then the median of ${ROUNDS} rounds, in which the systems take turns.`,
-    ...showCosts(costs),
-    ...showRates(rows)
+    `These tables show how many durable changes each system makes with its default flags. Halley runs a method of a deployed class, and workerd ${workerd} one of a single Durable Object with SQLite, because it is slower with many. etcd ${etcd} makes a plain put. A change is acknowledged when it is synced to the one disk, or to two of three.`,
+    `Clients use all nodes, over HTTP with \`wrk\` unless a row says otherwise. Halley is first loaded for ${WARM_SECONDS.all} s, and then by the lone client for ${WARM_SECONDS.lone} s at each node, so that V8 compiles its code. Each figure is the median of ${ROUNDS} rounds, in which the systems take turns.`,
+    ...showCosts(costs)
   ].join('\n\n')
 }
 
@@ -128,27 +132,5 @@ function showCosts(costs: readonly Cost[]): string[] {
           'A class with more state, or one that uses a package, costs more. These have one node and 16 clients, and one instance unless the row says otherwise:',
           table(['', ...heads, 'cores in use', 'failed'], alone)
         ])
-  ]
-}
-
-/** Leaves out the rates that the table of costs has. */
-function showRates(rows: readonly Row[]): string[] {
-  if (rows.length === 0) return []
-  const nameOf = (system: Row['system']): string =>
-    system === 'workerd' || system === 'etcd' ? system : `Halley, ${system}`
-  const further = rows.filter(({ system, rttMs }) => system === 'always-writable' || rttMs > 0)
-  const pauses = rows.flatMap(({ system, rttMs, pauseMs }) =>
-    pauseMs === null ? [] : [[nameOf(system), rttMs, pauseMs]]
-  )
-  return [
-    'These are the changes a second of other setups:',
-    table(
-      ['', 'nodes', 'round trip, ms', ...COLUMNS, 'failed'],
-      further.map(({ system, nodes, rttMs, perSecond, failed }) => [
-        nameOf(system),
-        ...[nodes, nodes === 1 ? null : rttMs, ...perSecond, failed]
-      ])
-    ),
-    table(['', 'round trip, ms', 'ms until a killed leader is replaced'], pauses)
   ]
 }

@@ -31,7 +31,7 @@ interface Served {
 
 export interface OrderedResult {
   /** The longest time from the fault until a write was answered, among all groups and rounds. */
-  readonly resumesMs: { readonly killed: number; readonly paused: number }
+  readonly resumesMs: { readonly paused: number }
   readonly near: Served
   readonly far: Served
   /** What one node uses beyond a node without groups. */
@@ -61,10 +61,9 @@ export async function bench(_input?: string, isShort = false): Promise<OrderedRe
     const [near, far] = [await serve(RTT_MS.near), await serve(RTT_MS.far)]
     await cluster.proxies.weather(NAMES, NAMES, {})
 
-    const resumesMs = { killed: 0, paused: 0 }
+    const resumesMs = { paused: 0 }
     for (const name of NAMES.slice(0, isShort ? 1 : undefined))
-      for (const how of ['killed', 'paused'] as const)
-        resumesMs[how] = Math.max(resumesMs[how], await timeFailover(cluster, name, how))
+      resumesMs.paused = Math.max(resumesMs.paused, await timeFailover(cluster, name))
     return { resumesMs, near, far, idle }
   } finally {
     for (const cluster of clusters) await cluster.close()
@@ -110,13 +109,12 @@ function change(cluster: Cluster, forSeconds: number): Promise<Omit<Served, 'rea
 }
 
 /** Writes to so many keys that the node almost surely leads the group of one. */
-async function timeFailover(cluster: Cluster, name: string, how: 'killed' | 'paused'): Promise<number> {
+async function timeFailover(cluster: Cluster, name: string): Promise<number> {
   await cluster.healthy()
   await untilLeadersSpread(cluster)
   const other = NAMES.find((one) => one !== name) as string
   const begun = performance.now()
-  if (how === 'killed') await cluster.kill(name)
-  else cluster.pause(name)
+  cluster.pause(name)
   await Promise.all(Array.from({ length: 64 }, (_, at) => put(cluster, other, `${PATH}-${at}`, { value: 0 })))
   const ms = performance.now() - begun
   cluster.resume(name)
@@ -164,7 +162,6 @@ export function show({ resumesMs, near, far, idle }: OrderedResult): string {
       ['', 'measured'],
       [
         ['service resumes after a leader is paused, at worst', `${count(resumesMs.paused)} ms`],
-        ['… as a multiple of the time after it is killed', figure(resumesMs.paused / resumesMs.killed)],
         [
           `changes a second of one object at a round trip of ${RTT_MS.far} ms, as a share of those at ${RTT_MS.near} ms`,
           percent(far.perSecond / near.perSecond)
