@@ -6,6 +6,7 @@ import type { Stream } from '@libp2p/interface'
 import { PING_PROTOCOL } from '@libp2p/ping'
 import { eventually } from '../../../../test/support/wait.ts'
 import { ping } from '../src/libp2p/heartbeats.ts'
+import { byTimeline } from '../src/libp2p/muxer.ts'
 import { tuned } from '../src/options.ts'
 import { startHost } from './world.ts'
 
@@ -76,7 +77,7 @@ test('yamux knows the round trip long before the first heartbeat', async (t) => 
 test('a connection whose multiplexer has no pings is checked with a stream', async (t) => {
   const [near, far] = [await startHost(t), await startHost(t)]
   const connection = await near.dial(far.getMultiaddrs())
-  Object.assign(Reflect.get(connection, 'muxer'), { ping: undefined })
+  assert.ok(byTimeline.delete(connection.timeline))
   for (let count = 0; count < 10; count++) await ping(connection, 60_000)
   await far.unhandle(PING_PROTOCOL)
   await ping(connection, 60_000)

@@ -73,7 +73,12 @@ export function encrypter(components: Components): ConnectionEncrypter {
 }
 
 /** Noise gets the messages of the handshake, and nothing that follows them. */
-async function passOn(messages: number, from: ByteStream, to: Layer, options?: AbortOptions): Promise<void> {
+async function passOn(
+  messages: number,
+  from: ByteStream<MessageStream>,
+  to: Layer,
+  options?: AbortOptions
+): Promise<void> {
   for (let count = 0; count < messages; count++) {
     const length = await from.read({ ...options, bytes: LENGTH_BYTES })
     to.onData(new Uint8ArrayList(length, await from.read({ ...options, bytes: length.getUint16(0) })))
@@ -81,6 +86,8 @@ async function passOn(messages: number, from: ByteStream, to: Layer, options?: A
 }
 
 class EncryptedStream extends Layer {
+  /** That of the transport, by which muxer.ts knows a connection. */
+  override readonly timeline = this.below.timeline
   readonly #sending: Cipher
 
   constructor(raw: MessageStream, sendingKey: Uint8Array, receivingKey: Uint8Array) {

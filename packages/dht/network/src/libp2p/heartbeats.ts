@@ -5,17 +5,12 @@
 // multiplexer (yamux), and each connection has its own phase.
 import { setTimeout as pause } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
-import type { AbortOptions, Connection, Libp2p, StreamMuxer } from '@libp2p/interface'
+import type { Connection, Libp2p } from '@libp2p/interface'
 import { PING_PROTOCOL } from '@libp2p/ping'
 import { isUnsupportedProtocol, messageOf } from '../errors.ts'
 import { hangUp } from '../faults.ts'
 import type { NetworkTuning } from '../options.ts'
-import { connectionBelow } from './muxer.ts'
-
-/** libp2p keeps this private, so a test checks it with the real library. */
-interface WithMuxer {
-  readonly muxer: StreamMuxer & { ping?(options: AbortOptions): Promise<unknown> }
-}
+import { byTimeline } from './muxer.ts'
 
 export function sendHeartbeats(host: Libp2p, tuning: NetworkTuning): void {
   host.addEventListener('connection:open', ({ detail: connection }) => {
@@ -33,7 +28,7 @@ export function sendHeartbeats(host: Libp2p, tuning: NetworkTuning): void {
  * @param onBytes called when anything arrives meanwhile
  */
 export async function ping(connection: Connection, timeoutMs: number, onBytes?: () => void): Promise<void> {
-  const { muxer } = connection as unknown as WithMuxer
+  const muxer = byTimeline.get(connection.timeline)?.muxer
   const silent = new AbortController()
   const wait = () => setTimeout(() => silent.abort(new Error('the connection is silent')), timeoutMs).unref()
   let timer = wait()
@@ -45,7 +40,7 @@ export async function ping(connection: Connection, timeoutMs: number, onBytes?: 
   const stopListening = onBytesOf(connection, heard)
   try {
     const { signal } = silent
-    await (muxer.ping === undefined ? openStream(connection, signal) : muxer.ping({ signal }))
+    await (muxer?.ping === undefined ? openStream(connection, signal) : muxer.ping({ signal }))
   } finally {
     clearTimeout(timer)
     stopListening()
@@ -54,7 +49,7 @@ export async function ping(connection: Connection, timeoutMs: number, onBytes?: 
 
 /** Calls the listener whenever anything arrives on the connection. Returns a function that ends this. */
 export function onBytesOf(connection: Connection, listener: () => void): () => void {
-  const below = connectionBelow.get((connection as unknown as WithMuxer).muxer)
+  const below = byTimeline.get(connection.timeline)?.below
   below?.addEventListener('message', listener)
   return () => below?.removeEventListener('message', listener)
 }

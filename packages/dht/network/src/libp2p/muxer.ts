@@ -5,7 +5,7 @@
 // That saves 22 % of the CPU time of a lone client's call on three nodes, and about 20 % with 64 clients.
 //
 // The package has its own copy of yamux in this module (build.js), so that its streams are those of the `@libp2p/utils` that Halley names.
-import type { MessageStream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface'
+import type { AbortOptions, MessageStream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface'
 import { type YamuxMuxerInit, yamux } from '@libp2p/yamux'
 import { Uint8ArrayList } from 'uint8arraylist'
 
@@ -21,8 +21,14 @@ const JOINED_BYTES = 4_096
 /** The second byte of the frame that ends a connection. */
 const GO_AWAY = 3
 
-/** The connection below each multiplexer, which libp2p does not show. */
-export const connectionBelow = new WeakMap<StreamMuxer, MessageStream>()
+interface Multiplexed {
+  /** Yamux has pings, which libp2p's type of a multiplexer lacks. */
+  readonly muxer: StreamMuxer & { ping?(options: AbortOptions): Promise<unknown> }
+  readonly below: MessageStream
+}
+
+/** libp2p does not show what a connection is made of, but gives it the `timeline` of its transport. */
+export const byTimeline = new WeakMap<MessageStream['timeline'], Multiplexed>()
 
 /** The encrypted connections that lead through a relay. */
 export const relayedConnections = new WeakSet<MessageStream>()
@@ -38,7 +44,7 @@ export function muxer(init: YamuxMuxerInit): () => StreamMuxerFactory {
     createStreamMuxer(connection) {
       connection.send = withFewerUpdates(withJoinedFrames(connection))
       const created = (relayedConnections.has(connection) ? narrow : plain).createStreamMuxer(connection)
-      connectionBelow.set(created, connection)
+      byTimeline.set(connection.timeline, { muxer: created, below: connection })
       return created
     }
   })
@@ -89,7 +95,7 @@ export function withFewerUpdates(send: MessageStream['send']): MessageStream['se
       return send(update)
     } catch (error) {
       // Streams are still read after their connection has closed. Yamux sends these updates where nobody would catch the error.
-      // The error is known by its name, because Noise may have another copy of its class.
+      // The error is known by its name, because a project may have several copies of its class.
       if ((error as Error).name === 'StreamStateError') return false
       throw error
     }
