@@ -1,6 +1,6 @@
 // Checks that no function is so long that a reader loses track of its variables.
 import { parse } from '@babel/parser'
-import { walk } from '../../packages/ordered/aso/src/bundle/module.ts'
+import { walk } from '../../packages/ordered/aso/src/syntax/tree.ts'
 import type { Complaint } from './packages.ts'
 
 const TOO_MANY_LINES = 200
