@@ -84,6 +84,15 @@ test('a first record that does not fit is skipped, and ten of them end the load'
   assert.match(all.err, /made 0 calls/)
 })
 
+test('a load warns if its header may be a title', async (t) => {
+  const { file, halley } = await setUp(t)
+  const load = async (name: string, id: string, text: string) =>
+    (await halley('call', 'account', id, 'book', '--each', file(name, text))).err
+  assert.match(await load('a.csv', 'one', 'Report,May\nid,amount\na,1'), /columns Report, May by line 1/)
+  assert.match(await load('b.csv', '{id}', 'Sorted by,id\nid,amount\na,1'), /line 2 counts as a record/)
+  assert.doesNotMatch(await load('c.csv', '{id}', 'Report,May\nid,amount\na,1'), /title/)
+})
+
 test('a load starts again for a class that was removed, and warns if it loads nothing', async (t) => {
   const { node, file, halley, amountsOf } = await setUp(t)
   const load = (text: string) => halley('call', 'account', '{id}', 'book', '--each', file('a.json', text))

@@ -35,7 +35,7 @@ export function fieldOf(argument: string): string | undefined {
   return match?.[0] === argument ? match[1] : undefined
 }
 
-/** @param warn is told at the end what the whole file lacks. @throws CliError FILE_UNREADABLE, FILE_INVALID */
+/** @param warn is told what the file lacks or leaves in doubt. @throws CliError FILE_UNREADABLE, FILE_INVALID */
 export async function* readCalls(
   file: string,
   pattern: CallPattern,
@@ -49,7 +49,7 @@ export async function* readCalls(
   ]
   const absent = new Set(named)
   let number = 0
-  for await (const record of readRecords(file, named, types)) {
+  for await (const record of readRecords(file, named, types, warn)) {
     const { line, fields } = record
     for (const field of absent) if (Object.hasOwn(fields, field)) absent.delete(field)
     const values = args.map((one) => {

@@ -26,17 +26,20 @@ const DELIMITERS = [',', ';', '\t', '|']
 /**
  * @param head the beginning of the text
  * @param fields the header is the first line that has all of these
+ * @param warn is told if the header may be a title
  * @throws CliError FILE_INVALID
  */
 export async function* csvRecords(
   chunks: AsyncIterable<string>,
   head: string,
   fields: readonly string[],
-  types: ColumnTypes
+  types: ColumnTypes,
+  warn?: (doubt: string) => void
 ): AsyncGenerator<FileRecord> {
   // Loaded only here, so that other commands start faster.
   const { CsvError, parse } = await import('csv-parse')
-  const { line: headerLine, delimiter } = findHeader(head, [...fields, ...types.keys()])
+  const named = [...fields, ...types.keys()]
+  const { line: headerLine, delimiter } = findHeader(head, named)
   const parser = parse({
     delimiter,
     record_delimiter: '\n',
@@ -55,6 +58,7 @@ export async function* csvRecords(
   )
   let names: string[] | undefined
   let totalLine: number | undefined
+  let isInDoubt = false
   const orders = new Map<string, DateOrder>()
   try {
     for await (const { record: cells, info } of rows) {
@@ -63,6 +67,13 @@ export async function* csvRecords(
       // Files that were joined repeat the header.
       const isHeader = names.every((name, at) => name === cells[at]?.trim())
       if (isHeader || cells.every((cell) => cell === '')) continue
+      // A row that has all named fields may be the true header. Without such fields, that is every row.
+      if (!isInDoubt && named.every((name) => cells.includes(name))) {
+        isInDoubt = true
+        warn?.(
+          `has the columns ${names.join(', ').slice(0, 200)} by line ${headerLine}, and line ${line} counts as a record; if line ${headerLine} is a title, remove it, or name a column that it lacks`
+        )
+      }
       totalLine = /^(?:(?:grand )?totals?|sum):?$/i.test(cells[0] ?? '') ? line : undefined
       const record = { line, fields: fieldsOf(cells, names, types, delimiter, line) }
       for (const [at, name] of names.entries())

@@ -17,6 +17,7 @@ import {
   isStream,
   type NodeOptions,
   plural,
+  printableLine,
   Retries,
   resumable,
   stopRequest,
@@ -55,9 +56,12 @@ type Outcome = 'called' | 'skipped' | 'refused' | 'unknown'
 export async function load(plan: LoadPlan, options: LoadOptions, terminal: Terminal): Promise<void> {
   const retries = new Retries(options, terminal)
   const purpose = await purposeOf(plan, retries)
-  const warn = (lack: string) => terminal.err(`warning: ${inputName(options.each)} ${lack}`)
+  const warn = (doubt: string): void => {
+    const warning = `${inputName(options.each)} ${doubt}`
+    terminal.err(options.json ? JSON.stringify({ warning }) : printableLine(`warning: ${warning}`))
+  }
   const calls = (isFirst = false) =>
-    readCalls(options.each, plan, options.types ?? new Map(), isFirst && !options.json ? warn : undefined)
+    readCalls(options.each, plan, options.types ?? new Map(), isFirst ? warn : undefined)
   let total: number | undefined
   if (!(await isStream(options.each))) {
     total = 0

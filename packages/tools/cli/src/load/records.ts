@@ -14,7 +14,8 @@ const HEAD_CHARACTERS = 65_536
 export async function* readRecords(
   file: string,
   fields: readonly string[],
-  types: ColumnTypes
+  types: ColumnTypes,
+  warn?: (doubt: string) => void
 ): AsyncGenerator<FileRecord> {
   const rest = withNewlines(textOf(bytesOf(file)))
   try {
@@ -32,7 +33,7 @@ export async function* readRecords(
     })()
     const isJson = /^\s*[[{]/.test(head) && !/\.[ct]sv$/i.test(file)
     if (isJson && types.size > 0) throw atLine(1, 'this is JSON, and --types is for CSV')
-    yield* isJson ? jsonRecords(all) : csvRecords(all, head, fields, types)
+    yield* isJson ? jsonRecords(all) : csvRecords(all, head, fields, types, warn)
   } catch (error) {
     throw inFile(file, isNotText(error) ? await notText(file) : error)
   } finally {
