@@ -9,7 +9,7 @@
 //
 // - An always-writable class has to work without a majority, so its calls use the copy after a short wait, the grace.
 // - One lost Raft group must not stop the instances in all others. A node that reaches most nodes and most groups would have heard of a
-//   deploy from them, so it uses its copy too.
+//   deploy from them, so it uses its copy too. A paused node hears nothing, so a pause as long as the lease ends this exception.
 import { type Failure, LruMap, type Millis, type NodeId } from '@halley/model'
 
 /** The longest that a node which is down delays a deploy. Calls wait for the catalog's group if it takes longer to elect a leader. */
@@ -38,7 +38,9 @@ export interface Spreading {
   readonly peers: readonly NodeId[]
 }
 
-type Timer = { readonly of: 'renewal' | 'grace' } | { readonly of: 'deploy'; readonly deploy: Spreading }
+type Timer =
+  | { readonly of: 'renewal' | 'grace' | 'pulse' }
+  | { readonly of: 'deploy'; readonly deploy: Spreading }
 
 export type LeaseEffect =
   /** Bring the copy up to date. Report a success to `renewed`, and then either outcome to `checked`. */
@@ -71,8 +73,8 @@ export class Lease {
   #isRenewing = false
   /** A peer's claim of a later revision. It stands until a check that began after it has ended. */
   #claim: { readonly revision: number; readonly at: Millis } | undefined
-  /** The last check has failed, although this node reaches most of the cluster. */
-  #isOnlyCatalogLost = false
+  /** Set if the last check has failed, although this node reaches most of the cluster. The timer moves the end on. */
+  #loss: { readonly pulse: Timer; readonly end: LeaseTime } | undefined
   /** How many checks in a row have begun for the calls that wait. 0 if none is in flight. */
   #checks = 0
   /** The timer of the grace for which calls wait. */
@@ -91,7 +93,7 @@ export class Lease {
     this.#usedAt = now.steady
     if (!this.#isRenewing) this.#beginRenewing(now)
     if (isOrdered ? this.#checks > 0 : this.#grace !== undefined) return true
-    if (this.#isCurrent(now) || (isOrdered ? this.#mayDoWithout : this.#isGraceOver)) return false
+    if (this.#isCurrent(now) || (isOrdered ? this.#mayDoWithout(now) : this.#isGraceOver)) return false
     if (this.#checks === 0) this.#checkForCalls()
     if (isOrdered) return true
     this.#grace = { of: 'grace' }
@@ -101,21 +103,21 @@ export class Lease {
 
   /** A read of the catalog has succeeded, whoever asked for it. */
   renewed(began: LeaseTime): void {
-    if (began.steady + LEASE_MS >= this.#end.steady)
-      this.#end = { steady: began.steady + LEASE_MS, wall: began.wall + LEASE_MS }
+    if (began.steady + LEASE_MS >= this.#end.steady) this.#end = endOf(began)
     if (this.#claim !== undefined && this.#claim.at <= began.steady) this.#claim = undefined
     this.#endExceptions()
   }
 
   /** A `check` has ended. A failure in the background is left to the calls, which meet it once the lease has run out. */
   checked(isForCalls: boolean, failed: FailedCheck | undefined, now: LeaseTime): void {
-    if (failed !== undefined) this.#isOnlyCatalogLost = failed.reachesMost
+    if (failed?.reachesMost) this.#extendLoss(now)
+    else if (failed !== undefined) this.#loss = undefined
     if (!isForCalls) this.#renewLater()
-    else if (this.#mayDoWithout || this.#isCurrent(now)) this.#release(undefined, now)
+    else if (this.#mayDoWithout(now) || this.#isCurrent(now)) this.#release(undefined, now)
     else if (failed !== undefined) this.#release(failed.failure, now)
     else if (this.#checks < CHECKS) this.#checkForCalls()
     // A stranger may claim later revisions without end, so a valid lease is enough now.
-    else this.#release(this.#isValid(now) ? undefined : TOO_SLOW, now)
+    else this.#release(isBefore(now, this.#end) ? undefined : TOO_SLOW, now)
   }
 
   /** A peer has announced the revision of its copy. */
@@ -139,6 +141,7 @@ export class Lease {
   fired(timer: Timer, now: LeaseTime): void {
     if (timer.of === 'deploy') this.#spread(timer.deploy)
     else if (timer.of === 'renewal') this.#renew(now)
+    else if (timer === this.#loss?.pulse && isBefore(now, this.#loss.end)) this.#extendLoss(now)
     // If the copy is known to be outdated and a majority is within reach, the grace lasts until the check has ended.
     else if (timer === this.#grace && !(this.#isBehind && this.reachesMostNodes())) this.#endGrace(now)
   }
@@ -148,20 +151,21 @@ export class Lease {
     return 2 * areUp.filter((isUp) => isUp).length > areUp.length
   }
 
-  #isValid({ steady, wall }: LeaseTime): boolean {
-    return steady < this.#end.steady && wall < this.#end.wall
-  }
-
   #isCurrent(now: LeaseTime): boolean {
-    return this.#isValid(now) && !this.#isBehind
+    return isBefore(now, this.#end) && !this.#isBehind
   }
 
   get #isBehind(): boolean {
     return this.#claim !== undefined && this.#claim.revision > this.#init.revision()
   }
 
-  get #mayDoWithout(): boolean {
-    return this.#isOnlyCatalogLost && !this.#isBehind
+  #mayDoWithout(now: LeaseTime): boolean {
+    return this.#loss !== undefined && isBefore(now, this.#loss.end) && !this.#isBehind
+  }
+
+  #extendLoss(now: LeaseTime): void {
+    this.#loss = { pulse: { of: 'pulse' }, end: endOf(now) }
+    this.#init.emit({ type: 'timer', ms: RENEW_MS, timer: this.#loss.pulse })
   }
 
   #checkForCalls(): void {
@@ -182,14 +186,14 @@ export class Lease {
   }
 
   #endExceptions(): void {
-    this.#isOnlyCatalogLost = false
+    this.#loss = undefined
     this.#isGraceOver = false
   }
 
   #beginRenewing(now: LeaseTime): void {
     this.#isRenewing = true
     // Without a lease, the call itself checks.
-    const isAging = this.#isValid(now) && this.#end.steady - now.steady < LEASE_MS - RENEW_MS
+    const isAging = isBefore(now, this.#end) && this.#end.steady - now.steady < LEASE_MS - RENEW_MS
     if (isAging) this.#renew(now)
     else this.#renewLater()
   }
@@ -211,6 +215,14 @@ export class Lease {
   #spread(deploy: Spreading): void {
     if (this.#deploys.delete(deploy)) this.#init.emit({ type: 'spread', deploy })
   }
+}
+
+function endOf(began: LeaseTime): LeaseTime {
+  return { steady: began.steady + LEASE_MS, wall: began.wall + LEASE_MS }
+}
+
+function isBefore({ steady, wall }: LeaseTime, end: LeaseTime): boolean {
+  return steady < end.steady && wall < end.wall
 }
 
 const TOO_SLOW: Failure = {

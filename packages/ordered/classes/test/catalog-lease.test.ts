@@ -113,6 +113,16 @@ test('calls continue if only the catalog is lost, unless a peer knows a later re
   assert.equal((await call())[0], 'NO_MAJORITY')
 })
 
+test('a pause ends the exception for a lost catalog, and slow checks do not', async () => {
+  const { world, advance, call } = nodeWithLease()
+  Object.assign(world, { isReadable: false, checkMs: 8_000 })
+  await call()
+  await advance(5_000)
+  assert.deepEqual(await call(), [1, 0])
+  Object.assign(world, { isReadable: true, checkMs: 10, stored: 2, now: world.now + 3_100 })
+  assert.deepEqual(await call(), [2, 10])
+})
+
 test('a false announcement costs one check', async () => {
   const { lease, call } = nodeWithLease()
   await call()

@@ -26,15 +26,16 @@ for (const [count, tag] of [
 const FAULTS: readonly (readonly [what: string, check: string, find: string, replace: string])[] = [
   ['lets a deploy return before the leases end', 'current', 'ms: LEASE_MS + DRIFT_MS', 'ms: RENEW_MS'],
   ['takes one announcement for all', 'current', 'peers.every(', 'peers.some('],
-  ['reads only the monotonic clock', 'current', ' && wall < this.#end.wall', ''],
-  ['reads only the wall clock', 'current', 'steady < this.#end.steady && ', ''],
+  ['reads only the monotonic clock', 'current', ' && wall < end.wall', ''],
+  ['reads only the wall clock', 'current', 'steady < end.steady && ', ''],
   [
     'trusts a check of any age',
     'current',
     '|| this.#isCurrent(now)) this.#release',
     '|| !failed) this.#release'
   ],
-  ['does without the catalog when it is cut off', 'current', '= failed.reachesMost', '= true'],
+  ['does without the catalog when it is cut off', 'current', 'failed?.reachesMost', 'failed'],
+  ['does without the catalog after a pause', 'current', ' && isBefore(now, this.#loss.end) &&', ' &&'],
   ['lets a call overtake', 'order', 'isOrdered ? this.#checks > 0 : this.#grace !== undefined', 'false'],
   ['never stops renewing', 'idle', 'now.steady - this.#usedAt < IDLE_MS', 'true']
 ]

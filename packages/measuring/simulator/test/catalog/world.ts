@@ -19,6 +19,9 @@ const NO_MAJORITY = { code: 'NO_MAJORITY', message: 'no leader' } as const
 /** A check of this length counts as slow. The lease's grace is a little longer, by any node's clock. */
 const SLOW_MS = 950
 
+/** A little longer than the lease. A node that was paused for this long may have missed a deploy. */
+const LONG_PAUSE_MS = 3_100
+
 interface Call {
   readonly isOrdered: boolean
   readonly at: Millis
@@ -127,6 +130,7 @@ class Host {
       this.#pausedUntil = agenda.now + ms
       this.#offsets.steady -= ms * this.#rate
     }
+    if (this.#pausedUntil - agenda.now > LONG_PAUSE_MS) this.#isOnlyCatalogLost = false
   }
 
   /** The copy on disk may be one revision behind. */

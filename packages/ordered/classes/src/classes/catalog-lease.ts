@@ -87,8 +87,8 @@ export class CatalogLease {
     if (effect.type === 'check') return this.#check(effect.isForCalls)
     await this.#parts.sleep(effect.ms)
     // A node that stops sleeps no more, so it would renew without a pause.
-    if (effect.timer.of !== 'renewal' || !this.#parts.stopping.aborted)
-      this.#lease.fired(effect.timer, this.#now())
+    const isRepeated = effect.timer.of === 'renewal' || effect.timer.of === 'pulse'
+    if (!isRepeated || !this.#parts.stopping.aborted) this.#lease.fired(effect.timer, this.#now())
   }
 
   async #check(isForCalls: boolean): Promise<void> {
