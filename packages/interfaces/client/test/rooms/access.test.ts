@@ -14,7 +14,7 @@ const ORG = `export default class Org {
   all() { return this.roles }
 }`
 
-const hall = (role: string) =>
+const hall = (role: string, members = '') =>
   classCode(`import { comet, Refusal, Room } from 'halley-dht/object'
   export default class Hall extends Room {
     seats = []
@@ -29,6 +29,7 @@ const hall = (role: string) =>
     }
     onLeave({ user }) { this.seats = this.seats.filter((one) => one !== user) }
     count() { return this.joins }
+    ${members}
   }`)
 
 const NOTES = `import { comet } from 'halley-dht/object'
@@ -89,6 +90,22 @@ test('access follows reads', async (t) => {
     }
   })
 
+  await t.test('out of the room at once, despite a grace period', async () => {
+    const members = `static roomOptions = { graceMs: 60_000 }
+      users() { return [this.room.connections().map(({ user }) => user), this.seats] }`
+    await a.classes.deploy('game', {
+      code: await hall("(await comet.object('org', 'o').all())[user]", members)
+    })
+    await using game = a.as('ben').room('game', 'g')
+    await game.ready
+    const users = () => a.object('game', 'g').users!()
+    await org.set!('ben', null)
+    await network.advance('1s')
+    assert.deepEqual(await users(), [[], []])
+    await org.set!('ben', 'editor')
+    await network.until(() => game.status === 'joined', '1s')
+  })
+
   await t.test('in canWrite', async (t) => {
     await a.classes.deploy('notes', { code: await codeWithPackages(NOTES) })
     const provider = new HalleyProvider(a.as('ben'), 'notes', 'n', new Y.Doc())
@@ -105,4 +122,26 @@ test('access follows reads', async (t) => {
     await org.set!('ben', 'editor')
     await wait(() => provider.saved)
   })
+})
+
+test('a connection ends while what it has read is out of reach, and returns afterwards', async () => {
+  await using network = await createTestNetwork({ nodes: 5, story: false })
+  const a = network.nodes[0]!
+  await a.classes.deploy('org', { code: await classCode(ORG) })
+  await a.classes.deploy('hall', { code: await hall("(await comet.object('org', 'o').all())[user]") })
+  // The read loses its majority, and the room keeps its own.
+  const members = await a.ordered.lookup('org/o')
+  const down = network.nodes.filter(({ id }) => id !== a.id && members.includes(id)).slice(0, 2)
+  const survives = async (id: number) =>
+    (await a.ordered.lookup(`hall/${id}`)).filter((node) => down.some((one) => one.id === node)).length < 2
+  let id = 0
+  while (!(await survives(id))) id++
+  await using ben = a.as('ben').room('hall', String(id))
+  await ben.ready
+  for (const node of down) node.crash()
+  await network.advance('12s')
+  assert.equal(ben.status, 'joined')
+  await network.until(() => ben.status !== 'joined', '25s')
+  for (const node of down) node.restart()
+  await network.until(() => ben.status === 'joined', '1m')
 })

@@ -2,8 +2,9 @@
 //
 // When a result changes, the connection is *checked*: `onLeave` and `onJoin` run as for a reconnect, and their changes are discarded. Unless
 // the client is admitted with the same info, its connection ends. It then joins again, and gets the refusal or the new info.
+// A connection also ends if a read stays out of reach, because its access may have been taken away meanwhile.
 import { HalleyError } from '@halley/local-client'
-import { hasReads, type SeenRead } from '@halley/model'
+import { FORMS, hasReads, OWN_FORMS, type SeenRead, seenRead } from '@halley/model'
 import { retryOf } from '@halley/model/retries'
 import { nameOf, type Reader } from '../calls/reads.ts'
 import { takesCalls, targetOf } from '../classes/record.ts'
@@ -12,6 +13,9 @@ import type { RoomParts } from './parts.ts'
 
 /** The pause after a check, and after an outage. */
 const PAUSE_MS = 250
+
+/** How long a read may be out of reach. An election takes less. */
+const OUTAGE_MS = 15_000
 
 export class Access {
   /** What the latest run of `onJoin` has read. */
@@ -48,23 +52,33 @@ export class Access {
         // The leader discards an emit that writes, as a join does. So this error means that the hooks have succeeded.
         if (error.code === 'METHOD_WRITES' && error.details.method === undefined) admitted = this.reads
         // A refusal with the same reads, as in a game that has begun since, is meant for newcomers.
-        else if (hasChanged || this.#hasReadBeyond(admitted)) return this.#connection.leave('expired')
+        else if (hasChanged || this.#hasReadBeyond(admitted)) return this.#leaveAfter(error)
         else if (retryOf(error) !== 'no') continue
       }
       code = deployed
     }
   }
 
-  /** Resolves with true when a read gives another result, and with false when `isDue` or the connection is over. It outlasts outages. */
+  /** Resolves with true when a read gives another result, and with false when `isDue` or the connection is over. It outlasts short outages. */
   async untilChanged(seen: readonly SeenRead[], isDue = () => false): Promise<boolean> {
-    const { catalog, reads, sleep } = this.#parts
+    const { catalog, reads, sleep, steady } = this.#parts
     const done = new AbortController()
     const { promise, resolve } = Promise.withResolvers<boolean>()
     const look = () => (this.#isOver || isDue()) && resolve(false)
     const unfollow = catalog.follow(look)
     const follow = async (read: SeenRead): Promise<void> => {
-      for (; !done.signal.aborted && !this.#isOver; await sleep(PAUSE_MS))
-        if (await reads.untilChanged(read, this.#reader, done.signal)) return resolve(true)
+      for (let lostAt: number | undefined; !done.signal.aborted && !this.#isOver; await sleep(PAUSE_MS)) {
+        if (lostAt === undefined && (await reads.untilChanged(read, this.#reader, done.signal)))
+          return resolve(true)
+        if (done.signal.aborted || this.#isOver) return
+        lostAt ??= steady()
+        const response = await reads.read(read, this.#reader.object)
+        if (response.ok || retryOf(response.failure) === 'no') {
+          if (seenRead(read, response).digest !== read.digest) return resolve(true)
+          lostAt = undefined
+        } else if (steady() - lostAt >= OUTAGE_MS && !done.signal.aborted)
+          return this.#connection.leave('lost')
+      }
     }
     this.#connection.onLeaving = look
     look()
@@ -73,6 +87,13 @@ export class Access {
       done.abort()
       unfollow()
     })
+  }
+
+  /** Other info, or an outage, leaves the client its grace period. A refusal by `onJoin` does not. */
+  #leaveAfter({ code, details }: HalleyError): void {
+    const isRefused = details.method !== undefined && code !== 'NOT_JOINED'
+    const isUnderstood = (this.#parts.readByAll?.() ?? OWN_FORMS) >= FORMS.locks
+    this.#connection.leave(isRefused && isUnderstood ? 'refused' : 'expired')
   }
 
   get #isOver(): boolean {

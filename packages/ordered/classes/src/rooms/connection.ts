@@ -29,7 +29,8 @@ const EMITS_IN_FLIGHT = 32
 
 type Ending = RoomUpdate & { type: 'left' }
 
-export type OwnReason = 'left' | 'lost' | 'expired'
+/** `refused`: `onJoin` no longer admits the client. Hooks and clients see `expired`. */
+export type OwnReason = 'left' | 'lost' | 'expired' | 'refused'
 
 /** What a connection needs of its subscription. */
 export interface Upstream {
@@ -206,7 +207,8 @@ export class Connection implements RoomConnection {
     this.#jwt?.following.abort()
     for (const cleanup of this.cleanups.splice(0)) cleanup()
     const isOwn = this.reason !== undefined
-    this.#init.listener({ type: 'left', reason: this.reason ?? reason, error: isOwn ? this.#error : error })
+    const own = this.reason === 'refused' ? 'expired' : this.reason
+    this.#init.listener({ type: 'left', reason: own ?? reason, error: isOwn ? this.#error : error })
   }
 
   #follow(text: string): void {

@@ -7,7 +7,9 @@ import type { Sources } from '../classes/sources.ts'
 
 type OfClasses = Pick<Calls, 'call' | 'reads'> & { readonly catalog: Catalog; readonly sources: Sources }
 
-export type RoomParts = RoomServices & OfClasses & Pick<ClassParts, 'self' | 'steady' | 'sleep' | 'stopping'>
+export type RoomParts = RoomServices &
+  OfClasses &
+  Pick<ClassParts, 'self' | 'steady' | 'sleep' | 'stopping' | 'readByAll'>
 
 export function roomPartsOf(parts: ClassParts, classes: OfClasses): RoomParts {
   const { rooms = { ask: refuse, groups: refuse, random: refuse, count: refuse } } = parts

@@ -57,8 +57,8 @@ export const CURSOR = struct({ stream: STREAM, page: whole() })
 
 export type Cursor = TypeOf<typeof CURSOR>
 
-/** The reasons that a gateway may give. */
-const GATEWAY_REASON = oneOf(LEAVE_REASONS.slice(0, 3))
+/** The reasons that a gateway may give. `refused` is `expired` without a grace period, and needs protocol level 37. */
+const GATEWAY_REASON = oneOf(['left', 'lost', 'expired', 'refused'])
 
 export const ANNOUNCEMENT = struct({
   /** The values count only in this stream, and only if the number is higher than the last. The leaves always count. */

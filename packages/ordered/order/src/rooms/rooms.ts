@@ -88,6 +88,8 @@ interface Connection {
   presence?: EncodedValue | undefined
   /** Set once it is to leave. */
   reason?: LeaveReason
+  /** Its access was taken away, so it gets no grace period. */
+  isRefused?: boolean
   /** How long its client has been away. It is counted in heartbeats, and each leader begins again. */
   awayMs: Millis
 }
@@ -346,7 +348,7 @@ export class Rooms {
     if (version?.born !== room.born) return void this.#postponed.push(connection)
     const stub = parseStub(version.code?.source)
     if (stub === undefined) return this.#removeWithoutHook(connection)
-    const payload = encodeValue([LEAVE_METHOD, reason, !isAway(connection.stored)])
+    const payload = encodeValue([LEAVE_METHOD, reason, !isAway(connection.stored) && !connection.isRefused])
     const request = {
       op: 'call',
       key: room.key,
@@ -442,7 +444,9 @@ export class Rooms {
     }
     for (const { key, id, reason } of leaves) {
       const connection = own(key, id)
-      if (connection !== undefined) this.#leave(connection, reason)
+      if (connection === undefined) continue
+      connection.isRefused ||= reason === 'refused'
+      this.#leave(connection, reason === 'refused' ? 'expired' : reason)
     }
     this.#changed()
   }
