@@ -7,6 +7,7 @@ import { createTestNetwork, type TestNode } from '@halley/testing'
 import { PeerVersions } from '../../packages/dht/membership/src/peers/versions.ts'
 import { Catalog } from '../../packages/ordered/classes/src/classes/catalog.ts'
 import { LISTED } from '../../packages/ordered/classes/src/classes/index-copies.ts'
+import { Indexes } from '../../packages/ordered/classes/src/classes/indexes.ts'
 import { classCode } from '../support/class-code.ts'
 
 const NOTES = 20
@@ -129,10 +130,24 @@ test('a large class is not copied if the trial of the deploy has changed no entr
   assert.equal(await node.classes.count('note', 'all'), NOTES + 1_000)
 })
 
-test('the earlier code answers while the upgrade fails for most instances, as after the rollback of a rename', async (t) => {
+test('a class that is too large to copy answers without more failed upgrades than the catalog names', async (t) => {
+  const { node, deploy, swept } = await start(t)
+  await Promise.all(Array.from({ length: 25 }, (_, at) => node.classes.call('note', `m${at}`, 'save', [2])))
+  t.mock.property(LISTED, 'instances', 5)
+  await deploy(FAILS_ONCE)
+  await swept()
+  assert.deepEqual(await idsOf(node, 100), ALL.toSpliced(1, 1))
+  await node.classes.call('note', 'm0', 'save', [1])
+  await node.classes.call('note', 'm0', 'save', [1])
+  assert.deepEqual(await node.classes.countEntries('note', 'all'), { count: NOTES, unindexed: 25 })
+})
+
+test('if the upgrade fails for most instances, no older function answers, and a rollback keeps the newer one', async (t) => {
   const { network, node, deploy, list, swept } = await start(t)
   await deploy(await note('isPrivate', `onUpgrade() { throw new Error('no') }`))
   await node.classes.call('note', 'new', 'save', [1])
+  await assert.rejects(list(), { code: 'INDEX_BUILDING', message: /fails for most/ })
+  await node.classes.rollback('note')
   assert.deepEqual(await list(), publicNotes({ isPrivate: false }))
   await deploy(RENAMED)
   await swept()
@@ -152,26 +167,52 @@ test('a rollback warns that it does not convert a field back', async (t) => {
   assert.match(warnings.join(), /from before an onUpgrade changed rank; .* "halley undo"/)
 })
 
-test('a function that reads a method of a share fails outside the share, where its earlier code could show too much', async (t) => {
-  const { node, deploy } = await start(t)
-  const reading = (method: string) =>
+test('a read of a method that only a share has runs on an upgraded copy, also in a watch', async (t) => {
+  const { network, node, deploy, swept } = await start(t)
+  const reading = (method: string, members = '') =>
     note(
       'isPrivate',
-      `${method}() { return '${method}' }
-    static async of(id: string) { return (globalThis as any).comet.object('note', id).${method}() }`
+      `${method}() { return this.rank }
+    async other(id: string) { return (globalThis as any).comet.object('note', id).${method}() }
+    static async of(id: string) { return (globalThis as any).comet.object('note', id).${method}() }
+    ${members}`
     )
   await deploy(await reading('early'))
-  const { warnings = [] } = await deploy(await reading('late'), 50)
-  assert.match(warnings.join(), /outside the share lack late, so .*query functions/)
-  const outcomeOf = (id: string) =>
-    node.classes.callQuery('note', 'of', [id]).then(
-      ({ value }) => value,
-      ({ code }) => code
-    )
+  await swept()
+  await deploy(await reading('late', 'onUpgrade() { this.rank *= 100 }'), 50)
+  await swept()
+  const [inside, outside] = [true, false].map((is) =>
+    ALL.find((id) => isInShare(`note/${id}`, 50) === is)
+  ) as [string, string]
+  const rankOf = async (id: string) => (await node.classes.callQuery('note', 'of', [id])).value
   assert.deepEqual(
-    await Promise.all(ALL.map(outcomeOf)),
-    ALL.map((id) => (isInShare(`note/${id}`, 50) ? 'late' : 'METHOD_UNKNOWN'))
+    await Promise.all(ALL.map(rankOf)),
+    ALL.map((_, at) => 100 * (at + 1))
   )
+  await using query = node.classes.watchQuery('note', 'of', [outside])
+  await using method = node.classes.watch('note', inside, 'other', [outside])
+  for (const watch of [query, method]) await watch.next()
+  await node.classes.call('note', outside, 'save', [77])
+  await network.advance('1s')
+  for (const watch of [query, method]) assert.equal((await watch.next()).value?.value, 7_700)
+  assert.equal((await node.classes.call('note', outside, 'early')).value, 77)
+})
+
+test('once a deploy that changes an index has returned, the new function answers', async (t) => {
+  const { network, other, deploy, list } = await start(t)
+  // The groups hear of the new index only after three seconds.
+  const { get } = Object.getOwnPropertyDescriptor(Indexes.prototype, 'wanted')!
+  const before = new Map<Indexes, Indexes['wanted']>()
+  const until = network.now + 3_000
+  t.mock.getter(Indexes.prototype, 'wanted', function (this: Indexes) {
+    if (!before.has(this)) before.set(this, get!.call(this))
+    return network.now < until ? before.get(this) : get!.call(this)
+  })
+  for (const one of network.nodes) await one.classes.status('note')
+  const { warnings } = await deploy(
+    await note('isPrivate', '', "key: ['isPrivate'], with: ['rank'], where: 'isPrivate'")
+  )
+  assert.deepEqual([warnings, await list(other)], [[], []])
 })
 
 test('an import of an instance from before the rename is read as the new code would have it', async (t) => {

@@ -18,6 +18,15 @@ export function requestOfRead({ key, payload }: InstanceRead, { version, hash }:
   }
 }
 
+/** The version that an instance should have. Outside the share of a rollout, `latest` is the version of that share. */
+export type ReadTarget = ClassVersion & { readonly latest?: ClassVersion }
+
+/** The version with which to repeat a read whose method only a share may have. A read stores no upgrade, so that runs on a copy. */
+export function versionToRetry({ latest }: ReadTarget, response: ClientResponse): ClassVersion | undefined {
+  const thrown = response.ok ? undefined : response.failure.details?.thrown
+  return thrown === 'METHOD_UNKNOWN' || thrown === 'ARGUMENTS_INVALID' ? latest : undefined
+}
+
 export function isRead(request: { readonly op: string; readonly read?: true }): boolean {
   return request.read === true
 }

@@ -14,8 +14,10 @@ import {
   mayExport,
   type NodeId,
   orderedKey,
+  type ReadTarget,
   requestOfRead,
-  TransitMap
+  TransitMap,
+  versionToRetry
 } from '@halley/model'
 import type { Objects, ObjectsEffect } from '@halley/objects'
 import {
@@ -246,9 +248,13 @@ export class Ordered {
   #readInstance({ turn, key, read }: ObjectsEffect & { type: 'readInstance' }): void {
     const { self, objects, now } = this.#init
     const done = (response: ClientResponse): void => objects.instanceRead(turn, read.id, response, now())
+    const ask = (target: ReadTarget): void =>
+      void this.order.request(requestOfRead(read, target), { id: self, object: bareKey(key) }, (response) => {
+        const latest = versionToRetry(target, response)
+        return latest === undefined ? done(response) : ask(latest)
+      })
     this.order.transport.findClass(orderedKey(read.key), (found) => {
-      if ('hash' in found)
-        this.order.request(requestOfRead(read, found), { id: self, object: bareKey(key) }, done)
+      if ('hash' in found) ask(found)
       else done({ ok: false, failure: found as Failure })
     })
   }

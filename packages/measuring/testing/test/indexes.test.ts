@@ -237,14 +237,12 @@ test('an index is built while the class serves, and names the instances that it 
   })
 })
 
-test('the former definition serves until the changed one is built, also for a share', async () => {
+test('a changed definition serves when its deploy returns, and the former one stays for a share', async () => {
   await using world = await start(`price: { key: ['price'] }`)
   await world.fill(120)
   const states = async () => (await world.b.classes.indexes('lot')).map(({ state }) => state)
   const first = async () => (await world.b.classes.query('lot', 'price', { limit: 1 })).items[0]?.fields
   await world.deploy(`price: { key: ['price'], with: ['title'] }`, '', 50)
-  assert.deepEqual(await first(), { price: 0 })
-  await world.network.until(async () => (await states())[0] === 'ready')
   assert.deepEqual(await first(), { price: 0, title: 'lot 0' })
   await world.network.advance('10s')
   assert.deepEqual(await states(), ['ready', 'replaced'])

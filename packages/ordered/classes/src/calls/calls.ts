@@ -17,7 +17,6 @@ import {
   publicError
 } from '@halley/local-client'
 import {
-  type ClassVersion,
   CodedError,
   DECODER,
   decodeBoxed,
@@ -31,6 +30,7 @@ import {
   LruMap,
   markUndefined,
   type Rate,
+  type ReadTarget,
   type Source,
   sourceOf,
   TokenBucket,
@@ -39,7 +39,7 @@ import {
 import type { CallOptions, CallResult, Classes } from '../classes/api.ts'
 import type { Catalog, Records } from '../classes/catalog.ts'
 import type { ClassParts } from '../classes/parts.ts'
-import { type ClassRecord, takesCalls, targetOf } from '../classes/record.ts'
+import { type ClassRecord, latestOf, takesCalls, targetOf } from '../classes/record.ts'
 import { afterReads, FollowedReads, InstanceReads, withdrawsValue } from './reads.ts'
 
 /** The rate at which visitors (clients with a page's shared token) at one address, or one signed-in user, may create instances through one node. */
@@ -291,11 +291,12 @@ export class Calls {
 }
 
 /** A failure to read the catalog becomes CLASS_UNAVAILABLE, after which the message is delivered again. */
-export async function receiverOf(catalog: Catalog, key: string): Promise<ClassVersion | Failure> {
+export async function receiverOf(catalog: Catalog, key: string): Promise<ReadTarget | Failure> {
   const name = key.slice(0, key.indexOf('/'))
   try {
     const record = usable(name, await catalog.find(name), catalog.records)
-    if (record.ordered) return targetOf(record, key)
+    const [target, { version, hash }] = [targetOf(record, key), latestOf(record)]
+    if (record.ordered) return target.version === version ? target : { ...target, latest: { version, hash } }
     return {
       code: 'OUTBOX_UNSUPPORTED',
       message: `the class ${name} is always-writable, so it takes no messages`

@@ -4,14 +4,15 @@
 import { HalleyError, type MethodChange, readsThrough } from '@halley/local-client'
 import {
   type Caller,
-  type ClassVersion,
   type ClientResponse,
   type Failure,
   type InstanceRead,
   priceOfWork,
+  type ReadTarget,
   requestOfRead,
   type SeenRead,
-  seenRead
+  seenRead,
+  versionToRetry
 } from '@halley/model'
 import { retryOf } from '@halley/model/retries'
 import { READ_STEPS } from '@halley/objects'
@@ -22,7 +23,7 @@ import type { ClassParts } from '../classes/parts.ts'
 export type Reader = Pick<Caller, 'address'> & { readonly object: string }
 
 /** The version that the instance should have, or why there is none. */
-type VersionOf = (key: string) => Promise<ClassVersion | Failure>
+type VersionOf = (key: string) => Promise<ReadTarget | Failure>
 
 /** A read that differs at once may do so each time, for example if the node has no room for its watch. So the reader waits this long. */
 const REPEAT_MS = 250
@@ -42,7 +43,10 @@ export class InstanceReads {
   async read(read: InstanceRead, object: string): Promise<ClientResponse> {
     const found = await this.#versionOf(read.key)
     if ('code' in found) return { ok: false, failure: found }
-    return readsThrough(this.#parts.clients.ordered).read(requestOfRead(read, found), object)
+    const reads = readsThrough(this.#parts.clients.ordered)
+    const response = await reads.read(requestOfRead(read, found), object)
+    const latest = versionToRetry(found, response)
+    return latest === undefined ? response : reads.read(requestOfRead(read, latest), object)
   }
 
   /**
@@ -90,12 +94,15 @@ export class InstanceReads {
 
   async *#responses(read: InstanceRead, reader: Reader, signal: AbortSignal): AsyncGenerator<ClientResponse> {
     const found = await this.#versionOf(read.key)
-    if (!('code' in found))
-      return yield* readsThrough(this.#parts.clients.ordered).follow(
-        requestOfRead(read, found),
-        reader,
-        signal
-      )
+    if (!('code' in found)) {
+      const reads = readsThrough(this.#parts.clients.ordered)
+      for await (const response of reads.follow(requestOfRead(read, found), reader, signal)) {
+        const latest = versionToRetry(found, response)
+        if (latest !== undefined) return yield* reads.follow(requestOfRead(read, latest), reader, signal)
+        yield response
+      }
+      return
+    }
     yield { ok: false, failure: found }
     if (!signal.aborted) await new Promise((resolve) => signal.addEventListener('abort', resolve))
   }

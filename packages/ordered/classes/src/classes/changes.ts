@@ -83,7 +83,7 @@ export async function changesOf(
   return { newMethods, warnings }
 }
 
-/** A query function, or an instance in the share, may read or send to one outside it. */
+/** A client, or an instance in the share, may call or send to one outside it. Only reads can use an upgraded copy. */
 export function shareWarnings(
   newMethods: readonly string[] = [],
   { percent, methods, isWorkflow }: Pick<ClassView, 'percent' | 'methods' | 'isWorkflow'>
@@ -91,7 +91,7 @@ export function shareWarnings(
   const added = newMethods.filter((name) => methods.some((method) => method.name === name))
   if (percent === 100 || isWorkflow || added.length === 0) return []
   return [
-    `instances outside the share lack ${added.join(', ')}, so methods, messages and query functions that use that fail for them; deploy new methods to all instances before the code that uses them`
+    `instances outside the share lack ${added.join(', ')}, so calls and messages that use that fail for them; deploy new methods to all instances before the code that uses them`
   ]
 }
 

@@ -213,6 +213,7 @@ export class NodeClasses {
     ]
     // A node that does not know a class reads the catalog at each call.
     if (!dryRun && latestOf(record).version > 1) await this.catalog.spread()
+    if (!dryRun) warnings.push(...(await this.indexes.untilReplaced(name)))
     return { ...viewOf(name, record), ...changes, warnings }
   }
 

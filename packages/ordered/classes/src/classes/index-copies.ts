@@ -2,18 +2,11 @@
 // that renames an indexed field. The querying node lists the instances, upgrades copies of the outdated ones, and computes the index itself.
 // Nothing is stored.
 //
-// An instance whose upgrade fails is left out. If that is true of most, the deploy has not taken effect, and the earlier code answers.
+// An instance whose upgrade fails is left out. If that is true of most, the query fails rather than show next to nothing.
 //
 // A query must see every change that was acknowledged before it began, so each lists the class. Concurrent queries share a listing, and a
-// copy is cached until its instance changes. A large class is not listed for the few failures that its sweep has left.
-import {
-  declaredTypes,
-  type IndexDefinition,
-  type Indexed,
-  Indexer,
-  isInSpan,
-  mistypedField
-} from '@halley/class-model'
+// copy is cached until its instance changes. Of a large class, only the failures that its sweep has left are fetched.
+import { type IndexDefinition, Indexer, isInSpan } from '@halley/class-model'
 import { errorOf } from '@halley/local-client'
 import {
   type Attachment,
@@ -25,18 +18,29 @@ import {
   type Value
 } from '@halley/model'
 import type { IndexAnswer, IndexQuestion } from '@halley/request-path'
+import { faultOf } from '../dry-run/indexes.ts'
 import { Upgrade } from '../dry-run/upgrade.ts'
 import type { VersionView } from './api.ts'
 import { definitionsOf } from './index-variants.ts'
 import type { ClassParts, ScannedPage, StoredVersion } from './parts.ts'
-import { type ClassRecord, isSwept, latestOf, MAX_REPORTED_FAILURES } from './record.ts'
+import {
+  type ClassRecord,
+  isSwept,
+  latestOf,
+  MAX_REPORTED_FAILURES,
+  rolloutOf,
+  versionReader
+} from './record.ts'
 import type { Misfit, ShapeChecks, Verdict } from './shape-checks.ts'
 import { LARGE_CLASS } from './shapes.ts'
 import type { Sources } from './sources.ts'
 import { scan } from './sweep.ts'
 
 /** The most that a node lists for a query. */
-export const LISTED = { instances: 10_000, bytes: 64 * 1024 * 1024 }
+export const LISTED = { instances: 10_000, bytes: 64 * 1024 * 1024, failures: 1_000 }
+
+/** Failed instances that are fetched at a time. */
+const CONCURRENCY = 64
 
 /** A class that was too large is not listed again for this long. */
 const OVERSIZED_MS = 10_000
@@ -90,6 +94,8 @@ class Memory {
   next: Promise<Listing | undefined> | undefined
   size = 0
   oversizedUntil = 0
+  /** The keys of the instances that the sweep of this rollout has failed to upgrade. */
+  failed: { readonly rollout: string; readonly keys: Promise<string[] | undefined> } | undefined
   readonly copies = new Map<string, { readonly name: string; readonly copy: Promise<Copy> }>()
 }
 
@@ -123,7 +129,8 @@ export class IndexCopies {
     const { className, record, index, reader } = reading
     const memory = this.#classes.get(className) ?? new Memory()
     this.#classes.set(className, memory)
-    const few = () => (memory.size > LARGE_CLASS ? this.#withoutFailures(reading, present) : undefined)
+    const few = () =>
+      memory.size > LARGE_CLASS ? this.#withoutFailures(reading, present, memory) : undefined
     const known = await few()
     if (known !== undefined) return known
     const listing = await this.#nextListing(className, memory)
@@ -136,15 +143,19 @@ export class IndexCopies {
     return failing === undefined ? computed.later : computed
   }
 
-  /** Undefined unless the failures that the sweep has named are the only instances which the reader cannot read. */
+  /** Undefined unless the failures of the sweep are the only instances which the reader cannot read. */
   async #withoutFailures(
     { className, record, index, reader }: Reading,
-    present: readonly ClassVersion[] | undefined
+    present: readonly ClassVersion[] | undefined,
+    memory: Memory
   ): Promise<Correction | undefined> {
     const { findOrdered } = this.#parts
-    if (!findOrdered || !present || !isSwept(record) || record.failures.length >= MAX_REPORTED_FAILURES)
-      return undefined
-    const found = await Promise.all(record.failures.map(({ id }) => findOrdered(`${className}/${id}`)))
+    if (!findOrdered || !present || !isSwept(record)) return undefined
+    const keys = await this.#failedKeys(className, record, memory)
+    if (keys === undefined) return undefined
+    const found: ScannedPage['objects'][] = []
+    for (let at = 0; at < keys.length; at += CONCURRENCY)
+      found.push(...(await Promise.all(keys.slice(at, at + CONCURRENCY).map(findOrdered))))
     const failed = instancesIn(className, found.flat()).filter(({ stub }) => stub.hash !== reader.hash)
     const others = present.filter(({ hash }) => failed.every(({ stub }) => stub.hash !== hash))
     const verdict = await this.#shapes.check(record, index, reader, others)
@@ -159,6 +170,27 @@ export class IndexCopies {
         .map(({ id, stored }) => indexer.of(id, stored.state, undefined))
         .flatMap((indexed) => (faultOf(definition, indexed) === undefined ? [...indexed.entries] : []))
     }
+  }
+
+  /** The catalog names only the first failures. If there may be more, the class is listed once, without its states. Undefined if they are too many. */
+  async #failedKeys(className: string, record: ClassRecord, memory: Memory): Promise<string[] | undefined> {
+    if (record.failures.length < MAX_REPORTED_FAILURES)
+      return record.failures.map(({ id }) => `${className}/${id}`)
+    const list = async () => {
+      const [versionOf, keys] = [versionReader(record), [] as string[]]
+      for await (const { objects, silent } of scan(this.#parts.scanOrdered, className)) {
+        for (const { key, codeHashes } of objects)
+          if (versionOf(codeHashes) !== latestOf(record).version) keys.push(key)
+        if (silent.length > 0 || keys.length > LISTED.failures) return undefined
+      }
+      return keys
+    }
+    const rollout = rolloutOf(record)
+    if (memory.failed?.rollout !== rollout) memory.failed = { rollout, keys: list() }
+    return memory.failed.keys.catch((error: unknown) => {
+      memory.failed = undefined
+      throw error
+    })
   }
 
   #nextListing(className: string, memory: Memory): Promise<Listing | undefined> {
@@ -233,7 +265,8 @@ export class IndexCopies {
       else leftOut.set(id, fault)
     }
     entries.sort(([a], [b]) => (a < b ? -1 : 1))
-    const failing = 2 * failures.length > instances.length ? majorityOf(failures, reader) : undefined
+    const isMajority = failures.length > Math.max(1, instances.length / 2)
+    const failing = isMajority ? majorityOf(failures, reader) : undefined
     return { missing, leftOut, entries, isWhole: true, later, failing }
   }
 }
@@ -289,13 +322,6 @@ async function copyOf(className: string, instance: Instance, upgrade: Upgrade, {
     copies.delete(instance.id)
     throw error
   }
-}
-
-/** Why the index cannot hold the instance, if so. */
-function faultOf(definition: IndexDefinition, { entries, failure }: Indexed): string | undefined {
-  const types = declaredTypes(definition)
-  const [wrong] = [...entries.keys()].flatMap((position) => mistypedField(position, types) ?? [])
-  return wrong ? `${definition.key[wrong.at]} must be a ${types[wrong.at]}, and is a ${wrong.type}` : failure
 }
 
 /** Names the version that most of the failed instances have. */

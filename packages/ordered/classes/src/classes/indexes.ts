@@ -53,8 +53,8 @@ export interface Effort {
 
 /** How long a query waits for a build or for upgrades, and its pauses meanwhile. */
 const BUILD_WAIT_MS = 5_000
-/** How long after its deploy new code waits for a changed index, so that a small class never shows the earlier code. */
-const FALLBACK_MS = 1_000
+/** How long a deploy waits for the indexes that it has changed. */
+const DEPLOY_WAIT_MS = 10_000
 const RETRY_MS = { first: 10, longest: 250 }
 
 /** A query that meets an outdated instance after the sweep begins that again, at most this often. */
@@ -315,7 +315,6 @@ export class Indexes {
     // If another definition serves, the code of its version may answer instead (queries/queries.ts).
     const earlier = this.#variantsOf(className, record).get(index)?.[1]
     if (version === undefined || earlier === undefined) return true
-    if (this.#parts.wall() - latest.deployedAt < FALLBACK_MS) return true
     return 'misfit' in (await this.#shapes.check(record, index, earlier.version, [latest]))
   }
 
@@ -363,6 +362,27 @@ export class Indexes {
   }
 
   // ── replacing an index ──
+
+  /** The earlier query functions answer until the changed indexes are built, so a deploy waits for that. Returns its warnings. */
+  async untilReplaced(name: string): Promise<string[]> {
+    const { steady, sleep } = this.#parts
+    const since = steady()
+    for (const [index, [variant, earlier]] of this.#current(name)) {
+      if (variant === undefined || earlier === undefined) continue
+      const question = { op: 'status', id: variant.id, types: declaredTypes(variant.definition) } as const
+      for (let pauseMs = RETRY_MS.first; ; pauseMs = Math.min(2 * pauseMs, RETRY_MS.longest)) {
+        const answer = await this.#parts.askIndex?.(question)
+        if (answer && !('code' in answer) && answer.ready + (answer.refused?.length ?? 0) === answer.all)
+          break
+        if (steady() - since >= DEPLOY_WAIT_MS || this.#parts.stopping.aborted)
+          return [
+            `the earlier query functions answer until the index ${index} is built; "halley class status ${name} --wait" waits for that`
+          ]
+        await sleep(pauseMs)
+      }
+    }
+    return []
+  }
 
   #isReplacing(name: string): boolean {
     const record = this.#catalog.records.get(name)

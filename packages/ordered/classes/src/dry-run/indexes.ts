@@ -26,14 +26,16 @@ export class TriedIndexes {
       const indexed = indexer.of(id, state, undefined)
       entries += indexed.entries.size
       bytes += indexed.bytes
-      const reason = indexed.failure ?? wrongType(definition, indexed) ?? excess(entries, bytes)
+      const reason = faultOf(definition, indexed) ?? excess(entries, bytes)
       if (reason !== undefined) found.set(name, reason)
     }
     return found
   }
 }
 
-function wrongType(definition: IndexDefinition, { types }: Indexed): string | undefined {
+/** Why the index cannot hold the instance, if so. */
+export function faultOf(definition: IndexDefinition, { types, failure }: Indexed): string | undefined {
+  if (failure !== undefined) return failure
   for (const [at, declared] of declaredTypes(definition).entries()) {
     const [field, type] = [definition.key[at], types[at]]
     if (type !== undefined && type !== (declared ?? type))

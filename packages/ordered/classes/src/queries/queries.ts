@@ -191,8 +191,8 @@ export class Queries {
   }
 
   /**
-   * Runs the latest version of a function. An earlier version runs instead if the latest one cannot serve this call yet: a changed index
-   * is still being built, or its upgrade fails for most instances. A failed read is no such reason, because the read may be an access check.
+   * Runs the latest version of a function. The version before it runs only while that one has not taken effect: its deploy still waits for
+   * a changed index, or it is a rollback whose upgrade fails for most instances, so that these keep the newer code.
    */
   readonly #run: WatchesInit['run'] = async (call, surroundings) => {
     try {
@@ -296,10 +296,14 @@ function fallbackOf(record: ClassRecord, attempt: Attempt): VersionView | undefi
   const { version: tried, refusal } = attempt
   if (refusal === undefined) return undefined
   const earlier = record.versions.filter(({ version }) => version < tried.version)
-  const numbered = (number: unknown) => earlier.find(({ version }) => version === number)
   const { index, error } = refusal
-  if (isBlocked(error))
-    return error.details.failed === undefined ? undefined : numbered(error.details.version)
+  if (isBlocked(error)) {
+    const kept = earlier.find(({ version }) => version === error.details.version)
+    const isRollback = earlier.some(
+      ({ hash, version }) => hash === tried.hash && version < (kept?.version ?? 0)
+    )
+    return isRollback && error.details.failed !== undefined ? kept : undefined
+  }
   // New code would misread the earlier index, which may have another order, other fields and other instances.
   const definitionIn = ({ indexes }: VersionView) => JSON.stringify(indexes?.[index])
   const other = earlier.findLast((version) => definitionIn(version) !== definitionIn(tried))
