@@ -2,8 +2,8 @@
 // they need the right `operate`.
 import type { Activity } from 'halley'
 import type { Route } from '../call.ts'
-import { readQuery } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
+import { jsonRoute } from './json-route.ts'
 
 const PATH = { class: 'name of the class' }
 const SILENT = 'nodes that did not answer, refused, or run a version that cannot tell'
@@ -56,32 +56,8 @@ const DISKS: RouteDescription = {
 
 export function activityRoutes(activity: Activity): Route[] {
   return [
-    {
-      method: 'GET',
-      path: '/v1/classes/:class/logs',
-      about: LOGS,
-      answer: async (call) => ({
-        status: 200,
-        body: await activity.logs(call.params[0] ?? '', readQuery(call))
-      })
-    },
-    {
-      method: 'GET',
-      path: '/v1/classes/:class/activity',
-      about: SUMMARY,
-      answer: async (call) => {
-        readQuery(call)
-        return { status: 200, body: await activity.summary(call.params[0] ?? '') }
-      }
-    },
-    {
-      method: 'GET',
-      path: '/v1/disks',
-      about: DISKS,
-      answer: async (call) => {
-        readQuery(call)
-        return { status: 200, body: await activity.disks() }
-      }
-    }
+    jsonRoute('GET', '/v1/classes/:class/logs', LOGS, ({ name, query }) => activity.logs(name, query)),
+    jsonRoute('GET', '/v1/classes/:class/activity', SUMMARY, ({ name }) => activity.summary(name)),
+    jsonRoute('GET', '/v1/disks', DISKS, () => activity.disks())
   ]
 }

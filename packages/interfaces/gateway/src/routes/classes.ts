@@ -4,8 +4,9 @@ import { DEPLOYED_CLASS_BYTES } from '@halley/model'
 import type { Classes, ClassOptions } from 'halley'
 import type { Call, Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
-import { invalid, readFlag, readOwner, readProperties, readQuery } from '../parsing/read-request.ts'
+import { invalid, readFlag, readOwner, readProperties } from '../parsing/read-request.ts'
 import { OWNER_HEADER, type RouteDescription } from './description.ts'
+import { type Asked, jsonRoute } from './json-route.ts'
 
 const PATH = { class: 'name of the class' }
 const SILENT = {
@@ -191,53 +192,37 @@ const REMOVE: RouteDescription = {
 
 export function classRoutes(classes: Classes): Route[] {
   const path = '/v1/classes/:class'
+  const deploy = ({ name, query, call }: Asked) =>
+    classes.deploy(name, { ...readVersionToDeploy(call, query), dryRun: readFlag(query, 'dryRun') ?? false })
+  const tryUpgrade = ({ name, query: { next, limit, ...query }, call }: Asked) =>
+    classes.tryUpgrade(name, {
+      ...readVersionToDeploy(call, query),
+      ...(next !== undefined && { next }),
+      ...(limit !== undefined && { limit: Number(limit) })
+    })
   return [
-    route('PUT', path, DEPLOY, (name, query, call) =>
-      classes.deploy(name, {
-        ...readVersionToDeploy(call, query),
-        dryRun: readFlag(query, 'dryRun') ?? false
-      })
-    ),
-    route('POST', `${path}/try-upgrade`, TRY_UPGRADE, (name, { next, limit, ...query }, call) =>
-      classes.tryUpgrade(name, {
-        ...readVersionToDeploy(call, query),
-        ...(next !== undefined && { next }),
-        ...(limit !== undefined && { limit: Number(limit) })
-      })
-    ),
-    route('POST', `${path}/rollback`, ROLLBACK, (name, _, call) =>
+    jsonRoute('PUT', path, DEPLOY, deploy, BODY_LIMITS.code),
+    jsonRoute('POST', `${path}/try-upgrade`, TRY_UPGRADE, tryUpgrade, BODY_LIMITS.code),
+    jsonRoute('POST', `${path}/rollback`, ROLLBACK, ({ name, call }) =>
       classes.rollback(name, readVersion(call), readOwner(call))
     ),
-    route('POST', `${path}/pause`, PAUSE, (name, _, call) => classes.pause(name, readOwner(call))),
-    route('POST', `${path}/resume`, RESUME, (name, _, call) => classes.resume(name, readOwner(call))),
-    route('POST', `${path}/hold`, HOLD, async (name, _, call) => {
+    jsonRoute('POST', `${path}/pause`, PAUSE, ({ name, call }) => classes.pause(name, readOwner(call))),
+    jsonRoute('POST', `${path}/resume`, RESUME, ({ name, call }) => classes.resume(name, readOwner(call))),
+    jsonRoute('POST', `${path}/hold`, HOLD, async ({ name, call }) => {
       const { leaseMs, isRenewal } = readProperties(call, 'the body is JSON such as {"leaseMs": 60000}')
       await classes.hold(name, leaseMs as number, { ...readOwner(call), isRenewal: isRenewal === true })
       return {}
     }),
-    route('GET', '/v1/classes', LIST, async () => ({ classes: await classes.list() })),
-    route('GET', path, STATUS, (name) => classes.status(name)),
-    route('GET', `${path}/instances`, INSTANCES, (name, query) =>
+    jsonRoute('GET', '/v1/classes', LIST, async () => ({ classes: await classes.list() })),
+    jsonRoute('GET', path, STATUS, ({ name }) => classes.status(name)),
+    jsonRoute('GET', `${path}/instances`, INSTANCES, ({ name, query }) =>
       classes.instances(name, { ...query, outdated: readFlag(query, 'outdated') ?? false })
     ),
-    route('DELETE', path, REMOVE, async (name, _, call) => {
+    jsonRoute('DELETE', path, REMOVE, async ({ name, call }) => {
       await classes.remove(name, readOwner(call))
       return {}
     })
   ]
-}
-
-function route(
-  method: Route['method'],
-  path: string,
-  about: RouteDescription,
-  bodyOf: (name: string, query: Record<string, string>, call: Call) => Promise<object>
-): Route {
-  const answer = async (call: Call) => ({
-    status: 200,
-    body: await bodyOf(call.params[0] ?? '', readQuery(call), call)
-  })
-  return { method, path, about, answer, ...(about.body === DEPLOY.body && { bodyLimit: BODY_LIMITS.code }) }
 }
 
 function readVersionToDeploy(call: Call, { percent }: Record<string, string>): ClassOptions {

@@ -14,6 +14,7 @@ import type { Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
 import { readFlag, readOwner, readProperties, readQuery } from '../parsing/read-request.ts'
 import { OWNER_HEADER, type RouteDescription } from './description.ts'
+import { jsonRoute } from './json-route.ts'
 
 const VERSION = {
   value: 'the state',
@@ -130,15 +131,10 @@ export function exportRoutes(node: HalleyNode): Route[] {
         return { status: 200, headers: { 'content-type': 'application/octet-stream' }, content }
       }
     },
-    {
-      method: 'GET',
-      path: '/v1/export',
-      about: EXPORT,
-      answer: async (call) => {
-        const { objects, ...page } = await exportPage(node, readQuery(call))
-        return { status: 200, body: { objects: objects.map(exportLine), ...page } }
-      }
-    },
+    jsonRoute('GET', '/v1/export', EXPORT, async ({ query }) => {
+      const { objects, ...page } = await exportPage(node, query)
+      return { objects: objects.map(exportLine), ...page }
+    }),
     {
       method: 'POST',
       path: '/v1/import',

@@ -2,8 +2,9 @@
 import { ModelError } from '@halley/model'
 import type { OrderedObjects } from 'halley'
 import type { Route } from '../call.ts'
-import { readProperties, readQuery } from '../parsing/read-request.ts'
+import { readProperties } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
+import { jsonRoute } from './json-route.ts'
 
 const GROUPS: RouteDescription = {
   does: 'Shows the groups that hold ordered objects, as their members report them now. There are none before the first ordered request.',
@@ -32,15 +33,7 @@ const RECOVER: RouteDescription = {
 
 export function groupRoutes(ordered: OrderedObjects): Route[] {
   return [
-    {
-      method: 'GET',
-      path: '/v1/groups',
-      about: GROUPS,
-      answer: async (call) => {
-        readQuery(call)
-        return { status: 200, body: { groups: await ordered.groups() } }
-      }
-    },
+    jsonRoute('GET', '/v1/groups', GROUPS, async () => ({ groups: await ordered.groups() })),
     {
       method: 'POST',
       path: '/v1/recover',

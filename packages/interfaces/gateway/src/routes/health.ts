@@ -3,8 +3,8 @@
 import type { HalleyNode } from 'halley'
 import type { Route } from '../call.ts'
 import type { Warnings } from '../monitoring/warnings.ts'
-import { readQuery } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
+import { jsonRoute } from './json-route.ts'
 
 const ALIVE: RouteDescription = {
   does: 'Answers as long as the process runs. Restart it if there is no answer.',
@@ -70,23 +70,7 @@ export function healthRoutes(node: HalleyNode, warnings: Warnings): Route[] {
         return { status: readiness.ready ? 200 : 503, body: readiness }
       }
     },
-    {
-      method: 'GET',
-      path: '/v1/hello',
-      about: HELLO,
-      answer: (call) => {
-        readQuery(call)
-        return { status: 200, body: { audience: node.status().audience, readsJwt: true } }
-      }
-    },
-    {
-      method: 'GET',
-      path: '/v1/health',
-      about: COPIES,
-      answer: async (call) => {
-        readQuery(call)
-        return { status: 200, body: warnings.addTo(await node.health()) }
-      }
-    }
+    jsonRoute('GET', '/v1/hello', HELLO, () => ({ audience: node.status().audience, readsJwt: true })),
+    jsonRoute('GET', '/v1/health', COPIES, async () => warnings.addTo(await node.health()))
   ]
 }

@@ -1,9 +1,10 @@
 // The routes that list keys. They need the right `operate`, because clients may keep an object secret by giving it
 // a key that nobody can guess.
 import type { HalleyNode, ObjectStore } from 'halley'
-import type { Answer, Call, Route } from '../call.ts'
-import { readFlag, readQuery } from '../parsing/read-request.ts'
+import type { Route } from '../call.ts'
+import { readFlag } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
+import { jsonRoute } from './json-route.ts'
 
 const PAGE = {
   prefix: 'only keys that begin with this text. Default: all',
@@ -46,22 +47,18 @@ const ORDERED_KEYS: RouteDescription = {
 
 export function keysRoutes(node: HalleyNode): Route[] {
   return [
-    {
-      method: 'GET',
-      path: '/v1/keys',
-      about: KEYS,
-      answer: (call) => list(readFlag(readQuery(call), 'ordered') ? node.ordered : node, call)
-    },
-    { method: 'GET', path: '/v1/ordered', about: ORDERED_KEYS, answer: (call) => list(node.ordered, call) }
+    jsonRoute('GET', '/v1/keys', KEYS, ({ query }) =>
+      list(readFlag(query, 'ordered') ? node.ordered : node, query)
+    ),
+    jsonRoute('GET', '/v1/ordered', ORDERED_KEYS, ({ query }) => list(node.ordered, query))
   ]
 }
 
-async function list(store: ObjectStore, call: Call): Promise<Answer> {
-  const { limit, ordered: _, partial: __, ...query } = readQuery(call)
-  const body = await store.keys({
-    ...query,
+function list(store: ObjectStore, query: Record<string, string>): Promise<object> {
+  const { limit, ordered: _, partial: __, ...range } = query
+  return store.keys({
+    ...range,
     ...(limit !== undefined && { limit: Number(limit) }),
-    ...(readFlag(readQuery(call), 'partial') && { partial: true })
+    ...(readFlag(query, 'partial') && { partial: true })
   })
-  return { status: 200, body }
 }

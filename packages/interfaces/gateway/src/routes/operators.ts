@@ -5,8 +5,9 @@ import type { ConnectionCounts } from '../connections/connections.ts'
 import { COLUMNS, type LastHour } from '../monitoring/last-hour.ts'
 import type { Metrics } from '../monitoring/metrics.ts'
 import type { Warnings } from '../monitoring/warnings.ts'
-import { readFlag, readKey, readQuery } from '../parsing/read-request.ts'
+import { readFlag, readKey } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
+import { jsonRoute } from './json-route.ts'
 
 const STATUS: RouteDescription = {
   does: 'Shows the state of the node.',
@@ -112,25 +113,12 @@ export function operatorRoutes(node: HalleyNode, { metrics, hour, warnings, http
       about: PEERS,
       answer: () => ({ status: 200, body: { peers: node.peers() } })
     },
-    {
-      method: 'GET',
-      path: '/v1/hints',
-      about: HINTS,
-      answer: (call) => {
-        readQuery(call)
-        return { status: 200, body: node.hints() }
-      }
-    },
-    {
-      method: 'GET',
-      path: '/v1/lookup/:key',
-      about: LOOKUP,
-      answer: async (call) => {
-        const key = readKey(call)
-        const store = readFlag(readQuery(call), 'ordered') ? node.ordered : node
-        return { status: 200, body: { key, nodes: await store.lookup(key) } }
-      }
-    },
+    jsonRoute('GET', '/v1/hints', HINTS, () => node.hints()),
+    jsonRoute('GET', '/v1/lookup/:key', LOOKUP, async ({ call, query }) => {
+      const key = readKey(call)
+      const store = readFlag(query, 'ordered') ? node.ordered : node
+      return { key, nodes: await store.lookup(key) }
+    }),
     {
       method: 'GET',
       path: '/metrics',
@@ -141,14 +129,6 @@ export function operatorRoutes(node: HalleyNode, { metrics, hour, warnings, http
         content: await metrics.text()
       })
     },
-    {
-      method: 'GET',
-      path: '/v1/figures',
-      about: LAST_HOUR,
-      answer: (call) => {
-        readQuery(call)
-        return { status: 200, body: hour.columns() }
-      }
-    }
+    jsonRoute('GET', '/v1/figures', LAST_HOUR, () => hour.columns())
   ]
 }

@@ -2,8 +2,9 @@
 import type { CancelOptions, CutOptions, ExportedSend, OrderedObjects } from 'halley'
 import type { Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
-import { readKey, readProperties, readQuery } from '../parsing/read-request.ts'
+import { readKey, readProperties } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
+import { jsonRoute } from './json-route.ts'
 import { ORDERED_PATH } from './key-spaces.ts'
 
 const JSON_POST = "-X POST -H 'content-type: application/json'"
@@ -120,12 +121,7 @@ export function outboxRoutes(ordered: OrderedObjects): Route[] {
         return { status: 200, body: { cancelled: await ordered.cancel(readKey(call), options) } }
       }
     },
-    {
-      method: 'GET',
-      path: '/v1/sends/failed',
-      about: FAILED,
-      answer: async (call) => ({ status: 200, body: await ordered.failed.list(readQuery(call)) })
-    },
+    jsonRoute('GET', '/v1/sends/failed', FAILED, ({ query }) => ordered.failed.list(query)),
     {
       method: 'POST',
       path: '/v1/sends/failed/resend',
@@ -144,15 +140,7 @@ export function outboxRoutes(ordered: OrderedObjects): Route[] {
         return { status: 200, body: { discarded: await ordered.failed.discard(filter) } }
       }
     },
-    {
-      method: 'GET',
-      path: '/v1/sends/traffic',
-      about: TRAFFIC,
-      answer: async (call) => {
-        readQuery(call)
-        return { status: 200, body: { counts: await ordered.traffic() } }
-      }
-    },
+    jsonRoute('GET', '/v1/sends/traffic', TRAFFIC, async () => ({ counts: await ordered.traffic() })),
     {
       method: 'POST',
       path: '/v1/cuts',

@@ -16,6 +16,7 @@ import {
 } from '../parsing/read-request.ts'
 import { ACTING_QUERY, JWT_HEADER, type RouteDescription } from './description.ts'
 import { jsonWriterFor, resultsAsJson, TYPES_HEADER } from './json-forms.ts'
+import { jsonRoute } from './json-route.ts'
 import { argumentsOf, shown, UNDEFINED_QUERY, WATCH_METHOD, watchAnswer } from './methods.ts'
 import { WORK } from './objects.ts'
 import { PATCH } from './watching.ts'
@@ -118,19 +119,7 @@ const PAGE: RouteDescription = {
 /** @param stopping ends all watches */
 export function queryRoutes(classes: Classes, stopping: AbortSignal): Route[] {
   const path = '/v1/queries/:class/:function'
-  const operators = (
-    path: string,
-    about: RouteDescription,
-    bodyOf: (call: Call, name: string, index: string) => Promise<object>
-  ): Route => ({
-    method: 'GET',
-    path: `/v1/indexes/:class${path}`,
-    about,
-    answer: async (call) => ({
-      status: 200,
-      body: await bodyOf(call, call.params[0] ?? '', call.params[1] ?? '')
-    })
-  })
+  const indexes = '/v1/indexes/:class'
   return [
     {
       method: 'POST',
@@ -148,16 +137,13 @@ export function queryRoutes(classes: Classes, stopping: AbortSignal): Route[] {
         return watchAnswer(call, stopping, (args, options) => classes.watchQuery(name, called, args, options))
       }
     },
-    operators('', STATUS, async (call, name) => {
-      readQuery(call)
-      return { indexes: await classes.indexes(name) }
-    }),
-    operators('/:index', PAGE, async (call, name, index) => {
-      const page = await classes.query(name, index, await readIndexQuery(classes, call))
+    jsonRoute('GET', indexes, STATUS, async ({ name }) => ({ indexes: await classes.indexes(name) })),
+    jsonRoute('GET', `${indexes}/:index`, PAGE, async ({ name, call }) => {
+      const page = await classes.query(name, call.params[1] ?? '', await readIndexQuery(classes, call))
       return jsonWriterFor(call)(page as unknown as Value) as object
     }),
-    operators('/:index/count', COUNT, async (call, name, index) =>
-      classes.countEntries(name, index, await readIndexQuery(classes, call))
+    jsonRoute('GET', `${indexes}/:index/count`, COUNT, async ({ name, call }) =>
+      classes.countEntries(name, call.params[1] ?? '', await readIndexQuery(classes, call))
     )
   ]
 }

@@ -3,8 +3,9 @@ import { PAGE_LIMITS, type PageFile } from '@halley/class-model'
 import type { Releases } from 'halley'
 import type { Call, Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
-import { invalid, readOwner, readProperties, readQuery } from '../parsing/read-request.ts'
+import { invalid, readOwner, readProperties } from '../parsing/read-request.ts'
 import { OWNER_HEADER, type RouteDescription } from './description.ts'
+import { jsonRoute } from './json-route.ts'
 
 const RELEASE = {
   number: 'counts the releases',
@@ -81,20 +82,19 @@ export function releaseRoutes(releases: Releases): Route[] {
   const path = '/v1/releases'
   return [
     route('GET', path, LIST, async () => ({ releases: await releases.list() })),
-    route('POST', `${path}/missing`, MISSING, async (call) => {
+    route('POST', `${path}/missing`, MISSING, async ({ call }) => {
       const { page } = readProperties(call, 'the body is JSON such as {"page": […]}')
       return { missing: await releases.missing(page as PageFile[]) }
     }),
-    route('POST', `${path}/pieces`, UPLOAD, async (call) => ({
+    route('POST', `${path}/pieces`, UPLOAD, async ({ call }) => ({
       hash: await releases.upload(readPiece(call))
     })),
-    route('POST', path, ADD, (call) => {
+    route('POST', path, ADD, ({ call, query: { returnTo } }) => {
       const { classes = [], page } = readProperties(call, 'the body is JSON such as {"classes": ["seats"]}')
       if (!Array.isArray(classes) || classes.some((name) => typeof name !== 'string'))
         throw invalid('"classes" has to be a list of names')
       if (page !== undefined && page !== null && !Array.isArray(page))
         throw invalid('"page" has to be a list of files, or null')
-      const { returnTo } = readQuery(call)
       return releases.add({
         classes,
         ...readOwner(call),
@@ -102,22 +102,12 @@ export function releaseRoutes(releases: Releases): Route[] {
         ...(returnTo !== undefined && { returnTo: Number(returnTo) })
       })
     }),
-    route('POST', `${path}/rollback`, ROLLBACK, (call) => releases.rollback(readOwner(call)))
+    route('POST', `${path}/rollback`, ROLLBACK, ({ call }) => releases.rollback(readOwner(call)))
   ]
 }
 
-function route(
-  method: Route['method'],
-  path: string,
-  about: RouteDescription,
-  bodyOf: (call: Call) => Promise<object>
-): Route {
-  const answer = async (call: Call) => {
-    readQuery(call)
-    return { status: 200, body: await bodyOf(call) }
-  }
-  return { method, path, about, answer, ...(about.body && { bodyLimit: BODY_LIMITS.object }) }
-}
+const route: typeof jsonRoute = (method, path, about, bodyOf) =>
+  jsonRoute(method, path, about, bodyOf, about.body && BODY_LIMITS.object)
 
 function readPiece(call: Call): Uint8Array {
   const wanted = 'the body is JSON with the bytes in base64, such as {"piece": "SGVsbG8="}'

@@ -3,8 +3,9 @@
 import { ModelError, parseKey } from '@halley/model'
 import type { HalleyNode } from 'halley'
 import type { Call, Route } from '../call.ts'
-import { readProperties, readQuery } from '../parsing/read-request.ts'
+import { readProperties } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
+import { jsonRoute } from './json-route.ts'
 
 const REPAIR: RouteDescription = {
   does: 'Repairs copies now. Without a request, nodes do the same in the background.',
@@ -36,15 +37,7 @@ const COMPACT: RouteDescription = {
 
 export function repairRoutes(node: HalleyNode): Route[] {
   return [
-    {
-      method: 'POST',
-      path: '/v1/compact',
-      about: COMPACT,
-      answer: async (call) => {
-        readQuery(call)
-        return { status: 200, body: await node.compact() }
-      }
-    },
+    jsonRoute('POST', '/v1/compact', COMPACT, () => node.compact()),
     {
       method: 'POST',
       path: '/v1/repair',

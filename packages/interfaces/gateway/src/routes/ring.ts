@@ -3,8 +3,9 @@
 import { ModelError } from '@halley/model'
 import { HalleyError, type HalleyNode, type RingView } from 'halley'
 import type { Call, Route } from '../call.ts'
-import { readProperties, readQuery } from '../parsing/read-request.ts'
+import { readProperties } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
+import { jsonRoute } from './json-route.ts'
 
 const RING: RouteDescription = {
   does: 'Shows the ring as this node knows it ([ring.md](../operate/ring.md)).',
@@ -40,15 +41,7 @@ const LEAVE: RouteDescription = {
 
 export function ringRoutes(node: HalleyNode): Route[] {
   return [
-    {
-      method: 'GET',
-      path: '/v1/ring',
-      about: RING,
-      answer: (call) => {
-        readQuery(call)
-        return { status: 200, body: requireRing(node) }
-      }
-    },
+    jsonRoute('GET', '/v1/ring', RING, () => requireRing(node)),
     {
       method: 'POST',
       path: '/v1/leave',

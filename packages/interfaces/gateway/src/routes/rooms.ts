@@ -7,6 +7,7 @@ import { BODY_LIMITS } from '../limits.ts'
 import { callerOptions, checkProperties, invalid, readQuery } from '../parsing/read-request.ts'
 import { ACTING_QUERY, JWT_HEADER, type RouteDescription } from './description.ts'
 import { jsonWriterFor, TYPES_HEADER } from './json-forms.ts'
+import { jsonRoute } from './json-route.ts'
 import { argumentsOf, shown, UNDEFINED_QUERY } from './methods.ts'
 
 const ROOM_PATH = '/v1/rooms/:class/:id'
@@ -56,15 +57,6 @@ const CONNECTIONS: RouteDescription = {
 }
 
 export function roomRoutes(classes: Classes): Route[] {
-  const list = async (call: Call): Promise<Answer> => {
-    const [name = '', id = ''] = call.params
-    readQuery(call)
-    const { count, connections } = await classes.connections(name, id)
-    return {
-      status: 200,
-      body: { count, connections: connections.map((one) => jsonWriterFor(call)({ ...one })) }
-    }
-  }
   return [
     {
       method: 'POST',
@@ -75,7 +67,10 @@ export function roomRoutes(classes: Classes): Route[] {
       isJoin: true,
       answer: (call) => join(classes, call)
     },
-    { method: 'GET', path: ROOM_PATH, about: CONNECTIONS, answer: list }
+    jsonRoute('GET', ROOM_PATH, CONNECTIONS, async ({ name, call }) => {
+      const { count, connections } = await classes.connections(name, call.params[1] ?? '')
+      return { count, connections: connections.map((one) => jsonWriterFor(call)({ ...one })) }
+    })
   ]
 }
 

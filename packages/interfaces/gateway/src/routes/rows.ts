@@ -3,9 +3,10 @@
 
 import type { OrderedObjects } from 'halley'
 import type { Route } from '../call.ts'
-import { readFlag, readKey, readQuery } from '../parsing/read-request.ts'
+import { readFlag, readKey } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
 import { jsonWriterFor, TYPES_HEADER } from './json-forms.ts'
+import { jsonRoute } from './json-route.ts'
 import { ORDERED_PATH } from './key-spaces.ts'
 
 const ROWS: RouteDescription = {
@@ -33,23 +34,14 @@ const ROWS: RouteDescription = {
 }
 
 export function rowsRoute(ordered: OrderedObjects): Route {
-  return {
-    method: 'GET',
-    path: `${ORDERED_PATH}/rows`,
-    about: ROWS,
-    answer: async (call) => {
-      const query = readQuery(call)
-      const toJson = jsonWriterFor(call)
-      const limit = query.limit === undefined ? undefined : Number(query.limit)
-      const { rows, ...page } = await ordered.rows(readKey(call), {
-        ...query,
-        reverse: readFlag(query, 'reverse'),
-        limit
-      })
-      return {
-        status: 200,
-        body: { rows: rows.map(({ key, value }) => ({ key, value: toJson(value) })), ...page }
-      }
-    }
-  }
+  return jsonRoute('GET', `${ORDERED_PATH}/rows`, ROWS, async ({ call, query }) => {
+    const toJson = jsonWriterFor(call)
+    const limit = query.limit === undefined ? undefined : Number(query.limit)
+    const { rows, ...page } = await ordered.rows(readKey(call), {
+      ...query,
+      reverse: readFlag(query, 'reverse'),
+      limit
+    })
+    return { rows: rows.map(({ key, value }) => ({ key, value: toJson(value) })), ...page }
+  })
 }

@@ -3,6 +3,7 @@ import type { Call, Route } from '../call.ts'
 import { GatewayError } from '../errors/errors.ts'
 import { invalid, readProperties, readQuery } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
+import { type Asked, jsonRoute } from './json-route.ts'
 
 type Input = Readonly<Record<string, unknown>>
 
@@ -201,31 +202,26 @@ export function trackerRoutes(control: () => TrackerControl | undefined): Route[
     path: string,
     about: RouteDescription,
     answer: (tracker: TrackerControl, call: Call, parameter: string) => Promise<object>
-  ): Route => ({
-    method,
-    path: `/v1/tracker/${path}`,
-    about,
-    ...(about === REPLACE || about === CHANGE ? { bodyLimit: LIST_LIMIT } : {}),
-    answer: async (call) => {
-      readQuery(call)
+  ): Route => {
+    const bodyOf = ({ call, name }: Asked) => {
       const tracker = control()
       if (tracker === undefined)
         throw new GatewayError(
           'TRACKER_ABSENT',
           'this node is not a tracker; ask one that was started with --tracker'
         )
-      return { status: 200, body: await answer(tracker, call, call.params[0] ?? '') }
+      return answer(tracker, call, name)
     }
-  })
-  const overview = async (call: Call) => {
-    readQuery(call)
-    const figures = await control()?.overview()
-    return { status: 200, body: { running: figures !== undefined, ...figures } }
+    const bodyLimit = about === REPLACE || about === CHANGE ? LIST_LIMIT : undefined
+    return jsonRoute(method, `/v1/tracker/${path}`, about, bodyOf, bodyLimit)
   }
   const json = (call: Call, example: string) =>
     readProperties(call, `this needs a JSON body, such as ${example}`)
   return [
-    { method: 'GET', path: '/v1/tracker', about: OVERVIEW, answer: overview },
+    jsonRoute('GET', '/v1/tracker', OVERVIEW, async () => {
+      const figures = await control()?.overview()
+      return { running: figures !== undefined, ...figures }
+    }),
     route('GET', 'swarms', SWARMS, (tracker, call) => tracker.busiest(readPaging(call, 20).limit)),
     route('POST', 'settings', CONFIGURE, (tracker, call) =>
       tracker.configure(json(call, '{"private": true}'))

@@ -1,9 +1,9 @@
 // The route by which a page learns who its user is, as the methods see it.
 import type { HalleyNode } from 'halley'
 import type { Route } from '../call.ts'
-import { readQuery } from '../parsing/read-request.ts'
 import { JWT_HEADER, type RouteDescription } from './description.ts'
 import { jsonWriterFor } from './json-forms.ts'
+import { jsonRoute } from './json-route.ts'
 
 const USER: RouteDescription = {
   does: 'Verifies a JWT, and says what methods get as `comet.caller.user` and `claims`.',
@@ -17,16 +17,10 @@ const USER: RouteDescription = {
 }
 
 export function userRoute(node: Pick<HalleyNode, 'identify'>): Route {
-  return {
-    method: 'GET',
-    path: '/v1/user',
-    about: USER,
-    async answer(call) {
-      readQuery(call)
-      const jwt = call.headers['halley-jwt']?.toString().replace(/^Bearer +/i, '')
-      if (jwt === undefined) return { status: 200, body: {} }
-      const { user, claims = {} } = await node.identify(jwt)
-      return { status: 200, body: { user, claims: jsonWriterFor(call)(claims) } }
-    }
-  }
+  return jsonRoute('GET', '/v1/user', USER, async ({ call }) => {
+    const jwt = call.headers['halley-jwt']?.toString().replace(/^Bearer +/i, '')
+    if (jwt === undefined) return {}
+    const { user, claims = {} } = await node.identify(jwt)
+    return { user, claims: jsonWriterFor(call)(claims) }
+  })
 }
