@@ -5,18 +5,15 @@
 export const REWRITE_ERRORS = {
   MALFORMED: {
     means: 'the interpreter’s binary is not WebAssembly that the sandbox can read',
-    advice: 'Install the locked versions of the dependencies: `npm ci`.',
-    retry: false
+    advice: 'Install the locked versions of the dependencies: `npm ci`.'
   },
   UNRECOGNISED: {
     means: 'the interpreter’s binary is not the one that the sandbox knows how to meter',
-    advice: 'Install the locked versions of the dependencies: `npm ci`.',
-    retry: false
+    advice: 'Install the locked versions of the dependencies: `npm ci`.'
   },
   MISCOUNTS: {
     means: 'the interpreter does not count instructions as it must',
-    advice: 'Install the locked versions of the dependencies: `npm ci`.',
-    retry: false
+    advice: 'Install the locked versions of the dependencies: `npm ci`.'
   }
 } as const
 

@@ -25,8 +25,8 @@ interface Explanation {
   readonly means: string
   /** What to do, in whole sentences. */
   readonly advice: string
-  /** Whether the same step may succeed later. For the codes of requests, packages/dht/model/src/retries.ts says that. */
-  readonly retry?: boolean
+  /** The same step may succeed later. For the codes of requests, packages/dht/model/src/retries.ts says that. */
+  readonly retry?: true
 }
 
 type Table = Readonly<Record<string, Explanation>>
@@ -140,11 +140,7 @@ function explain(tables: readonly Table[]): (readonly [code: string, ...rest: st
       code,
       either(reasons.map(({ means }) => sentence(means))),
       either(reasons.map(({ advice }) => advice)),
-      either(
-        reasons.map(({ retry }) =>
-          retry === undefined || code in RETRIES ? retryOf({ code }) : retry ? 'later' : 'no'
-        )
-      )
+      either(reasons.map(({ retry }) => (retry && !(code in RETRIES) ? 'later' : retryOf({ code }))))
     ]
   })
 }

@@ -6,18 +6,15 @@ import { HalleyError } from 'halley'
 export const BITTORRENT_ERRORS = {
   BENCODE_INVALID: {
     means: 'the bytes are not valid bencode; details: at (offset)',
-    advice: 'Correct the program that sent them.',
-    retry: false
+    advice: 'Correct the program that sent them.'
   },
   BENCODE_TOO_DEEP: {
     means: 'lists and dictionaries are nested too deeply; details: at, allowed',
-    advice: 'Correct the program that sent them.',
-    retry: false
+    advice: 'Correct the program that sent them.'
   },
   ADDRESS_INVALID: {
     means: 'an address is not a valid HOST:PORT; details: address',
-    advice: 'Write it like `0.0.0.0:6881` or `[::]:6881`.',
-    retry: false
+    advice: 'Write it like `0.0.0.0:6881` or `[::]:6881`.'
   },
   SWARM_BUSY: {
     means:
@@ -28,8 +25,7 @@ export const BITTORRENT_ERRORS = {
   SWARM_REFUSED: {
     means:
       'the object of the swarm refused the request, failed, or did not answer with peers; details: key, cause',
-    advice: '`cause` is the error code of the object. Correct the object given with `--tracker-object`.',
-    retry: false
+    advice: '`cause` is the error code of the object. Correct the object given with `--tracker-object`.'
   },
   SWARM_UNREACHABLE: {
     means: 'too few of the nodes that hold the swarm answered; details: key, cause',
@@ -38,23 +34,19 @@ export const BITTORRENT_ERRORS = {
   },
   UNKNOWN: {
     means: 'only as the `cause` of another error: a fault of the node',
-    advice: 'The log of the node says more. Please report it.',
-    retry: false
+    advice: 'The log of the node says more. Please report it.'
   },
   TRACKER_REFUSED: {
     means: 'a tracker refuses the request of a client',
-    advice: 'The message says why, and the client shows it.',
-    retry: false
+    advice: 'The message says why, and the client shows it.'
   },
   PORT_IN_USE: {
     means: 'another process listens on the BitTorrent address; details: address',
-    advice: 'Choose another port with `--bittorrent` or `--tracker`.',
-    retry: false
+    advice: 'Choose another port with `--bittorrent` or `--tracker`.'
   },
   LISTEN_FAILED: {
     means: 'the BitTorrent address cannot be listened on; details: address',
-    advice: 'Choose an address of this machine, and a port that this user may take.',
-    retry: false
+    advice: 'Choose an address of this machine, and a port that this user may take.'
   }
 } as const
 

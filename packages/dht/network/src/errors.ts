@@ -10,47 +10,39 @@ import { CodedError } from '@halley/model'
 export const NETWORK_ERRORS = {
   PORT_IN_USE: {
     means: 'another process listens on the address for other nodes; details: address',
-    advice: 'Choose another port with `--listen`, or stop the other process.',
-    retry: false
+    advice: 'Choose another port with `--listen`, or stop the other process.'
   },
   LISTEN_FAILED: {
     means: 'the address for other nodes cannot be listened on; details: address',
-    advice: 'Choose an address of this machine, and a port that this user may take.',
-    retry: false
+    advice: 'Choose an address of this machine, and a port that this user may take.'
   },
   BAD_MULTIADDR: {
     means: 'an address is no multiaddr, or no transport of the node can use it; details: address',
     advice:
-      'Write it like `/ip4/10.0.0.1/tcp/4001` or `/dns4/example.org/tcp/443/wss`, with `/p2p/…` at the end for a node to join.',
-    retry: false
+      'Write it like `/ip4/10.0.0.1/tcp/4001` or `/dns4/example.org/tcp/443/wss`, with `/p2p/…` at the end for a node to join.'
   },
   BAD_OPTION: {
     means:
       'an option of the network is out of bounds, or a transport or a service cannot be used; details: option, value',
-    advice: 'The message says what is allowed.',
-    retry: false
+    advice: 'The message says what is allowed.'
   },
   SERVICE_FAILED: {
     means: 'a libp2p service of the program threw while the node started or stopped; details: service',
-    advice: 'The message names the service and its error. The node has closed everything.',
-    retry: false
+    advice: 'The message names the service and its error. The node has closed everything.'
   },
   IDENTITY_INVALID: {
     means:
       '`identity.key` in the data folder is damaged, or the option `privateKey` is not an Ed25519 key; details: path',
-    advice: 'Restore `identity.key` from a backup. Without it the node is a new one.',
-    retry: false
+    advice: 'Restore `identity.key` from a backup. Without it the node is a new one.'
   },
   IDENTITY_FILE: {
     means: '`identity.key` in the data folder cannot be read or written; details: path',
-    advice: 'Give the user of the node the right to read and write it.',
-    retry: false
+    advice: 'Give the user of the node the right to read and write it.'
   },
   // Failures of connections. The node handles them itself: no call fails with these codes.
   FRAME_TOO_LARGE: {
     means: 'a message is larger than may be sent; details: announced, limit',
-    advice: 'Nothing: the node drops the message.',
-    retry: false
+    advice: 'Nothing: the node drops the message.'
   },
   FRAME_TRUNCATED: {
     means: 'another node ended its stream in the middle of a message; details: got, wanted',
@@ -59,8 +51,7 @@ export const NETWORK_ERRORS = {
   },
   PROTOCOL_VIOLATED: {
     means: 'another node sent an invalid message, or one that could not be handled; details: peer, protocol',
-    advice: 'Nothing: the node closes that connection.',
-    retry: false
+    advice: 'Nothing: the node closes that connection.'
   },
   UNREACHABLE: {
     means: 'no address of another node answers, or none is known',
@@ -69,8 +60,7 @@ export const NETWORK_ERRORS = {
   },
   PROTOCOL_UNSUPPORTED: {
     means: 'the other side is not a Halley node, or its version is too old or too new',
-    advice: 'Check the address that was given with `--bootstrap`.',
-    retry: false
+    advice: 'Check the address that was given with `--bootstrap`.'
   },
   STREAM_LOST: {
     means: 'the connection to another node broke while it was in use',
@@ -79,8 +69,7 @@ export const NETWORK_ERRORS = {
   },
   STOPPED: {
     means: 'the network of the node was stopped',
-    advice: 'Nothing: the node stops.',
-    retry: false
+    advice: 'Nothing: the node stops.'
   }
 } as const
 

@@ -6,45 +6,37 @@ export const CALL_ERRORS = {
   FOREIGN_KEY: {
     means: 'the call names another key, and no operator has signed the code of the object',
     advice:
-      'Have an operator sign the code (`halley sign`), and start the nodes with `--operator-key`. Or let the client ask both objects.',
-    retry: false
+      'Have an operator sign the code (`halley sign`), and start the nodes with `--operator-key`. Or let the client ask both objects.'
   },
   FOREIGN_NODES: {
     means: 'the call names nodes for another key; only copies of the calling object can be asked by node',
-    advice: 'Leave the nodes out.',
-    retry: false
+    advice: 'Leave the nodes out.'
   },
   OWN_KEY: {
     means:
       'a get or a put of the object’s own key without nodes, a put of something other than `this`, or a delete of its own key',
-    advice: 'The object itself is `this`: read it, change it, and delete it with `comet.deleteSelf()`.',
-    retry: false
+    advice: 'The object itself is `this`: read it, change it, and delete it with `comet.deleteSelf()`.'
   },
   OWN_NODE: {
     means: 'the call names the node that runs the handler; the other nodes still answer',
-    advice: 'What this replica has is `local`.',
-    retry: false
+    advice: 'What this replica has is `local`.'
   },
   NODE_FOREIGN: {
     means: 'the call names a node that is not responsible for the object',
-    advice: 'Name nodes that `comet.lookup()` tells.',
-    retry: false
+    advice: 'Name nodes that `comet.lookup()` tells.'
   },
   NODES_INVALID: {
     means: 'the call names more nodes than may be asked at a time',
-    advice: 'The message says how many may be named.',
-    retry: false
+    advice: 'The message says how many may be named.'
   },
   CALLS_NESTED: {
     means:
       'a method or a query function that is being read reads further, too many handlers would wait for each other, or the handler answers for its own replica alone and may call nobody',
-    advice: 'Let the client make the calls, or make them in a later event, such as a timer.',
-    retry: false
+    advice: 'Let the client make the calls, or make them in a later event, such as a timer.'
   },
   WATCHING: {
     means: '`onGet` runs for a client that watches the object, and would put or delete something',
-    advice: 'Leave it out if `caller.watching` is true.',
-    retry: false
+    advice: 'Leave it out if `caller.watching` is true.'
   },
   OPERATIONS_EXCEEDED: {
     means: 'the object, or all objects of its owner, have used up their calls; details: used, allowed',
@@ -53,47 +45,39 @@ export const CALL_ERRORS = {
   },
   ACTIONS_EXCEEDED: {
     means: 'one event asked `comet` for too many actions and calls',
-    advice: 'The message says how many are allowed. Spread them over several events.',
-    retry: false
+    advice: 'The message says how many are allowed. Spread them over several events.'
   },
   ARGUMENT_INVALID: {
     means: 'an argument of a call has another type than the call takes',
-    advice: 'The message names the argument.',
-    retry: false
+    advice: 'The message names the argument.'
   },
   IMPURE: {
     means:
       '`onMerge`, or the module while it loads, asked for the time, randomness or something of the node, such as its id',
     advice:
-      'Every replica must compute the same there. Ask in another handler, and keep the answer in `this`.',
-    retry: false
+      'Every replica must compute the same there. Ask in another handler, and keep the answer in `this`.'
   },
   SELECTION_INVALID: {
     means: '`selectReplicas` returned something other than neighbors that it was given; nothing changes',
-    advice: 'Return an array of them, each as it was given or by its id.',
-    retry: false
+    advice: 'Return an array of them, each as it was given or by its id.'
   },
   SENDER_REFUSED: {
     means: 'for `onAnswer`: the receiver takes no messages, or not this one from this sender',
-    advice: 'Name the method and the sender’s class in `static senders`, or give the object an `onMessage`.',
-    retry: false
+    advice: 'Name the method and the sender’s class in `static senders`, or give the object an `onMessage`.'
   },
   SEND_CANCELLED: {
     means: 'for `onAnswer`: an operator has cancelled the message or webhook',
-    advice: 'It may have arrived before. Ask the receiver, if that matters.',
-    retry: false
+    advice: 'It may have arrived before. Ask the receiver, if that matters.'
   },
   FETCH_FAILED: {
     means:
       'for a workflow’s `fetch`: the last attempt got no response, or the body of the response broke off',
     advice:
-      'The destination may have acted nevertheless. If you repeat the request, give both the same `Idempotency-Key`. `halley logs WORKFLOW/ID --ordered` shows the failed requests. If an SDK keeps this error as its `cause`, a failed run names both.',
-    retry: false
+      'The destination may have acted nevertheless. If you repeat the request, give both the same `Idempotency-Key`. `halley logs WORKFLOW/ID --ordered` shows the failed requests. If an SDK keeps this error as its `cause`, a failed run names both.'
   },
   WEBHOOK_FAILED: {
     means: 'for `onAnswer`: the last attempt at a webhook got no response, or one whose status is not 2xx',
-    advice: 'Look at `status` and `body`. Without a status, the destination may have acted nevertheless.',
-    retry: false
+    advice: 'Look at `status` and `body`. Without a status, the destination may have acted nevertheless.'
   }
 } as const
 

@@ -5,23 +5,19 @@ import { CodedError } from '@halley/model'
 export const STORAGE_ERRORS = {
   KEY_EMPTY: {
     means: 'a key of the database has no bytes',
-    advice: 'Please report it: the node checks keys before.',
-    retry: false
+    advice: 'Please report it: the node checks keys before.'
   },
   KEY_TOO_LONG: {
     means: 'a key of the database is longer than the limit; details: length, max (bytes)',
-    advice: 'Please report it: the node checks keys before.',
-    retry: false
+    advice: 'Please report it: the node checks keys before.'
   },
   VALUE_TOO_LARGE: {
     means: 'a value of the database is longer than the limit; details: length, max (bytes)',
-    advice: 'Please report it: the node checks sizes before.',
-    retry: false
+    advice: 'Please report it: the node checks sizes before.'
   },
   BATCH_TOO_LARGE: {
     means: 'one write has too many changes or bytes; details: length, max',
-    advice: 'Please report it: the node splits its writes.',
-    retry: false
+    advice: 'Please report it: the node splits its writes.'
   },
   QUEUE_FULL: {
     means: 'too many bytes wait for the disk; details: waiting, max (bytes)',
@@ -50,64 +46,52 @@ export const STORAGE_ERRORS = {
   },
   CLOSED: {
     means: 'the storage was closed',
-    advice: 'Nothing: the node stops.',
-    retry: false
+    advice: 'Nothing: the node stops.'
   },
   NOT_A_FOLDER: {
     means: 'the data folder is something else, such as a file',
-    advice: 'Name a folder with `--data`.',
-    retry: false
+    advice: 'Name a folder with `--data`.'
   },
   NO_PERMISSION: {
     means: 'this user may not read and write the data folder',
-    advice: 'Give the user of the node the right to read and write it.',
-    retry: false
+    advice: 'Give the user of the node the right to read and write it.'
   },
   NOT_A_DATABASE: {
     means: '`halley.mdb` in the data folder is not a Halley database',
     advice:
-      'Name another folder with `--data`, or start with `--refill` to have the other nodes fill a new database.',
-    retry: false
+      'Name another folder with `--data`, or start with `--refill` to have the other nodes fill a new database.'
   },
   TRUNCATED: {
     means: '`halley.mdb` ends before its contents do',
-    advice: 'Start with `--refill` to have the other nodes fill a new database, or restore the folder.',
-    retry: false
+    advice: 'Start with `--refill` to have the other nodes fill a new database, or restore the folder.'
   },
   DAMAGED: {
     means: 'the structure of `halley.mdb` is damaged, or its log is there without it',
-    advice: 'Start with `--refill` to have the other nodes fill a new database, or restore the folder.',
-    retry: false
+    advice: 'Start with `--refill` to have the other nodes fill a new database, or restore the folder.'
   },
   NEWER_FORMAT: {
     means: 'a newer version of Halley wrote the data folder; details: found, known',
-    advice: 'Start that version, or prepare the folder with its `halley downgrade`.',
-    retry: false
+    advice: 'Start that version, or prepare the folder with its `halley downgrade`.'
   },
   OLDER_FORMAT: {
     means: 'a version of Halley that is too old wrote the data folder; details: found, known',
-    advice: 'Let that version hand everything over (`halley leave`), or begin with an empty folder.',
-    retry: false
+    advice: 'Let that version hand everything over (`halley leave`), or begin with an empty folder.'
   },
   FOLDER_IN_USE: {
     means: 'another process uses the data folder; details: pid',
-    advice: 'Stop that process, or name another folder with `--data`.',
-    retry: false
+    advice: 'Stop that process, or name another folder with `--data`.'
   },
   FOLDER_OF_ANOTHER_NODE: {
     means: 'the data folder belongs to another node; details: owner, expected',
-    advice: 'Put back the `identity.key` that belongs to it, or name another folder.',
-    retry: false
+    advice: 'Put back the `identity.key` that belongs to it, or name another folder.'
   },
   FOREIGN_LOG: {
     means: '`halley.log` in the data folder does not belong to its database; details: log',
-    advice: 'Put back the log that belongs to the database, or remove this one.',
-    retry: false
+    advice: 'Put back the log that belongs to the database, or remove this one.'
   },
   OPEN_FAILED: {
     means: 'the database cannot be opened',
-    advice: 'The message says why.',
-    retry: false
+    advice: 'The message says why.'
   }
 } as const
 

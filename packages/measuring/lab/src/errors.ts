@@ -5,35 +5,29 @@ import { CodedError } from '@halley/model'
 export const LAB_ERRORS = {
   DATA_UNREADABLE: {
     means: 'a file that an experiment names cannot be read; details: file',
-    advice: 'Its path is relative to the experiment file.',
-    retry: false
+    advice: 'Its path is relative to the experiment file.'
   },
   EXPECTATION_MISSED: {
     means: 'an experiment ran, and a result is not what its file expects; details: missed, folder',
-    advice: '`report.html` in the folder shows each expectation beside its result.',
-    retry: false
+    advice: '`report.html` in the folder shows each expectation beside its result.'
   },
   FILE_UNWRITABLE: {
     means: 'the folder for the results of an experiment cannot be made; details: folder',
-    advice: 'The message says why.',
-    retry: false
+    advice: 'The message says why.'
   },
   RESULTS_TAKEN: {
     means:
       'the folder has other files, or results that are not of this experiment file, and nothing was changed; details: folder',
-    advice: 'Name another folder with `--out`, or give `--replace` to lose those results.',
-    retry: false
+    advice: 'Name another folder with `--out`, or give `--replace` to lose those results.'
   },
   RESULTS_INVALID: {
     means:
       'a folder has no complete results of `halley lab run`, or not the lookup that was asked for; details: folder',
-    advice: 'The message says what is missing.',
-    retry: false
+    advice: 'The message says what is missing.'
   },
   RUN_FAILED: {
     means: 'a run of an experiment failed; details: variant, seed',
-    advice: 'The message says why. The runs before it are kept: the same command resumes from there.',
-    retry: false
+    advice: 'The message says why. The runs before it are kept: the same command resumes from there.'
   }
 } as const
 

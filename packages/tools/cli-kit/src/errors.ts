@@ -13,29 +13,24 @@ export const CLI_ERRORS = {
   },
   NOT_A_NODE: {
     means: 'the server at that address is not a Halley node; details: status',
-    advice: 'Name the HTTP address of a node, as `halley start` prints it.',
-    retry: false
+    advice: 'Name the HTTP address of a node, as `halley start` prints it.'
   },
   ORDERED_ABSENT: {
     means: 'the node runs a version without ordered objects',
-    advice: 'Update that node, or ask another one.',
-    retry: false
+    advice: 'Update that node, or ask another one.'
   },
   FILE_INVALID: {
     means: 'a file given as an argument is too large, empty, cut off, or not text; details: file, line',
-    advice: 'The message says which. Save text as UTF-8.',
-    retry: false
+    advice: 'The message says which. Save text as UTF-8.'
   },
   FILE_UNWRITABLE: {
     means: 'a file cannot be written, such as that of `halley keygen`; details: file',
-    advice: 'The message says why.',
-    retry: false
+    advice: 'The message says why.'
   },
   NAME_TAKEN: {
     means:
       'the folder that `halley init`, `halley cluster init` or `halley backup` would make already exists, and nothing was changed; details: path',
-    advice: 'Choose another name.',
-    retry: false
+    advice: 'Choose another name.'
   },
   INSTALL_FAILED: {
     means:
@@ -46,14 +41,12 @@ export const CLI_ERRORS = {
   BUILD_FAILED: {
     means:
       'the command that builds the page of a project has failed, and nothing was deployed; details: command',
-    advice: 'Its output says why.',
-    retry: false
+    advice: 'Its output says why.'
   },
   COMMANDS_FAILED: {
     means:
       'commands that were sent to `halley dev` by a script failed, or runs of `halley run resume --all` did not continue; details: failed',
-    advice: 'The lines before this one say which, and why.',
-    retry: false
+    advice: 'The lines before this one say which, and why.'
   },
   CHILD_FAILED: {
     means: 'a node of `halley demo` did not start',
@@ -74,8 +67,7 @@ export const CLI_ERRORS = {
   },
   OBJECT_FOREIGN: {
     means: 'under a key given to `halley lab watch` is another object, and nothing was changed; details: key',
-    advice: 'Choose another key.',
-    retry: false
+    advice: 'Choose another key.'
   },
   EXPORT_INCOMPLETE: {
     means:
@@ -88,26 +80,22 @@ export const CLI_ERRORS = {
     means:
       '`halley import` or `restore` has stored what was there, but data may be missing, or revisions too low; details: imported',
     advice:
-      'The message says what. Use a backup of all nodes, or a complete export. The causes are a missing group, copies that may lag, N missing nodes, messages that may be lost, and [revisions](../operate/backup.md#revisions) that stay lower than at the source.',
-    retry: false
+      'The message says what. Use a backup of all nodes, or a complete export. The causes are a missing group, copies that may lag, N missing nodes, messages that may be lost, and [revisions](../operate/backup.md#revisions) that stay lower than at the source.'
   },
   LOAD_INCOMPLETE: {
     means:
       '`halley call --each` has read its whole file, but calls were refused, or may not have run; details: called, skipped, refused, unknown',
     advice:
-      'The lines before this one say which. Correct those records, and repeat the command. A call whose response was lost is retried with its id. After ten minutes the cluster may have forgotten whether it ran, so the command repeats it only with `--repeat-unknown`.',
-    retry: false
+      'The lines before this one say which. Correct those records, and repeat the command. A call whose response was lost is retried with its id. After ten minutes the cluster may have forgotten whether it ran, so the command repeats it only with `--repeat-unknown`.'
   },
   CLASSES_ABSENT: {
     means: 'the node runs a version without classes, or without their dry runs or workflows',
-    advice: 'Update that node, or ask another one.',
-    retry: false
+    advice: 'Update that node, or ask another one.'
   },
   UPGRADE_FAILED: {
     means:
       '`halley class status` has found instances whose upgrade failed, or `halley deploy --dry-run` some for which it would, or which an index would lose; details: outdated, unindexed',
-    advice: 'They keep working with their version. Deploy a correction, or roll back.',
-    retry: false
+    advice: 'They keep working with their version. Deploy a correction, or roll back.'
   },
   INSTANCES_INCOMPLETE: {
     means:
@@ -117,31 +105,26 @@ export const CLI_ERRORS = {
   },
   KEY_ABSENT: {
     means: 'a key that `halley import` or `halley restore` was to bring back is not there; details: key',
-    advice: 'Check how it is written, or look into an older backup.',
-    retry: false
+    advice: 'Check how it is written, or look into an older backup.'
   },
   SAVE_ABSENT: {
     means: '`halley undo` has found no save of this cluster in its folder',
     advice:
-      'Run it where the deploy ran, or name that folder with `--saves`. Otherwise [restore the class](../operate/undo.md#from-a-backup) from a backup.',
-    retry: false
+      'Run it where the deploy ran, or name that folder with `--saves`. Otherwise [restore the class](../operate/undo.md#from-a-backup) from a backup.'
   },
   UNDO_UNSAFE: {
     means:
       '`halley undo` or `restore --class` may lose a message or deliver it twice, and nothing was changed; details: instances',
-    advice: 'Choose [`--all` or `--force`](../operate/undo.md#messages).',
-    retry: false
+    advice: 'Choose [`--all` or `--force`](../operate/undo.md#messages).'
   },
   LEAVE_UNKNOWN: {
     means: 'a node stopped answering while it was leaving the ring; details: node',
-    advice: 'Start it again: it will continue to leave.',
-    retry: false
+    advice: 'Start it again: it will continue to leave.'
   },
   DOWNGRADE_UNSAFE: {
     means:
       '`halley downgrade` has found runs that an earlier release may replay differently, classes that use what it lacks, or objects that it would remove as damaged, and nothing was changed; details: keys',
-    advice: '[Going back](../operate/upgrading.md#going-back) says what to do for each release.',
-    retry: false
+    advice: '[Going back](../operate/upgrading.md#going-back) says what to do for each release.'
   },
   STOP_UNSAFE: {
     means: 'no further node may be stopped now, says `halley health --before-stop`; details: reasons',
@@ -150,13 +133,11 @@ export const CLI_ERRORS = {
   },
   APPLICATION_FAILED: {
     means: 'the application of `halley serve` could not start',
-    advice: 'The message names the address or the file that is wrong.',
-    retry: false
+    advice: 'The message names the address or the file that is wrong.'
   },
   STOP_SLOW: {
     means: 'a node did not stop in time, and its process was ended',
-    advice: 'No acknowledged write is lost. If it happens again, check whether the disk is slow.',
-    retry: false
+    advice: 'No acknowledged write is lost. If it happens again, check whether the disk is slow.'
   }
 } as const
 

@@ -11,13 +11,11 @@ export const STEP_ERRORS = {
   },
   STEP_UNKNOWN: {
     means: 'the server of steps has no function of this name',
-    advice: 'Deploy the server before the workflow that needs it.',
-    retry: false
+    advice: 'Deploy the server before the workflow that needs it.'
   },
   STEP_UNVERIFIED: {
     means: 'the server of steps has refused a request whose signature is missing, wrong or too old',
-    advice: 'Give the destination and `serveSteps` the same `secret`, and set the clocks of both machines.',
-    retry: false
+    advice: 'Give the destination and `serveSteps` the same `secret`, and set the clocks of both machines.'
   }
 } as const
 
