@@ -189,3 +189,11 @@ export function checked<T>(make: () => T): T {
     throw publicError(error)
   }
 }
+
+export async function checkedAsync<T>(make: () => Promise<T>): Promise<T> {
+  try {
+    return await make()
+  } catch (error) {
+    throw publicError(error)
+  }
+}

@@ -15,7 +15,15 @@ export {
   type SignIn
 } from './client.ts'
 export { COUNTERS, type CounterName, Counters, countInvocation, TROUBLE } from './counters.ts'
-export { checked, errorOf, HalleyError, publicError, STOPPED_MIDWAY, STOPPING } from './errors.ts'
+export {
+  checked,
+  checkedAsync,
+  errorOf,
+  HalleyError,
+  publicError,
+  STOPPED_MIDWAY,
+  STOPPING
+} from './errors.ts'
 export {
   discoverAllNodes,
   type ExportedObject,

@@ -1,5 +1,6 @@
 // The object that `createNode` returns. It implements the library's public interface (HalleyNode, api.ts) by delegating to the parts that
 // assemble-node.ts has built: the client for requests, and the driver, network and storage for status and operators' commands.
+
 import type { Remote, RemoteQueries } from '@halley/aso/remote'
 import type { Run, Workflow } from '@halley/aso/run'
 import type {
@@ -35,14 +36,15 @@ import type {
   WriteResult
 } from '@halley/local-client'
 import {
+  checked,
+  checkedAsync,
   discoverAllNodes,
   type ExportedVersion,
   type ExportPage,
   exportPage,
   HalleyError,
   NO_PROVIDER,
-  pageQuery,
-  publicError
+  pageQuery
 } from '@halley/local-client'
 import {
   type Coordinate,
@@ -193,30 +195,18 @@ export class RunningNode implements HalleyNode {
   }
 
   logs(key: string, after?: number): Logged {
-    try {
-      return this.#parts.logs.read(parseKey(key), after)
-    } catch (error) {
-      throw publicError(error)
-    }
+    return checked(() => this.#parts.logs.read(parseKey(key), after))
   }
 
-  async keys(options: KeysOptions = {}): Promise<KeysPage> {
-    try {
-      return await listKeys(this.#parts.storage, options, wallMs())
-    } catch (error) {
-      throw publicError(error)
-    }
+  keys(options: KeysOptions = {}): Promise<KeysPage> {
+    return checkedAsync(() => listKeys(this.#parts.storage, options, wallMs()))
   }
 
-  async lookup(key: string): Promise<string[]> {
+  lookup(key: string): Promise<string[]> {
     const { node, network } = this.#parts
-    try {
-      return [
-        ...(node.membership?.ring.list(parseKey(key)) ?? (await network.closest(parseKey(key), REPLICAS)))
-      ]
-    } catch (error) {
-      throw publicError(error)
-    }
+    return checkedAsync(async () => [
+      ...(node.membership?.ring.list(parseKey(key)) ?? (await network.closest(parseKey(key), REPLICAS)))
+    ])
   }
 
   peers(): PeerView[] {
@@ -316,27 +306,21 @@ export class RunningNode implements HalleyNode {
     await requests.leave(member, feed)
   }
 
-  async repair(key?: string): Promise<RepairReport> {
+  repair(key?: string): Promise<RepairReport> {
     const { requests, feed } = this.#parts
-    try {
-      return await requests.repair(key === undefined ? undefined : parseKey(key), feed)
-    } catch (error) {
-      throw publicError(error)
-    }
+    return checkedAsync(() => requests.repair(key === undefined ? undefined : parseKey(key), feed))
   }
 
-  async export(next?: string): Promise<ExportPage> {
+  export(next?: string): Promise<ExportPage> {
     const { requests, network, feed } = this.#parts
-    try {
+    return checkedAsync(async () => {
       if (next === undefined) await discoverAllNodes(network)
       // A ring also has members that this node has not met since its start.
       const members = this.ring()?.members.filter(({ status, self }) => status === 'joined' && !self) ?? []
       const homes = network.peers().filter(({ visitor }) => !visitor)
       const query = pageQuery(next, [...new Set([...homes, ...members].map(({ id }) => id))])
       return exportPage(await requests.collect(query, feed), next, wallMs(), query.nodes.length)
-    } catch (error) {
-      throw publicError(error)
-    }
+    })
   }
 
   async exportOne(key: string): Promise<ExportPage> {
@@ -345,13 +329,11 @@ export class RunningNode implements HalleyNode {
     const holders = replicas.filter(({ versions = [] }) => versions.length > 0).map(({ node }) => node)
     // An empty page: no objects, no unreadable keys, and no nodes that failed to answer.
     if (holders.length === 0) return { objects: [], unread: [], silent: [] }
-    try {
+    return checkedAsync(async () => {
       // `ns` selects objects by their number of copies, which is needless with `only`.
       const page = await requests.collect({ nodes: holders, ns: [], only: parseKey(key) }, feed)
       return exportPage(page, undefined, wallMs())
-    } catch (error) {
-      throw publicError(error)
-    }
+    })
   }
 
   /** A consistent snapshot of this node's database, in chunks. */
@@ -362,11 +344,7 @@ export class RunningNode implements HalleyNode {
   async compact(): Promise<Compacted> {
     const { storage, health } = this.#parts
     const before = health.disk.space?.databaseBytes ?? 0
-    try {
-      await storage.compact()
-    } catch (error) {
-      throw publicError(error)
-    }
+    await checkedAsync(() => storage.compact())
     const databaseBytes = health.disk.space?.databaseBytes ?? 0
     return { databaseBytes, freedBytes: Math.max(0, before - databaseBytes) }
   }

@@ -2,6 +2,7 @@
 
 import { wallMs } from '@halley/clock'
 import {
+  checkedAsync,
   type ExportedObject,
   type ExportPage,
   exported,
@@ -39,11 +40,7 @@ import { entriesOf } from './rows.ts'
 export async function saveCopy(folder: string, bytes: AsyncIterable<Uint8Array>): Promise<void> {
   // Loaded only here, because most users of the library need no database.
   const storage = await import('@halley/storage')
-  try {
-    await storage.saveCopy(folder, bytes)
-  } catch (error) {
-    throw publicError(error)
-  }
+  await checkedAsync(() => storage.saveCopy(folder, bytes))
 }
 
 /**
@@ -147,7 +144,19 @@ export function surveyCopies(
   })
 }
 
-export async function* withStorages<T>(
+export function withStorage<T>(folder: string, use: (storage: Storage) => T | Promise<T>): Promise<T> {
+  return checkedAsync(async () => {
+    const { openLmdbStorage } = await import('@halley/storage')
+    const storage = await openLmdbStorage({ folder })
+    try {
+      return await use(storage)
+    } finally {
+      await storage.close()
+    }
+  })
+}
+
+async function* withStorages<T>(
   folders: readonly string[],
   read: (storages: readonly Storage[]) => Iterable<T> | AsyncIterable<T>
 ): AsyncGenerator<T> {
@@ -223,11 +232,8 @@ export interface Oversized {
  * Searches the data folder of a stopped node for copies that are too large for earlier versions.
  * @throws HalleyError FOLDER_IN_USE, DAMAGED, …
  */
-export async function findOversized(folder: string): Promise<Oversized> {
-  const { openLmdbStorage } = await import('@halley/storage')
-  let storage: Storage | undefined
-  try {
-    storage = await openLmdbStorage({ folder })
+export function findOversized(folder: string): Promise<Oversized> {
+  return withStorage(folder, (storage) => {
     const [objects, values]: [Key[], Key[]] = [[], []]
     const newerGlobals = classesIn(storage, (source) => needsNewerGlobals(source) && !isWorkflow(source))
     for (const [key, record] of mergedRecords([storage], new Set())) {
@@ -244,11 +250,7 @@ export async function findOversized(folder: string): Promise<Oversized> {
       ...(workflows.length > 0 && { workflows }),
       ...(newerGlobals.length > 0 && { newerGlobals })
     }
-  } catch (error) {
-    throw publicError(error)
-  } finally {
-    await storage?.close()
-  }
+  })
 }
 
 /** Each node keeps a copy of the sources of all classes that are in use. */
@@ -268,17 +270,16 @@ function classesIn(storage: Storage, isWanted: (source: string) => boolean): str
  * @throws HalleyError FOLDER_IN_USE, DAMAGED, …
  */
 export async function findValueTypes(folder: string): Promise<string[]> {
-  const found = withStorages([folder], function* (storages) {
-    for (const [key, record] of mergedRecords(storages, new Set())) if (recordHasTypes(record)) yield key
-    for (const [key, record, pages] of recordsOnDisks(storages.map(orderDisk)))
+  const keys = new Set<string>()
+  await withStorage(folder, (storage) => {
+    for (const [key, record] of mergedRecords([storage], new Set())) if (recordHasTypes(record)) keys.add(key)
+    for (const [key, record, pages] of recordsOnDisks([orderDisk(storage)]))
       if (
         recordHasTypes(record) ||
         Iterator.from(pages).some((page) => page?.rows.some(({ value }) => hasValueTypes(value)))
       )
-        yield key
+        keys.add(key)
   })
-  const keys = new Set<string>()
-  for await (const key of found) keys.add(key)
   // Sends are exported as JSON. Within a text, these quotes would be escaped.
   for await (const { sends = [] } of readSends([folder]))
     for (const send of sends) if (JSON.stringify(send).includes('{"$object":["')) keys.add(send.from)
@@ -289,17 +290,10 @@ export async function findValueTypes(folder: string): Promise<string[]> {
  * The names, as in their source, of the classes in the data folder of a stopped node that extend `Room`. Earlier versions have no rooms.
  * @throws HalleyError FOLDER_IN_USE, DAMAGED, …
  */
-export async function findRooms(folder: string): Promise<string[]> {
-  const sources = { after: Buffer.from('class '), before: Buffer.from('class!'), onCorrupt: () => {} }
-  const found = withStorages([folder], function* ([storage]) {
-    for (const { value } of storage?.scan('meta', sources) ?? []) {
-      const source = Buffer.from(value).toString()
-      if (source.includes('Symbol.for("halley.room")')) yield classNameOf(source) ?? ''
-    }
-  })
-  const names = new Set<string>()
-  for await (const name of found) names.add(name)
-  return [...names]
+export function findRooms(folder: string): Promise<string[]> {
+  return withStorage(folder, (storage) =>
+    classesIn(storage, (source) => source.includes('Symbol.for("halley.room")'))
+  )
 }
 
 function recordHasTypes(record: ObjectRecord | undefined): boolean {
@@ -323,21 +317,15 @@ function needsNewerGlobals(source: string | undefined): boolean {
  * @throws HalleyError FOLDER_IN_USE, DAMAGED, DISK_FULL, …
  */
 export async function downgradeFolder(folder: string): Promise<number> {
-  const { FIELDS_MARK, openLmdbStorage } = await import('@halley/storage')
-  let storage: Storage | undefined
-  try {
-    storage = await openLmdbStorage({ folder })
+  const { FIELDS_MARK } = await import('@halley/storage')
+  return withStorage(folder, async (storage) => {
     const copies = await writeInBatches(storage, copyDowngrades(storage))
     await writeInBatches(storage, orderDowngrades(storage))
     await diskSources(storage).clear()
     await forgetVersions(storage)
     await storage.write([{ space: 'meta', key: FIELDS_MARK, value: null }])
     return copies
-  } catch (error) {
-    throw publicError(error)
-  } finally {
-    await storage?.close()
-  }
+  })
 }
 
 function* copyDowngrades(storage: Storage): Generator<Change> {

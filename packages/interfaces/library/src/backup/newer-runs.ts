@@ -4,7 +4,7 @@ import { decodeBoxed, hasRunHandlers, PLAIN_VALUE_BYTES, parseStub, RULES, type 
 import { recordsOnDisks } from '@halley/request-path'
 import type { Storage } from '@halley/storage'
 import { orderDisk } from '../driver/disk/order-disk.ts'
-import { withStorages } from './folder.ts'
+import { withStorage } from './folder.ts'
 
 /**
  * Code that has streams, child runs or locales, or may catch a `DOMException` or a bad progress.
@@ -24,21 +24,21 @@ const BRANCHES =
  * The keys of such runs in the data folder of a stopped node. Runs that have failed count, because they may be resumed.
  * @throws HalleyError FOLDER_IN_USE, DAMAGED, …
  */
-export async function findNewerRuns(folder: string): Promise<string[]> {
-  const found = withStorages([folder], function* (storages) {
+export function findNewerRuns(folder: string): Promise<string[]> {
+  return withStorage(folder, (storage) => {
+    const keys: string[] = []
     const dependence = new Map<string, boolean>()
-    for (const [key, record] of recordsOnDisks(storages.map(orderDisk))) {
+    for (const [key, record] of recordsOnDisks([orderDisk(storage)])) {
       const instance = record?.siblings[0]
       const hash = parseStub(instance?.code?.source)?.hash
       const run = instance && newerRunIn(instance)
       if (run === undefined || hash === undefined) continue
-      if (!dependence.has(hash)) dependence.set(hash, dependsOnRules(storages[0] as Storage, hash))
-      if (dependence.get(hash) || run.rules !== RULES.standards || run.cancellation !== undefined) yield key
+      if (!dependence.has(hash)) dependence.set(hash, dependsOnRules(storage, hash))
+      if (dependence.get(hash) || run.rules !== RULES.standards || run.cancellation !== undefined)
+        keys.push(key)
     }
+    return keys
   })
-  const keys: string[] = []
-  for await (const key of found) keys.push(key)
-  return keys
 }
 
 interface StoredRun {

@@ -21,9 +21,10 @@ import {
   type StoredCluster
 } from '@halley/network'
 import { type CreationFacts, type NodeOptions, ringStatusOf } from '@halley/request-path'
-import { type Storage, StorageError } from '@halley/storage'
+import type { Storage } from '@halley/storage'
 import type { CreateNodeOptions } from '../../start/options.ts'
 import type { AddressBook } from '../disk/address-book.ts'
+import { readJsonNote, tryWriteNote } from '../disk/notes.ts'
 import { hasOrder } from '../disk/order-disk.ts'
 
 const KEY = new TextEncoder().encode('cluster')
@@ -78,13 +79,7 @@ export async function clusterOptions({
   const others = new Set([...book.nodes.keys(), ...members])
   const keep = async (kept: StoredCluster): Promise<void> => {
     onKept(kept)
-    try {
-      const value = new TextEncoder().encode(JSON.stringify(kept))
-      await storage.write([{ space: 'meta', key: KEY, value }])
-    } catch (error) {
-      if (!(error instanceof StorageError)) throw error
-      onFailure()
-    }
+    if (!(await tryWriteNote(storage, KEY, Buffer.from(JSON.stringify(kept))))) onFailure()
   }
   // A node that has left its ring, and is started without one, may join any cluster.
   const hasLeft = chosen.placement === 'xor' && ringStatusOf(known, self) === 'left'
@@ -138,13 +133,7 @@ function unknownCluster(isOfFirstRelease: boolean): StoredCluster {
 
 /** Undefined if nothing is stored, or if it is damaged. */
 function read(storage: Storage): StoredCluster | undefined {
-  try {
-    const bytes = storage.read('meta', KEY)
-    return bytes === undefined ? undefined : JSON.parse(new TextDecoder().decode(bytes))
-  } catch (error) {
-    if (!(error instanceof StorageError) && !(error instanceof SyntaxError)) throw error
-    return undefined
-  }
+  return readJsonNote(storage, KEY)
 }
 
 /** @throws HalleyError CLUSTER_INVALID */

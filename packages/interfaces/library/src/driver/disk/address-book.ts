@@ -1,7 +1,9 @@
 // The persistent address book: the addresses of other nodes, and the ports of this one. With it, a restarted node finds its network without
 // bootstrap addresses, and other nodes find it at its former address.
+
 import type { PeerView } from '@halley/network'
-import { type Storage, StorageError } from '@halley/storage'
+import type { Storage } from '@halley/storage'
+import { readJsonNote, tryWriteNote } from './notes.ts'
 
 const ADDRESSES_KEY = new TextEncoder().encode('addresses')
 const PORTS_KEY = new TextEncoder().encode('ports')
@@ -72,24 +74,14 @@ export class AddressBook {
 
   /** A damaged entry counts as missing. The node then needs bootstrap addresses. */
   #read(key: Uint8Array): unknown[] {
-    try {
-      const bytes = this.#storage.read('meta', key)
-      const found: unknown = bytes === undefined ? [] : JSON.parse(new TextDecoder().decode(bytes))
-      return Array.isArray(found) ? found : []
-    } catch {
-      return []
-    }
+    const found = readJsonNote(this.#storage, key)
+    return Array.isArray(found) ? found : []
   }
 
   async #write(key: Uint8Array, text: string): Promise<boolean> {
-    try {
-      await this.#storage.write([{ space: 'meta', key, value: new TextEncoder().encode(text) }])
-      return true
-    } catch (error) {
-      if (!(error instanceof StorageError)) throw error
-      this.#onFailure()
-      return false
-    }
+    const isWritten = await tryWriteNote(this.#storage, key, Buffer.from(text))
+    if (!isWritten) this.#onFailure()
+    return isWritten
   }
 }
 

@@ -1,8 +1,10 @@
 // Stores the node's electorate (packages/ordered/order/src/groups/electorate.ts), so that a restart does not make it forget the nodes that it
 // cannot reach.
+
 import type { PeerView } from '@halley/network'
 import { type Electorate, nextElectorate } from '@halley/request-path'
-import { type Storage, StorageError } from '@halley/storage'
+import type { Storage } from '@halley/storage'
+import { readJsonNote, tryWriteNote } from './notes.ts'
 
 const KEY = new TextEncoder().encode('electorate')
 
@@ -35,31 +37,17 @@ export class ElectorateFile {
     this.#current = current
     const text = JSON.stringify(current)
     if (text === this.#written || current.nodes.length === 0) return
-    try {
-      await write(this.#storage, current)
-      this.#written = text
-    } catch (error) {
-      if (!(error instanceof StorageError)) throw error
-      this.#onFailure()
-    }
+    if (await tryWriteNote(this.#storage, KEY, Buffer.from(text))) this.#written = text
+    else this.#onFailure()
   }
 }
 
 /** To be called for a database that is a copy, or that replaces a lost one. */
 export function markForgetful(storage: Storage): Promise<void> {
-  return write(storage, { ...read(storage), mayHaveForgotten: true })
-}
-
-function write(storage: Storage, electorate: Partial<Electorate>): Promise<void> {
-  return storage.write([{ space: 'meta', key: KEY, value: Buffer.from(JSON.stringify(electorate)) }])
+  const value = Buffer.from(JSON.stringify({ ...read(storage), mayHaveForgotten: true }))
+  return storage.write([{ space: 'meta', key: KEY, value }])
 }
 
 function read(storage: Storage): Partial<Electorate> {
-  try {
-    const bytes = storage.read('meta', KEY)
-    return bytes === undefined ? {} : JSON.parse(new TextDecoder().decode(bytes))
-  } catch (error) {
-    if (!(error instanceof StorageError) && !(error instanceof SyntaxError)) throw error
-    return { mayHaveForgotten: true }
-  }
+  return readJsonNote<Partial<Electorate>>(storage, KEY, { mayHaveForgotten: true }) ?? {}
 }

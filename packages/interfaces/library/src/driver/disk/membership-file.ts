@@ -1,8 +1,10 @@
 // Persists the member list of a cluster with ring placement, so that a restarted node is a member before it has met others, and a node that
 // has left the ring stays out after a crash.
+
 import { decodeMembership, encodeMembership, type Membership, ModelError } from '@halley/model'
 import type { Input } from '@halley/request-path'
 import { type Storage, StorageError } from '@halley/storage'
+import { tryWriteNote } from './notes.ts'
 
 const KEY = new TextEncoder().encode('membership')
 
@@ -30,12 +32,7 @@ export class MembershipFile {
 
   /** Answers `membership.store`. */
   async write(membership: Membership): Promise<Input> {
-    try {
-      await this.#storage.write([{ space: 'meta', key: KEY, value: encodeMembership(membership) }])
-      return { type: 'membership.stored' }
-    } catch (error) {
-      if (!(error instanceof StorageError)) throw error
-      return { type: 'membership.unstored' }
-    }
+    const isWritten = await tryWriteNote(this.#storage, KEY, encodeMembership(membership))
+    return { type: isWritten ? 'membership.stored' : 'membership.unstored' }
   }
 }

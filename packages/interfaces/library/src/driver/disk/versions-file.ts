@@ -1,8 +1,10 @@
 // Stores the versions of the cluster's members (packages/dht/membership/src/peers/versions.ts), so that a restarted node knows what those
 // that are down can read. Earlier releases of Halley never look these entries up.
+
 import { formatPeerVersion, parsePeerVersion } from '@halley/model'
 import type { StoredVersions } from '@halley/request-path'
 import { type Storage, StorageError } from '@halley/storage'
+import { tryWriteNote } from './notes.ts'
 
 const KEY = new TextEncoder().encode('versions')
 
@@ -25,14 +27,10 @@ export class VersionsFile {
   async update(versions: StoredVersions): Promise<void> {
     if (versions === this.#written.versions) return
     const text = textOf(versions)
-    try {
-      if (text !== this.#written.text)
-        await this.#storage.write([{ space: 'meta', key: KEY, value: Buffer.from(text) }])
-      this.#written = { versions, text }
-    } catch (error) {
-      if (!(error instanceof StorageError)) throw error
-      this.#onFailure()
-    }
+    const isWritten =
+      text === this.#written.text || (await tryWriteNote(this.#storage, KEY, Buffer.from(text)))
+    if (isWritten) this.#written = { versions, text }
+    else this.#onFailure()
   }
 }
 
