@@ -73,20 +73,6 @@ export function touch(times: EntryTimes | undefined, actors: Iterable<Actor>, no
   return touched
 }
 
-/** For each entry, the later of the two times. */
-export function joinTimes(a: EntryTimes = {}, b: EntryTimes = {}): EntryTimes {
-  if (isLater(a, b)) return a
-  const joined: Record<Actor, number> = { ...a }
-  for (const actor in b) joined[actor] = Math.max(joined[actor] ?? 0, b[actor] as number)
-  return joined
-}
-
-/** Whether each entry has the same or a later time in `a` than in `b`. */
-export function isLater(a: EntryTimes = {}, b: EntryTimes = {}): boolean {
-  for (const actor in b) if ((a[actor] ?? 0) < (b[actor] as number)) return false
-  return true
-}
-
 // The time of a new event, which must not be earlier than the latest time in the record: clocks differ, and a new event must not look old.
 // If the latest time is days ahead, some clock was wrong. Then each event counts as one second more, so that the order stays right.
 function eventTime(times: readonly number[], now: Millis): number {

@@ -9,7 +9,7 @@ import type { Quorum } from '../quorum.ts'
 import type { Millis } from '../time.ts'
 import { type Extensible, TaggedFields } from '../wire/fields.ts'
 import type { Code } from './code.ts'
-import { isLater, joinTimes, prune, touch } from './pruning.ts'
+import { prune, touch } from './pruning.ts'
 import type { Timer } from './timer.ts'
 import {
   type Actor,
@@ -107,7 +107,7 @@ export function merge(a: ObjectRecord, b: ObjectRecord): ObjectRecord {
       survivors.set(dotKey(sibling.dot), sibling)
   }
   const siblings = [...survivors.values()].sort(bySiblingDot)
-  const times = joinTimes(a.times, b.times)
+  const times = join(a.times ?? {}, b.times ?? {})
   return prune({ ...withTimes(times), context: join(a.context, b.context), siblings }, SIZE_PRUNING)
 }
 
@@ -115,7 +115,7 @@ export function merge(a: ObjectRecord, b: ObjectRecord): ObjectRecord {
 const SIZE_PRUNING = { keep: VECTOR_LATEST, graceMs: 0 }
 
 function subsumes(a: ObjectRecord, b: ObjectRecord): boolean {
-  return includes(a, b) && isLater(a.times, b.times)
+  return includes(a, b) && descends(a.times ?? {}, b.times ?? {})
 }
 
 function withTimes(times: EntryTimes): { times?: EntryTimes } {

@@ -80,7 +80,7 @@ export function descends(a: VersionVector, b: VersionVector): boolean {
   return true
 }
 
-/** The union of the events that the vectors know. */
+/** The union of the events that the vectors know: for each actor the higher number. So it also joins EntryTimes, which `descends` compares. */
 export function join(a: VersionVector, b: VersionVector): VersionVector {
   if (descends(a, b)) return a
   const joined: Record<Actor, number> = { ...a }
