@@ -1,7 +1,7 @@
 // Lets the user of the web console act as any application user, by entering a name and claims. Handlers then see that user: in code trials,
 // in the Play section, and in gets, puts, deploys and deletes at the node.
 import { useState } from 'preact/hooks'
-import { Dialog } from './parts.tsx'
+import { Dialog, Form } from './parts.tsx'
 import { printable } from './text.ts'
 
 interface Acting {
@@ -41,13 +41,7 @@ export function ActAs() {
       </button>
       {isOpen && (
         <Dialog title="Act as a user" onClose={() => setOpen(false)}>
-          <form
-            class="stack"
-            onSubmit={(event) => {
-              event.preventDefault()
-              choose(new FormData(event.currentTarget))
-            }}
-          >
+          <Form class="stack" onSubmit={(form) => choose(form)}>
             <label>
               User
               <input name="user" defaultValue={current.user} placeholder="nobody" spellcheck={false} />
@@ -73,7 +67,7 @@ export function ActAs() {
             <button type="submit" class="primary">
               Apply
             </button>
-          </form>
+          </Form>
         </Dialog>
       )}
     </>

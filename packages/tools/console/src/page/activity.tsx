@@ -3,7 +3,7 @@ import type { ClassSummary, ClassView, FailureGroup, MethodSummary } from 'halle
 import { ask } from './api.ts'
 import { linkTo, useLoaded } from './hooks.ts'
 import { keyIn } from './keys.ts'
-import { Card, Name, NodeName, Problem } from './parts.tsx'
+import { Card, Heads, Name, NodeName, Problem } from './parts.tsx'
 import { grouped, printable, relative } from './text.ts'
 
 const POLL_MS = 2_000
@@ -53,13 +53,7 @@ function Failures({
   return (
     <div class="scroll">
       <table class="failures">
-        <thead>
-          <tr>
-            <th scope="col">Count</th>
-            <th scope="col">Failure</th>
-            <th scope="col">Latest</th>
-          </tr>
-        </thead>
+        <Heads names={['Count', 'Failure', 'Latest']} />
         <tbody>
           {failures.map(({ code, message, file, line, source, id, count, lastAt, isMixed }) => (
             <tr key={JSON.stringify([code, message, file, line, isMixed])}>
@@ -96,15 +90,7 @@ function Calls({ methods }: { readonly methods: readonly MethodSummary[] }) {
   return (
     <div class="scroll">
       <table>
-        <thead>
-          <tr>
-            {['Method', 'Calls', 'Errors', 'Mean', 'p50', 'p99'].map((title) => (
-              <th key={title} scope="col">
-                {title}
-              </th>
-            ))}
-          </tr>
-        </thead>
+        <Heads names={['Method', 'Calls', 'Errors', 'Mean', 'p50', 'p99']} />
         <tbody>
           {methods.map(({ name, calls, errors, meanMs, p50Ms, p99Ms }) => (
             <tr key={name}>

@@ -11,6 +11,8 @@ import {
   BackToObjects,
   Card,
   Dialog,
+  Form,
+  Heads,
   Level,
   Name,
   NodeName,
@@ -182,14 +184,7 @@ function Progress({ status }: { readonly status: ClassStatus }) {
         </>
       )}
       <table>
-        <thead>
-          <tr>
-            <th scope="col">Version</th>
-            <th scope="col">Code</th>
-            <th scope="col">Deployed</th>
-            <th scope="col">Instances</th>
-          </tr>
-        </thead>
+        <Heads names={['Version', 'Code', 'Deployed', 'Instances']} />
         <tbody>
           {versions.toReversed().map(({ version, hash, deployedAt, instances }) => (
             <tr key={version}>
@@ -254,13 +249,7 @@ function Rollback({ view, reload }: Omit<Props, 'access'>) {
       </button>
       {isOpen && (
         <Dialog title="Roll back the class?" onClose={close}>
-          <form
-            class="stack"
-            onSubmit={(event) => {
-              event.preventDefault()
-              void rollBack(Number(new FormData(event.currentTarget).get('version')))
-            }}
-          >
+          <Form class="stack" onSubmit={(form) => void rollBack(Number(form.get('version')))}>
             <label>
               To the code of
               <select name="version">
@@ -288,7 +277,7 @@ function Rollback({ view, reload }: Omit<Props, 'access'>) {
                 Roll back
               </button>
             </div>
-          </form>
+          </Form>
         </Dialog>
       )}
     </>

@@ -10,7 +10,7 @@ import { differences } from './differences.ts'
 import { Editor } from './editor.tsx'
 import { linkTo } from './hooks.ts'
 import { bareKey, isOrdered, keyIn } from './keys.ts'
-import { Card, Dialog, KeyName, Meter, OrderedBox, Problem } from './parts.tsx'
+import { Card, Dialog, Form, KeyName, Meter, OrderedBox, Problem } from './parts.tsx'
 import { bytes, printable } from './text.ts'
 import { Changes, MAX_DIFFERENCES, Value } from './value.tsx'
 import { WorkerClient } from './worker-client.ts'
@@ -248,13 +248,7 @@ function Trials(props: {
           )
         }
       >
-        <form
-          class="stack"
-          onSubmit={(submitted) => {
-            submitted.preventDefault()
-            void run()
-          }}
-        >
+        <Form class="stack" onSubmit={() => void run()}>
           <fieldset class="events">
             <legend>Event</legend>
             {Object.entries(EVENTS).map(([name, about]) => (
@@ -295,7 +289,7 @@ function Trials(props: {
               </span>
             )}
           </div>
-        </form>
+        </Form>
       </Card>
       <div aria-live="polite">{last !== undefined && <Result run={last} />}</div>
     </div>
@@ -429,13 +423,7 @@ function Deploy(props: {
   }
   const deploy = () => send('').then(() => setDone(true), setError)
   return (
-    <form
-      class="row"
-      onSubmit={(event) => {
-        event.preventDefault()
-        void plan()
-      }}
-    >
+    <Form class="row" onSubmit={() => void plan()}>
       <label class="row">
         Key
         <input
@@ -490,6 +478,6 @@ function Deploy(props: {
           </div>
         </Dialog>
       )}
-    </form>
+    </Form>
   )
 }

@@ -1,5 +1,5 @@
 // The console's table of the Raft groups that hold ordered objects, shown in the Network section.
-import { Card, NodeName } from './parts.tsx'
+import { Card, Heads, NodeName } from './parts.tsx'
 
 /** A group, as `GET /v1/groups` describes it. */
 export interface Group {
@@ -17,14 +17,7 @@ export function Groups({ groups }: { readonly groups: readonly Group[] }) {
     <Card title="Groups of ordered objects" aside={<small>{`${serving} of ${groups.length} serving`}</small>}>
       <div class="scroll">
         <table>
-          <thead>
-            <tr>
-              <th scope="col">Group</th>
-              <th scope="col">State</th>
-              <th scope="col">Leader</th>
-              <th scope="col">Other members</th>
-            </tr>
-          </thead>
+          <Heads names={['Group', 'State', 'Leader', 'Other members']} />
           <tbody>
             {groups.map(({ group, state, leader, members }) => (
               <tr key={group}>

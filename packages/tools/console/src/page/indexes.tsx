@@ -4,7 +4,7 @@ import type { ClassStatus } from 'halley'
 import { useState } from 'preact/hooks'
 import { ask, type Json, jsonOf } from './api.ts'
 import { useLoaded } from './hooks.ts'
-import { Card, Name, PartialView, Problem } from './parts.tsx'
+import { Card, Form, Heads, Name, PartialView, Problem } from './parts.tsx'
 import { bytes, grouped, jsonText, plural } from './text.ts'
 
 type Index = NonNullable<ClassStatus['indexes']>[number]
@@ -35,15 +35,7 @@ export function Indexes(props: Props) {
         <Problem error={error} />
         <div class="scroll">
           <table>
-            <thead>
-              <tr>
-                {['Index', 'Key', 'State', 'Entries', 'Size'].map((title) => (
-                  <th key={title} scope="col">
-                    {title}
-                  </th>
-                ))}
-              </tr>
-            </thead>
+            <Heads names={['Index', 'Key', 'State', 'Entries', 'Size']} />
             <tbody>
               {all.map(
                 ({ name, definition, state, groups, scanned, stalled, blocked, entries, bytes: size }) => (
@@ -115,13 +107,7 @@ function Entries({ className, linkTo, index }: Props & { readonly index: Index }
   const fields = [...new Set([...key, ...carried])]
   return (
     <>
-      <form
-        class="row arguments"
-        onSubmit={(event) => {
-          event.preventDefault()
-          setQuery({ form: new FormData(event.currentTarget), cursors: [], sent: sent + 1 })
-        }}
-      >
+      <Form class="row arguments" onSubmit={(form) => setQuery({ form, cursors: [], sent: sent + 1 })}>
         {key.map((field) => (
           <label key={field}>
             <code>
@@ -137,7 +123,7 @@ function Entries({ className, linkTo, index }: Props & { readonly index: Index }
         <button type="submit" class="primary">
           Query
         </button>
-      </form>
+      </Form>
       <p class="quiet">
         Give values from the left. The last may be a range, such as <code>&gt;= 10 &lt; 20</code>, or a
         prefix, such as <code>an*</code>.
@@ -162,16 +148,7 @@ function Entries({ className, linkTo, index }: Props & { readonly index: Index }
       {page?.items.length > 0 && (
         <div class="scroll">
           <table aria-label="Entries">
-            <thead>
-              <tr>
-                <th scope="col">Instance</th>
-                {fields.map((field) => (
-                  <th key={field} scope="col">
-                    <Name text={field} />
-                  </th>
-                ))}
-              </tr>
-            </thead>
+            <Heads names={['Instance', ...fields.map((field) => <Name key={field} text={field} />)]} />
             <tbody>
               {page.items.map((item: Json, at: number) => (
                 <tr key={at}>

@@ -15,7 +15,6 @@ export function bareKey(key: string): string {
 }
 
 /** The key that a form with the fields `key` and `ordered` names. */
-export function keyOfForm(form: HTMLFormElement): string {
-  const data = new FormData(form)
+export function keyOfForm(data: FormData): string {
   return keyIn(data.has('ordered'), String(data.get('key')))
 }

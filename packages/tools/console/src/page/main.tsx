@@ -9,7 +9,7 @@ import { linkTo, useLoaded, useRoute } from './hooks.ts'
 import { bareKey } from './keys.ts'
 import { Network } from './network.tsx'
 import { Objects } from './objects.tsx'
-import { Problem } from './parts.tsx'
+import { Form, Problem } from './parts.tsx'
 import { Play } from './play.tsx'
 import { printable, shortId } from './text.ts'
 import { Tracker } from './tracker.tsx'
@@ -99,11 +99,10 @@ function TokenForm({ reload }: { readonly reload: () => Promise<void> }) {
   return (
     <main class="token">
       <h1>Halley</h1>
-      <form
+      <Form
         class="card stack"
-        onSubmit={(event) => {
-          event.preventDefault()
-          setToken(String(new FormData(event.currentTarget).get('token')).trim())
+        onSubmit={(form) => {
+          setToken(String(form.get('token')).trim())
           setWrong(true)
           void reload()
         }}
@@ -124,7 +123,7 @@ function TokenForm({ reload }: { readonly reload: () => Promise<void> }) {
           The node’s operator has it in the <code>--tokens</code> file. With the right “operate”, the console
           shows everything. The token is forgotten when this tab is closed.
         </p>
-      </form>
+      </Form>
     </main>
   )
 }

@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks'
 import { asUser } from './acting.tsx'
 import { type ApiError, ask, type Json, jsonOf, segmentOf } from './api.ts'
 import type { Instance } from './class.tsx'
-import { Card, Name, NodeName, Problem } from './parts.tsx'
+import { Card, Form, Name, NodeName, Problem } from './parts.tsx'
 import { plural } from './text.ts'
 import { Value } from './value.tsx'
 
@@ -30,13 +30,7 @@ export function Methods(props: { readonly instance: Instance; readonly onCalled:
   const { body, error } = got
   return (
     <Card title="Methods">
-      <form
-        class="stack"
-        onSubmit={(event) => {
-          event.preventDefault()
-          void call(new FormData(event.currentTarget).getAll('argument').map(String))
-        }}
-      >
+      <Form class="stack" onSubmit={(form) => void call(form.getAll('argument').map(String))}>
         <fieldset class="events" disabled={isSending}>
           <legend>Method</legend>
           {methods.map(({ name }) => (
@@ -67,7 +61,7 @@ export function Methods(props: { readonly instance: Instance; readonly onCalled:
             Call
           </button>
         </div>
-      </form>
+      </Form>
       <div aria-live="polite">
         <Problem error={error} />
         {body !== undefined && (

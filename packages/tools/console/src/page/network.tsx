@@ -7,7 +7,7 @@ import { type Access, type ApiError, ask, type Json, may, objectPath } from './a
 import { type Group, Groups } from './groups.tsx'
 import { linkTo, useLoaded } from './hooks.ts'
 import { bareKey, isOrdered, keyOfForm } from './keys.ts'
-import { Card, Drawing, KeyName, NodeName, OrderedBox, Problem } from './parts.tsx'
+import { Card, Drawing, Form, Heads, KeyName, NodeName, OrderedBox, Problem } from './parts.tsx'
 import { keyPosition, nodePosition } from './positions.ts'
 import { grouped, plural, printable, shortId, withShortIds } from './text.ts'
 
@@ -104,11 +104,10 @@ export function Network({ access, chosen }: { readonly access: Access; readonly 
         </Card>
         <div>
           <Card title="Follow a key">
-            <form
+            <Form
               class="row"
-              onSubmit={(event) => {
-                event.preventDefault()
-                location.hash = linkTo('network', keyOfForm(event.currentTarget))
+              onSubmit={(form) => {
+                location.hash = linkTo('network', keyOfForm(form))
               }}
             >
               <input
@@ -121,7 +120,7 @@ export function Network({ access, chosen }: { readonly access: Access; readonly 
               />
               <OrderedBox key={`space of ${name}`} defaultChecked={isOrdered(name)} />
               <button type="submit">Show</button>
-            </form>
+            </Form>
             {name !== '' && (
               <>
                 <p>
@@ -348,16 +347,16 @@ function Nodes(props: {
     <Card title={plural(members.length, 'node')}>
       <div class="scroll">
         <table>
-          <thead>
-            <tr>
-              <th scope="col">Node and address</th>
-              <th scope="col">State</th>
-              <th scope="col">Round trip</th>
-              <th scope="col">Version</th>
-              <th scope="col">Copy</th>
-              {groups.length > 0 && <th scope="col">Groups</th>}
-            </tr>
-          </thead>
+          <Heads
+            names={[
+              'Node and address',
+              'State',
+              'Round trip',
+              'Version',
+              'Copy',
+              ...(groups.length > 0 ? ['Groups'] : [])
+            ]}
+          />
           <tbody>
             {members.slice(0, LISTED).map(({ id, isUp, rttMs, version, relayed, addresses }) => (
               <tr key={id}>

@@ -19,6 +19,7 @@ import {
   BackToObjects,
   Card,
   Dialog,
+  Form,
   KeyName,
   Level,
   Meter,
@@ -377,13 +378,7 @@ function Get({ name, handlers, reload }: Part & { readonly handlers: readonly st
   const { body, error } = got
   return (
     <Card title="What clients get">
-      <form
-        class="row"
-        onSubmit={(event) => {
-          event.preventDefault()
-          void get()
-        }}
-      >
+      <Form class="row" onSubmit={() => void get()}>
         <button type="submit" class="primary">
           Get
         </button>
@@ -394,7 +389,7 @@ function Get({ name, handlers, reload }: Part & { readonly handlers: readonly st
           spellcheck={false}
           onInput={({ currentTarget }) => setPayload(currentTarget.value)}
         />
-      </form>
+      </Form>
       <div aria-live="polite">
         <Problem error={error} />
         {body !== undefined &&

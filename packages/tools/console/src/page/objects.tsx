@@ -8,7 +8,7 @@ import { ClassList, KeyList, REFRESH_MS } from './key-list.tsx'
 import { keyOfForm } from './keys.ts'
 import type { Listed } from './listing.ts'
 import { ObjectView } from './object.tsx'
-import { KeyName, Name, OrderedBox, Problem } from './parts.tsx'
+import { Form, KeyName, Name, OrderedBox, Problem } from './parts.tsx'
 import { PutDialog } from './put-dialog.tsx'
 import { RunPage } from './runs.tsx'
 
@@ -121,17 +121,16 @@ function Welcome({ access }: { readonly access: Access }) {
 /** Opens an object whose key the user knows. */
 function OpenKey() {
   return (
-    <form
+    <Form
       class="row"
-      onSubmit={(event) => {
-        event.preventDefault()
-        location.hash = linkTo('objects', keyOfForm(event.currentTarget))
+      onSubmit={(form) => {
+        location.hash = linkTo('objects', keyOfForm(form))
       }}
     >
       <input name="key" aria-label="Key" placeholder="Key" required autocomplete="off" spellcheck={false} />
       <OrderedBox />
       <button type="submit">Open</button>
-    </form>
+    </Form>
   )
 }
 

@@ -172,11 +172,10 @@ export function BackToObjects() {
 /** A form that goes to the page of the instance or run whose id is entered. */
 export function OpenById({ placeholder, linkOf }: { placeholder: string; linkOf: (id: string) => string }) {
   return (
-    <form
+    <Form
       class="row"
-      onSubmit={(event) => {
-        event.preventDefault()
-        location.hash = linkOf(String(new FormData(event.currentTarget).get('id')))
+      onSubmit={(form) => {
+        location.hash = linkOf(String(form.get('id')))
       }}
     >
       <input
@@ -188,6 +187,40 @@ export function OpenById({ placeholder, linkOf }: { placeholder: string; linkOf:
         spellcheck={false}
       />
       <button type="submit">Open</button>
+    </Form>
+  )
+}
+
+/** A form that stays on the page. */
+export function Form(props: {
+  readonly class: string
+  readonly onSubmit: (form: FormData) => void
+  readonly children: ComponentChildren
+}) {
+  return (
+    <form
+      class={props.class}
+      onSubmit={(event) => {
+        event.preventDefault()
+        props.onSubmit(new FormData(event.currentTarget))
+      }}
+    >
+      {props.children}
     </form>
+  )
+}
+
+/** The titles of a table's columns. */
+export function Heads({ names }: { readonly names: readonly ComponentChildren[] }) {
+  return (
+    <thead>
+      <tr>
+        {names.map((name, at) => (
+          <th key={at} scope="col">
+            {name}
+          </th>
+        ))}
+      </tr>
+    </thead>
   )
 }

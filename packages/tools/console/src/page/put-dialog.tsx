@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks'
 import { asUser } from './acting.tsx'
 import { type ApiError, ask, jsonOf, objectPath } from './api.ts'
 import { keyIn } from './keys.ts'
-import { Dialog, KeyName, OrderedBox, Problem } from './parts.tsx'
+import { Dialog, Form, KeyName, OrderedBox, Problem } from './parts.tsx'
 
 interface PutDialogProps {
   /** The key. If absent, the user enters it. */
@@ -48,13 +48,7 @@ export function PutDialog(props: PutDialogProps) {
   const title = isMerge ? 'Merge the versions' : name === undefined ? 'Put a value' : 'Put a new value'
   return (
     <Dialog title={title} onClose={onClose}>
-      <form
-        class="stack"
-        onSubmit={(event) => {
-          event.preventDefault()
-          void put()
-        }}
-      >
+      <Form class="stack" onSubmit={() => void put()}>
         {name === undefined ? (
           <label>
             Key
@@ -97,7 +91,7 @@ export function PutDialog(props: PutDialogProps) {
             {isMerge ? 'Merge' : 'Put'}
           </button>
         </div>
-      </form>
+      </Form>
     </Dialog>
   )
 }

@@ -7,7 +7,7 @@ import { asUser } from './acting.tsx'
 import { type Access, type ApiError, ask, type Json, jsonOf, may, segmentOf } from './api.ts'
 import { linkTo, linkToClass, useLoaded } from './hooks.ts'
 import { keyIn } from './keys.ts'
-import { BackToObjects, Card, Dialog, Level, Name, OpenById, Problem } from './parts.tsx'
+import { BackToObjects, Card, Dialog, Form, Heads, Level, Name, OpenById, Problem } from './parts.tsx'
 import { duration, grouped, plural, printable, relative } from './text.ts'
 import { Value } from './value.tsx'
 import './runs.css'
@@ -126,20 +126,6 @@ function RunList({ workflow, state }: { readonly workflow: string; readonly stat
         </div>
       )}
     </>
-  )
-}
-
-function Heads({ names }: { readonly names: readonly string[] }) {
-  return (
-    <thead>
-      <tr>
-        {names.map((name) => (
-          <th key={name} scope="col">
-            {name}
-          </th>
-        ))}
-      </tr>
-    </thead>
   )
 }
 
@@ -374,8 +360,8 @@ function Action(props: {
   const { verb, isDanger, send, children } = props
   const [dialog, setDialog] = useState<{ readonly error?: ApiError; readonly isSending?: true }>()
   const close = () => setDialog(undefined)
-  const submit = async (form: HTMLFormElement) => {
-    const fields = Object.fromEntries(new FormData(form)) as Record<string, string>
+  const submit = async (form: FormData) => {
+    const fields = Object.fromEntries(form) as Record<string, string>
     setDialog({ isSending: true })
     try {
       await send(fields)
@@ -391,13 +377,7 @@ function Action(props: {
       </button>
       {dialog !== undefined && (
         <Dialog title={`${verb} the run`} onClose={close}>
-          <form
-            class="stack"
-            onSubmit={(event) => {
-              event.preventDefault()
-              void submit(event.currentTarget)
-            }}
-          >
+          <Form class="stack" onSubmit={(form) => void submit(form)}>
             {children}
             <Problem error={dialog.error} />
             <div class="row end">
@@ -408,7 +388,7 @@ function Action(props: {
                 {verb} the run
               </button>
             </div>
-          </form>
+          </Form>
         </Dialog>
       )}
     </>

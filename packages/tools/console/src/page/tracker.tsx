@@ -1,7 +1,7 @@
 // The console's Tracker section: the swarms and the policy of the network's BitTorrent trackers.
 import { type Access, ask, may } from './api.ts'
 import { useLoaded } from './hooks.ts'
-import { Card, Problem } from './parts.tsx'
+import { Card, Heads, Problem } from './parts.tsx'
 import { grouped } from './text.ts'
 
 const REFRESH_MS = 3_000
@@ -90,15 +90,7 @@ function Busiest() {
       ) : (
         <div class="scroll">
           <table>
-            <thead>
-              <tr>
-                {['Info-hash', 'Seeds', 'Leechers', 'Completed'].map((name) => (
-                  <th key={name} scope="col">
-                    {name}
-                  </th>
-                ))}
-              </tr>
-            </thead>
+            <Heads names={['Info-hash', 'Seeds', 'Leechers', 'Completed']} />
             <tbody>
               {swarms.map(({ infoHash, seeds, leechers, completed }) => (
                 <tr key={infoHash}>

@@ -3,6 +3,7 @@
 import { type ComponentChildren, Fragment } from 'preact'
 import { useState } from 'preact/hooks'
 import type { Difference } from './differences.ts'
+import { Heads } from './parts.tsx'
 import { grouped, jsonText, plural, printable } from './text.ts'
 
 /** Lines that are unfolded at first, and after each click. */
@@ -181,16 +182,7 @@ export function Comparison(props: {
   return (
     <div class="scroll">
       <table class="comparison">
-        <thead>
-          <tr>
-            <th scope="col">Differs at</th>
-            {heads.map((head, at) => (
-              <th scope="col" key={at}>
-                {head}
-              </th>
-            ))}
-          </tr>
-        </thead>
+        <Heads names={['Differs at', ...heads]} />
         <tbody>
           {found.map(({ path, values }) => (
             <tr key={path}>
