@@ -39,7 +39,6 @@ const IN_BROWSER = {
 const OF_LIBRARY = `
   export { NodeClasses, objectOf, queriesOf, roomOf, workflowOf } from '@halley/classes'
   export { Client, HalleyError, Logs, Operators } from '@halley/local-client'
-  export { orderedObjects } from './api/ordered.ts'
   export { evaluate, evaluateJob } from './driver/handlers/evaluate.ts'`
 
 const COMMON = {

@@ -147,8 +147,8 @@ const MEMBERS: Readonly<Record<string, readonly Completion[]>> = {
 function complete(context: CompletionContext) {
   const member = context.matchBefore(/\b(?:comet|caller)\.\w*/)
   if (member !== null) {
-    const [owner = ''] = member.text.split('.')
-    return { from: member.from + owner.length + 1, options: MEMBERS[owner] ?? [], validFor: /^\w*$/ }
+    const [object = ''] = member.text.split('.')
+    return { from: member.from + object.length + 1, options: MEMBERS[object] ?? [], validFor: /^\w*$/ }
   }
   const word = context.matchBefore(/(?<![.\w])\w+/)
   if (word === null && !context.explicit) return null
