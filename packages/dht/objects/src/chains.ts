@@ -142,7 +142,7 @@ export class Chains {
     return affords
   }
 
-  /** What is left of the operations of an object and its owner. */
+  /** What is left of the operations of an object and its owning node. */
   operationsOf({ key, owner }: Spender, now: Millis): Pick<BudgetUsage, 'operations' | 'ownerOperations'> {
     const left = (budget: OperationBudget, name: string) => ({
       left: Math.floor(budget.left(name, now)),

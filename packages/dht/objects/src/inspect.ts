@@ -65,7 +65,7 @@ function summary({ dot, kind, code, owner, state, timers, writtenAt, expiresAt }
   }
 }
 
-/** Storage that the objects of an owner use at this node, and that they may use. */
+/** Storage that the objects of an owning node use at this node, and that they may use. */
 export interface OwnerStorage {
   readonly ownerBytes: number
   readonly allowed: number

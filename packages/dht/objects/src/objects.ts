@@ -102,9 +102,9 @@ export interface ObjectsInit {
   /** Whether the node still waits for the time of its first peers. Default: false. */
   readonly isClockUnchecked?: () => boolean
   readonly emit: (effect: ObjectsEffect) => void
-  /** Stores changed overdrafts of objects and owners, which are handed back at the next start. If absent, they are not stored. */
+  /** Stores changed overdrafts of objects and owning nodes, which are handed back at the next start. If absent, they are not stored. */
   readonly owe?: (debts: readonly Debt[]) => void
-  /** Storage that the objects of an owner (the node through which they were put) use at this node. Default: none. */
+  /** Storage that the objects of an owning node (through which they were put) use at this node. Default: none. */
   readonly room?: (owner: NodeId) => OwnerStorage
   /** The version of the class that the key belongs to, as far as this node knows. Default: there are no classes. */
   readonly classOf?: ((key: Key) => ClassVersion | undefined) | undefined

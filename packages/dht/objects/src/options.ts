@@ -45,7 +45,7 @@ export const OBJECTS_DEFAULTS: ObjectsOptions = {
   ownerCpuMs: TUNING_OPTIONS.ownerCpuMs.default,
   ownerBytes: TUNING_OPTIONS.ownerBytes.default,
   debtsMs: 1_000,
-  // Even with the most expensive events, this is less than 1 % of a core for each owner.
+  // Even with the most expensive events, this is less than 1 % of a core for each owning node.
   reserveEveryMs: 5_000,
   handlerPercent: TUNING_OPTIONS.handlerPercent.default,
   // Shorter than the coordinator's timeout, so that the client learns the cause. Long enough to find three nodes down, one after another.

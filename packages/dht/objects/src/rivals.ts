@@ -56,8 +56,8 @@ export function overruled(
 }
 
 /**
- * The incarnation and the owner of one version that takes the place of several. Among strangers it must not be a rival's: an incarnation
- * lets a node past the handlers (dht/replication/src/replica/senders.ts), and so does being the owner.
+ * The incarnation and the owning node of one version that takes the place of several. Among strangers it must not be a rival's: an incarnation
+ * lets a node past the handlers (dht/replication/src/replica/senders.ts), and so does being the owning node.
  */
 export function asHeirOf<Version extends Pick<Sibling, 'born' | 'owner'>>(
   heir: Version,

@@ -52,7 +52,7 @@ export function isDryRun(request: TurnRequest): boolean {
 }
 
 /**
- * Whether the request has the privileges of the object's owner. The owner is a node: the one through which the object was put. In a cluster
+ * Whether the request has the privileges of the object's owning node: the one through which the object was put. In a cluster
  * with a secret (`isClosed`), a deploy has these privileges through any node.
  */
 export function actsAsOwner({ request, caller, options }: RequestAtNode, owner: string | undefined): boolean {

@@ -220,7 +220,7 @@ export function triggerOf(facts: EventFacts, source: string | undefined): Trigge
   }
 }
 
-/** Whether the owner itself, and not another object, puts or deletes the object. */
+/** Whether the owning node itself, and not another object, puts or deletes the object. */
 function isOwnerWrite(facts: EventFacts): boolean {
   const { live, caller, request } = facts
   if ((request.op !== 'put' && request.op !== 'delete') || caller.object !== undefined) return false

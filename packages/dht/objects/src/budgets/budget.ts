@@ -1,4 +1,4 @@
-// The rate limit on an object's or owner's use of CPU or traffic (spending.ts). A budget is a token bucket that refills at a constant rate
+// The rate limit on an object's or owning node's use of CPU or traffic (spending.ts). A budget is a token bucket that refills at a constant rate
 // and may be spent in one burst. Emptying it ("running dry") repeatedly earns a penalty.
 //
 //   full ──spend──► … ──spend──► dry (the last charge may overdraw it) ──refills──► usable again

@@ -1,4 +1,5 @@
-// Budgets of handlers: CPU and bytes for each object and for each owner (the caller that put the code), and CPU for the whole node.
+// Budgets of handlers: CPU and bytes for each object and for each owning node (through which the code was put), and CPU for the whole
+// node. In this folder, `owner` is always such a node, as in the settings `--owner-*`, and never the user who owns a key or a class.
 //
 // The budgets are checked before an event's first handler, and charged after each handler. Each node counts only what it has run itself.
 // The node's own budget is called its share: the part of a core that all handlers together may take.

@@ -5,11 +5,11 @@
 //
 // Brackets are runs in the sandbox: [load] evaluates the new code, and the others run the handler of that name.
 //
-// - For the owner, which put the current code, onUpdate is skipped. So an object with a faulty onUpdate can be repaired.
-// - In a cluster with a secret, every node counts as the owner, so that an object can still be repaired when its owner is gone.
+// - For the owning node, which put the current code, onUpdate is skipped. So an object with a faulty onUpdate can be repaired.
+// - In a cluster with a secret, every node counts as owning it, so that an object can still be repaired when its owning node is gone.
 // - For anybody else, the old code has to accept the new one by its onUpdate, as for a put. That comes first, because the new code sees the
 //   whole state.
-// - If the object has a rival (../rivals.ts), the owner's deploy leaves that as it is.
+// - If the object has a rival (../rivals.ts), the owning node's deploy leaves that as it is.
 // - The new code computes the new state in its onUpgrade. Without one, the old state overrides the new code's initial data.
 // - A class upgrades as it does for its instances (class-upgrade.ts).
 // - A version that has this code already stays as it is. So a deploy that is repeated does not upgrade the state twice.
