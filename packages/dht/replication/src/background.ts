@@ -341,6 +341,7 @@ export class Background {
   /** This node leaves, and hands everything over to its homes. Returns how many copies are left here, or may still come. */
   vacate(): number {
     this.#isVacating = true
+    this.outages.bequeath()
     this.#leftovers.sweepNow()
     // Until the index has been read, the number of copies is unknown, so the result must not be 0.
     const uncounted = this.#init.trees.ready ? 0 : 1

@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { DEFAULT_QUORUM, type Message, positionOf } from '@halley/model'
+import { TRUSTED_MEMBERS } from '../src/preference-lists.ts'
+import { notice } from '../src/repair/inheritance.ts'
 import { LEFT_NOTICE, Outages, type StoredOutages } from '../src/repair/outages.ts'
 
 const DAY = 24 * 3_600_000
@@ -13,13 +15,15 @@ class Observer {
   /** What the node has written to its disk. */
   readonly stores: (StoredOutages | undefined)[] = []
   readonly outages: Outages
+  readonly #shift: number
   #now = 0
 
-  constructor(self: string, up: string, stored?: StoredOutages) {
+  constructor(self: string, up: string, stored?: StoredOutages, shift = 0) {
+    this.#shift = shift
     this.outages = new Outages({
-      standings: {},
+      standings: TRUSTED_MEMBERS,
       self,
-      options: { quorum: DEFAULT_QUORUM, outageMs: DAY },
+      options: { quorum: DEFAULT_QUORUM, outageMs: DAY, isOpenNetwork: true },
       stored,
       isCatchingUp: () => this.isCatchingUp,
       now: () => this.#now,
@@ -34,7 +38,7 @@ class Observer {
   sees(up: string, ms = 5_000): this {
     const neighbours = [...up].map((id) => {
       const position = Buffer.alloc(32)
-      position.writeUInt32BE((positionOf('key').high ^ id.charCodeAt(0)) >>> 0)
+      position.writeUInt32BE((positionOf('key').high ^ (id.charCodeAt(0) << this.#shift)) >>> 0)
       return { id, position }
     })
     this.outages.update(neighbours, this.#now)
@@ -127,4 +131,54 @@ test('a node that misses more homes than a notice can name gives no advice', () 
     node.outages.receive('E', ask as Message)
     assert.equal(node.sent.length, notices)
   }
+})
+
+test('a neighbour that came after an outage cannot advise that it is over', () => {
+  const node = new Observer('D', 'ABCDE').sees('ABCDE', 60_000).sees('DE').sees('DEF')
+  node.outages.receive('F', notice('tell', { inTouchMs: DAY, homes: '' }))
+  assert.equal(node.doubts, true)
+})
+
+/** Says that three nodes have been missing for an hour, and held all keys. */
+const claim = (homes = '1 2 3'): Message => notice('doubt', { ageMs: DAY / 24, homes, keys: '0 1048576' })
+
+/** The nodes A to G differ in the bits by which ranges are divided. */
+const spread = (self: string, up: string): Observer => new Observer(self, up, undefined, 29)
+
+test('a newcomer believes a doubt only for the keys of its teller, even if that was the first to speak', () => {
+  for (const [teller, doubts] of [
+    ['C', true],
+    ['E', false]
+  ] as const) {
+    const [early, late] = [spread('A', 'A'), spread('A', 'ABCDE')]
+    early.sees(`A${teller}`, 0)
+    for (const node of [early, late]) node.outages.receive(teller, claim())
+    assert.deepEqual([early.sees('ABCDE').doubts, late.doubts], [doubts, doubts])
+  }
+})
+
+test('an inherited doubt survives a restart, and ends a day after the outage, or when it is given up', () => {
+  const heir = (): Observer => {
+    const node = spread('A', 'ABC')
+    node.outages.receive('B', claim())
+    return node
+  }
+  assert.equal(new Observer('A', 'ABC', heir().outages.stored, 29).doubts, true)
+  assert.equal(heir().sees('ABC', 0.95 * DAY).doubts, true)
+  assert.equal(heir().sees('ABC', 0.96 * DAY).doubts, false)
+  const freed = heir()
+  freed.outages.giveUp()
+  freed.outages.receive('C', claim())
+  assert.equal(freed.sees('ABC').doubts, false)
+})
+
+test('a node takes no doubt from within its own time as a home, nor a malformed one, nor any number', () => {
+  const [old, node] = [spread('A', 'ABC').sees('ABC', DAY), spread('A', 'ABC')]
+  old.outages.receive('B', claim())
+  for (const details of [{}, { ageMs: -1, homes: '1 2 3', keys: '0 1048576' }, { ageMs: 1, homes: 'a b c' }])
+    node.outages.receive('B', notice('doubt', details))
+  assert.deepEqual([old.doubts, node.doubts], [false, false])
+  for (let first = 4; first < 100; first++)
+    node.sees('ABC', 3_000).outages.receive('B', claim(`${first} 2 3`))
+  assert.equal(node.outages.stored?.views.length, 16)
 })

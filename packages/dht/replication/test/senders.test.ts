@@ -4,7 +4,7 @@ import { describe, it } from 'node:test'
 import { type Message, type NodeId, type ObjectRecord, type Sibling, sameRecord, sha256 } from '@halley/model'
 import { record } from '../../model/test/words.ts'
 import { TRUSTED_MEMBERS } from '../src/preference-lists.ts'
-import { HOMES_MISSING } from '../src/repair/outages.ts'
+import { HOMES_MISSING } from '../src/repair/inheritance.ts'
 import { everything, Homes, type HomesOptions } from './homes.ts'
 
 const KEY = 'k'

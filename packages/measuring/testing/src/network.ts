@@ -225,8 +225,7 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
       destinationUrls,
       deployedLimits,
       probationMs,
-      ...trust,
-      ...(!open && { outageMs: 0 })
+      ...trust
     },
     latencyMs,
     coordinates,

@@ -42,11 +42,40 @@ async function withoutHomes(network: TestNetwork) {
   return { node, key, homes }
 }
 
-test('a private cluster goes on without homes that it has forgotten', async () => {
+test('a private cluster waits for lost homes too, and names the one command that ends the wait', async () => {
   await using network = await stored(7, false)
   const { node, key } = await withoutHomes(network)
+  await assert.rejects(node.set(key, 'mine'), { code: UNKNOWN, message: /halley recover/ })
+  await node.ordered.recover()
+  await network.advance('1s')
   await Promise.all([key, ...FREE].map((key) => node.put(key, { value: key, ifAbsent: true })))
 })
+
+for (const [open, nodes] of [
+  [true, 7],
+  [true, 5],
+  [false, 5]
+] as const)
+  test(`newcomers inherit the doubt about missing homes, among ${nodes} nodes with open: ${open}`, async () => {
+    await using network = await stored(nodes, open)
+    const { key, homes } = await withoutHomes(network)
+    let present = network.nodes.filter((node) => !homes.includes(node))
+    for (const count of [12, 4]) {
+      const newcomers = await Promise.all(Array.from({ length: count }, () => network.join()))
+      await network.advance('45s')
+      await Promise.all(present.map((node) => node.stop({ leave: true })))
+      present = newcomers
+      assert.deepEqual(await answers(present[0]!, KEYS), [UNKNOWN, 'found'])
+      assert.deepEqual(await answers(present[0]!, FREE), [UNKNOWN, 'not found'])
+    }
+    await assert.rejects(present[1]!.put(key, { value: 'mine', ifAbsent: true }), { code: UNKNOWN })
+    homes[0]!.restart()
+    for (let seconds = 0; seconds < 70; seconds += 5) {
+      assert.notDeepEqual(await answers(present[0]!, [key]), ['not found'])
+      await network.advance('5s')
+    }
+    await assertAnswersAll(present[0]!)
+  })
 
 test('operators can free the keys of lost homes, each at their own node', async () => {
   await using network = await stored(7)

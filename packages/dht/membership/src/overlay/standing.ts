@@ -294,7 +294,7 @@ export class Standing {
     if (!isLate && (isAwaited || (left > 0 && homes > 0))) return
     this.#handover = undefined
     const { self, isDown, emit } = this.#init
-    const others = [...this.#since.keys(), ...this.#candidates].filter(
+    const others = [...this.#since.keys(), ...this.#candidates, ...this.#leaving.keys()].filter(
       (node) => node !== self && !isDown(node)
     )
     if (left === 0) emit({ type: 'farewell', nodes: others })

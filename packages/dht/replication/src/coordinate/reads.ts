@@ -28,7 +28,7 @@ import {
 import type { ReplicationCounts } from '../counts.ts'
 import type { ReplicationEffect } from '../effects.ts'
 import type { PreferenceList, PreferenceLists, Standings } from '../preference-lists.ts'
-import { HOMES_MISSING } from '../repair/outages.ts'
+import { HOMES_MISSING } from '../repair/inheritance.ts'
 import type { Copy } from '../replica/copy.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { RemoteCopies } from '../rpc.ts'

@@ -205,14 +205,14 @@ export class XorRanges implements Ranges {
   of(n: number): readonly Range[] {
     let ranges = this.#ranges.get(n)
     if (ranges === undefined) {
-      ranges = this.#find(n, (homes) => homes.includes(this.#self))
+      ranges = this.find(n, (homes) => homes.includes(this.#self))
       this.#ranges.set(n, ranges)
     }
     return ranges
   }
 
   everywhere(n: number): readonly Range[] {
-    return this.#nodes.length > SURVEYED_NODES ? this.of(n) : this.#find(n, () => true)
+    return this.#nodes.length > SURVEYED_NODES ? this.of(n) : this.find(n, () => true)
   }
 
   outsiderOf(n: number, key: Key): NodeId | undefined {
@@ -225,7 +225,7 @@ export class XorRanges implements Ranges {
   }
 
   /** @param isWanted whether ranges with these homes are wanted. Also called with the candidates of an undecided part, to prune it. */
-  #find(n: number, isWanted: (homes: readonly NodeId[]) => boolean): readonly Range[] {
+  find(n: number, isWanted: (homes: readonly NodeId[]) => boolean): readonly Range[] {
     const found: Range[] = []
     const crowds = this.#crowds(n)
     const mayBeOn = (crowd: ReadonlySet<NodeId>, { nearer, open }: Part): boolean =>

@@ -15,10 +15,12 @@
 //
 // A node that was off or cut off cannot tell which of its missing homes were replaced meanwhile. It asks the neighbours that were not with it.
 //
+// A new home has no view of those before it, so it inherits their doubts (inheritance.ts): as views that cover only some keys.
+//
 // An operator can give the missing homes up. The notice of that is believed only from a node that may bypass handlers anyway.
 import {
   type Deadline,
-  type Failure,
+  earliest,
   type Key,
   LruMap,
   type Message,
@@ -32,14 +34,27 @@ import {
 } from '@halley/model'
 import type { Standings } from '../preference-lists.ts'
 import { firstWord, type Neighbour, nearestTo } from './home-ranges.ts'
+import {
+  covers,
+  DOUBTS_OF_A_NODE,
+  type Doubt,
+  HOMES_MISSING,
+  Inheritance,
+  type InheritanceInit,
+  notice,
+  type Placed,
+  rangesAmong,
+  SPANS,
+  type Span,
+  spansOf,
+  union,
+  type Word
+} from './inheritance.ts'
 
 export interface OutagesOptions {
-  /** Milliseconds for which the keys of homes that went away together are not reported as free. A private cluster has 0 unless this is set. */
+  /** Milliseconds for which the keys of homes that went away together are not reported as free. */
   readonly outageMs: number
 }
-
-/** The first 32 bits of a node's position. They also serve as its name here. */
-type Word = number
 
 type Fate = 'stayed' | 'missing' | 'returned' | 'replaced'
 
@@ -51,13 +66,14 @@ export interface StoredOutages {
     readonly at: Millis
     readonly isOpen: boolean
     readonly homes: readonly (readonly [Word, Fate])[]
+    readonly spans?: readonly Span[]
   }[]
 }
 
 export interface OutagesInit {
   readonly self: NodeId
   readonly options: OutagesOptions & PeerRules & { readonly quorum: Quorum }
-  readonly standings: Pick<Standings, 'largerQuorum'>
+  readonly standings: InheritanceInit['standings'] & Pick<Standings, 'largerQuorum'>
   readonly stored: StoredOutages | undefined
   /** Whether this node has yet to compare its copies with new homes. */
   readonly isCatchingUp: () => boolean
@@ -80,17 +96,29 @@ interface View {
   readonly waryUntil?: Millis
   /** Whether the view was open at the last change, so that only the nodes that have gone since can be news to it. */
   isFollowing?: boolean
+  /** Whether this node had met all its neighbours, so that any other has come later, and knows no better. */
+  readonly isComplete?: boolean
+  /** Only in an inherited view: the keys that it covers, and the node that told of it first. */
+  spans?: readonly Span[]
+  readonly teller?: NodeId
+  /** The last result of `#doubtOf`, and the missing homes that it was computed for. */
+  doubt?: { readonly of: string; readonly doubt: Doubt }
 }
 
 /** A view has this many nodes, the nearest to this one. Readers ask it only for keys near it. */
 const VIEW_NODES = 64
+
+/** The most views of this node's own. It keeps as many inherited ones. */
 const VIEWS = 64
+
+/** A node has met all its neighbours after this time. Two nodes notice the same outage within it. */
+const MEETING_MS = 60_000
 
 /** Changes within this time share a view. */
 const TOGETHER_MS = 250
 
 /** How often an open view is checked, and for how long. Under constant churn a node may never catch up. */
-const OPEN_MS = { every: 1_000, most: 600_000 }
+const OPEN_MS = { every: 1_000, most: 600_000, handover: 60_000 }
 
 /** Slow neighbours come and go every second, and keep all views changing. So a store of more than a few is followed by a pause. */
 const FEW_VIEWS = 4
@@ -108,30 +136,15 @@ const TOLD_HOMES = 372
 /** A neighbour must have been there this much longer than a view, since its answer takes time. */
 const TRANSIT_MS = 1_000
 
-/** A node's answer to a read of a key in doubt, of which it has no copy. */
-export const HOMES_MISSING: Failure = {
-  code: 'READ_QUORUM_UNMET',
-  message:
-    'no node that answered knows the object, but nodes that may hold it have stopped and are not back yet. If they are gone for good, see "halley recover"'
-}
-
-/** A notice is a `failed` that answers nothing, which every release of Halley ignores (docs/internals/wire.md). */
-function notice(kind: 'left' | 'lost' | 'ask' | 'tell', details?: Record<string, string | number>): Message {
-  return {
-    type: 'failed',
-    id: 0,
-    failure: { code: HOMES_MISSING.code, message: kind, ...(details && { details }) }
-  }
-}
-
 /** The sender has handed over all that it held. */
 export const LEFT_NOTICE = notice('left')
 
 export class Outages {
   readonly #init: OutagesInit
+  readonly #inheritance: Inheritance
   #views: View[] = []
   /** The homes that are up, the nearest first. Undefined until the first report. */
-  #present: readonly { readonly id: NodeId; readonly word: Word }[] | undefined
+  #present: readonly Placed[] | undefined
   /** The nodes of recent views. A node that leaves is no neighbour any more when it says so. */
   readonly #words = new LruMap<NodeId, Word>(4 * VIEW_NODES)
   /** The machines of the nodes in the views. */
@@ -140,8 +153,10 @@ export class Outages {
   readonly #left = new LruMap<Word, true>(VIEW_NODES)
   /** The homes before the restart, until a neighbour shows that the network has kept running. */
   #restart: View | undefined
-  /** Since when this node has been among the others, without the doubts of a restart. */
+  /** Since when this node has been a home among others, without the doubts of a restart. */
   #inTouchAt: Millis | undefined
+  /** When an operator last gave the missing homes up, by the wall clock. */
+  #givenUpAt = Number.NEGATIVE_INFINITY
   #storedText = ''
   #mayStoreAt: Millis = 0
   #isStoreDue = false
@@ -149,6 +164,13 @@ export class Outages {
   constructor(init: OutagesInit) {
     this.#init = init
     this.#machines = new Map(init.stored?.machines)
+    this.#inheritance = new Inheritance({
+      ...init,
+      isRestarted: init.stored !== undefined,
+      n: () => this.#quorum.n,
+      doubts: (ageMs) => this.#doubtsOlderThan(ageMs),
+      inherit: (doubt, teller) => this.#inherit(doubt, teller)
+    })
   }
 
   /**
@@ -186,6 +208,8 @@ export class Outages {
     this.#noteInTouch()
     for (const { id, word } of arrivals.filter((node) => near.indexOf(node) < ADVISERS))
       if (id !== self && this.#views.some((view) => this.#mayAdvise(word, view))) send(id, notice('ask'))
+    this.#inheritance.update(present, near)
+    if (this.#views.some((view) => this.#isOutage(view))) this.#inheritance.wake()
     this.#store()
   }
 
@@ -198,7 +222,9 @@ export class Outages {
     const near = restart === undefined ? [] : listOf(restart).slice(0, REPLICAS)
     if (near.filter((word) => restart?.homes.get(word) === 'missing').length >= this.#enoughMissing)
       return true
+    if (this.#inheritance.suspects(key)) return true
     return this.#views.some((view) => {
+      if (view.spans !== undefined && !covers(view.spans, key)) return false
       const isMissing = (word: Word): boolean => view.homes.get(word) === 'missing'
       if (this.#isWary(view) && listOf(view).slice(0, n).filter(isMissing).length >= this.#enoughMissing)
         return true
@@ -206,8 +232,15 @@ export class Outages {
       const list = listOf(view)
       const machine = this.#machines.get(list[0] as Word)
       const elsewhere = n > 1 ? list.findIndex((word) => this.#machines.get(word) !== machine) : -1
-      return list.every((word, at) => (at >= n && at !== elsewhere) || isMissing(word))
+      const isAwaited = (word: Word): boolean =>
+        isMissing(word) || (returning(view).includes(word) && !this.#isHomeOf(key, word))
+      return list.every((word, at) => (at >= n && at !== elsewhere) || isAwaited(word))
     })
+  }
+
+  #isHomeOf(key: Key, word: Word): boolean {
+    const nearest = nearestTo(positionOf(key).high, this.#present ?? [], (node) => node.word)
+    return nearest.slice(0, this.#quorum.n).some((node) => node.word === word)
   }
 
   /** How many nodes are missing in the views that may put keys in doubt. */
@@ -224,7 +257,13 @@ export class Outages {
     this.#store()
   }
 
+  /** This node is leaving, so the new homes are told its doubts at once. */
+  bequeath(): void {
+    this.#inheritance.passOn(0)
+  }
+
   #forgetMissing(): void {
+    this.#givenUpAt = this.#init.wall()
     for (const view of this.#views) for (const word of view.missing) setFate(view, word, 'replaced')
   }
 
@@ -235,6 +274,8 @@ export class Outages {
     const { message: kind, details } = message.failure
     const word = this.#words.get(from)
     if (kind === 'ask') this.#tell(from)
+    else if (kind === 'doubt') this.#inheritance.claimed(from, word, details)
+    else if (kind === 'new') this.#inheritance.saidNew(from)
     else if (kind === 'lost' && mayExport(this.#init.options, from)) this.#forgetMissing()
     else if (word !== undefined && kind === 'left') {
       this.#left.set(word, true)
@@ -256,7 +297,8 @@ export class Outages {
         .map((view) => ({
           at: view.at,
           isOpen: view.closesAt !== undefined || this.#isWary(view),
-          homes: [...view.homes]
+          homes: [...view.homes],
+          ...(view.spans && { spans: view.spans })
         }))
     }
   }
@@ -265,10 +307,12 @@ export class Outages {
     let at = this.#isStoreDue ? this.#mayStoreAt : undefined
     for (const { closesAt } of this.#views)
       if (closesAt !== undefined) at = Math.min(at ?? closesAt, closesAt)
-    return at === undefined ? undefined : { at, reason: 'see whether the new homes have caught up' }
+    const own = at === undefined ? undefined : { at, reason: 'see whether the new homes have caught up' }
+    return earliest(own, this.#inheritance.deadline())
   }
 
   tick(now: Millis): void {
+    this.#inheritance.tick(now)
     if (this.#isStoreDue) this.#store()
     const due = this.#views.filter(({ closesAt }) => closesAt !== undefined && closesAt <= now)
     if (due.length === 0) return
@@ -287,23 +331,25 @@ export class Outages {
     const { stored } = this.#init
     if (stored === undefined) return
     const interrupted = { closesAt, waryUntil: this.#init.now() + RESTART_MS }
-    for (const { at, isOpen, homes } of stored.views)
-      this.#views.push({ at, ...fatesOf(homes), closesAt: undefined, ...(isOpen && interrupted) })
+    for (const { isOpen, homes, ...view } of stored.views)
+      this.#views.push({ ...view, ...fatesOf(homes), closesAt: undefined, ...(isOpen && interrupted) })
     const fates = fatesOf(stored.homes.map((word) => [word, 'missing']))
     this.#restart = { at: this.#init.wall(), ...fates, closesAt }
     this.#views.push(this.#restart)
   }
 
   #open(homes: readonly Word[], closesAt: Millis): void {
-    const latest = this.#views.at(-1)
+    const own = this.#views.filter(({ spans }) => spans === undefined)
+    const latest = own.at(-1)
     if (latest?.closesAt !== undefined && latest !== this.#restart && this.#ageOf(latest) < TOGETHER_MS) {
       latest.closesAt = Math.max(latest.closesAt, closesAt)
       return
     }
-    this.#views.push({ at: this.#init.wall(), ...fatesOf(homes.map((word) => [word, 'stayed'])), closesAt })
-    if (this.#views.length <= VIEWS) return
-    const harmless = this.#views.findIndex((view) => !this.#isDoubtful(view))
-    this.#views.splice(Math.max(0, harmless), 1)
+    const fates = fatesOf(homes.map((word) => [word, 'stayed']))
+    this.#views.push({ at: this.#init.wall(), ...fates, closesAt, isComplete: this.#inTouchMs >= MEETING_MS })
+    if (own.length < VIEWS) return
+    const harmless = own.find((view) => !this.#isDoubtful(view))
+    this.#views.splice(this.#views.indexOf(harmless ?? (own[0] as View)), 1)
   }
 
   #follow(view: View, up: ReadonlySet<Word>, gone: readonly Word[]): void {
@@ -318,13 +364,15 @@ export class Outages {
     for (const word of view.missing) {
       if (!up.has(word)) continue
       setFate(view, word, 'returned')
-      view.closesAt = Math.max(view.closesAt ?? 0, this.#init.now() + OPEN_MS.every)
+      const openMs = view.spans === undefined ? OPEN_MS.every : OPEN_MS.handover
+      view.closesAt = Math.max(view.closesAt ?? 0, this.#init.now() + openMs)
     }
   }
 
   /** Whether enough homes are missing that some key may have lost all. */
   #isOutage(view: View): boolean {
-    return view.missing.size >= this.#quorum.n && this.#ageOf(view) < this.#init.options.outageMs
+    const awaited = view.missing.size + returning(view).length
+    return awaited >= this.#quorum.n && this.#ageOf(view) < this.#init.options.outageMs
   }
 
   get #quorum(): Quorum {
@@ -382,27 +430,84 @@ export class Outages {
     this.#init.changed()
   }
 
+  // ── inheriting ──
+
+  #doubtsOlderThan(ageMs: Millis): Doubt[] | undefined {
+    const outages = this.#views.filter((view) => this.#isOutage(view))
+    if (outages.length === 0) return undefined
+    const doubts = outages.filter((view) => this.#ageOf(view) >= ageMs).map((view) => this.#doubtOf(view))
+    return doubts.filter(({ spans }) => spans.length > 0)
+  }
+
+  /** The keys whose homes are all missing from the view. A node that is still handing over will soon say that it has left. */
+  #doubtOf(view: View): Doubt {
+    const leaving = this.#init.standings.leaving.map((id) => this.#words.peek(id))
+    const missing = [...view.missing].filter((word) => !leaving.includes(word)).sort()
+    if (view.spans !== undefined) return { at: view.at, missing, spans: view.spans }
+    const of = `${missing} ${view.homes.size}`
+    if (view.doubt?.of === of) return view.doubt.doubt
+    const nodes = [...view.homes.keys()].map((word) => {
+      return { id: String(word), word, machine: this.#machines.get(word) ?? String(word) }
+    })
+    const isMissing = (id: NodeId): boolean => missing.includes(Number(id))
+    const ranges = rangesAmong(this.#init.self, nodes).find(this.#quorum.n, (homes) => homes.some(isMissing))
+    const spans = spansOf(ranges.filter(({ homes }) => homes.every(isMissing))).slice(0, SPANS)
+    view.doubt = { of, doubt: { at: view.at, missing, spans } }
+    return view.doubt.doubt
+  }
+
+  #inherit({ at, missing, spans }: Doubt, teller: NodeId): void {
+    // A node that was a home by then has seen for itself what became of the nodes that it knew. But it may have come just after their crash.
+    const known = new Set(this.#words.values())
+    const unnoticedMs = missing.every((word) => known.has(word)) ? 0 : OPEN_MS.most
+    const wasThere = this.#inTouchMs > this.#init.wall() - at + unnoticedMs
+    if (spans.length === 0 || wasThere || at <= this.#givenUpAt) return
+    const inherited = this.#views.filter((view) => view.spans !== undefined && this.#isOutage(view))
+    for (const view of inherited) {
+      const isSame = view.homes.size === missing.length && missing.every((word) => view.homes.has(word))
+      const joined = union([...(view.spans as Span[]), ...spans])
+      if (!isSame || Math.abs(view.at - at) >= MEETING_MS || joined.length > SPANS) continue
+      view.spans = joined
+      return this.#store()
+    }
+    if (inherited.length >= VIEWS) return
+    if (inherited.filter((view) => view.teller === teller).length >= DOUBTS_OF_A_NODE) return
+    const fates = fatesOf(missing.map((word) => [word, this.#left.peek(word) ? 'replaced' : 'missing']))
+    const view: View = { at, ...fates, closesAt: undefined, isComplete: true, spans, teller }
+    this.#follow(view, new Set(this.#present?.map(({ word }) => word)), [])
+    if (!this.#isOutage(view)) return
+    this.#views = [...this.#views.filter((one) => one.spans === undefined), ...inherited, view]
+    this.#inheritance.wake()
+    this.#store()
+  }
+
   // ── asking the neighbours ──
 
   /** A node that has stayed throughout has seen no more than this one. */
   #mayAdvise(word: Word, view: View): boolean {
-    return this.#isDoubtful(view) && view.homes.get(word) !== 'stayed'
+    const fate = view.homes.get(word)
+    return this.#isDoubtful(view) && (fate === undefined ? !view.isComplete : fate !== 'stayed')
   }
 
   #noteInTouch(): void {
     const { self, now } = this.#init
-    if (!this.#isRestarting && this.#present?.some(({ id }) => id !== self)) this.#inTouchAt ??= now()
+    // A node that stores nothing does not watch the homes, and may notice them going one by one.
+    if (!this.#present?.some(({ id }) => id === self)) this.#inTouchAt = undefined
+    else if (!this.#isRestarting && this.#present.length > 1) this.#inTouchAt ??= now()
+  }
+
+  get #inTouchMs(): Millis {
+    return this.#inTouchAt === undefined ? 0 : this.#init.now() - this.#inTouchAt
   }
 
   /** Names the homes that this node has or misses. It has seen all others replaced, or they went before it came. */
   #tell(to: NodeId): void {
-    const { now, send } = this.#init
     this.#noteInTouch()
     if (this.#inTouchAt === undefined) return
     const homes = new Set([...this.#views.flatMap(({ missing }) => [...missing]), ...this.#homes])
     // The asker would take those that are cut off for replaced.
     if (homes.size > TOLD_HOMES) return
-    send(to, notice('tell', { inTouchMs: now() - this.#inTouchAt, homes: [...homes].join(' ') }))
+    this.#init.send(to, notice('tell', { inTouchMs: this.#inTouchMs, homes: [...homes].join(' ') }))
   }
 
   #told(by: Word, inTouchMs: Millis, homes: readonly Word[]): void {
@@ -413,6 +518,12 @@ export class Outages {
     }
     this.#noteInTouch()
   }
+}
+
+/** The homes of an inherited view that have just returned. Newcomers may have displaced them, and have yet to get their copies. */
+function returning({ spans, closesAt, homes }: View): Word[] {
+  if (spans === undefined || closesAt === undefined) return []
+  return [...homes.keys()].filter((word) => homes.get(word) === 'returned')
 }
 
 function fatesOf(homes: readonly (readonly [Word, Fate])[]): Pick<View, 'homes' | 'missing'> {

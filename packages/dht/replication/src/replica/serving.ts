@@ -14,7 +14,7 @@ import {
 } from '@halley/model'
 import type { Handoff } from '../hints/handoff.ts'
 import type { Leases } from '../leases/leases.ts'
-import { HOMES_MISSING } from '../repair/outages.ts'
+import { HOMES_MISSING } from '../repair/inheritance.ts'
 import { BackgroundQueue, type BackgroundQueueInit } from '../throttle.ts'
 import type { Change } from './copy.ts'
 import { packSums, partsOf, type Sum, sameSum, unpackSums } from './hash-tree.ts'

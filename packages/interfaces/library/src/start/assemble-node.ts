@@ -173,7 +173,7 @@ async function createCores(opened: Opened, classes: () => NodeClasses, closers: 
     epoch: epochOf(storage),
     uptime: readUptime(storage),
     versions: versionsFile.initial,
-    options: { ...settings, ...trust, ...(trust.isPrivate && { outageMs: options.tuning?.outageMs ?? 0 }) },
+    options: { ...settings, ...trust },
     disk: orderDisk(storage),
     sources: diskSources(storage),
     electorate: () => electorate.current,

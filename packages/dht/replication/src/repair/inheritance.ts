@@ -1,0 +1,265 @@
+// Passes the doubts of outages.ts on to new homes, which have never met the missing ones and would say "not found".
+//
+// A node tells each neighbour its doubts: which nodes are missing, since when, and which keys they held. Among strangers, it is believed
+// only for the keys of which it is a home, or was one before the newcomers came. It could make those fail anyway.
+//
+// Nodes that join together cannot see which of their neighbours are newcomers too. So a newcomer that is told a doubt says that it is new.
+import {
+  type Deadline,
+  type Failure,
+  type Key,
+  LruMap,
+  type Message,
+  type Millis,
+  mayExport,
+  type NodeId,
+  type PeerRules,
+  positionOf,
+  type Range,
+  REGION_BITS
+} from '@halley/model'
+import type { Standings } from '../preference-lists.ts'
+import { XorRanges } from './home-ranges.ts'
+
+/** The first 32 bits of a node's position. They also serve as its name here. */
+export type Word = number
+
+/** The keys whose first `REGION_BITS` bits are at least `from`, and less than `to`. */
+export type Span = readonly [from: number, to: number]
+
+export interface Doubt {
+  /** When the missing nodes ceased to be the homes, by the wall clock. */
+  readonly at: Millis
+  readonly missing: readonly Word[]
+  readonly spans: readonly Span[]
+}
+
+export interface Placed {
+  readonly id: NodeId
+  readonly word: Word
+}
+
+/** A doubt that a stranger has told. */
+interface Claim {
+  readonly teller: Placed
+  readonly doubt: Doubt
+  readonly until: Millis
+  isJudged?: true
+}
+
+export interface InheritanceInit {
+  readonly self: NodeId
+  readonly options: PeerRules
+  readonly standings: Pick<Standings, 'isNew' | 'isLatecomer' | 'cameAfter' | 'leaving'>
+  /** Whether the node has had neighbours before this start. */
+  readonly isRestarted: boolean
+  readonly n: () => number
+  /** The doubts that are at least this old. Undefined if the node has none at all. */
+  readonly doubts: (ageMs: Millis) => readonly Doubt[] | undefined
+  readonly inherit: (doubt: Doubt, teller: NodeId) => void
+  readonly now: () => Millis
+  readonly wall: () => Millis
+  readonly send: (to: NodeId, message: Message) => void
+}
+
+/** A node's answer to a read of a key in doubt, of which it has no copy. */
+export const HOMES_MISSING: Failure = {
+  code: 'READ_QUORUM_UNMET',
+  message:
+    'no node that answered knows the object, but nodes that may hold it have stopped and are not back yet. Start one of them, or run "halley recover" if they are gone for good'
+}
+
+/** A notice is a `failed` that answers nothing, which every release of Halley ignores (docs/internals/wire.md). */
+export function notice(
+  kind: 'left' | 'lost' | 'ask' | 'tell' | 'doubt' | 'new',
+  details?: Failure['details']
+): Message {
+  return {
+    type: 'failed',
+    id: 0,
+    failure: { code: HOMES_MISSING.code, message: kind, ...(details && { details }) }
+  }
+}
+
+/** A node meets its neighbours within this time, and their advice ends its mistaken doubts. */
+const SETTLING_MS = 5_000
+
+/** A claim is judged again for this long, as neighbours say that they are new. */
+const CLAIM_MS = 30_000
+
+/** A node says that it is new for this long. */
+const NEW_MS = 600_000
+
+/** The doubts that are taken from one node. */
+export const DOUBTS_OF_A_NODE = 16
+
+/** The spans that fit into a detail of a failure. */
+export const SPANS = 250
+
+/** Neighbours whose claims, or whose word that they are new, are remembered. */
+const TELLERS = 256
+
+export class Inheritance {
+  readonly #init: InheritanceInit
+  #present: readonly Placed[] = []
+  #metAt: Millis | undefined
+  /** The nearest homes, when each came, and the doubts that it was told. */
+  #heirs = new Map<NodeId, { readonly cameAt: Millis; told: readonly string[] }>()
+  #passAt: Millis | undefined
+  #claims: Claim[] = []
+  /** Until when each neighbour counts as new by its own word. */
+  readonly #newcomers = new LruMap<NodeId, Millis>(TELLERS)
+  #saysNew = false
+
+  constructor(init: InheritanceInit) {
+    this.#init = init
+  }
+
+  /** @param near those of the homes that are told this node's doubts */
+  update(present: readonly Placed[], near: readonly Placed[]): void {
+    const { self, now, send } = this.#init
+    const others = near.filter(({ id }) => id !== self)
+    this.#present = present
+    if (others.length > 0) this.#metAt ??= now()
+    if (this.#saysNew && this.#isWithin(NEW_MS))
+      for (const { id } of others) if (!this.#heirs.has(id)) send(id, notice('new'))
+    this.#heirs = new Map(others.map(({ id }) => [id, this.#heirs.get(id) ?? { cameAt: now(), told: [] }]))
+  }
+
+  /** This node has doubts. */
+  wake(): void {
+    this.#passAt ??= this.#init.now() + SETTLING_MS
+  }
+
+  /** Whether the key is in a claim that came before this node knew enough neighbours to judge it. */
+  suspects(key: Key): boolean {
+    return this.#claims.some(({ doubt, isJudged }) => !isJudged && covers(doubt.spans, key))
+  }
+
+  /** @param word undefined if this node has not known the sender as a home */
+  claimed(from: NodeId, word: Word | undefined, details: Failure['details']): void {
+    const { options, standings, isRestarted, inherit, now, wall, send } = this.#init
+    const doubt = readDoubt(details, wall())
+    if (doubt === undefined) return
+    if (mayExport(options, from)) return inherit(doubt, from)
+    const isHome = this.#present.some(({ id }) => id === from) || standings.leaving.includes(from)
+    const count = this.#claims.filter(({ teller }) => teller.id === from).length
+    if (word === undefined || !isHome || count >= DOUBTS_OF_A_NODE || this.#claims.length >= TELLERS) return
+    this.#claims.push({ teller: { id: from, word }, doubt, until: now() + CLAIM_MS })
+    this.wake()
+    if (!this.#saysNew && !isRestarted && this.#isWithin(NEW_MS)) {
+      this.#saysNew = true
+      for (const id of this.#heirs.keys()) send(id, notice('new'))
+    }
+    this.#judge(this.#claims.slice(-1))
+  }
+
+  saidNew(node: NodeId): void {
+    if (!this.#heirs.has(node) || this.#newcomers.get(node) !== undefined) return
+    this.#newcomers.set(node, this.#init.now() + NEW_MS)
+    this.#judge(this.#claims)
+  }
+
+  deadline(): Deadline | undefined {
+    return this.#passAt === undefined
+      ? undefined
+      : { at: this.#passAt, reason: 'pass doubts on to new homes' }
+  }
+
+  tick(now: Millis): void {
+    if (this.#passAt === undefined || now < this.#passAt) return
+    this.#judge(this.#claims)
+    this.#claims = this.#claims.filter(({ until }) => now < until)
+    this.passOn(SETTLING_MS)
+  }
+
+  /** @param settledMs younger doubts and neighbours wait for the next time */
+  passOn(settledMs: Millis): void {
+    const { now, wall, send } = this.#init
+    const doubts = this.#init.doubts(settledMs)
+    this.#passAt = doubts === undefined && this.#claims.length === 0 ? undefined : now() + SETTLING_MS
+    const latest = (doubts ?? []).toSorted((a, b) => b.at - a.at).slice(0, DOUBTS_OF_A_NODE)
+    const texts = latest.map((doubt) => JSON.stringify(doubt))
+    for (const [id, heir] of this.#heirs) {
+      if (now() - heir.cameAt < settledMs) continue
+      for (const [index, { at, missing, spans }] of latest.entries()) {
+        if (heir.told.includes(texts[index] as string)) continue
+        const details = { ageMs: wall() - at, homes: missing.join(' '), keys: spans.flat().join(' ') }
+        send(id, notice('doubt', details))
+      }
+      heir.told = texts
+    }
+  }
+
+  #judge(claims: readonly Claim[]): void {
+    const { self, standings, n, inherit, now } = this.#init
+    if (this.#isWithin(SETTLING_MS)) return
+    for (const [id, ofTeller] of Map.groupBy(claims, ({ teller }) => teller.id)) {
+      const isLater = (node: NodeId): boolean =>
+        node === self
+          ? standings.isNew(self)
+          : now() < (this.#newcomers.peek(node) ?? 0) ||
+            (standings.isLatecomer(node) && (standings.leaving.includes(id) || standings.cameAfter(node, id)))
+      const others = this.#present.filter((node) => node.id !== id && !isLater(node.id))
+      const own = spansOf(rangesAmong(id, [ofTeller[0]!.teller, ...others]).of(n()))
+      for (const claim of ofTeller) {
+        claim.isJudged = true
+        inherit({ ...claim.doubt, spans: intersection(claim.doubt.spans, own) }, id)
+      }
+    }
+  }
+
+  /** Whether this node has met its first neighbour less than `ms` ago. */
+  #isWithin(ms: Millis): boolean {
+    return this.#metAt === undefined || this.#init.now() - this.#metAt < ms
+  }
+}
+
+/** Undefined if the notice is malformed. */
+function readDoubt(details: Failure['details'], wall: Millis): Doubt | undefined {
+  const numbers = (text: unknown): number[] => String(text).split(' ').map(Number)
+  const [ageMs, missing, bounds] = [Number(details?.ageMs), numbers(details?.homes), numbers(details?.keys)]
+  const isAscending = bounds.every((bound, at) => bound > (bounds[at - 1] ?? -1))
+  if (!(ageMs >= 0) || ![...missing, ...bounds].every(Number.isSafeInteger)) return undefined
+  if (!isAscending || bounds.length % 2 > 0 || bounds.length > 2 * SPANS) return undefined
+  const spans = bounds.flatMap((from, at): Span[] => (at % 2 > 0 ? [] : [[from, bounds[at + 1] as number]]))
+  return { at: wall - ageMs, missing, spans }
+}
+
+// ── spans ──
+
+export function rangesAmong(self: NodeId, nodes: readonly (Placed & { machine?: string })[]): XorRanges {
+  const bytesOf = (word: Word) => Uint8Array.of(word >>> 24, word >>> 16, word >>> 8, word)
+  return new XorRanges(
+    self,
+    nodes.map((node) => ({ ...node, position: bytesOf(node.word) }))
+  )
+}
+
+export function spansOf(ranges: readonly Range[]): Span[] {
+  const size = (bits: number): number => 2 ** (REGION_BITS - bits)
+  return union(ranges.map(({ prefix, bits }) => [prefix * size(bits), (prefix + 1) * size(bits)]))
+}
+
+/** The same keys in as few spans as possible, in order. */
+export function union(spans: readonly Span[]): Span[] {
+  const joined: [number, number][] = []
+  for (const [from, to] of spans.toSorted(([a], [b]) => a - b)) {
+    const last = joined.at(-1)
+    if (last !== undefined && from <= last[1]) last[1] = Math.max(last[1], to)
+    else joined.push([from, to])
+  }
+  return joined
+}
+
+function intersection(some: readonly Span[], others: readonly Span[]): Span[] {
+  return some
+    .flatMap((one) => others.map((other): Span => [Math.max(one[0], other[0]), Math.min(one[1], other[1])]))
+    .filter(([from, to]) => from < to)
+    .slice(0, SPANS)
+}
+
+export function covers(spans: readonly Span[], key: Key): boolean {
+  const at = positionOf(key).high >>> (32 - REGION_BITS)
+  return spans.some(([from, to]) => from <= at && at < to)
+}
