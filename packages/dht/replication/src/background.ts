@@ -48,6 +48,7 @@ import { Roles } from './replica/roles.ts'
 import { Senders } from './replica/senders.ts'
 import { Serving } from './replica/serving.ts'
 import type { StoredBytes } from './replica/stored-bytes.ts'
+import { Tenures } from './replica/tenures.ts'
 import type { Trees } from './replica/trees.ts'
 import type { OwnedRecords, RemoteCopies, Rpcs } from './rpc.ts'
 import { Throttle } from './throttle.ts'
@@ -152,6 +153,7 @@ export class Background {
       isCatchingUp: () => this.#isVacating || this.#exchanges.isCatchingUp,
       changed: () => this.#remember(this.#uptime)
     })
+    const tenures = new Tenures({ ...parts, before: init.uptime?.outages?.homes ?? [] })
     this.#homeRanges = new HomeRanges(
       self,
       options,
@@ -159,7 +161,10 @@ export class Background {
         this.rangesChanged(ranges, now, all)
         if (options.isOpenNetwork) this.#vigil.rangesChanged([ranges, all], now)
       },
-      (up, settledAt) => this.outages.update(up, settledAt)
+      (up, settledAt) => {
+        this.outages.update(up, settledAt)
+        if (options.isOpenNetwork) tenures.update(up)
+      }
     )
     this.#vigil = new Vigil({ ...parts, homeRanges: this.#homeRanges })
 
@@ -186,7 +191,7 @@ export class Background {
       mayBeOnlyCopy: (record) => this.#mayBeOnlyCopy(record)
     })
     const roles = new Roles({ ...parts, ranges: () => (isVisitor() ? undefined : this.#ranges) })
-    const senders = new Senders({ ...parts, rangeOf: (n, key) => roles.rangeOf(n, key) })
+    const senders = new Senders({ ...parts, tenures, rangeOf: (n, key) => roles.rangeOf(n, key) })
     this.senders = senders
     this.#serving = new Serving({
       ...parts,

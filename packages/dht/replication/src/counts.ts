@@ -78,6 +78,8 @@ export const REPLICATION_COUNTS = {
   // What peers may do (replica/roles.ts).
   peersRefused:
     'listings, reads and copies of other nodes that were refused, because they or this node are not homes of the keys. A few are expected while nodes join; for exports, see `--allow-export`',
+  copiesLate:
+    'copies with unknown writes that all homes refused, because this node has not been a replica lately. Their values become [rivals](../build/objects/guarding.md#limits); a deletion has to be repeated',
   peersFull:
     'copies from other nodes that were refused, because their sender has used up its share of the storage. Raise `--storage`, or keep strangers out with a secret',
 

@@ -217,6 +217,7 @@ export class Replication {
         else if (!this.#ownedRequests.onRead(effect)) this.#sharedReads.answered(effect)
       },
       doubtsAbsence: (key) => this.#background.outages.doubts(key),
+      isLate: (node, key, known) => this.#background.senders.isLate(node, key, known),
       around: (key) => this.#background.around(key),
       behind: (key) => this.#writes.behind(key),
       holders: (key) => this.#extraCopies.holders(key)

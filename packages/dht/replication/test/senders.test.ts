@@ -1,7 +1,15 @@
 // Whose records a node merges on an open network. The homes of every key are A, B and C; D and E follow them in the list.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { type Message, type NodeId, type ObjectRecord, type Sibling, sameRecord, sha256 } from '@halley/model'
+import {
+  type Message,
+  type NodeId,
+  type ObjectRecord,
+  positionOf,
+  type Sibling,
+  sameRecord,
+  sha256
+} from '@halley/model'
 import { record } from '../../model/test/words.ts'
 import { TRUSTED_MEMBERS } from '../src/preference-lists.ts'
 import { HOMES_MISSING } from '../src/repair/inheritance.ts'
@@ -171,6 +179,92 @@ describe('the homes take from a node that is no replica', () => {
     homes.pass(3 * MINUTE)
     assertHeld(homes, 'ABC', FORGED['a value over it'] as ObjectRecord)
   })
+})
+
+describe('a former holder', () => {
+  /** All nodes see these neighbours, which are nearest to the key in the order of the alphabet. */
+  function see(homes: Homes, names: string, ms: number): void {
+    const neighbours = [...names].map((id) => {
+      const position = Buffer.alloc(32)
+      position.writeUInt32BE((positionOf(KEY).high ^ (id.charCodeAt(0) << 29)) >>> 0)
+      return { id, position }
+    })
+    for (const name of names)
+      homes.core(name).background(homes.now).take({ type: 'placement.neighbours', neighbours })
+    homes.pass(ms)
+  }
+
+  function settled(): Homes {
+    const homes = new Homes('ABCDE', { isOpenNetwork: true, limitsCopies: true, graceMs: 60 * MINUTE })
+    for (const name of 'ABC') homes.hold(name, KEY, REAL)
+    homes.start(() => everything([...'ABC']))
+    see(homes, 'ABCDE', 11 * MINUTE)
+    return homes
+  }
+
+  it('loses its power over a guarded object ten minutes after the homes have settled', () => {
+    const homes = settled()
+    const deleted = recordOf('{a1 e1} e1=x', { born: OWN, kind: 'tombstone', state: new Uint8Array(0) })
+    for (const late of [LATER, deleted, recordOf('{e1} e1=beside', { born: OWN, code: CODE })])
+      for (const home of 'ABC') write(homes, 'E', home, late)
+    homes.pass(MINUTE)
+    assertHeld(homes, 'ABC', REAL)
+  })
+
+  it('cannot bring its copy in through a read either', () => {
+    const homes = settled()
+    const found: ObjectRecord[] = []
+    const late: [NodeId, Message][] = []
+    homes.bend = (from, message) => {
+      if (message.type !== 'record') return message
+      return 'BC'.includes(from) ? void late.push([from, message]) : { ...message, record: LATER }
+    }
+    homes.heard = (_, __, effect) =>
+      void (effect.type === 'reconciled' && found.push(effect.reconciled.record))
+    // A home that has lost its copy asks the next nodes too.
+    homes.disk('A').write({ key: KEY, forgotten: true, hints: [], unhints: [] })
+    homes.core('A').read(1, KEY, { everyone: false, maybeNew: false }, homes.now)
+    homes.pass(50)
+    for (const [from, message] of late) homes.forge(from, 'A', message)
+    homes.pass(50)
+    assert.deepEqual(found, [REAL])
+  })
+
+  it('keeps it while it may have stood in, or has been away since for less than the grace time', () => {
+    for (const [away, awayMs, expected] of [
+      ['', 0, LATER],
+      ['D', 30 * MINUTE, LATER],
+      ['D', 61 * MINUTE, REAL],
+      ['', 11 * MINUTE, REAL]
+    ] as const) {
+      const homes = settled()
+      see(homes, 'ABDE', 0)
+      see(homes, 'ABCDE', 0)
+      see(homes, 'ABCDE'.replace(away, ''), awayMs)
+      see(homes, 'ABCDE', 0)
+      write(homes, 'D', 'A', LATER)
+      homes.pass(50)
+      assertHeld(homes, 'A', expected)
+    }
+  })
+
+  for (const hint of [undefined, 'A'])
+    it(`does not lose the only copy of a write, which becomes a rival${hint ? ', in spite of a hint' : ''}`, () => {
+      const homes = settled()
+      // As if it had been cut off, and had written this itself.
+      for (const home of 'ABC') for (const event of ['down', 'up'] as const) homes.core(home)[event]('D', homes.now)
+      write(homes, 'B', 'D', LATER, hint)
+      homes.pass(5 * MINUTE)
+      for (const home of 'ABC') {
+        const { siblings } = homes.held(home, KEY)
+        const parties = siblings.map(({ born, state }) => [born === OWN, state])
+        assert.deepEqual(parties.sort(), [
+          [false, LATER.siblings[0]!.state],
+          [true, REAL.siblings[0]!.state]
+        ])
+      }
+      assert.deepEqual(homes.held('D', KEY).context, {})
+    })
 })
 
 it('a stand-in takes the write of a coordinator that has noticed first that the homes are gone', () => {

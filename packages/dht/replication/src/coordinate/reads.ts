@@ -56,6 +56,8 @@ export interface ReadsInit {
   readonly holders: (key: Key) => readonly NodeId[]
   /** All homes that this node knows, the nearest to the key first. */
   readonly around: (key: Key) => readonly NodeId[]
+  /** Whether the node has lost its right to change the known object (replica/senders.ts). */
+  readonly isLate: (node: NodeId, key: Key, known: ObjectRecord) => boolean
   /** Whether the key may exist at nodes that this one misses. */
   readonly doubtsAbsence: (key: Key) => boolean
   readonly now: () => Millis
@@ -210,7 +212,8 @@ export class Reads {
       return [...ordered.filter((node) => !isBehind(node)), ...ordered.filter(isBehind)]
     }
     read.list = list
-    if (this.#init.options.isOpenNetwork && !isOwned(read.key)) read.screening = new Screening(list, isDown)
+    if (this.#init.options.isOpenNetwork && !isOwned(read.key))
+      read.screening = new Screening(list, isDown, (node, known) => this.#init.isLate(node, read.key, known))
     read.quorumRead = new QuorumRead({
       self,
       list,

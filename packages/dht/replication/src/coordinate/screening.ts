@@ -1,7 +1,7 @@
 // Screens the answers to one read, among strangers. A read also asks nodes that are no replicas of the key, such as former homes, and any of
 // them could answer with a record that supersedes the object. So such an answer waits until all nearer nodes have answered, and counts
 // only if it passes the test of replica/senders.ts against what they know.
-import { isEmptyRecord, type Millis, type NodeId, type ObjectRecord } from '@halley/model'
+import { isEmptyRecord, type Millis, merge, type NodeId, type ObjectRecord } from '@halley/model'
 import { isAmongFirst, type PreferenceList } from '../preference-lists.ts'
 import { judge } from '../replica/senders.ts'
 
@@ -14,15 +14,21 @@ interface Answer {
 export class Screening {
   readonly #list: PreferenceList
   readonly #isDown: (node: NodeId) => boolean
+  readonly #isLate: (node: NodeId, known: ObjectRecord) => boolean
   /** Nodes that were asked, and whose answers have not been released. */
   readonly #open = new Map<NodeId, Answer | undefined>()
   /** Nodes that have failed or are full, so that others stand in for them. */
   readonly #absent: NodeId[] = []
   readonly #withholding: NodeId[] = []
 
-  constructor(list: PreferenceList, isDown: (node: NodeId) => boolean) {
+  constructor(
+    list: PreferenceList,
+    isDown: (node: NodeId) => boolean,
+    isLate: (node: NodeId, known: ObjectRecord) => boolean
+  ) {
     this.#list = list
     this.#isDown = isDown
+    this.#isLate = isLate
   }
 
   asked(node: NodeId): void {
@@ -59,7 +65,10 @@ export class Screening {
         const isNext = this.#open.keys().every((other) => this.#rankOf(other) >= this.#rankOf(node))
         const record = isNext ? known() : undefined
         if (record === undefined) continue
-        counts = ['unguarded', 'proved'].includes(judge(record, answer.record, wall))
+        const verdict = judge(record, answer.record, wall)
+        const isOutdated = (): boolean => merge(record, answer.record) === record
+        counts =
+          verdict === 'unguarded' || (verdict === 'proved' && (isOutdated() || !this.#isLate(node, record)))
       }
       this.#open.delete(node)
       return { ...answer, counts }

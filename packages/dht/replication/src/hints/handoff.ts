@@ -26,6 +26,7 @@ import {
   Deadlines,
   type Failure,
   type Key,
+  LruMap,
   type Millis,
   type NodeId,
   type ObjectRecord,
@@ -36,6 +37,7 @@ import type { ReplicationCounts } from '../counts.ts'
 import type { PreferenceLists } from '../preference-lists.ts'
 import { isOld } from '../replica/grace.ts'
 import type { Replica } from '../replica/replica.ts'
+import { isRefusedAsLate } from '../replica/senders.ts'
 import type { RemoteCopies } from '../rpc.ts'
 import type { Throttle } from '../throttle.ts'
 import { type Delivery, Hints, type HintsOptions, type HomeHints } from './hints.ts'
@@ -75,6 +77,9 @@ export interface HintsState {
 
 const MAX_SHOWN = 100
 
+/** Keys whose copies are remembered as late. Each attempt notes them again. */
+const LATE_KEYS = 1_024
+
 /** The counter for the reason why a hint was dropped. */
 type HintEnd = 'hintsDelivered' | 'hintsRehomed' | 'hintsGivenUp'
 
@@ -86,6 +91,7 @@ export class Handoff {
   readonly #retryAt = new Map<NodeId, Millis>()
   /** Deliveries that wait for the throttle. */
   readonly #waiting: (() => void)[] = []
+  readonly #late = new LruMap<Key, true>(LATE_KEYS)
 
   constructor(init: HandoffInit) {
     this.#init = init
@@ -143,6 +149,11 @@ export class Handoff {
   /** Whether a copy of this key is kept for any home. */
   keeps(key: Key): boolean {
     return this.#hints.keeps(key)
+  }
+
+  /** Whether a home has refused the kept copy as late (../replica/senders.ts), since this was last asked. */
+  wasLate(key: Key): boolean {
+    return this.#late.take(key) === true
   }
 
   /** Whether a copy of this key is kept for this home. */
@@ -276,6 +287,7 @@ export class Handoff {
       this.#init.remote.write(node, { key, record }, Number.POSITIVE_INFINITY, {
         stored: () => answered(true),
         failed: (failure) => {
+          if (isRefusedAsLate(failure)) this.#late.set(key, true)
           const isFormerHome = reason === 'hintsDelivered' && failure?.code === 'NOT_A_HOME'
           if (isFormerHome) this.#rehome(delivery, this.#init.now())
           else answered(false)

@@ -231,11 +231,11 @@ export class Leftovers {
   // ── checking one candidate ──
 
   #check(candidate: Candidate): void {
-    const { preferences, leases, isDown, isVisitor, self, now } = this.#init
+    const { preferences, leases, handoff, isDown, isVisitor, self, now } = this.#init
     const { key, n, isPurgeable } = candidate
     this.#checking++
-    // A leased copy that knows more than the homes is checked nevertheless, so that they learn it. It is not dropped.
-    if (this.#isProtected(key) && !leases.isAhead(key)) return this.#done()
+    // A leased copy that knows more than the homes is checked nevertheless, so that they learn it. So is a late one. Neither is dropped.
+    if (this.#isProtected(key) && !leases.isAhead(key) && !handoff.wasLate(key)) return this.#done()
     preferences.find(key, now(), (list) => {
       const homes = this.#homesOn(list, n)
       const others = homes.filter((home) => home !== self)

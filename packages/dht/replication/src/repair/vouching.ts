@@ -8,6 +8,9 @@
 // Among strangers, the former homes of an object that has lowered its N refuse outdated copies. So a home beyond the default N that refuses
 // the copy need not vouch, if another home is ahead.
 //
+// All homes may refuse the copy as late (replica/senders.ts), although it has the only trace of a write. Its unknown versions are then
+// written again as a rival of the object: with new dots and another incarnation, so that they supersede nothing, and meet onMerge.
+//
 // A record that may be purged (replica/grace.ts) counts as no record. So a home that has dropped it already, or never had it, vouches.
 //
 // A record older than the grace time may belong to an object whose tombstone has been purged. All homes are asked what they know
@@ -26,14 +29,19 @@
 // acknowledged it alone (W = 1). For other records this rule has the same price as in long-absence.ts: the last surviving copy of an object
 // is dropped if two homes are witnesses.
 import {
+  covers,
   includes,
   isEmptyRecord,
   type Key,
   type NodeId,
   type ObjectRecord,
-  type PeerRules
+  type PeerRules,
+  sha256,
+  type VersionVector
 } from '@halley/model'
+import type { ReplicationCounts } from '../counts.ts'
 import type { Replica } from '../replica/replica.ts'
+import { isRefusedAsLate } from '../replica/senders.ts'
 import type { RemoteCopies } from '../rpc.ts'
 import { type SurveyInit, surveyHomes, WITNESSES } from './survey.ts'
 
@@ -42,6 +50,7 @@ export interface VouchingInit extends SurveyInit {
   /** The default N. */
   readonly n: number
   readonly replica: Replica
+  readonly counts: ReplicationCounts
   readonly remote: RemoteCopies
   readonly isPurgeable: (record: ObjectRecord) => boolean
   readonly isOld: (record: ObjectRecord) => boolean
@@ -50,8 +59,8 @@ export interface VouchingInit extends SurveyInit {
 /** A home's answer. `ahead`: it vouches, and knows of later writes. */
 export type Confirmation = 'no' | 'yes' | 'ahead'
 
-/** `refused`: the home does not take the copy from this node. */
-type Answer = Confirmation | 'refused'
+/** `refused`: the home does not take the copy from this node. A vector: it refuses the copy as late, and knows these writes. */
+type Answer = Confirmation | 'refused' | VersionVector
 
 /** Which homes are sent the copy if they miss versions: all, only those that have a record of the key, or none (it was just sent). */
 type SendTo = 'all' | 'knowing' | 'none'
@@ -77,32 +86,38 @@ export class Vouching {
     done: (confirmation: Confirmation) => void
   ): void {
     const { isOld, isPurgeable } = this.#init
-    if (!isOld(record) || isPurgeable(record)) return this.#askEach(homes, n, key, record, 'all', done)
+    const askEach = (sendTo: SendTo): void => {
+      const answers: Answer[] = []
+      if (homes.length === 0) return done('yes')
+      for (const [rank, home] of homes.entries())
+        this.#ask(home, n, key, record, sendTo, (answer) => {
+          if (answers.push(answer === 'refused' && rank < this.#init.n ? 'no' : answer) < homes.length) return
+          const late = answers.filter((one) => typeof one === 'object')
+          if (late.length === homes.length + down) this.#makeRival(key, record, late, () => done('no'))
+          else if (late.length > 0 || answers.includes('no')) done('no')
+          else done(answers.includes('ahead') ? 'ahead' : answers.includes('refused') ? 'no' : 'yes')
+        })
+    }
+    if (!isOld(record) || isPurgeable(record)) return askEach('all')
     surveyHomes(this.#init, { homes, n, key, record }, ({ isKnown, witnesses, silent }) => {
       const mayBeDeleted = witnesses + silent + down >= WITNESSES
-      if (isKnown) this.#askEach(homes, n, key, record, 'knowing', done)
-      else if (!mayBeDeleted) this.#askEach(homes, n, key, record, 'all', done)
+      if (isKnown) askEach('knowing')
+      else if (!mayBeDeleted) askEach('all')
       else done(silent === 0 && witnesses >= WITNESSES ? 'ahead' : 'no')
     })
   }
 
-  #askEach(
-    homes: readonly NodeId[],
-    n: number,
-    key: Key,
-    record: ObjectRecord,
-    sendTo: SendTo,
-    done: (confirmation: Confirmation) => void
-  ): void {
-    const answers: Answer[] = []
-    if (homes.length === 0) return done('yes')
-    for (const [rank, home] of homes.entries()) {
-      this.#ask(home, n, key, record, sendTo, (answer) => {
-        if (answers.push(answer === 'refused' && rank < this.#init.n ? 'no' : answer) < homes.length) return
-        if (answers.includes('no')) done('no')
-        else done(answers.includes('ahead') ? 'ahead' : answers.includes('refused') ? 'no' : 'yes')
-      })
-    }
+  /** A deletion cannot be a rival, so a copy with nothing else stays as it is. */
+  #makeRival(key: Key, record: ObjectRecord, known: readonly VersionVector[], done: () => void): void {
+    const { replica, counts } = this.#init
+    const unknown = record.siblings.filter(({ dot }) => !known.some((context) => covers(context, dot)))
+    counts.add('copiesLate')
+    if (!unknown.some(({ kind }) => kind === 'value')) return done()
+    const edits = unknown.map(({ dot: _, born, ...content }) => ({
+      supersedes: [],
+      content: { ...content, born: sha256(`late ${born}`).slice(0, born.length) }
+    }))
+    replica.write(key, { insteadOf: record, edits, local: null }, { stored: done, refused: done })
   }
 
   #ask(
@@ -127,7 +142,10 @@ export class Vouching {
           if (sendTo === 'knowing' && isEmptyRecord(known)) return done('no')
           remote.write(home, { key, record }, Number.POSITIVE_INFINITY, {
             stored: () => this.#ask(home, n, key, record, 'none', done),
-            failed: (failure) => done(failure?.code === 'NOT_A_HOME' ? 'refused' : 'no')
+            failed: (failure) => {
+              if (isRefusedAsLate(failure)) done(known.context)
+              else done(failure?.code === 'NOT_A_HOME' ? 'refused' : 'no')
+            }
           })
         }
         if (sendTo === 'knowing' && !includes(record, known)) this.#learnFrom(home, key, done, compare)

@@ -42,6 +42,8 @@ export interface Change {
   readonly replacement?: ObjectRecord
   /** New versions on top of `record`. They get this node's dots. */
   readonly edits?: readonly Edit[]
+  /** The copy begins afresh with `edits`, in a new epoch, if its record is still this one. */
+  readonly insteadOf?: ObjectRecord
   /** The change is refused if its first new version would get another dot. */
   readonly firstDot?: Dot
   readonly local?: EncodedValue | null

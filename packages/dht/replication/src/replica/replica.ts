@@ -340,7 +340,12 @@ export class Replica {
     const before = entry.latest as Copy
     if (change.record !== undefined && isEmptyRecord(before.record) && mayBeForgotten(change.record))
       return writer.refused(MAY_BE_FORGOTTEN)
-    const previous = { record: before.record, epoch: this.#markOf(before).epoch }
+    if (change.insteadOf !== undefined && !sameRecord(before.record, change.insteadOf))
+      return writer.refused(COPY_CHANGED)
+    const previous =
+      change.insteadOf === undefined
+        ? { record: before.record, epoch: this.#markOf(before).epoch }
+        : { record: EMPTY_RECORD, epoch: this.#renewEpoch(before) }
     const { record, merged, dots, epoch } = revise(previous, change, this.#rules, () =>
       this.#renewEpoch(before)
     )
@@ -382,7 +387,7 @@ export class Replica {
     const { latest, storing, dirty } = entry
     const copy = latest as Copy
     if (storing !== undefined || !isClean(dirty) || !sameRecord(copy.record, record))
-      return writer.refused({ code: 'BUSY', message: 'the copy is in use, or has changed' })
+      return writer.refused(COPY_CHANGED)
     if (!isEmptyRecord(record)) {
       this.#renewEpoch(copy)
       entry.latest = this.#emptyCopy()
@@ -484,6 +489,8 @@ export class Replica {
     return entry
   }
 }
+
+const COPY_CHANGED: Failure = { code: 'BUSY', message: 'the copy is in use, or has changed' }
 
 const MAY_BE_FORGOTTEN: Failure = {
   code: 'STORAGE_FAILED',

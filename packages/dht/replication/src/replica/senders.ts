@@ -7,13 +7,16 @@
 //   verdict    the record                                                       is merged
 //   ─────────  ───────────────────────────────────────────────────────────────  ─────────────────────────────────────────────────────────
 //   unguarded  finds no such version                                            only by a home, once it has read the other homes
-//   proved     names the incarnation of each one that it supersedes, or of one  if the sender stores, or once did
+//   proved     names the incarnation of each one that it supersedes, or of one  if the sender stores, or once did; and it is not late
 //   beside     supersedes none, and adds an object of its own                   as `unguarded`, if a partition can explain that object
 //   forged     supersedes one without naming its incarnation                    never
 //
-// The incarnation (`born`) is 64 random bits that only copies contain. So it proves that the sender has had one, to any node, and after any
-// time. A refused record stays with its sender, which offers it again.
+// The incarnation (`born`) is 64 random bits that only copies contain. So it proves that the sender has had one. But the record is
+// late if the object guards itself, and the sender has not been one of its replicas lately (tenures.ts).
+//
+// A refused record stays with its sender, which offers it again. One that is late for all homes becomes a rival (../repair/vouching.ts).
 import {
+  EMPTY_RECORD,
   type Failure,
   isOwned,
   type Key,
@@ -39,6 +42,7 @@ import {
 } from '../preference-lists.ts'
 import type { Rpcs } from '../rpc.ts'
 import type { Replica } from './replica.ts'
+import type { Tenures } from './tenures.ts'
 
 export type Verdict = 'unguarded' | 'proved' | 'beside' | 'forged'
 
@@ -66,6 +70,7 @@ export interface SendersInit {
   readonly rpcs: Rpcs
   readonly preferences: PreferenceLists
   readonly standings: Standings
+  readonly tenures: Tenures
   readonly counts: ReplicationCounts
   /** The range that the key lies in, if this node is one of its `n` homes. */
   readonly rangeOf: (n: number, key: Key) => Range | undefined
@@ -143,23 +148,45 @@ export class Senders {
 
   /** Whether this node may merge the record. The entries of owned keys are verified instead. */
   admit(offer: Offer, decided: Decided): void {
-    const { options, replica, preferences, standings, rangeOf, isDown, now, wall } = this.#init
+    const { options, replica, preferences, rangeOf, isDown, now, wall } = this.#init
     const { from, key, record } = offer
-    const defaultN = standings.largerQuorum?.n ?? this.#init.n
-    if (mayExport(options, from) || isOwned(key) || rangeOf(defaultN, key)?.homes.includes(from))
+    if (
+      mayExport(options, from) ||
+      isOwned(key) ||
+      rangeOf(this.#nOf(EMPTY_RECORD), key)?.homes.includes(from)
+    )
       return decided()
     replica.read(key, {
       refused: decided,
       onCopy: ({ record: own }) => {
         if (merge(own, record) === own) return decided()
-        if (judge(own, record, wall()) === 'proved' && this.#hasStored(from)) return decided()
-        // The N of the offered record is the sender's claim.
-        const n = Math.max(ownQuorum(own)?.n ?? 0, defaultN)
+        if (judge(own, record, wall()) === 'proved' && this.#hasStored(from) && !this.isLate(from, key, own))
+          return decided()
+        const n = this.#nOf(own)
         preferences.find(key, now(), (list) =>
           isAmongFirst(n, list, from, isDown) ? decided() : this.#inquire(offer, own, list, n, decided)
         )
       }
     })
+  }
+
+  /**
+   * Whether the node has lost its right to change the known object. Any client could replace or delete one that has no guard.
+   * @param absent nodes that are up, but take no copies
+   */
+  isLate(node: NodeId, key: Key, known: ObjectRecord, absent?: ReadonlySet<NodeId>): boolean {
+    const { self, options, replica, tenures, wall } = this.#init
+    const isGuarded = liveSiblings(known, wall()).some(({ code }) =>
+      code?.handlers.some((name) => name === 'onUpdate' || name === 'onDelete')
+    )
+    const isAbsent = (other: NodeId): boolean =>
+      other === self ? replica.isFull : absent?.has(other) === true
+    return isGuarded && !mayExport(options, node) && tenures.isOver(node, key, this.#nOf(known), isAbsent)
+  }
+
+  /** The N of an offered record is only its sender's claim, so this takes the known one. */
+  #nOf(known: ObjectRecord): number {
+    return Math.max(ownQuorum(known)?.n ?? 0, this.#init.standings.largerQuorum?.n ?? this.#init.n)
   }
 
   // A home reads the other homes, because it may lack the object itself. The sender of a request's write may have been the first to notice
@@ -179,9 +206,9 @@ export class Senders {
       if (--pending > 0) return
       this.#inquiries--
       const isReplica = isAmongFirst(n, list, from, (node) => findings.absent.has(node) || isDown(node))
-      if (isReplica || (isHome && this.#isHarmless(offer, findings, list))) return decided()
-      counts.add('peersRefused')
-      decided(NOT_A_REPLICA)
+      const refusal = isReplica ? undefined : isHome ? this.#refusalOf(offer, findings, list) : NOT_A_REPLICA
+      if (refusal !== undefined) counts.add('peersRefused')
+      decided(refusal)
     }
     const until = now() + options.replicaTimeoutMs / (background ? 1 : 2)
     for (const node of asked)
@@ -203,12 +230,18 @@ export class Senders {
     answered()
   }
 
-  #isHarmless({ from, record }: Offer, { known, isWithheld }: Findings, list: PreferenceList): boolean {
-    const { standings, wall } = this.#init
-    const verdict = judge(known, record, wall())
-    if (verdict === 'proved') return this.#hasStored(from)
-    if (verdict === 'forged' || isWithheld) return false
-    if (verdict === 'unguarded') return true
+  #refusalOf(offer: Offer, findings: Findings, list: PreferenceList): Failure | undefined {
+    const { from, key, record } = offer
+    const { known, absent, isWithheld } = findings
+    const verdict = judge(known, record, this.#init.wall())
+    if (verdict === 'proved' && this.#hasStored(from))
+      return merge(known, record) !== known && this.isLate(from, key, known, absent) ? LATE : undefined
+    const isHarmless = verdict === 'unguarded' || (verdict === 'beside' && this.#mayBeRival(offer, list))
+    return isHarmless && !isWithheld ? undefined : NOT_A_REPLICA
+  }
+
+  #mayBeRival({ from, record }: Offer, list: PreferenceList): boolean {
+    const { standings } = this.#init
     // A member that leaves a ring is on no list, and cannot finish before it has handed over.
     if (!list.includes(from) && !standings.leaving.includes(from)) return standings.wasMember?.(from) === true
     const isEarly = record.siblings.every(({ writtenAt }) => writtenAt < (this.#apartUntil ?? 0))
@@ -224,6 +257,12 @@ const NOT_A_REPLICA: Failure = {
   code: 'NOT_A_HOME',
   message:
     'this node takes such a copy only from a replica of the key, or from a node named by --allow-export'
+}
+
+const LATE: Failure = { ...NOT_A_REPLICA, details: { late: 1 } }
+
+export function isRefusedAsLate(failure: Failure | undefined): boolean {
+  return failure?.code === LATE.code && failure.details?.late !== undefined
 }
 
 const TOO_MANY: Failure = {

@@ -1,0 +1,73 @@
+// Decides whether a node has lately been one of a key's homes or stand-ins, in the overlay (senders.ts). It has not if N nodes that are
+// nearer to the key have been up throughout the last ten minutes.
+//
+// A node that was away could hand nothing over. So for the grace time, it is judged as of when it went.
+import { type Key, LruMap, type Millis, type NodeId, positionOf } from '@halley/model'
+import { firstWord, type Neighbour } from '../repair/home-ranges.ts'
+
+export interface TenuresInit {
+  readonly self: NodeId
+  readonly options: { readonly graceMs: Millis }
+  /** The first 32 bits of the positions of the homes that were up when this node stopped. */
+  readonly before: readonly number[]
+  readonly now: () => Millis
+}
+
+interface Tenure {
+  readonly word: number
+  /** Since when the node has been up, as a home. Undefined while it is not. */
+  since: Millis | undefined
+  /** When that last ended. */
+  wentAt?: Millis
+}
+
+const LATELY_MS = 600_000
+
+/** A node meets its former neighbours again within this time after its start. */
+const MEETING_MS = 60_000
+
+const PEERS = 8_192
+
+export class Tenures {
+  readonly #init: TenuresInit
+  readonly #tenures = new LruMap<NodeId, Tenure>(PEERS)
+  #up = new Map<NodeId, Tenure>()
+  #startedAt: Millis | undefined
+
+  constructor(init: TenuresInit) {
+    this.#init = init
+  }
+
+  /** The homes that are up have changed. */
+  update(neighbours: readonly Neighbour[]): void {
+    const { self, before } = this.#init
+    const now = this.#init.now()
+    this.#startedAt ??= now
+    const up = new Map<NodeId, Tenure>()
+    for (const { id, position } of neighbours) {
+      const tenure = this.#tenures.get(id) ?? { word: firstWord(position), since: undefined }
+      const mayHaveStayed = id !== self && tenure.wentAt === undefined && now - this.#startedAt < MEETING_MS
+      tenure.since ??= mayHaveStayed && before.includes(tenure.word) ? Number.NEGATIVE_INFINITY : now
+      this.#tenures.set(id, tenure)
+      up.set(id, tenure)
+    }
+    for (const [id, tenure] of this.#up)
+      if (!up.has(id)) Object.assign(tenure, { since: undefined, wentAt: now })
+    this.#up = up
+  }
+
+  /** @param isAbsent whether a node that is up takes no copies */
+  isOver(node: NodeId, key: Key, n: number, isAbsent: (node: NodeId) => boolean): boolean {
+    const now = this.#init.now()
+    const tenure = this.#tenures.peek(node)
+    const { since, wentAt = Number.NEGATIVE_INFINITY } = tenure ?? {}
+    const hasJustGone = now - wentAt < this.#init.options.graceMs
+    if (tenure !== undefined && since === undefined && !hasJustGone) return true
+    const at = hasJustGone && now - (since ?? now) < LATELY_MS ? wentAt : now
+    const distanceOf = ({ word }: Tenure): number => (word ^ positionOf(key).high) >>> 0
+    const distance = tenure === undefined ? Number.POSITIVE_INFINITY : distanceOf(tenure)
+    const isSteady = ([id, other]: [NodeId, Tenure]): boolean =>
+      (other.since as Millis) < at - LATELY_MS && distanceOf(other) < distance && !isAbsent(id)
+    return [...this.#up].filter(isSteady).length >= n
+  }
+}
