@@ -107,6 +107,9 @@ export interface OrderInit {
 /** After the disk has refused a write, the members start again from what it has. */
 const REOPEN_MS = 1_000
 
+/** Among strangers, any node may recover a group that has had no leader for this long. */
+const ABANDONED_MS = 24 * 3_600_000
+
 export class Order {
   readonly counts = new Counts(ORDER_COUNTS)
   readonly watches: Watches
@@ -446,9 +449,11 @@ export class Order {
   /** Whether the message could change this node's member, or where it sends the queries of its clients. */
   #speaksForGroup(message: GroupMessage): boolean {
     const { group, epoch } = message
-    // An operator may use any node, but only for a group that is not merely holding an election.
-    if (message.type === 'recover')
-      return (this.#members?.leaderlessMs(group) ?? 0) < this.#init.options.electionMs
+    // A recovery in a partition loses what the majority has written. So a member takes it from any node only if nobody else has cared.
+    if (message.type === 'recover') {
+      const waitMs = this.#members?.groupOf(group) === undefined ? this.#init.options.electionMs : ABANDONED_MS
+      return (this.#members?.leaderlessMs(group) ?? 0) < waitMs
+    }
     if (epoch > (this.#members?.epochOf(group) ?? epoch)) return true
     switch (message.type) {
       case 'raft':

@@ -62,6 +62,12 @@ const ATTACKS: Record<string, (cluster: Cluster) => void> = {
     cluster.stop('a')
     insist(cluster, ['b', 'c'], emptySnapshot(cluster))
   },
+  'replace it while the group has no majority': (cluster) => {
+    for (const node of 'ab') cluster.stop(node)
+    const lie = emptySnapshot(cluster)('c')
+    for (let left = 2; left > 0; left--) insist(cluster, ['c'], () => lie)
+    for (const node of 'ab') cluster.start(node)
+  },
   'dismiss the members': (cluster) =>
     insist(cluster, NODES, (node) => ({ type: 'dismiss', member: memberAt(cluster, node), term: FAR.term })),
   'announce a later epoch': (cluster) =>
@@ -99,6 +105,17 @@ test('it cannot depose the leader, nor begin a recovery during an election', () 
     count(({ epoch }) => epoch > 0),
     0
   )
+})
+
+test('it cannot recover a group in a partition, as a member can', () => {
+  const cluster = started(true)
+  const isRecovered = () => cluster.sent.some(({ from, message }) => from === 'c' && message.epoch > 0)
+  for (const node of 'ab') cluster.stop(node)
+  insist(cluster, ['c'], () => ({ type: 'recover', epoch: 7 }))
+  assert.equal(isRecovered(), false)
+  cluster.at('c', (core) => core.recover(() => {}))
+  cluster.pass(10_000)
+  assert.equal(answerIn(cluster.request('d', GET)), 'v')
 })
 
 test('it cannot answer a query that was sent to another node', () => {

@@ -4,8 +4,8 @@
 // A member believes its voters, and while it hears a leader nobody else. Everything else is decided by the witnesses: the other nodes of the
 // group's list that have a member. A node is believed if as many of them name it as do not.
 //
-// A witness without a leader may be a former member, so it objects only for as long as an election takes. A message that comes before the
-// verdict is dropped. Its sender repeats it, as after any loss.
+// A witness without a leader may be a former member, so it objects only for as long as an election takes. But while any node has a
+// member, some witness has to name the sender: a leader has followers. A message that comes before the verdict is dropped. Its sender repeats it, as after any loss.
 import { LruMap, type Millis, type NodeId } from '@halley/model'
 import type { GroupStatus } from '../group-messages.ts'
 import type { OrderOptions } from '../options.ts'
@@ -28,7 +28,7 @@ interface Witness {
   readonly firstAskedAt: Millis
   askedAt: Millis
   /** Undefined until it has answered. `objects`: it counts against the nodes that it does not name. */
-  word?: { readonly named: readonly NodeId[]; readonly objects: boolean }
+  word?: { readonly named: readonly NodeId[]; readonly isMember: boolean; readonly objects: boolean }
   leaderlessSince?: Millis | undefined
 }
 
@@ -85,11 +85,11 @@ export class Witnesses {
     witness.leaderlessSince =
       isMember && status.leader === undefined ? (witness.leaderlessSince ?? now()) : undefined
     const objects = isMember && now() - (witness.leaderlessSince ?? now()) < 3 * options.electionMs
-    witness.word = { named: isMember ? namedIn(status) : [], objects }
+    witness.word = { named: isMember ? namedIn(status) : [], isMember, objects }
   }
 
   #isNamed(group: number, node: NodeId): boolean {
-    const { self, options, now } = this.#init
+    const { self, options, now, memberOf } = this.#init
     const inquiry = this.#inquiryInto(group)
     if (inquiry.list === undefined) return false
     const others = inquiry.list.filter((other) => other !== self && other !== node)
@@ -98,6 +98,9 @@ export class Witnesses {
     const contra = witnesses.filter(({ word }) => word?.objects && !word.named.includes(node)).length
     const isAwaited = ({ word, firstAskedAt }: Witness): boolean =>
       word === undefined && now() - firstAskedAt < 2 * options.heartbeatMs
+    const hasVoters = (memberOf(group)?.log.configuration.members.voters.length ?? 0) > 0
+    if (pro === 0 && options.quorum.n > 1 && (hasVoters || witnesses.some(({ word }) => word?.isMember)))
+      return false
     return pro >= contra && (pro > failuresSurvived(options.quorum.n) || !witnesses.some(isAwaited))
   }
 
