@@ -1,8 +1,10 @@
 // Owners of classes on an open network. packages/tools/cli/test/owners.test.ts has the commands and the releases.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { Client } from '@halley/local-client'
+import { sha256 } from '@halley/model'
 import { createTestNetwork, type TestNode } from '@halley/testing'
-import { createOperatorKey, proveOwner } from 'halley'
+import { type ClassView, createOperatorKey, proveOwner } from 'halley'
 import { classCode } from '../support/class-code.ts'
 
 const [ann, bob] = [createOperatorKey(), createOperatorKey()]
@@ -58,6 +60,76 @@ test('only the holder of the key changes a class, through any node', async () =>
   await other.classes.remove('notes', asAnn)
   await network.advance('30s')
   assert.equal((await own.classes.deploy('notes', { code: first, ...asBob })).owner, bob.publicKey)
+})
+
+test('a modified node that is no replica can change neither the catalog nor the code of an instance', async (t) => {
+  await using network = await createTestNetwork({ nodes: 3, open: true })
+  const [own] = network.nodes as [TestNode]
+  const other = await network.join({ visitor: true })
+  // The owner's own commands pass the same guard, and show the node's client for reserved keys.
+  const puts = t.mock.method(Client.prototype, 'put')
+  await other.classes.deploy('notes', { code: second, ...asAnn })
+  const raw = puts.mock.calls.find(({ arguments: [key] }) => key === CATALOG)?.this as Client
+  await other.classes.deploy('notes', { code: first, percent: 10, ...asAnn })
+  await other.classes.pause('notes', asAnn)
+  await other.classes.resume('notes', asAnn)
+  await other.classes.hold('notes', 0, asAnn)
+  await other.classes.deploy('notes', { code: first, ownerProof: proveOwner(ann.privateKey, network.time) })
+  await other.classes.call('notes', 'diary', 'write', ['mine'])
+  const theirs = await notes(3)
+  await other.classes.deploy('theirs', { code: theirs, ...asBob })
+  await network.advance('30s')
+
+  async function outcome(request: Promise<unknown>): Promise<string> {
+    let code: string | undefined
+    request.then(
+      () => (code = 'done'),
+      (error) => (code = error.code)
+    )
+    await network.until(() => code !== undefined)
+    return code as string
+  }
+  const { notes: record, ...rest } = (await exported(own, CATALOG))[0]!.value as unknown as {
+    notes: ClassView
+  }
+  const forged = { ...record.versions.at(-1), version: 3, hash: sha256(theirs) }
+  const write = (change?: object, proof?: string) =>
+    outcome(
+      raw.put(
+        CATALOG,
+        { value: { ...rest, ...(change && { notes: { ...record, ...change } }) } as never },
+        proof
+      )
+    )
+  for (const change of [
+    undefined,
+    { versions: [...record.versions, forged], stable: 3 },
+    { versions: [{ ...forged, version: 1 }, record.versions[1]] },
+    { stable: 1, isPaused: true },
+    { owner: bob.publicKey },
+    { isGuarded: false },
+    { state: 'removing' },
+    { percent: 'all' }
+  ])
+    for (const proof of [undefined, proveOwner(bob.privateKey, network.time)])
+      assert.equal(await write(change, proof), 'NOT_OWNER', JSON.stringify(change))
+  assert.equal(await outcome(raw.delete(CATALOG)), 'REFUSED')
+  assert.equal(await outcome(raw.deploy('notes/diary', { code: 'export default {}' })), 'REFUSED')
+  for (const terms of [
+    { version: 3, hash: sha256(theirs), mode: 'upgrade' },
+    { version: 2 ** 39, hash: sha256(first), mode: 'upgrade' },
+    { version: 2, hash: sha256(first), mode: 'remove' }
+  ] as const)
+    assert.equal(await outcome(raw.get('notes/diary', {}, terms)), 'CLASS_UNAVAILABLE')
+  assert.equal((await own.classes.call('notes', 'diary', 'read')).value, 'mine 1')
+
+  assert.equal(await write({ state: 'upgrading', round: 7 }), 'done')
+  await other.classes.remove('notes', asAnn)
+  await network.advance('30s')
+  assert.deepEqual(
+    (await own.classes.list()).map(({ name }) => name),
+    ['theirs']
+  )
 })
 
 test('a class without an owner warns at each deploy, and nobody can take it over', async () => {

@@ -185,12 +185,14 @@ export class Client {
     this.#counters = counters
   }
 
-  async put(key: string, options: PutOptions): Promise<WriteResult> {
+  /** @param ownerProof for a write of the catalog of classes. It is not among the options, so that only classes/ can pass it */
+  async put(key: string, options: PutOptions, ownerProof?: string): Promise<WriteResult> {
     this.#counters.add('puts')
     const request = checked(() =>
       putRequest(this.#key(key), options, this.#quorum, this.#limits, () => this.#node.now())
     )
-    return toWriteResult(request.key, await this.#send(request, options))
+    const proven = typeof ownerProof === 'string' ? { ...request, ownerProof } : request
+    return toWriteResult(request.key, await this.#send(proven, options))
   }
 
   async set(key: string, value: Value, options: SetOptions = {}): Promise<WriteResult> {

@@ -74,7 +74,7 @@ import { Reads, withReads } from './reads.ts'
 import { withTable } from './rivals.ts'
 import { Seeds } from './seeds.ts'
 import { isShareable, type Member, mayShare, REFUSED_UNSTORED, SharedCommit } from './shared-commit.ts'
-import { type Answer, type EventFacts, localAfter, type Step } from './step.ts'
+import { type Answer, type ClassGuard, type EventFacts, localAfter, type Step } from './step.ts'
 import {
   factsOf,
   isBackground,
@@ -108,6 +108,7 @@ export interface ObjectsInit {
   readonly room?: (owner: NodeId) => OwnerStorage
   /** The version of the class that the key belongs to, as far as this node knows. Default: there are no classes. */
   readonly classOf?: ((key: Key) => ClassVersion | undefined) | undefined
+  readonly classGuard?: ClassGuard | undefined
 }
 
 export class Objects {
@@ -220,7 +221,8 @@ export class Objects {
     const failure = isEarly ? CLOCK_UNCHECKED : clockFailure(this.#clockAhead(turn), request, object.record)
     if (failure !== undefined) return this.#end(turn, { ok: false, failure }, false)
     turn.read = object.record
-    if ('restored' in request) turn.isFromStranger = isStranger(turn.caller.id, this.#init, object)
+    if (turn.options.isOpenNetwork && isStranger(turn.caller.id, this.#init, object))
+      turn.stranger = { guard: this.#init.classGuard }
     const { live } = this.#see(turn, object)
     if (shouldDecline(request, object, live, this.#init.self, turn.target))
       return this.#end(turn, DECLINED, false)

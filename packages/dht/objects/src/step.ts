@@ -38,6 +38,9 @@ import { hasRivals, partOf } from './rivals.ts'
 import { tooLargeForHandlers } from './size-limits.ts'
 import { isForWatcher, type TurnRequest } from './turn-request.ts'
 
+/** Why a stranger's request must not touch a class that has an owner (ordered/classes/src/classes/guard.ts). */
+export type ClassGuard = (request: TurnRequest, live: readonly Sibling[]) => Failure | undefined
+
 /** Everything that the next step depends on. */
 export interface EventFacts<Request extends TurnRequest = TurnRequest> {
   readonly request: Request
@@ -74,8 +77,8 @@ export interface EventFacts<Request extends TurnRequest = TurnRequest> {
   readonly target?: ClassVersion | undefined
   /** For a call: whether its method is known to change instances (budgets/writing-methods.ts). */
   readonly isWritingCall?: boolean
-  /** For an import: its node is neither a replica of the object, nor named by this node's operator. */
-  readonly isFromStranger?: boolean | undefined
+  /** Present if the caller's node is neither a replica of the object, nor named by this node's operator. */
+  readonly stranger?: { readonly guard: ClassGuard | undefined } | undefined
   readonly quorum: Quorum
   readonly now: Millis
   /** The seed of the event's randomness. It is computed on demand, which most events never need. */

@@ -90,7 +90,7 @@ export interface Turn {
   /** Looked up once, so that all steps see the same. */
   readonly target: EventFacts['target']
   readonly isWritingCall: boolean
-  isFromStranger?: boolean
+  stranger?: EventFacts['stranger']
   /** The object's number of changes when this turn began to read. */
   readonly seenChanges: number
   phase: TurnPhase
@@ -166,7 +166,7 @@ export function factsOf(
     options,
     target,
     isWritingCall,
-    isFromStranger: turn.isFromStranger,
+    stranger: turn.stranger,
     // The object's own quorum may have been unknown when the read began.
     quorum: ownQuorum(record) ?? quorum,
     now,

@@ -38,7 +38,7 @@ import {
   type Millis,
   type NodeId
 } from '@halley/model'
-import { Objects, type ObjectsEffect, type SpendingState } from '@halley/objects'
+import { type ClassGuard, Objects, type ObjectsEffect, type SpendingState } from '@halley/objects'
 import type { Electorate, IndexCatalog, OrderDisk } from '@halley/order'
 import { groupOf } from '@halley/order'
 import {
@@ -99,6 +99,8 @@ export interface NodeInit {
   readonly electorate?: () => Electorate
   /** The version of the class that a key belongs to, from this node's copy of the catalog. */
   readonly classOf?: (key: Key) => ClassVersion | undefined
+  /** Protects the classes that have an owner from the requests of strangers. */
+  readonly classGuard?: ClassGuard
   /** The indexes of all classes, from the same copy. */
   readonly indexes?: () => IndexCatalog | undefined
 }
@@ -159,6 +161,7 @@ export class Node {
     sources = NO_SOURCES,
     electorate = () => ({ nodes: [], mayHaveForgotten: false }),
     classOf,
+    classGuard,
     indexes
   }: NodeInit) {
     this.#options = options
@@ -213,6 +216,7 @@ export class Node {
       // With one copy, the node may well be alone.
       isClockUnchecked: () => options.quorum.n > 1 && this.peers.clocks.isUnchecked(this.#now),
       classOf,
+      classGuard,
       owe: (debts) => this.#emit({ type: 'storage.owe', debts }),
       room: (owner) => this.#replication.background(this.#now).storage.room(owner),
       emit: (effect) => this.#onObjects(effect)

@@ -235,6 +235,7 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
     handle,
     rejecting: (id, rejected) => logs.get(id)?.rejected(rejected),
     classOf: (id, key): ClassVersion | undefined => made.get(id)?.classes.catalog.classOf(key),
+    guardOf: (id) => made.get(id)?.classes.guard,
     outside: {
       indexes: (id) => made.get(id)?.classes.indexes.wanted,
       post: (_, webhook, done) =>

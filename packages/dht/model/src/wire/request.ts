@@ -5,7 +5,7 @@ import type { Message } from '../message.ts'
 import type { CausalHistory } from '../record/record.ts'
 import type { ClientRequest, DeleteRequest, GetRequest, InspectRequest, PutRequest } from '../request.ts'
 import { CALLER_FIELDS, readCaller, writeCaller } from './caller.ts'
-import { oneOf } from './codecs.ts'
+import { oneOf, text } from './codecs.ts'
 import { type Extensible, TaggedFields } from './fields.ts'
 import {
   checkedPut,
@@ -43,7 +43,8 @@ const FIELDS: Readonly<
     conditions: CONDITIONS,
     restored: { tag: 2, codec: { write: writeRecord, read: (from) => readRecord(from) }, isRequired: true },
     over: { tag: 3, codec: oneOf(['set', 'deploy', 'rehearse']), isRequired: true },
-    keeps: { tag: 4, codec: oneOf(['lifetime']), isRequired: true }
+    keeps: { tag: 4, codec: oneOf(['lifetime']), isRequired: true },
+    ownerProof: { tag: 5, codec: text(256) }
   }),
   delete: new TaggedFields<DeleteRequest>({ conditions: CONDITIONS }),
   inspect: new TaggedFields<InspectRequest>({})

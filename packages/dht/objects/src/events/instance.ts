@@ -242,7 +242,9 @@ export const NOT_UPGRADED: Failure = {
 }
 
 /** Requests that would get around the class: its methods are called only as such, and only a call creates an object under its keys. */
-export function bypassFailure({ request, live, target }: EventFacts): Failure | undefined {
+export function bypassFailure({ request, live, target, stranger }: EventFacts): Failure | undefined {
+  const unowned = stranger?.guard?.(request, live)
+  if (unowned !== undefined) return unowned
   if (request.op === 'put' && parseStub(request.code) !== undefined)
     return { code: 'CODE_INVALID', message: 'this is the code of an instance, which only a call can create' }
   if (request.op === 'put' && request.restored === undefined) {

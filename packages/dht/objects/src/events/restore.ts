@@ -30,7 +30,7 @@ const GUARDED: Failure = {
     'there is an object that decides about puts, and an import would bypass it. Import through one of its homes, or through a node that they name with --allow-export'
 }
 
-/** Whether an import through this node has to respect the object's handlers. */
+/** Whether the node is neither one of the object's replicas, nor named by the operator. */
 export function isStranger(
   node: NodeId,
   { self, options }: { readonly self: NodeId; readonly options: PeerRules },
@@ -41,7 +41,7 @@ export function isStranger(
 
 export function restoreStep(facts: EventFacts<PutRequest>, { siblings }: ObjectRecord): Step {
   const { record, live, caller, now } = facts
-  if (facts.isFromStranger && live.some((version) => handles(version, 'onUpdate') || isInstance(version)))
+  if (facts.stranger && live.some((version) => handles(version, 'onUpdate') || isInstance(version)))
     return { do: 'fail', failure: GUARDED }
   const replaced = record.siblings.map(({ dot }) => dot)
   const born = newIncarnation(facts)

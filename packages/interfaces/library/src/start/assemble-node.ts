@@ -178,6 +178,7 @@ async function createCores(opened: Opened, classes: () => NodeClasses, closers: 
     sources: diskSources(storage),
     electorate: () => electorate.current,
     classOf: (key) => classes().catalog.classOf(key),
+    classGuard: (request, live) => classes().guard(request, live),
     indexes: () => classes().indexes.wanted,
     verifier
   })

@@ -104,12 +104,16 @@ export class Arrivals {
   /** Instances may have come before their class, or before the version that it has now. */
   importCatalog(value: Value, ownership: Ownership = {}): Promise<WriteResult> {
     return this.importing(() =>
-      this.#catalog.import(value, (name, ...records) => {
-        const record = this.#asOwner(ownership)(name, ...records)
-        if (latestOf(record).version === 1) return record
-        this.#add([name])
-        return reopened(record, true)
-      })
+      this.#catalog.import(
+        value,
+        (name, ...records) => {
+          const record = this.#asOwner(ownership)(name, ...records)
+          if (latestOf(record).version === 1) return record
+          this.#add([name])
+          return reopened(record, true)
+        },
+        ownership
+      )
     )
   }
 

@@ -18,9 +18,19 @@ import {
   toJson,
   type Value
 } from '@halley/model'
+import type { Ownership } from './api.ts'
 import { CatalogLease } from './catalog-lease.ts'
+import { proofOf } from './owners.ts'
 import type { ClassParts } from './parts.ts'
-import { type ClassRecord, imported, isClassRecord, latestOf, takesCalls, targetOf } from './record.ts'
+import {
+  type ClassRecord,
+  imported,
+  isClassRecord,
+  isGuarded,
+  latestOf,
+  takesCalls,
+  targetOf
+} from './record.ts'
 
 export type Records = ReadonlyMap<string, ClassRecord>
 
@@ -95,6 +105,15 @@ export class Catalog {
     return record === undefined || latestOf(record).version < version
   }
 
+  /** Whether an instance under this key may get the version. Among strangers, a request can name any. @throws HalleyError, in the promise */
+  permits(key: Key, { version, hash }: ClassVersion): true | Promise<boolean> {
+    const recordNow = () => this.#records.get(this.nameOf(key))
+    const isPermitted = (record: ClassRecord | undefined): boolean =>
+      !isGuarded(record) || record.versions.some((one) => one.version === version && one.hash === hash)
+    if (this.#parts.open === undefined || (takesCalls(recordNow()) && isPermitted(recordNow()))) return true
+    return this.read().then(() => isPermitted(recordNow()))
+  }
+
   /** The name of the class that would have an instance under this key. */
   nameOf(key: Key): string {
     const bare = bareKey(key)
@@ -160,13 +179,15 @@ export class Catalog {
   /** Changes the record of one class. `change` is called again if another node has changed the catalog meanwhile. */
   async update<T extends ClassRecord | undefined>(
     name: string,
-    change: (record: ClassRecord | undefined) => T
+    change: (record: ClassRecord | undefined) => T,
+    ownership: Ownership = {}
   ): Promise<T> {
     for (;;) {
       const { records, context } = await this.read()
       const record = change(records.get(name))
       if (record === undefined || record === records.get(name)) return record
-      if (await this.#write(new Map([...records, [name, record]]), context)) return record
+      const changed = new Map([...records, [name, record]])
+      if (await this.#write(changed, context, isGuarded(records.get(name)) ? ownership : {})) return record
     }
   }
 
@@ -176,10 +197,14 @@ export class Catalog {
   }
 
   /** Adds the classes of an exported catalog. Replacing it would drop later classes, and count versions twice. */
-  async import(value: Value, change?: Change): Promise<WriteResult> {
+  async import(value: Value, change?: Change, ownership: Ownership = {}): Promise<WriteResult> {
     for (;;) {
       const { records, context } = await this.read()
-      const written = await this.#write(merged(records, value, change), context)
+      const written = await this.#write(
+        merged(records, value, change),
+        context,
+        [...records.values()].some(isGuarded) ? ownership : {}
+      )
       if (written === undefined) continue
       if (records.size > 0) await this.spread()
       return written
@@ -187,10 +212,11 @@ export class Catalog {
   }
 
   /** Undefined if another node has changed the catalog since the read with this context. */
-  async #write(records: Records, context: string): Promise<WriteResult | undefined> {
+  async #write(records: Records, context: string, ownership: Ownership): Promise<WriteResult | undefined> {
     try {
       const value = Object.fromEntries(records) as unknown as Value
-      const written = await this.#parts.clients.ordered.put(CATALOG_KEY, { value, context })
+      const proof = proofOf(this.#parts, ownership)
+      const written = await this.#parts.clients.ordered.put(CATALOG_KEY, { value, context }, proof)
       await this.read()
       return written
     } catch (error) {
@@ -249,7 +275,7 @@ interface Snapshot {
 }
 
 /** Any admitted node can write the catalog, so a malformed one must not crash the other nodes. */
-function recordsOf(value: object | null): Records {
+export function recordsOf(value: object | null): Records {
   return new Map(
     Object.entries(value ?? {}).filter(([name, record]) => isClassName(name) && isClassRecord(record))
   )

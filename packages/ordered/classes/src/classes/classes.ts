@@ -19,7 +19,7 @@ import {
   parseClassName,
   sha256
 } from '@halley/model'
-import { hasMigrations } from '@halley/objects'
+import { type ClassGuard, hasMigrations } from '@halley/objects'
 import type { ClassResult, QueryLetter } from '@halley/request-path'
 import { Calls, receiverOf, usable } from '../calls/calls.ts'
 import { httpCalls } from '../calls/http.ts'
@@ -48,6 +48,7 @@ import { Catalog, type Records } from './catalog.ts'
 import { changesOf, shareWarnings, type Version } from './changes.ts'
 import { withDuplicates } from './duplicates.ts'
 import { FailingTimers } from './failing-timers.ts'
+import { guardOf } from './guard.ts'
 import { tryIndexes } from './index-trial.ts'
 import { Indexes } from './indexes.ts'
 import { migrationWarning, UnfinishedMigrations } from './migrations.ts'
@@ -87,6 +88,7 @@ const LONGEST_HOLD_MS = 3_600_000
 export class NodeClasses {
   readonly catalog: Catalog
   readonly sources: Sources
+  readonly guard: ClassGuard
   readonly arrivals: Arrivals
   readonly stragglers: Stragglers
   readonly indexes: Indexes
@@ -103,6 +105,7 @@ export class NodeClasses {
     this.#parts = parts
     this.catalog = new Catalog(parts, (before) => this.#catalogChanged(before))
     this.sources = new Sources(parts, this.catalog)
+    this.guard = guardOf(parts, this.catalog)
     this.#sweeps = new Sweeps(parts, this.catalog, this.sources)
     this.arrivals = new Arrivals(parts, this.catalog, new Seeds(parts, this.catalog, this.sources))
     this.stragglers = new Stragglers(parts, this.catalog)
@@ -202,7 +205,7 @@ export class NodeClasses {
     const { trial, warnings: aboutQueries } = takesCalls(before)
       ? await tryIndexes(trying, { name, before, after, code })
       : { trial: undefined, warnings: [] }
-    const publish = () => this.catalog.update(name, (now) => change(now, trial))
+    const publish = () => this.catalog.update(name, (now) => change(now, trial), options)
     const record = dryRun ? after : await this.sources.store(code, publish)
     const warnings = [
       ...(changes.warnings ?? []),
@@ -262,7 +265,8 @@ export class NodeClasses {
         percent
       )
       // Only a first deploy names the owner. Otherwise anybody could take over a class that has none.
-      return existing === undefined ? { ...after, ...newOwner(this.#parts, options) } : after
+      const { owner } = existing ?? newOwner(this.#parts, options)
+      return owner === undefined || after === before ? after : { ...after, owner, isGuarded: true }
     }
     return { code, aboutRules, description, before, after: change(before), change }
   }
@@ -351,11 +355,15 @@ export class NodeClasses {
     ownership?: Ownership
   ): Promise<ClassView> {
     await this.#findRecord(name)
-    const changed = await this.catalog.update(name, (found) => {
-      const record = usable(name, found, this.catalog.records)
-      checkOwner(this.#parts, `the class ${name}`, record, ownership)
-      return change(record)
-    })
+    const changed = await this.catalog.update(
+      name,
+      (found) => {
+        const record = usable(name, found, this.catalog.records)
+        checkOwner(this.#parts, `the class ${name}`, record, ownership)
+        return change(record)
+      },
+      ownership
+    )
     await this.catalog.spread()
     return viewOf(name, changed)
   }
@@ -365,24 +373,32 @@ export class NodeClasses {
     if (!Number.isInteger(leaseMs) || leaseMs < 0 || leaseMs > LONGEST_HOLD_MS)
       throw new HalleyError('REQUEST_INVALID', `"leaseMs" has to be from 0 to ${LONGEST_HOLD_MS}`)
     if (!(await this.#parts.hasGroups())) return
-    const changed = await this.catalog.update(name, (record) => {
-      if (record === undefined) return record
-      checkOwner(this.#parts, `the class ${name}`, unlessRemoved(record), options)
-      const { heldUntil = Number.POSITIVE_INFINITY, ...free } = record
-      if (options?.isRenewal && heldUntil <= this.#parts.wall()) throw lapsedHold(name)
-      return leaseMs === 0 ? free : { ...free, heldUntil: Math.round(this.#parts.wall()) + leaseMs }
-    })
+    const changed = await this.catalog.update(
+      name,
+      (record) => {
+        if (record === undefined) return record
+        checkOwner(this.#parts, `the class ${name}`, unlessRemoved(record), options)
+        const { heldUntil = Number.POSITIVE_INFINITY, ...free } = record
+        if (options?.isRenewal && heldUntil <= this.#parts.wall()) throw lapsedHold(name)
+        return leaseMs === 0 ? free : { ...free, heldUntil: Math.round(this.#parts.wall()) + leaseMs }
+      },
+      options
+    )
     if (changed !== undefined) await this.catalog.spread()
   }
 
   async #remove(name: string, ownership?: Ownership): Promise<void> {
     await this.#findRecord(name, true)
-    await this.catalog.update(name, (record): ClassRecord => {
-      checkOwner(this.#parts, `the class ${name}`, unlessRemoved(record), ownership)
-      return record?.state === 'removing'
-        ? record
-        : { ...usable(name, record, this.catalog.records), state: 'removing' }
-    })
+    await this.catalog.update(
+      name,
+      (record): ClassRecord => {
+        checkOwner(this.#parts, `the class ${name}`, unlessRemoved(record), ownership)
+        return record?.state === 'removing'
+          ? record
+          : { ...usable(name, record, this.catalog.records), state: 'removing' }
+      },
+      ownership
+    )
     await this.catalog.spread()
   }
 

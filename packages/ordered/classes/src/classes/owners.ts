@@ -1,5 +1,5 @@
 // Owners of classes and releases on an open network (docs/build/owners.md). An owner is an Ed25519 key, so that its holder can deploy
-// through any node. The node that takes a command checks it. That prevents accidents, but a modified node can still write the catalog.
+// through any node. The node that takes a command checks it, and so does the leader of the catalog's group (guard.ts).
 //
 // A program gives its own node the private key. A remote node gets a proof instead:
 //
@@ -15,6 +15,8 @@ export const RELEASES_KEY = `${RESERVED_PREFIX}releases`
 
 /** How far the time of a proof may be from the node's. */
 const PROOF_MS = 300_000
+
+const PROOF = /^([\w-]{43})\.(\d{1,15})\.([\w-]{86})$/
 
 type Parts = Pick<ClassParts, 'open' | 'wall'>
 
@@ -40,6 +42,11 @@ export function checkOwner(parts: Parts, what: string, { owner }: Owned = {}, gi
   if (key === owner) return
   const why = key === undefined ? 'no key was given' : `the given one is ${key}`
   throw new HalleyError('NOT_OWNER', `${what} belongs to the key ${owner}, and ${why}`, { owner })
+}
+
+/** What the leader of the catalog's group is shown. */
+export function proofOf({ wall }: Parts, { ownerKey, ownerProof }: Ownership): string | undefined {
+  return ownerKey === undefined ? PROOF.exec(ownerProof ?? '')?.[0] : proveOwner(ownerKey, wall())
 }
 
 /** The owner of something new. A private cluster gives none, because its tokens say who may deploy. */
@@ -69,7 +76,7 @@ export function ownedRelease(releases: unknown): Owned | undefined {
 function keyOf({ wall }: Parts, { ownerKey, ownerProof }: Ownership): string | undefined {
   if (ownerKey !== undefined) return publicKeyFor(ownerKey)
   if (ownerProof === undefined) return undefined
-  const [, key, time = '', signature = ''] = /^([\w-]{43})\.(\d{1,15})\.([\w-]{86})$/.exec(ownerProof) ?? []
+  const [, key, time = '', signature = ''] = PROOF.exec(ownerProof) ?? []
   if (key === undefined || !isSignedText(signed(time), signature, key))
     throw new HalleyError('NOT_OWNER', "the proof of the owner's key is invalid")
   if (Math.abs(wall() - Number(time)) <= PROOF_MS) return key

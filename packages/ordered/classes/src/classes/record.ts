@@ -30,6 +30,8 @@ export interface ClassRecord
   readonly cursorSecret?: string
   /** An undo holds back the calls until this time, in milliseconds since 1970. */
   readonly heldUntil?: number
+  /** The nodes that store the class check its owner too (guard.ts). */
+  readonly isGuarded?: true
 }
 
 /** Why the sweep of a rollout cannot finish. */
@@ -139,6 +141,10 @@ export function takesCalls(
   record: ClassRecord | undefined
 ): record is ClassRecord & { state: 'current' | 'upgrading' } {
   return record?.state === 'current' || record?.state === 'upgrading'
+}
+
+export function isGuarded(record: ClassRecord | undefined): record is ClassRecord & { owner: string } {
+  return record?.isGuarded === true && record.owner !== undefined && record.state !== 'removed'
 }
 
 /** Undefined if the name is free. */
@@ -307,7 +313,11 @@ export function withUnknownVersion(name: string, record: ClassRecord, version: V
   const isKnown = record.versions.some((one) => one.version === version.version && one.hash === version.hash)
   const lead = version.version - latestOf(record).version
   if (isKnown || lead < 0 || lead > MAX_LEAD || !takesCalls(record)) return record
-  return imported(name, record, { ...record, versions: [version] }) ?? record
+  const continued = imported(name, record, { ...record, versions: [version] }) ?? record
+  if (!isGuarded(record)) return continued
+  // Only the owner adds code to a guarded class, or widens its rollout.
+  if (record.percent < 100 || record.isPaused) return record
+  return { ...continued, versions: continued.versions.filter((one) => one !== version) }
 }
 
 /** A made-up version must not use up the numbers. */

@@ -9,6 +9,7 @@ import { mentionsUnique } from '@halley/class-model'
 import { HalleyError } from '@halley/local-client'
 import {
   CLASS_BYTES,
+  type ClassVersion,
   CodedError,
   DEPLOYED_CLASS_BYTES,
   type Failure,
@@ -46,7 +47,11 @@ export class Sources {
     const stub = parseStub(invocation.source)
     if (stub === undefined) return invocation
     const { hash } = stub
-    const found = this.#catalog.isBehind(invocation.key, stub) ? this.#getAhead(hash) : this.get(hash)
+    const { key, event, isTrial } = invocation
+    const get = () => (this.#catalog.isBehind(key, stub) ? this.#getAhead(hash) : this.get(hash))
+    const givesCode = event === 'put' || (event === 'upgrade' && !isTrial)
+    const permitted = !givesCode || this.#catalog.permits(key, stub)
+    const found = permitted === true ? get() : permitted.then((is) => (is ? get() : unlisted(stub)))
     if (typeof found === 'string') return this.#withSource(invocation, hash, found)
     return found
       .then(
@@ -171,6 +176,10 @@ export class Sources {
     await cache.write(hash, value)
     return value
   }
+}
+
+function unlisted({ version, hash }: ClassVersion): never {
+  throw new HalleyError('NOT_OWNER', `its owner has deployed no version ${version} with the hash ${hash}`)
 }
 
 function keyOf(hash: string): string {
