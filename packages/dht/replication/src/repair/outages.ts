@@ -436,7 +436,7 @@ export class Outages {
     const outages = this.#views.filter((view) => this.#isOutage(view))
     if (outages.length === 0) return undefined
     const doubts = outages.filter((view) => this.#ageOf(view) >= ageMs).map((view) => this.#doubtOf(view))
-    return doubts.filter(({ spans }) => spans.length > 0)
+    return doubts.filter(({ missing, spans }) => missing.length >= this.#quorum.n && spans.length > 0)
   }
 
   /** The keys whose homes are all missing from the view. A node that is still handing over will soon say that it has left. */
