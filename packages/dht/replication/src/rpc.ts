@@ -1,5 +1,6 @@
 // Pending RPCs to other nodes: which node was asked, the deadline, and the caller that gets the answer. Every message that expects an
-// answer goes through here, so an answer that is late, forged or duplicated finds no pending RPC and is dropped.
+// answer goes through here, so an answer that is forged or duplicated finds no pending RPC and is dropped. So is a late one,
+// unless its caller still has a use for it.
 import {
   type Cancel,
   type Deadline,
@@ -28,6 +29,8 @@ export interface RpcCaller {
   answered(answer: Message): void
   /** The node was lost, or the RPC timed out. */
   unanswered(): void
+  /** The answer has come after `unanswered`. */
+  readonly late?: ((answer: Message) => void) | undefined
 }
 
 interface PendingRpc {
@@ -42,6 +45,11 @@ interface PendingRpc {
   until: Millis
   cancel: Cancel
 }
+
+type FailedRpc = Pick<PendingRpc, 'to' | 'askedAt' | 'isRequest'> & { late: RpcCaller['late'] }
+
+/** A late answer is awaited for this multiple of `slowMs`. Its caller may hold a large record. */
+const LATE_FACTOR = 4
 
 /** How many failed RPCs, and how many nodes' last answers, are remembered. */
 const REMEMBERED = 256
@@ -59,7 +67,7 @@ export interface RpcsInit {
 
 export class Rpcs {
   readonly #init: RpcsInit
-  readonly #failed = new LruMap<MessageId, Pick<PendingRpc, 'to' | 'askedAt' | 'isRequest'>>(REMEMBERED)
+  readonly #failed = new LruMap<MessageId, FailedRpc>(REMEMBERED)
   readonly #slow = new LruMap<NodeId, boolean>(REMEMBERED)
   readonly #pending = new TransitMap<MessageId, PendingRpc>()
   readonly #byNode = new Map<NodeId, Set<MessageId>>()
@@ -110,7 +118,7 @@ export class Rpcs {
     if (asked?.to !== from) return
     const isLate = this.#init.now() - asked.askedAt > this.#init.slowMs
     if (!(isLate && asked.isRequest) && this.#slow.peek(from) !== isLate) this.#slow.set(from, isLate)
-    if (rpc === undefined) return
+    if (rpc === undefined) return this.#takeLate(answer.id)?.(answer)
     this.#close(rpc)
     rpc.caller.answered(answer)
   }
@@ -157,7 +165,7 @@ export class Rpcs {
 
   /** Fails the RPCs that have timed out. Returns the nodes that should have answered. */
   expire(now: Millis): NodeId[] {
-    return this.#deadlines.due(now).flatMap((id) => this.#fail(id))
+    return this.#deadlines.due(now).flatMap((id) => (this.#takeLate(id) === undefined ? this.#fail(id) : []))
   }
 
   deadline(): Deadline | undefined {
@@ -173,9 +181,19 @@ export class Rpcs {
     const rpc = this.#pending.get(id)
     if (rpc === undefined) return []
     this.#close(rpc)
-    this.#failed.set(id, { to: rpc.to, askedAt: rpc.askedAt, isRequest: rpc.isRequest })
+    const { now, slowMs } = this.#init
+    const { late } = rpc.caller
+    this.#failed.set(id, { to: rpc.to, askedAt: rpc.askedAt, isRequest: rpc.isRequest, late })
+    if (late !== undefined) this.#deadlines.set(now() + LATE_FACTOR * slowMs, 'a late answer is given up', id)
     rpc.caller.unanswered()
     return rpc.isRequest ? [] : [rpc.to]
+  }
+
+  #takeLate(id: MessageId): RpcCaller['late'] {
+    const failed = this.#failed.peek(id)
+    const late = failed?.late
+    if (failed !== undefined) failed.late = undefined
+    return late
   }
 
   #close(rpc: PendingRpc): void {
@@ -194,6 +212,8 @@ export interface RemoteReader {
   onCopy(record: ObjectRecord, isFull?: boolean): void
   /** The node cannot read the copy, was lost, or is too slow. */
   failed(failure?: Failure): void
+  /** Whether a copy that comes after `failed` is still passed to `onCopy`. */
+  readonly isWaiting?: () => boolean
 }
 
 /** The callbacks of a remote write. One of the two is called, once. */
@@ -202,6 +222,8 @@ export interface RemoteWriter {
   stored(): void
   /** The node refused the copy, was lost, or is too slow. The copy may be there nevertheless. */
   failed(failure?: Failure): void
+  /** Whether `stored` is still called after `failed`. */
+  readonly isWaiting?: () => boolean
 }
 
 /** A copy that is sent to another node. With a hint, that node keeps it for the home that the hint names. */
@@ -244,19 +266,21 @@ export class RemoteCopies {
   /** @param isIrreplaceable the node has all the time of the request */
   read(from: NodeId, key: Key, until: Millis, reader: RemoteReader, isIrreplaceable = false): void {
     const deadline = isIrreplaceable ? until : this.#rpcDeadline(until)
+    const answered = (answer: Message): void => {
+      if (answer.type !== 'record') return reader.failed(answer.type === 'failed' ? answer.failure : undefined)
+      const { record, full } = answer
+      if (!isOwned(key)) return reader.onCopy(record, full)
+      this.#owned.received(from, key, record, (verified) =>
+        verified === undefined ? reader.failed() : reader.onCopy(verified, full)
+      )
+    }
+    const { isWaiting } = reader
     this.#rpcs.ask(from, deadline, (id) => ({ type: 'read', id, key, ...this.#flags }), {
       ...this.#flags,
       isIrreplaceable,
-      answered: (answer) => {
-        if (answer.type !== 'record')
-          return reader.failed(answer.type === 'failed' ? answer.failure : undefined)
-        const { record, full } = answer
-        if (!isOwned(key)) return reader.onCopy(record, full)
-        this.#owned.received(from, key, record, (verified) =>
-          verified === undefined ? reader.failed() : reader.onCopy(verified, full)
-        )
-      },
-      unanswered: () => reader.failed()
+      answered,
+      unanswered: () => reader.failed(),
+      late: isWaiting && ((answer) => void (answer.type === 'record' && isWaiting() && answered(answer)))
     })
   }
 
@@ -266,13 +290,15 @@ export class RemoteCopies {
         'code' in record ? writer.failed() : this.write(to, { ...copy, record }, until, writer)
       )
     const rpcDeadline = this.#rpcDeadline(until) + extraTimeFor(copy.record)
+    const { isWaiting } = writer
     this.#rpcs.ask(to, rpcDeadline, (id) => ({ type: 'write', id, ...copy, ...this.#flags }), {
       ...this.#flags,
       answered: (answer) =>
         answer.type === 'stored'
           ? writer.stored()
           : writer.failed(answer.type === 'failed' ? answer.failure : undefined),
-      unanswered: () => writer.failed()
+      unanswered: () => writer.failed(),
+      late: isWaiting && ((answer) => void (answer.type === 'stored' && isWaiting() && writer.stored()))
     })
   }
 }

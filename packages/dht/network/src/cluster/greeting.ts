@@ -186,6 +186,11 @@ export function explainMismatch(
   const refused = `refused the node ${peer}`
   switch (clash) {
     case 'cluster':
+      if ((own.isReclaimable && other.reclaims) || (other.isReclaimable && own.reclaims))
+        return explained(
+          `${refused}: the first node of a cluster has lost its folder and founded another, and both have ordered objects`,
+          'Export what the new cluster has, start its nodes on empty data folders with --bootstrap and a node of the old one, and import it'
+        )
       return explained(
         `${refused}: it belongs to another cluster`,
         'Correct --bootstrap at the node that has the wrong address. To move a node to another cluster, start it on an empty data folder'

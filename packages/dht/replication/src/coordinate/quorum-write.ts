@@ -129,6 +129,11 @@ export class QuorumWrite {
     this.#updatePhase()
   }
 
+  /** Whether the copy of a node that has timed out would still count. */
+  stillNeeds(node: NodeId): boolean {
+    return this.phase === 'replicating' && node !== this.#plan.outsider
+  }
+
   /** The node's copy is durable. */
   stored(node: NodeId): void {
     if (node === this.#awaited) this.#awaited = undefined

@@ -255,6 +255,7 @@ export class Reads {
         read.key,
         read.until,
         {
+          isWaiting: () => !read.isOver && read.quorumRead?.phase === 'reading',
           onCopy: (record, isFull) => {
             const ms = now() - since
             this.#responseTimes.answered(node, ms)

@@ -230,6 +230,7 @@ export class Writes {
       if (hint.hint !== undefined) counts.add('standIns')
       const since = now()
       remote.write(node, { key: commit.key, record, ...hint }, until, {
+        isWaiting: () => !write.isRefused && quorumWrite.stillNeeds(node),
         stored: () => {
           this.#hedging.answered(now() - since)
           write.durable++
