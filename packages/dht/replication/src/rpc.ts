@@ -267,7 +267,8 @@ export class RemoteCopies {
   read(from: NodeId, key: Key, until: Millis, reader: RemoteReader, isIrreplaceable = false): void {
     const deadline = isIrreplaceable ? until : this.#rpcDeadline(until)
     const answered = (answer: Message): void => {
-      if (answer.type !== 'record') return reader.failed(answer.type === 'failed' ? answer.failure : undefined)
+      if (answer.type !== 'record')
+        return reader.failed(answer.type === 'failed' ? answer.failure : undefined)
       const { record, full } = answer
       if (!isOwned(key)) return reader.onCopy(record, full)
       this.#owned.received(from, key, record, (verified) =>

@@ -252,7 +252,8 @@ describe('a former holder', () => {
     it(`does not lose the only copy of a write, which becomes a rival${hint ? ', in spite of a hint' : ''}`, () => {
       const homes = settled()
       // As if it had been cut off, and had written this itself.
-      for (const home of 'ABC') for (const event of ['down', 'up'] as const) homes.core(home)[event]('D', homes.now)
+      for (const home of 'ABC')
+        for (const event of ['down', 'up'] as const) homes.core(home)[event]('D', homes.now)
       write(homes, 'B', 'D', LATER, hint)
       homes.pass(5 * MINUTE)
       for (const home of 'ABC') {

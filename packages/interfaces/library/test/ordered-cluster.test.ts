@@ -4,6 +4,7 @@ import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { openLmdbStorage } from '@halley/storage'
+import { freePort } from '../../../../test/support/program.ts'
 import { eventually, until } from '../../../../test/support/wait.ts'
 import { hasOrder } from '../src/driver/disk/order-disk.ts'
 import { createNode } from '../src/index.ts'
@@ -83,6 +84,21 @@ for (const placement of ['xor', 'ring'] as const)
     const get = (name: string) => nodes.at(name).ordered.get('tickets')
     await Promise.all([...'bd'].map((name) => assert.rejects(get(name), { code: 'FOUNDER_UNREACHABLE' })))
   })
+
+test('the first node of a ring rejoins it after the loss of its folder, with its newcomer and their writes', async () => {
+  await using nodes = new Nodes({ placement: 'ring' })
+  const listen = [`/ip4/127.0.0.1/tcp/${await freePort()}`]
+  await nodes.start('a', { listen })
+  await nodes.start('bc', { bootstrap: listen })
+  await eventually(() => nodes.at('b').put('old', { value: 1, n: 3, w: 3 }))
+  await nodes.stop()
+  await nodes.start('d', { listen })
+  await nodes.start('e', { bootstrap: listen })
+  await eventually(() => nodes.at('e').put('young', { value: 2 }))
+  await nodes.start('bc', { bootstrap: listen })
+  const sees = async (name: string, key: string) => (await eventually(() => nodes.at(name).get(key))).found
+  await until(async () => (await sees('e', 'old')) && (await sees('b', 'young')), 'both sides to be one')
+})
 
 test('two foundings that meet are logged, and each side keeps its own objects', async () => {
   await using nodes = new Nodes()

@@ -451,7 +451,8 @@ export class Order {
     const { group, epoch } = message
     // A recovery in a partition loses what the majority has written. So a member takes it from any node only if nobody else has cared.
     if (message.type === 'recover') {
-      const waitMs = this.#members?.groupOf(group) === undefined ? this.#init.options.electionMs : ABANDONED_MS
+      const waitMs =
+        this.#members?.groupOf(group) === undefined ? this.#init.options.electionMs : ABANDONED_MS
       return (this.#members?.leaderlessMs(group) ?? 0) < waitMs
     }
     if (epoch > (this.#members?.epochOf(group) ?? epoch)) return true

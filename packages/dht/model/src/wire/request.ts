@@ -83,7 +83,8 @@ export function readRequest(from: Reader): RequestWithCaller {
   const { caller, hasMore } = readCaller(from)
   if (first & HAS_CALLER_FIELDS) CALLER_FIELDS.read(from, caller)
   // A read needs no flag, because no client can name an object as the caller. Every release with reads sends them in this form.
-  if (request.op === 'get' && request.watching && caller.object !== undefined) request = { ...request, read: true }
+  if (request.op === 'get' && request.watching && caller.object !== undefined)
+    request = { ...request, read: true }
   const found = via === undefined ? { request, caller } : { request, via, caller }
   return hasMore ? { ...found, knows: readCausalHistory(from) } : found
 }
