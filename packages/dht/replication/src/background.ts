@@ -85,6 +85,7 @@ export interface BackgroundInit {
   /** A number that is random at each start. It seeds the jitter. */
   readonly boot: number
   readonly uptime: UptimeRecord | undefined
+  readonly isVolatile?: boolean | undefined
   readonly options: ReplicationOptions
   readonly trees: Trees
   readonly counts: ReplicationCounts

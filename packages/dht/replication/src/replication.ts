@@ -61,6 +61,8 @@ export interface ReplicationInit {
   readonly epoch: number
   /** The stored record of when this node was running. */
   readonly uptime: UptimeRecord | undefined
+  /** Whether this node's copies end with its process. */
+  readonly isVolatile?: boolean | undefined
   /** The first message id, chosen at random at each start (see rpc.ts). */
   readonly boot: number
   readonly options: ReplicationOptions
@@ -110,6 +112,7 @@ export class Replication {
     database,
     epoch,
     uptime,
+    isVolatile,
     boot,
     options,
     wall,
@@ -181,6 +184,7 @@ export class Replication {
       ...parts,
       boot,
       uptime,
+      isVolatile,
       trees,
       isPurgeable,
       rpcDeadline,

@@ -18,12 +18,12 @@ class Observer {
   readonly #shift: number
   #now = 0
 
-  constructor(self: string, up: string, stored?: StoredOutages, shift = 0) {
+  constructor(self: string, up: string, stored?: StoredOutages, shift = 0, isPrivate = false) {
     this.#shift = shift
     this.outages = new Outages({
       standings: TRUSTED_MEMBERS,
       self,
-      options: { quorum: DEFAULT_QUORUM, outageMs: DAY, isOpenNetwork: true },
+      options: { quorum: DEFAULT_QUORUM, outageMs: DAY, isOpenNetwork: !isPrivate },
       stored,
       isCatchingUp: () => this.isCatchingUp,
       now: () => this.#now,
@@ -181,4 +181,16 @@ test('a node takes no doubt from within its own time as a home, nor a malformed 
   for (let first = 4; first < 100; first++)
     node.sees('ABC', 3_000).outages.receive('B', claim(`${first} 2 3`))
   assert.equal(node.outages.stored?.views.length, 16)
+})
+
+test('a private cluster waits only if one of the missing homes has a data folder', () => {
+  for (const [volatile, doubts] of [
+    ['ABC', false],
+    ['AB', true]
+  ] as const) {
+    const node = new Observer('D', 'ABCDE', undefined, 0, true)
+    for (const id of volatile) node.outages.receive(id, notice('volatile'))
+    assert.equal(node.outages.stored?.homes.length, 5 - volatile.length)
+    assert.equal(node.sees('DE').doubts, doubts)
+  }
 })

@@ -83,6 +83,8 @@ export interface NodeInit {
   readonly epoch?: number
   /** The stored record of when this node was running. Undefined for an empty disk. */
   readonly uptime?: UptimeRecord | undefined
+  /** Whether the node has no data folder. */
+  readonly isVolatile?: boolean
   /** The stored versions of the other members. */
   readonly versions?: StoredVersions | undefined
   readonly options: NodeOptions
@@ -154,6 +156,7 @@ export class Node {
     secret,
     epoch = 0,
     uptime,
+    isVolatile,
     versions,
     options,
     verifier,
@@ -199,6 +202,7 @@ export class Node {
       database,
       epoch,
       uptime,
+      isVolatile,
       boot,
       options,
       wall,

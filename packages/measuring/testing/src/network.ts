@@ -18,6 +18,7 @@ import {
   DEFAULT_QUORUM,
   deployedSandboxLimits,
   durationMs,
+  type Failure,
   HIGHEST_OBJECT_LIMITS,
   limitsByAuthor,
   NODE_OPTIONS,
@@ -234,8 +235,10 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
     ...(begin === undefined ? {} : { time: moment(begin) }),
     handle,
     rejecting: (id, rejected) => logs.get(id)?.rejected(rejected),
-    classOf: (id, key): ClassVersion | undefined => made.get(id)?.classes.catalog.classOf(key),
-    guardOf: (id) => made.get(id)?.classes.guard,
+    classesOf: (id) => ({
+      classOf: (key): ClassVersion | undefined => made.get(id)?.classes.catalog.classOf(key),
+      classGuard: (request, live): Failure | undefined => made.get(id)?.classes.guard(request, live)
+    }),
     outside: {
       indexes: (id) => made.get(id)?.classes.indexes.wanted,
       post: (_, webhook, done) =>

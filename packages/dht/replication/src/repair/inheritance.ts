@@ -71,7 +71,7 @@ export const HOMES_MISSING: Failure = {
 
 /** A notice is a `failed` that answers nothing, which every release of Halley ignores (docs/internals/wire.md). */
 export function notice(
-  kind: 'left' | 'lost' | 'ask' | 'tell' | 'doubt' | 'new',
+  kind: 'left' | 'lost' | 'ask' | 'tell' | 'doubt' | 'new' | 'volatile',
   details?: Failure['details']
 ): Message {
   return {

@@ -17,6 +17,8 @@
 //
 // A new home has no view of those before it, so it inherits their doubts (inheritance.ts): as views that cover only some keys.
 //
+// Nobody waits for nodes of a private cluster that have no data folder. They say so when they meet, because they hand nothing over.
+//
 // An operator can give the missing homes up. The notice of that is believed only from a node that may bypass handlers anyway.
 import {
   type Deadline,
@@ -73,6 +75,8 @@ export interface StoredOutages {
 export interface OutagesInit {
   readonly self: NodeId
   readonly options: OutagesOptions & PeerRules & { readonly quorum: Quorum }
+  /** Whether this node's copies end with its process. */
+  readonly isVolatile?: boolean | undefined
   readonly standings: InheritanceInit['standings'] & Pick<Standings, 'largerQuorum'>
   readonly stored: StoredOutages | undefined
   /** Whether this node has yet to compare its copies with new homes. */
@@ -151,6 +155,7 @@ export class Outages {
   readonly #machines: Map<Word, string>
   /** Nodes that have handed over, and have not come back since. */
   readonly #left = new LruMap<Word, true>(VIEW_NODES)
+  readonly #volatile = new LruMap<NodeId, NodeId>(4 * VIEW_NODES)
   /** The homes before the restart, until a neighbour shows that the network has kept running. */
   #restart: View | undefined
   /** Since when this node has been a home among others, without the doubts of a restart. */
@@ -196,7 +201,11 @@ export class Outages {
     else if (former.length !== near.length || near.some(({ word }, at) => word !== former[at]))
       this.#open(former, closesAt)
     const arrivals = near.filter(({ word }) => !former?.includes(word))
-    for (const { word } of arrivals) this.#left.delete(word)
+    for (const { id, word } of arrivals) {
+      this.#left.delete(word)
+      if (id !== self && this.#init.isVolatile && !this.#init.options.isOpenNetwork)
+        send(id, notice('volatile'))
+    }
     const up = new Set(present.map(({ word }) => word))
     // A node that is handing over drops its copies, so it must not count as a home that has stayed.
     if (!up.has(own)) for (const view of this.#views) setFate(view, own, undefined)
@@ -275,6 +284,7 @@ export class Outages {
     const word = this.#words.get(from)
     if (kind === 'ask') this.#tell(from)
     else if (kind === 'doubt') this.#inheritance.claimed(from, word, details)
+    else if (kind === 'volatile' && !this.#init.options.isOpenNetwork) this.#volatile.set(from, from)
     else if (kind === 'new') this.#inheritance.saidNew(from)
     else if (kind === 'lost' && mayExport(this.#init.options, from)) this.#forgetMissing()
     else if (word !== undefined && kind === 'left') {
@@ -290,10 +300,10 @@ export class Outages {
   get stored(): StoredOutages | undefined {
     if (this.#present === undefined) return undefined
     return {
-      homes: this.#homes,
+      homes: this.#durable(this.#homes),
       machines: [...this.#machines],
       views: this.#views
-        .filter((view) => view.missing.size > 0)
+        .filter((view) => this.#durable([...view.missing]).length > 0)
         .map((view) => ({
           at: view.at,
           isOpen: view.closesAt !== undefined || this.#isWary(view),
@@ -371,8 +381,14 @@ export class Outages {
 
   /** Whether enough homes are missing that some key may have lost all. */
   #isOutage(view: View): boolean {
-    const awaited = view.missing.size + returning(view).length
-    return awaited >= this.#quorum.n && this.#ageOf(view) < this.#init.options.outageMs
+    const awaited = [...view.missing, ...returning(view)]
+    const isRecent = awaited.length >= this.#quorum.n && this.#ageOf(view) < this.#init.options.outageMs
+    return isRecent && this.#durable(awaited).length > 0
+  }
+
+  #durable(words: readonly Word[]): Word[] {
+    const volatile = new Set([...this.#volatile.values()].map((id) => this.#words.peek(id)))
+    return words.filter((word) => !volatile.has(word))
   }
 
   get #quorum(): Quorum {

@@ -111,7 +111,7 @@ export function orderedApi({
     void recovered()
     throw new HalleyError(
       'NO_MAJORITY',
-      'some groups still have no leader; "halley health" names them. Recover again'
+      'some groups still have no leader; "halley health" names them. Recover again; on an open network, at a member of each, or at a node named by --allow-export'
     )
   }
 

@@ -172,6 +172,7 @@ async function createCores(opened: Opened, classes: () => NodeClasses, closers: 
     secret: randomBytes(32).toString('hex'),
     epoch: epochOf(storage),
     uptime: readUptime(storage),
+    isVolatile: options.data === undefined,
     versions: versionsFile.initial,
     options: { ...settings, ...trust },
     disk: orderDisk(storage),
