@@ -10,7 +10,6 @@
 //   simulation.lines()                            // the trace as text
 import {
   type Caller,
-  type ClassVersion,
   type ClientRequest,
   type ClientResponse,
   type Coordinate,
@@ -28,6 +27,7 @@ import {
 import {
   NODE_DEFAULTS,
   Node,
+  type NodeInit,
   type NodeOptions,
   nextWorkOnDisk,
   recordOnDisk,
@@ -79,8 +79,8 @@ export interface SimulationOptions {
   readonly handle?: Handle
   /** Is told which outcomes of handlers a node rejects. Default: they are ignored. */
   readonly rejecting?: OnRejected
-  /** The version of the class that a key belongs to, as a node knows it. Default: there are no classes. */
-  readonly classOf?: (node: NodeId, key: Key) => ClassVersion | undefined
+  /** What a node knows of classes. Default: there are none. */
+  readonly classesOf?: (node: NodeId) => Pick<NodeInit, 'classOf' | 'classGuard'>
   /** Plays the destinations of webhooks, and the catalog of classes. Default: there are none. */
   readonly outside?: Outside
 }
@@ -191,11 +191,11 @@ export interface Simulation {
 
 export function createSimulation(given: SimulationOptions = {}): Simulation {
   const { seed = 'scenario', nodes = 5, latencyMs = 1, time = EPOCH_MS, behindNat = [], story = true } = given
-  const { handle = handleAtOnce, rejecting, classOf, outside = NOTHING_OUTSIDE } = given
+  const { handle = handleAtOnce, rejecting, classesOf, outside = NOTHING_OUTSIDE } = given
   const names = typeof nodes === 'number' ? Array.from({ length: nodes }, (_, at) => `n${at}`) : [...nodes]
   const farthestMs = typeof latencyMs === 'number' ? latencyMs : farthest(names, latencyMs)
   const worldOptions = worldOptionsOf(given, farthestMs)
-  const build: Build = (init) => new Node({ ...init, classOf: (key) => classOf?.(init.self, key) })
+  const build: Build = (init) => new Node({ ...init, ...classesOf?.(init.self) })
   const world = new World(seed, worldOptions, build, { handle, rejecting })
   world.outside = outside
   if (!story) world.trace.listen(() => {})
