@@ -853,8 +853,8 @@ const LEASES: readonly Mutation[] = [
   {
     what: 'does not send the homes what only a leased copy knows',
     file: 'dht/replication/src/repair/leftovers.ts',
-    find: 'if (this.#isProtected(key) && !leases.isAhead(key))',
-    replace: 'if (this.#isProtected(key) || leases.isAhead(key))'
+    find: 'this.#isProtected(key) && !leases.isAhead(key)',
+    replace: '(this.#isProtected(key) || leases.isAhead(key))'
   },
   {
     what: 'empties a leased copy when it receives a write',
