@@ -45,8 +45,10 @@ describe('the runner', { concurrency: true }, () => {
     })
 
   it('runs a filler beside the first jobs, at the lowest priority, and every job once', async (t) => {
-    const jobs = [...'abcdefXYZ'].map((name) => ({ name, isFiller: name < 'a' || undefined }))
-    const begun = []
+    const jobs = [...'abcdefXYZ'].map(
+      (name): Job => ({ name, command: [], minutes: 1, ...(name < 'a' && { isFiller: true }) })
+    )
+    const begun: string[] = []
     await sideBySide(jobs, t.signal, async ({ name }) => void begun.push(name))
     assert.deepEqual([begun[0], begun.sort().join('')], ['X', 'XYZabcdef'])
     const script = 'setInterval(() => os.getPriority() === 19 && process.exit(), 10)'

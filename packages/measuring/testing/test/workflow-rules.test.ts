@@ -313,10 +313,9 @@ test('the marks of 0.4 leave room for a batch and for a loop that fit without th
     await deploy(body, rules)
     for (const shape of ['batch', 'loop'])
       assert.equal(await node.workflow('flow', `${shape}-${rules}`).run(shape), shape)
-    const { message } = await node
-      .workflow('flow', `endless-${rules}`)
-      .run('endless')
-      .catch((error) => error)
-    assert.equal(message.includes("export rules = '0.5'"), rules === '0.4', message)
+    await assert.rejects(
+      node.workflow('flow', `endless-${rules}`).run('endless'),
+      ({ code, message }) => /_EXCEEDED$/.test(code) && message.includes('export rules') === (rules === '0.4')
+    )
   }
 })
