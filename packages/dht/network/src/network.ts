@@ -9,13 +9,13 @@
 
 import { ALWAYS_HOME, type ClosestOptions, OwnRole, type RoleOptions, Roster } from '@halley/membership'
 import type { Connection } from '@libp2p/interface'
-import { peerIdFromString } from '@libp2p/peer-id'
 import { CODE_P2P } from '@multiformats/multiaddr'
 import { parseAddress, peerOf, requireDialable, requireListenable, webSocketOf } from './addresses.ts'
 import { Gate, type GateEvents } from './cluster/gate.ts'
 import type { ClusterOptions } from './cluster/greeting.ts'
 import { watchStreams } from './faults.ts'
 import { parsePrivateKey } from './identity.ts'
+import { parsedPeerId } from './libp2p/dial.ts'
 import { onBytesOf } from './libp2p/heartbeats.ts'
 import { createHost, type Host, startHost } from './libp2p/host.ts'
 import { Inbound } from './libp2p/inbound.ts'
@@ -321,7 +321,7 @@ class Libp2pNetwork implements Network {
       roster: this.#roster,
       stores: role.stores,
       rangeOf: (peer) =>
-        bound?.rangeOf(host.getConnections(peerIdFromString(peer))[0]?.remoteAddr.toString() ?? ''),
+        bound?.rangeOf(host.getConnections(parsedPeerId(peer))[0]?.remoteAddr.toString() ?? ''),
       table: routingTableOf(dht),
       contact: this.#presence,
       ask: (peer, key, signal) => {

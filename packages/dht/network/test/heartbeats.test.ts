@@ -23,7 +23,7 @@ async function connect(t: TestContext, dialTimeoutMs: number) {
     peer.pings++
     if (peer.answers) answer(header)
   }
-  return { connection, peer }
+  return { near, connection, peer }
 }
 
 test('pings measure the round trip, and keep the connection when the wall clock is set back', async (t) => {
@@ -50,8 +50,6 @@ test('a ping waits for as long as other bytes arrive', async (t) => {
   await far.handle('/slow/1.0.0', accepted.resolve)
   await connection.newStream('/slow/1.0.0')
   const stream = await accepted.promise
-  // The first heartbeat has to be over, because pings share an answer.
-  await ping(connection, 60_000)
   Object.assign(Reflect.get(far.getConnections()[0] as object, 'muxer'), { handlePing() {} })
   t.mock.timers.enable({ apis: ['setTimeout'] })
   let arrivals = 0
@@ -67,11 +65,23 @@ test('a ping waits for as long as other bytes arrive', async (t) => {
   await assert.rejects(pinged, /silent/)
 })
 
-test('yamux knows the round trip long before the first heartbeat', async (t) => {
+test('yamux learns the round trip from the first large transfer, long before the first heartbeat', async (t) => {
   const tuning = { ...tuned({}), heartbeatMs: 2 ** 30 }
   const [near, far] = [await startHost(t, { tuning }), await startHost(t, { tuning })]
-  const { muxer } = (await near.dial(far.getMultiaddrs())) as unknown as { muxer: { getRTT(): number } }
+  await far.handle('/bulk/1.0.0', (stream) => void stream.send(new Uint8Array(100_000)))
+  const connection = await near.dial(far.getMultiaddrs())
+  const { muxer } = connection as unknown as { muxer: { getRTT(): number } }
+  await connection.newStream('/bulk/1.0.0')
   await eventually(async () => assert.ok(muxer.getRTT() >= 0))
+})
+
+test('a node with many connections still disconnects a peer that falls silent', async (t) => {
+  const { near, connection, peer } = await connect(t, 3_000)
+  t.mock.method(near, 'getConnections', () => Array(21).fill(connection))
+  const before = peer.pings
+  await eventually(async () => assert.ok(peer.pings >= before + 2))
+  peer.answers = false
+  await once(connection, 'close', { signal: AbortSignal.timeout(60_000) })
 })
 
 test('a connection whose multiplexer has no pings is checked with a stream', async (t) => {

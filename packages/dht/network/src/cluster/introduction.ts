@@ -14,9 +14,6 @@ import type { Host } from '../libp2p/host.ts'
 import { INTRODUCTION_PROTOCOL, isOwnProtocol } from '../protocol.ts'
 import { Exchange } from './exchange.ts'
 
-/** How long a node waits for the dialler to open any stream, before it identifies the dialler itself. */
-const WAIT_MS = 1_000
-
 /** The stream of an introduction, on which the handshake continues. */
 export interface Introduced {
   readonly stream: Stream
@@ -49,7 +46,8 @@ export class Introductions {
     if (connection.direction === 'inbound') {
       if (!this.#awaited.has(connection)) this.#awaited.set(connection, Promise.withResolvers())
       const { promise, resolve } = this.#awaited.get(connection)!
-      const late = setTimeout(resolve, WAIT_MS, undefined).unref()
+      // A dialler that opens no stream is identified by this node. A shorter wait would do that to every node that is merely busy.
+      const late = setTimeout(resolve, this.#timeoutMs, undefined).unref()
       return promise.finally(() => {
         clearTimeout(late)
         this.#awaited.delete(connection)

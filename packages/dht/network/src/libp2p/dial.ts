@@ -1,5 +1,10 @@
 // Dials a peer by its id.
+import { memoize } from '@halley/model'
 import type { AbortOptions, Connection, Libp2p, PeerId } from '@libp2p/interface'
+import { peerIdFromString } from '@libp2p/peer-id'
+
+/** Each request of a lookup needs its peer's id several times. Few are kept, because each keeps a pooled buffer alive. */
+export const parsedPeerId = memoize(64, (id: string) => peerIdFromString(id))
 
 /**
  * Connects to a peer. libp2p tries the peer's addresses one at a time, and the first ones may be dead: internal or old addresses. Therefore

@@ -5,20 +5,35 @@
 // multiplexer (yamux), and each connection has its own phase.
 import { setTimeout as pause } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
-import type { Connection, Libp2p } from '@libp2p/interface'
+import type { Connection, Libp2p, StreamMessageEvent } from '@libp2p/interface'
 import { PING_PROTOCOL } from '@libp2p/ping'
 import { isUnsupportedProtocol, messageOf } from '../errors.ts'
 import { hangUp } from '../faults.ts'
 import type { NetworkTuning } from '../options.ts'
 import { byTimeline } from './muxer.ts'
 
+/** A node with more connections than this leaves out three of four pings where other bytes arrive, such as the peer's own pings. */
+const FEW_CONNECTIONS = 20
+const MEASURED_EVERY = 4
+
+/** A connection that has received this much carries more than small messages. It is a quarter of the smallest window. */
+const BULK_BYTES = 64 * 1024
+
 export function sendHeartbeats(host: Libp2p, tuning: NetworkTuning): void {
   host.addEventListener('connection:open', ({ detail: connection }) => {
     const closed = new AbortController()
     connection.addEventListener('close', () => closed.abort(), { once: true })
-    beat(connection, tuning, closed.signal).catch((error: unknown) =>
-      hangUp(connection, `no answer to a ping: ${messageOf(error)}`)
-    )
+    const giveUp = (error: unknown): void => hangUp(connection, `no answer to a ping: ${messageOf(error)}`)
+    const isCrowded = (): boolean => host.getConnections().length > FEW_CONNECTIONS
+    beat(connection, tuning, isCrowded, closed.signal).catch(giveUp)
+    // yamux widens the windows of its streams only once it knows the round trip. Each widening is a message, which few connections need.
+    let bytes = 0
+    const stopCounting = onBytesOf(connection, ({ data }) => {
+      bytes += data.byteLength
+      if (bytes < BULK_BYTES) return
+      stopCounting()
+      ping(connection, tuning.heartbeatMs + tuning.dialTimeoutMs).catch(giveUp)
+    })
   })
 }
 
@@ -48,7 +63,7 @@ export async function ping(connection: Connection, timeoutMs: number, onBytes?: 
 }
 
 /** Calls the listener whenever anything arrives on the connection. Returns a function that ends this. */
-export function onBytesOf(connection: Connection, listener: () => void): () => void {
+export function onBytesOf(connection: Connection, listener: (event: StreamMessageEvent) => void): () => void {
   const below = byTimeline.get(connection.timeline)?.below
   below?.addEventListener('message', listener)
   return () => below?.removeEventListener('message', listener)
@@ -65,13 +80,23 @@ async function openStream(connection: Connection, signal: AbortSignal): Promise<
 }
 
 /** Rejects when a ping fails, or the connection has closed. Hanging up then does nothing. */
-async function beat(connection: Connection, tuning: NetworkTuning, signal: AbortSignal): Promise<never> {
-  // yamux widens the windows of its streams only once it knows the round trip. Nodes that have just met are busy, so this ping gets more time.
-  await ping(connection, tuning.heartbeatMs + tuning.dialTimeoutMs)
-  for (let waitMs = Math.random() * tuning.heartbeatMs; ; waitMs = tuning.heartbeatMs) {
-    await pause(waitMs, undefined, { signal, ref: false })
+async function beat(
+  connection: Connection,
+  { heartbeatMs, dialTimeoutMs }: NetworkTuning,
+  isCrowded: () => boolean,
+  signal: AbortSignal
+): Promise<never> {
+  for (let count = 1; ; count++) {
+    let isHeard = false
+    const stopListening = onBytesOf(connection, () => {
+      isHeard = true
+      stopListening()
+    })
+    await pause(heartbeatMs * (count === 1 ? Math.random() : 1), undefined, { signal, ref: false })
+    stopListening()
+    if (isHeard && count % MEASURED_EVERY !== 0 && isCrowded()) continue
     const since = steadyMs()
-    await ping(connection, tuning.dialTimeoutMs)
+    await ping(connection, dialTimeoutMs)
     connection.rtt = Math.round(steadyMs() - since)
   }
 }

@@ -2,11 +2,10 @@
 // opening a stream costs several times as much as a request.
 import { hash } from 'node:crypto'
 import type { Connection, Libp2p, PeerId, Stream } from '@libp2p/interface'
-import { peerIdFromString } from '@libp2p/peer-id'
 import { lpStream } from '@libp2p/utils'
 import { CODE_P2P } from '@multiformats/multiaddr'
 import { forwardedError } from '../faults.ts'
-import { dialPeer } from '../libp2p/dial.ts'
+import { dialPeer, parsedPeerId } from '../libp2p/dial.ts'
 import type { Components } from '../libp2p/types.ts'
 import type { NodeId } from '../port.ts'
 import { BUCKET_SIZE, KAD_PROTOCOL } from '../protocol.ts'
@@ -40,7 +39,7 @@ export function askOnOpenStreams(components: Components, named: NamedNodes, usua
   const channels = new WeakMap<Connection, Channel>()
 
   async function ask(peer: NodeId, key: Uint8Array, signal: AbortSignal): Promise<NodeId[]> {
-    const connection = await dialPeer({ dial }, peerIdFromString(peer), { signal })
+    const connection = await dialPeer({ dial }, parsedPeerId(peer), { signal })
     const used = channels.get(connection)
     // kad-dht resets a stream that has been idle for ten seconds, perhaps while this request is on its way.
     const response = await used?.request(key, signal).catch(() => signal.throwIfAborted())

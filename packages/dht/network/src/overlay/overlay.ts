@@ -3,7 +3,7 @@
 import { steadyMs } from '@halley/clock'
 import { BUCKET_SIZE, type ClosestOptions, Overlay as Core, PATHS, type Roster } from '@halley/membership'
 import type { AbortOptions, PeerId } from '@libp2p/interface'
-import { peerIdFromString } from '@libp2p/peer-id'
+import { parsedPeerId } from '../libp2p/dial.ts'
 import type { NetworkTuning } from '../options.ts'
 import type { NodeId } from '../port.ts'
 import { peerTimeoutMs } from '../protocol.ts'
@@ -42,7 +42,7 @@ export class Overlay {
     this.#init = init
     this.#core = new Core({
       roster,
-      ownKey: peerIdFromString(roster.self).toMultihash().bytes,
+      ownKey: parsedPeerId(roster.self).toMultihash().bytes,
       stores,
       options: {
         k: BUCKET_SIZE,
@@ -76,7 +76,7 @@ export class Overlay {
   /** kad-dht's table has no useful limit of its own. */
   onEvicted(id: NodeId): void {
     this.#core.onEvicted(id)
-    void this.#init.table.remove(peerIdFromString(id))
+    void this.#init.table.remove(parsedPeerId(id))
   }
 
   join(): Promise<void> {
@@ -102,7 +102,7 @@ export class Overlay {
     try {
       const [named] = await Promise.all([
         ask(id, key, signal, timeoutMs),
-        contact.reach(peerIdFromString(id), { signal })
+        contact.reach(parsedPeerId(id), { signal })
       ])
       return named
     } catch {

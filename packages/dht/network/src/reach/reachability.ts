@@ -101,7 +101,12 @@ export class Reachability {
   }
 
   #verdict(): boolean | undefined {
-    if (this.#request() !== undefined) return verdictOf(this.#eligibleResults())
+    if (this.#request() !== undefined) {
+      const results = this.#eligibleResults()
+      const verdict = verdictOf(results)
+      const isEarly = verdict === false && results.length < PEERS && this.#unasked().length > 0
+      return isEarly && this.#arePeersLocal() ? undefined : verdict
+    }
     if (this.#directAddresses().length === 0) return false
     // Nobody can dial back at a proxy, or with a transport of the program. Peers come through a proxy from an address that is near.
     const isProof = ({ direction, remoteAddr }: Connection): boolean =>
@@ -263,12 +268,18 @@ export class Reachability {
   }
 
   #toAsk(): Connection[] {
-    const [peers, results] = [this.#eligiblePeers(), this.#eligibleResults()]
-    const unasked = peers.filter(({ remotePeer }) => !this.#results.has(remotePeer.toString()))
-    // Each test costs a handshake. No router stands between the nodes of one machine, so there one success is enough.
-    const isLocal = peers.every(({ remoteAddr }) => this.#networks.isOwn(ipOf(remoteAddr) ?? ''))
-    const wanted = isLocal && verdictOf(results) !== false ? 1 : PEERS
-    return unasked.slice(0, Math.max(0, wanted - results.length))
+    const results = this.#eligibleResults()
+    const wanted = verdictOf(results) !== false && this.#arePeersLocal() ? 1 : PEERS
+    return this.#unasked().slice(0, Math.max(0, wanted - results.length))
+  }
+
+  #unasked(): Connection[] {
+    return this.#eligiblePeers().filter(({ remotePeer }) => !this.#results.has(remotePeer.toString()))
+  }
+
+  /** No router stands between the nodes of one machine. So one success is enough there, and one failure may only mean that it is busy. */
+  #arePeersLocal(): boolean {
+    return this.#eligiblePeers().every(({ remoteAddr }) => this.#networks.isOwn(ipOf(remoteAddr) ?? ''))
   }
 
   async #seekRelays(): Promise<void> {
