@@ -60,11 +60,11 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   joins: {
     what: 'what joins, visitors, lookups and connections cost as a network grows, beside hyperdht and kad-dht',
-    takes: '20 min',
+    takes: '9 min',
     input:
-      'numbers of nodes, by default 20,50,200, systems, and rows, of rest,visitors,burst; with names the result is not kept',
+      'numbers of nodes, by default 20,50,200, systems, and burst for 100 more at once; with names the result is not kept',
     isPart: (input = '') => /[a-z]/i.test(input),
-    heading: 'As a network grows',
+    heading: 'Joining',
     load: () => import('./suites/joins.ts')
   },
   load: {

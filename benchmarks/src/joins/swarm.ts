@@ -26,11 +26,19 @@ async function timed(act: () => Promise<unknown>): Promise<{ ms: number; cpuMs: 
   return { ms: performance.now() - begun, cpuMs: cpuMs() - before }
 }
 
+/** An overloaded network may not answer at all. */
+const REQUEST_MS = 10_000
+/** The pace of the joins is that of this many. */
+const PACE_JOINS = 10
+
 const succeeds = (request: Promise<unknown>): Promise<boolean> =>
-  request.then(
-    () => true,
-    () => false
-  )
+  Promise.race([
+    request.then(
+      () => true,
+      () => false
+    ),
+    pause(REQUEST_MS, false, { ref: false })
+  ])
 
 const swarm = {
   /** Starts the first node of a network. Resolves to its addresses. */
@@ -39,11 +47,16 @@ const swarm = {
     return nodes[0]!.addresses
   },
 
-  /** Starts nodes one after the other, for at most `limitMs`. */
+  /** Starts nodes one after the other. Gives up when the rest would take longer than `limitMs` at the present pace. */
   async grow(bootstrap: readonly string[], size: number, limitMs: number) {
-    const endMs = performance.now() + limitMs
+    const times = [performance.now()]
     const cost = await timed(async () => {
-      while (nodes.length < size && performance.now() < endMs) nodes.push(await start({ bootstrap }))
+      while (nodes.length < size) {
+        nodes.push(await start({ bootstrap }))
+        times.push(performance.now())
+        const paceMs = (times.at(-1)! - (times.at(-1 - PACE_JOINS) ?? times[0]!)) / PACE_JOINS
+        if (times.at(-1)! - times[0]! + (size - nodes.length) * paceMs > limitMs) return
+      }
     })
     return { ...cost, nodes: nodes.length }
   },

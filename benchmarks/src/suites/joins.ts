@@ -1,7 +1,7 @@
 // What real nodes cost as their network grows: a join, a visitor's first get, a lookup, a connection, and rest.
 //
-// All nodes of a network run in one process (joins/swarm.ts), so its CPU time is that of both ends of every exchange. Visitors run in a
-// second process.
+// The network of each system grows from one size to the next. All its nodes run in one process (joins/swarm.ts), so the CPU time is that of
+// both ends of every exchange. Visitors run in a second process.
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { count, figure, mean, median, table } from '../figures.ts'
@@ -10,21 +10,20 @@ import { watch } from '../network/usage.ts'
 
 const SYSTEMS = ['halley', 'hyperdht', 'kad-dht']
 const SIZES = [20, 50, 200]
-/** The rows besides those of the joins, which every run has. */
-const ROWS = ['rest', 'visitors', 'burst']
+/** With this word, many further nodes join the last network at once. */
+const BURST = 'burst'
 
-const FULL = { limitMs: 150_000, aftermathMs: 20_000, settleMs: 50_000, restMs: 20_000, keys: 20, burst: 100 }
-const SHORT = { limitMs: 150_000, aftermathMs: 200, settleMs: 0, restMs: 200, keys: 2, burst: 2 }
+const FULL = { limitMs: 300_000, aftermathMs: 20_000, keys: 12, burst: 100 }
+const SHORT = { limitMs: 300_000, aftermathMs: 200, keys: 2, burst: 2 }
 type Plan = typeof FULL
 
 const LABELS = {
   startSeconds: 'start of all, one after the other, s',
   joinCpuMs: 'CPU of all nodes for a join, ms',
-  connections: 'connections of a node after the joins',
+  connections: 'connections of a node',
   heapMb: 'heap of a node, MB',
   residentMb: 'resident memory of a node, MB',
   peerMb: 'the same, divided by its connections',
-  restConnections: 'at rest: connections of a node',
   restCpuMs: 'at rest: CPU of a node, ms a second',
   restMb: 'at rest: sent by a node, MB an hour',
   visitMs: 'a visitor’s start and first get, ms',
@@ -44,17 +43,18 @@ export interface JoinsResult {
     readonly system: string
     readonly size: number
     readonly started: number
+    readonly seconds: number
     readonly figures: Figures
   }[]
 }
 
 export async function bench(input = '', isShort = false): Promise<JoinsResult> {
-  const { sizes, systems, rows } = chosen(input)
+  const { sizes, systems, hasBurst } = chosen(input)
   const networks = []
   for (const system of systems)
-    for (const size of sizes) {
-      process.stderr.write(`${size} nodes of ${system}\n`)
-      networks.push({ system, size, ...(await measure(system, size, rows, isShort ? SHORT : FULL)) })
+    for await (const network of measure(system, sizes, hasBurst, isShort ? SHORT : FULL)) {
+      process.stderr.write(`${JSON.stringify(network)}\n`)
+      networks.push(network)
     }
   using bare = await startSwarm('kad-dht')
   return { bareConnectionMs: figure(await bare.call('bareConnection', isShort ? 2 : 50)), networks }
@@ -62,53 +62,54 @@ export async function bench(input = '', isShort = false): Promise<JoinsResult> {
 
 function chosen(input: string) {
   const words = input.split(',').flatMap((word) => word.trim().toLowerCase() || [])
-  const sizes = words.filter((word) => !SYSTEMS.includes(word) && !ROWS.includes(word)).map(Number)
+  const sizes = words.filter((word) => !SYSTEMS.includes(word) && word !== BURST).map(Number)
   if (!sizes.every((size) => Number.isInteger(size) && size > 1))
     throw new RangeError(
-      `${input} is not a list of numbers of nodes, systems and rows, such as 20,halley,visitors (${[...SYSTEMS, ...ROWS].join(', ')})`
+      `${input} is not a list of numbers of nodes and systems, such as 20,halley,${BURST} (${SYSTEMS.join(', ')})`
     )
-  const among = (all: string[]): string[] =>
-    all.some((one) => words.includes(one)) ? all.filter((one) => words.includes(one)) : all
-  return { sizes: sizes.length === 0 ? SIZES : sizes, systems: among(SYSTEMS), rows: among(ROWS) }
+  const systems = SYSTEMS.filter((one) => words.includes(one))
+  return {
+    sizes: sizes.length === 0 ? SIZES : [...new Set(sizes)].sort((a, b) => a - b),
+    systems: systems.length === 0 ? SYSTEMS : systems,
+    hasBurst: words.includes(BURST)
+  }
 }
 
-async function measure(system: string, size: number, rows: readonly string[], plan: Plan) {
+async function* measure(system: string, sizes: readonly number[], hasBurst: boolean, plan: Plan) {
   using swarm = await startSwarm(system)
+  using others = await startSwarm(system)
   const bootstrap = await swarm.call('found')
   const empty = await swarm.call('memory')
-  const grown = await swarm.call('grow', bootstrap, size, plan.limitMs)
-  if (grown.nodes < size) return { started: grown.nodes, figures: {} }
-  const aftermath = await swarm.call('wait', plan.aftermathMs)
-  const full = await swarm.call('memory')
-  const residentMb = (full.residentBytes - empty.residentBytes) / 1e6
-  const figures: Figures = {
-    startSeconds: grown.ms / 1_000,
-    joinCpuMs: (grown.cpuMs + aftermath.cpuMs) / (size - 1),
-    connections: full.connections / size,
-    heapMb: (full.heapBytes - empty.heapBytes) / 1e6 / (size - 1),
-    residentMb: residentMb / (size - 1),
-    peerMb: residentMb / full.connections,
-    ...(rows.includes('rest') && (await rest(swarm, size, plan)))
-  }
-  let failures = await swarm.call('request', 'put', 0, plan.keys)
-  for (const [row, run] of Object.entries({ visitors, burst })) {
-    if (!rows.includes(row)) continue
-    using others = await startSwarm(system)
-    const found = await run({ swarm, others, bootstrap, plan })
-    failures += found.failures
-    Object.assign(figures, found, { failures })
-  }
-  const rounded = Object.entries(figures).map(([name, value]) => [name, figure(value)])
-  return { started: size, figures: Object.fromEntries(rounded) as Figures }
-}
-
-async function rest(swarm: Child, size: number, { settleMs, restMs }: Plan): Promise<Figures> {
-  await swarm.call('wait', settleMs)
-  const { result, seconds, sentBytes } = await watch([], () => swarm.call('wait', restMs))
-  return {
-    restConnections: (await swarm.call('memory')).connections / size,
-    restCpuMs: result.cpuMs / seconds / size,
-    restMb: (3_600 * sentBytes) / seconds / size / 1e6
+  let [before, startMs] = [1, 0]
+  for (const [at, size] of sizes.entries()) {
+    const grown = await swarm.call('grow', bootstrap, size, plan.limitMs - startMs)
+    startMs += grown.ms
+    const network = { system, size, started: grown.nodes, seconds: figure(startMs / 1_000), figures: {} }
+    if (grown.nodes < size) return yield network
+    const settling = await swarm.call('wait', plan.aftermathMs / 2)
+    const rest = await watch([], () => swarm.call('wait', plan.aftermathMs / 2))
+    const full = await swarm.call('memory')
+    const residentMb = (full.residentBytes - empty.residentBytes) / 1e6
+    const scene = { swarm, others, bootstrap, plan, firstKey: at * plan.keys }
+    const failedPuts = await swarm.call('request', 'put', scene.firstKey, plan.keys)
+    const visits = await visitors(scene)
+    const crowd = hasBurst && at === sizes.length - 1 ? await burst(scene) : undefined
+    const figures: Figures = {
+      startSeconds: startMs / 1_000,
+      joinCpuMs: (grown.cpuMs + settling.cpuMs + rest.result.cpuMs) / (size - before),
+      connections: full.connections / size,
+      heapMb: (full.heapBytes - empty.heapBytes) / 1e6 / (size - 1),
+      residentMb: residentMb / (size - 1),
+      peerMb: residentMb / full.connections,
+      restCpuMs: rest.result.cpuMs / rest.seconds / size,
+      restMb: (3_600 * rest.sentBytes) / rest.seconds / size / 1e6,
+      ...visits,
+      ...crowd,
+      failures: failedPuts + visits.failures + (crowd?.failures ?? 0)
+    }
+    const rounded = Object.entries(figures).map(([name, value]) => [name, figure(value)])
+    yield { ...network, figures: Object.fromEntries(rounded) as Figures }
+    before = size
   }
 }
 
@@ -118,11 +119,13 @@ interface Scene {
   readonly others: Child
   readonly bootstrap: readonly string[]
   readonly plan: Plan
+  /** The number of the first of the keys that were just put. */
+  readonly firstKey: number
 }
 
-async function visitors({ others, bootstrap, plan }: Scene) {
+async function visitors({ others, bootstrap, plan, firstKey }: Scene) {
   const all = []
-  for (let key = 0; key < plan.keys; key++) all.push(await others.call('visit', bootstrap, key))
+  for (let at = 0; at < plan.keys; at++) all.push(await others.call('visit', bootstrap, firstKey + at))
   // The first half warms the process up.
   const visits = all.slice(plan.keys / 2)
   return {
@@ -134,14 +137,14 @@ async function visitors({ others, bootstrap, plan }: Scene) {
 }
 
 /** The network serves gets, one at a time, while many nodes join it. */
-async function burst({ swarm, others, bootstrap, plan }: Scene) {
+async function burst({ swarm, others, bootstrap, plan, firstKey }: Scene) {
   let burstSeconds: number | undefined
   const joining = others.call('burst', bootstrap, plan.burst).then(({ ms }) => (burstSeconds = ms / 1_000))
   const gets = async () => {
     let [failures, burstGetMs] = [0, 0]
     for (let at = 0; burstSeconds === undefined; at++) {
       const begun = performance.now()
-      failures += await swarm.call('request', 'get', at % plan.keys, 1)
+      failures += await swarm.call('request', 'get', firstKey + (at % plan.keys), 1)
       burstGetMs = Math.max(burstGetMs, performance.now() - begun)
       await swarm.call('wait', 50)
     }
@@ -171,17 +174,19 @@ async function startSwarm(system: string) {
 }
 
 export function show({ bareConnectionMs, networks }: JoinsResult): string {
+  const measured = networks.filter(({ size, started }) => started === size)
   const rows = (Object.entries(LABELS) as [keyof Figures, string][])
-    .filter(([name]) => networks.some(({ figures }) => name in figures))
-    .map(([name, label]) => [label, ...networks.map(({ figures }) => figures[name])])
+    .filter(([name]) => measured.some(({ figures }) => name in figures))
+    .map(([name, label]) => [label, ...measured.map(({ figures }) => figures[name])])
   const unfinished = networks
     .filter(({ size, started }) => started < size)
     .map(
-      ({ system, size, started }) =>
-        ` Only ${started} of ${size} nodes of ${system} started in ${FULL.limitMs / 1_000} s.`
+      ({ system, size, started, seconds }) =>
+        ` ${system} had started ${started} nodes after ${count(seconds)} s, and would not have reached ${size} within ${FULL.limitMs / 1_000} s.`
     )
+  const seconds = FULL.aftermathMs / 1_000
   return [
-    `All nodes of a network run in one process, without data folders, and visitors in a second one. A join includes its share of the ${FULL.aftermathMs / 1_000} s after the last. Rest begins ${FULL.settleMs / 1_000} s later. hyperdht asks by unencrypted UDP, and has no connections. A connection in bare libp2p costs both ends ${count(bareConnectionMs)} ms of CPU on this machine.${unfinished.join('')}`,
-    table(['', ...networks.map(({ system, size }) => `${system}, ${size}`)], rows)
+    `Each network grows from size to size in one process, without data folders, and visitors run in a second one. The cost of a join is the mean since the size before, with the ${seconds} s after the last join. Rest is the second half of that time, so the network is young. hyperdht asks by unencrypted UDP, and has no connections. A connection in bare libp2p costs both ends ${count(bareConnectionMs)} ms of CPU on this machine.${unfinished.join('')}`,
+    table(['', ...measured.map(({ system, size }) => `${system}, ${size}`)], rows)
   ].join('\n\n')
 }
