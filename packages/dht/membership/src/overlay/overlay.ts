@@ -276,7 +276,11 @@ export class Overlay {
       seeds: this.#seedsFor(target.position),
       self: roster.self,
       distanceOf: (id) => roughDistance(target.position, positionOf(id)),
-      acquaintanceOf: (id) => (isFull ? undefined : this.#acquaintanceOf(id)),
+      acquaintanceOf: (id) => {
+        if (isFull) return undefined
+        // Otherwise each of the k neighbours of a new node would ask it once, on a stream of its own.
+        return target === this.#own && roster.get(id)?.connected ? 'home' : this.#acquaintanceOf(id)
+      },
       width,
       paths: until === undefined ? options.paths : 1,
       k: options.k,
