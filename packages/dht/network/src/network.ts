@@ -7,6 +7,7 @@
 //     peers/     presence: who is connected, and redials lost peers · directory: their addresses · idle: closes unused connections
 //     overlay/   finds the nodes nearest to a key
 
+import { steadyMs } from '@halley/clock'
 import { ALWAYS_HOME, type ClosestOptions, OwnRole, type RoleOptions, Roster } from '@halley/membership'
 import type { Connection } from '@libp2p/interface'
 import { CODE_P2P } from '@multiformats/multiaddr'
@@ -57,6 +58,7 @@ import { Relay } from './reach/relay.ts'
 import { Upnp } from './reach/upnp.ts'
 
 const AGENT = 'halley'
+const REVISION_MS = 10_000
 /** How long a stop waits for the orderly end of connections, in milliseconds. */
 const CLOSE_MS = 300
 /** How long a peer has to answer the probe before it is asked again, in milliseconds. */
@@ -337,7 +339,7 @@ class Libp2pNetwork implements Network {
   }
 
   get revision(): number {
-    return this.#roster.revision + this.#changes
+    return this.#roster.revision + this.#changes + Math.floor(steadyMs() / REVISION_MS)
   }
 
   get isVisitor(): boolean {

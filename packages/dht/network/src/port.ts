@@ -53,7 +53,10 @@ export interface Network {
    */
   neighbours(): { readonly id: NodeId; readonly position: Uint8Array; readonly machine?: string }[]
 
-  /** Changes whenever `peers` or `neighbours` have other nodes or addresses. Absent for a network in memory. */
+  /**
+   * Changes when the homes in `peers` or `neighbours` do, so that those who poll them can skip work. It also changes every ten seconds, for
+   * all else that these report. Absent for a network in memory.
+   */
   readonly revision?: number
 
   /** Makes this node a home, or a visiting node, which `closest` and `neighbours` leave out at all nodes. Absent for a network in memory. */

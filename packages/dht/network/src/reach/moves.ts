@@ -4,7 +4,7 @@
 // This node pings the peer, and closes the connection if there is no reply. It then redials the peer at once, and tells it to close the old
 // connection too.
 import { setTimeout as pause } from 'node:timers/promises'
-import { every } from '@halley/clock'
+import { every, steadyMs } from '@halley/clock'
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { PING_PROTOCOL } from '@libp2p/ping'
 import { hangUp } from '../faults.ts'
@@ -51,7 +51,7 @@ export class Moves {
     this.#onMove = onMove
     this.#onGivenUp = onRouteLost
     this.#stopTimers = [
-      every(POLL_MS, () => this.check(new OwnNetworks())),
+      every(POLL_MS, () => this.check(polledNetworks())),
       every(VITAL_MS, () => {
         for (const connection of vital())
           if (!this.#pinging.has(connection)) void this.#check(connection, BUSY_MS)
@@ -104,6 +104,15 @@ export class Moves {
       }
     hangUp(connection, 'the peer gives no sign of life')
   }
+}
+
+let polled: { readonly networks: OwnNetworks; readonly atMs: number } | undefined
+
+/** The nodes of one process poll at the same moment, and share the result. */
+function polledNetworks(): OwnNetworks {
+  if (polled === undefined || steadyMs() - polled.atMs > POLL_MS / 4)
+    polled = { networks: new OwnNetworks(), atMs: steadyMs() }
+  return polled.networks
 }
 
 async function isAlive(connection: Connection, ms: number): Promise<boolean> {

@@ -58,6 +58,11 @@ export function verdictOf(results: readonly DialBackResult[]): boolean | undefin
   return results.filter(({ isOpen }) => isOpen).length * 2 >= results.length
 }
 
+interface Eligible {
+  readonly peers: readonly Connection[]
+  readonly areLocal: boolean
+}
+
 export class Reachability {
   readonly #host: Host
   readonly #dialBack: DialBack
@@ -69,6 +74,7 @@ export class Reachability {
   readonly #refusedAt = new Map<NodeId, number>()
   /** The peers that are connected directly. */
   readonly #peers = new Map<Connection, IdentifyInfo>()
+  #cachedEligible: Eligible | undefined
   #networks = new OwnNetworks()
   /** Cache of `#directAddresses`. libp2p parses all addresses, and may list the machine's interfaces, each time that it is asked. */
   #direct: readonly string[] | undefined
@@ -105,7 +111,7 @@ export class Reachability {
       const results = this.#eligibleResults()
       const verdict = verdictOf(results)
       const isEarly = verdict === false && results.length < PEERS && this.#unasked().length > 0
-      return isEarly && this.#arePeersLocal() ? undefined : verdict
+      return isEarly && this.#eligible.areLocal ? undefined : verdict
     }
     if (this.#directAddresses().length === 0) return false
     // Nobody can dial back at a proxy, or with a transport of the program. Peers come through a proxy from an address that is near.
@@ -168,6 +174,7 @@ export class Reachability {
   onAdmitted(connection: Connection, identified: IdentifyInfo): void {
     if (!isDirect(connection)) return
     this.#peers.set(connection, identified)
+    this.#cachedEligible = undefined
     if (connection.direction === 'inbound')
       this.#results.set(connection.remotePeer.toString(), { isOpen: true, atMs: steadyMs() })
     connection.addEventListener('close', () => this.#lost(connection))
@@ -179,6 +186,7 @@ export class Reachability {
   /** Discards all results, because the machine has moved to another network. */
   moved(): void {
     this.#networks = new OwnNetworks()
+    this.#cachedEligible = undefined
     this.#refusedAt.clear()
     this.#isBehindNat = false
     this.#forwarded = undefined
@@ -202,10 +210,12 @@ export class Reachability {
   stop(): void {
     this.#stopChecks()
     this.#peers.clear()
+    this.#cachedEligible = undefined
   }
 
   #lost(connection: Connection): void {
     this.#peers.delete(connection)
+    this.#cachedEligible = undefined
     const relay = connection.remotePeer.toString()
     if (this.#relays.has(relay) && !this.#isConnected(relay)) {
       this.#relays.delete(relay)
@@ -229,13 +239,14 @@ export class Reachability {
     for (const [peer, { isOpen, atMs }] of this.#results)
       if (now - atMs > (isOpen ? OPEN_MS : CLOSED_MS)) this.#results.delete(peer)
     const request = this.#request()
-    if (request === undefined) return
+    const toAsk = this.#toAsk()
+    if (request === undefined || (toAsk.length === 0 && this.#relays.size === 0)) return
     this.#isAsking = true
     const before = this.#announcement()
     const epoch = this.#epoch
     try {
       await Promise.all(
-        this.#toAsk().map(async (connection) => {
+        toAsk.map(async (connection) => {
           try {
             const answer = await this.#dialBack.ask(connection, request)
             if (epoch === this.#epoch)
@@ -254,32 +265,33 @@ export class Reachability {
     if (this.isOpen === false) void this.#seekRelays()
   }
 
-  /** The peers that count: those in other networks, or neighbours if there are no others. */
-  #eligiblePeers(): Connection[] {
+  /**
+   * The peers that count: those in other networks, or neighbours if there are no others. No router stands between the nodes of one
+   * machine (`areLocal`), so there one success is enough, and one failure may only mean that the machine is busy.
+   */
+  get #eligible(): Eligible {
+    if (this.#cachedEligible !== undefined) return this.#cachedEligible
     const able = [...this.#peers].flatMap(([one, { protocols }]) =>
       protocols.includes(DIAL_BACK_PROTOCOL) ? [one] : []
     )
     const far = able.filter(({ remoteAddr }) => !this.#isNear(remoteAddr))
-    return far.length > 0 ? far : able
+    const areLocal = able.every(({ remoteAddr }) => this.#networks.isOwn(ipOf(remoteAddr) ?? ''))
+    this.#cachedEligible = { peers: far.length > 0 ? far : able, areLocal }
+    return this.#cachedEligible
   }
 
   #eligibleResults(): DialBackResult[] {
-    return this.#eligiblePeers().flatMap(({ remotePeer }) => this.#results.get(remotePeer.toString()) ?? [])
+    return this.#eligible.peers.flatMap(({ remotePeer }) => this.#results.get(remotePeer.toString()) ?? [])
   }
 
   #toAsk(): Connection[] {
     const results = this.#eligibleResults()
-    const wanted = verdictOf(results) !== false && this.#arePeersLocal() ? 1 : PEERS
+    const wanted = verdictOf(results) !== false && this.#eligible.areLocal ? 1 : PEERS
     return this.#unasked().slice(0, Math.max(0, wanted - results.length))
   }
 
   #unasked(): Connection[] {
-    return this.#eligiblePeers().filter(({ remotePeer }) => !this.#results.has(remotePeer.toString()))
-  }
-
-  /** No router stands between the nodes of one machine. So one success is enough there, and one failure may only mean that it is busy. */
-  #arePeersLocal(): boolean {
-    return this.#eligiblePeers().every(({ remoteAddr }) => this.#networks.isOwn(ipOf(remoteAddr) ?? ''))
+    return this.#eligible.peers.filter(({ remotePeer }) => !this.#results.has(remotePeer.toString()))
   }
 
   async #seekRelays(): Promise<void> {

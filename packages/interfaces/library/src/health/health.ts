@@ -5,7 +5,7 @@ import { every, wallMs } from '@halley/clock'
 import type { Counters } from '@halley/local-client'
 import { HalleyError } from '@halley/local-client'
 import { bareKey, type Millis, type Quorum } from '@halley/model'
-import type { Network } from '@halley/network'
+import type { Network, PeerView } from '@halley/network'
 import type { GroupView, Node } from '@halley/request-path'
 import type { BudgetsView, CopiesView, GroupsView, HealthView, Readiness } from '../api/api.ts'
 import { steadyNow } from '../driver/clock.ts'
@@ -62,6 +62,8 @@ export class Health {
   #monitored: MonitoredNode | undefined
   readonly #countSchedule = new CountTimes()
   readonly #groups = new GroupsMonitor()
+  /** The peers that store, as of a revision of the network. Listing them was a quarter of an idle node's work among many. */
+  #homes: { readonly revision: number | undefined; readonly all: readonly PeerView[] } | undefined
   #isDraining = false
   /** When readiness was last checked. */
   #probedAt = Number.NEGATIVE_INFINITY
@@ -232,7 +234,10 @@ export class Health {
 
   #snapshotOf({ node, network, counters, quorum, copies }: MonitoredNode): Snapshot {
     const { membership } = node
-    const all = network.peers().filter(({ visitor }) => !visitor)
+    const { revision } = network
+    if (revision === undefined || revision !== this.#homes?.revision)
+      this.#homes = { revision, all: network.peers().filter(({ visitor }) => !visitor) }
+    const { all } = this.#homes
     const connected = new Set(all.flatMap((peer) => (peer.connected ? [peer.id] : [])))
     const members = membership?.members.filter(({ id, status }) => status === 'joined' && id !== network.self)
     return {

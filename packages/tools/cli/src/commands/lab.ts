@@ -53,7 +53,7 @@ function addRun(lab: Command, terminal: Terminal): void {
     .addOption(
       new Option(
         '--on <place>',
-        'sim: in virtual time; local: with up to 100 real nodes in processes on this machine, in real time'
+        'sim: in virtual time; local: with up to 300 real nodes in processes on this machine, in real time'
       )
         .choices(['sim', 'local'])
         .default('sim')

@@ -8,16 +8,12 @@ import type { UntimedEvent } from '../../health/event-monitor.ts'
 /** The network does not report that it has forgotten a node, or that a node's addresses have changed. */
 const POLL_MS = 1_000
 
-/** An unchanged network is looked at this rarely. That repeats what has failed, and does what waits for a time. */
-const UNCHANGED_MS = 10_000
-
-/** Like `every`, but skips most calls while the peers of the network are the same. */
+/** Like `every`, but skips the calls while the peers of the network are the same. */
 export function everyChange(network: Network, ms: number, act: () => void): () => void {
-  let [seen, skipped] = [network.revision, 0]
+  let seen = network.revision
   return every(ms, () => {
-    if (seen !== undefined && seen === network.revision && ++skipped * ms < UNCHANGED_MS) return
+    if (seen !== undefined && seen === network.revision) return
     seen = network.revision
-    skipped = 0
     act()
   })
 }
