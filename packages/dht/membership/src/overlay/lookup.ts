@@ -81,7 +81,7 @@ export class Wariness {
   }
 
   /** To be called after each `next` of a lookup. */
-  note({ isOver, isLarge, hasMetLiars }: Lookup<unknown>, now: Millis): void {
+  note<Id>({ isOver, isLarge, hasMetLiars }: Lookup<Id>, now: Millis): void {
     this.#hasLooked ||= isOver && isLarge
     if (hasMetLiars) this.#until = now + WARY_MS
   }
