@@ -68,8 +68,15 @@ export type Message =
     }
   /** A coordinator reads a copy. Answered by `record` or `failed`. `background`: requests of clients are served first. */
   | { readonly type: 'read'; readonly id: MessageId; readonly key: Key; readonly background?: true }
-  /** `full`: the node has lately refused copies, so this one may be out of date. */
-  | { readonly type: 'record'; readonly id: MessageId; readonly record: ObjectRecord; readonly full?: true }
+  | {
+      readonly type: 'record'
+      readonly id: MessageId
+      readonly record: ObjectRecord
+      /** The node has lately refused copies, so this one may be out of date. */
+      readonly full?: true
+      /** The node became a home before its neighbours held any copy. Never together with `full`. */
+      readonly early?: true
+    }
   /** A copy is written, repaired, or handed over to its home. `hint`: the receiver keeps the copy for this home, which is down. */
   | {
       readonly type: 'write'

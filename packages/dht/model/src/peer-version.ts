@@ -24,7 +24,7 @@ export const FORMS = {
   ordered: 14,
   /** Tagged optional fields in records and messages. This is the level of release 0.4.0. */
   fields: 36,
-  /** The messages `lock` and `unlock`, and the tags 2 to 4 of a caller. This is the level of release 0.5.0. */
+  /** The messages `lock` and `unlock`, a `record` with `early`, and the tags 2 to 4 of a caller. This is the level of release 0.5.0. */
   locks: 37
 } as const
 

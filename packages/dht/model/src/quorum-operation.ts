@@ -22,6 +22,8 @@ export interface ReadScope {
   readonly maybeNew: boolean
   /** Ask only R of the homes, as long as their answers are equal. */
   readonly narrow?: boolean
+  /** The request goes to the coordinator if this node declines it. */
+  readonly mayDecline?: true
   /** The read may share the result of one that has just begun for another watcher. */
   readonly shared?: true
   /** The (N, R, W) in the request. If the object has its own, these are used once it is read. */

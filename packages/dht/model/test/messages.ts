@@ -308,6 +308,7 @@ export const MESSAGES: readonly (readonly [string, Message])[] = [
   ['a read', { type: 'read', id: 12, key: 'k' }],
   ['a record', { type: 'record', id: 13, record: record('{a2 b1} a2=x!get/3.2.2 b1=†') }],
   ['the record of a full node', { type: 'record', id: 13, record: record('{a1} a1=x'), full: true }],
+  ['the record of an early home', { type: 'record', id: 13, record: record('{a1} a1=x'), early: true }],
   ['an empty record', { type: 'record', id: 14, record: record('{} ') }],
   ['a write', { type: 'write', id: 15, key: 'k', record: record('{a1} a1=x@500') }],
   ['a write with a hint', { type: 'write', id: 16, key: 'k', record: record('{a1} a1=x'), hint: 'C' }],

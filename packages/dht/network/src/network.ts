@@ -498,8 +498,10 @@ class Libp2pNetwork implements Network {
   }
 
   neighbours(): ReturnType<Network['neighbours']> {
-    const machine = (id: NodeId): string => this.#roster.get(id)?.machine ?? machineOf(this.addresses())
-    return [...this.#roster.homes()].map(({ id, position }) => ({ id, position, machine: machine(id) }))
+    return [...this.#roster.homes()].map(({ id, position }) => {
+      const { machine = machineOf(this.addresses()), wasEmpty = false } = this.#roster.get(id) ?? {}
+      return { id, position, machine, wasEmpty }
+    })
   }
 
   stop(): Promise<void> {

@@ -49,9 +49,9 @@ export interface Network {
 
   /**
    * The nodes from which `closest` chooses, this one included. A position has 32 bytes, which the caller must not change. `machine` is the
-   * same for nodes at one address, and absent for a network in memory.
+   * same for nodes at one address, and absent for a network in memory. `wasEmpty`: the node had no objects when this one met it.
    */
-  neighbours(): { readonly id: NodeId; readonly position: Uint8Array; readonly machine?: string }[]
+  neighbours(): { id: NodeId; position: Uint8Array; machine?: string; wasEmpty?: boolean }[]
 
   /**
    * Changes when the homes in `peers` or `neighbours` do, so that those who poll them can skip work. It also changes every ten seconds, for

@@ -104,6 +104,15 @@ describe('a cluster', () => {
     await connected(a, await start([a], { isEmpty, kept: alone.kept() }))
   })
 
+  it('tells a newcomer which of its nodes were empty when they met', async () => {
+    const a = await start([], { isEmpty: () => false })
+    const b = await start([a])
+    const c = await start([a])
+    await connected(a, b, c)
+    const empty = c.network.neighbours().flatMap(({ id, wasEmpty }) => (wasEmpty ? id : []))
+    assert.deepEqual(empty, [b.network.self])
+  })
+
   const GROUPS = { hasGroups: () => true }
   for (const [what, options, more, rejoins] of [
     ['takes back a bootstrap node that has lost its folder, with its newcomers', {}, {}, true],

@@ -292,7 +292,8 @@ export function scopeOf(request: TurnRequest, everyone: boolean): ReadScope {
   if (request.op === 'put' && request.quorum !== undefined)
     return { everyone, maybeNew, quorum: request.quorum }
   const scope = { everyone, maybeNew, narrow: !isBackground(request) }
-  return isForWatcher(request) ? { ...scope, shared: true } : scope
+  if (isForWatcher(request)) return { ...scope, shared: true }
+  return request.op === 'get' && request.restriction !== undefined ? { ...scope, mayDecline: true } : scope
 }
 
 /**

@@ -18,6 +18,8 @@ export interface Standings {
   isLatecomer(node: NodeId): boolean
   /** Whether `node` became a home after `other`, as far as this node has seen. */
   cameAfter(node: NodeId, other: NodeId): boolean
+  /** Whether this node is new, but became a home before its neighbours held any copy. False if `reader` could not be told so. */
+  isEarly(reader: NodeId): boolean
   /** Former homes that are handing over their copies. They are on no list. */
   readonly leaving: readonly NodeId[]
   /** The network's quorum, if its N is larger than this node's. That N then decides which nodes are the replicas of a key. */
@@ -38,6 +40,7 @@ export const TRUSTED_MEMBERS: Standings = {
   isNew: () => false,
   isLatecomer: () => false,
   cameAfter: () => false,
+  isEarly: () => false,
   leaving: [],
   hasProved: () => true,
   mayVanish: () => false,

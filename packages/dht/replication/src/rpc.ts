@@ -208,8 +208,8 @@ export class Rpcs {
 
 /** The callbacks of a remote read. One of the two is called, once. */
 export interface RemoteReader {
-  /** @param isFull the node has lately refused copies, so this one may be out of date */
-  onCopy(record: ObjectRecord, isFull?: boolean): void
+  /** The flags are those of the message `record`. */
+  onCopy(record: ObjectRecord, isFull?: boolean, isEarly?: boolean): void
   /** The node cannot read the copy, was lost, or is too slow. */
   failed(failure?: Failure): void
   /** Whether a copy that comes after `failed` is still passed to `onCopy`. */
@@ -269,10 +269,10 @@ export class RemoteCopies {
     const answered = (answer: Message): void => {
       if (answer.type !== 'record')
         return reader.failed(answer.type === 'failed' ? answer.failure : undefined)
-      const { record, full } = answer
-      if (!isOwned(key)) return reader.onCopy(record, full)
+      const { record, full, early } = answer
+      if (!isOwned(key)) return reader.onCopy(record, full, early)
       this.#owned.received(from, key, record, (verified) =>
-        verified === undefined ? reader.failed() : reader.onCopy(verified, full)
+        verified === undefined ? reader.failed() : reader.onCopy(verified, full, early)
       )
     }
     const { isWaiting } = reader

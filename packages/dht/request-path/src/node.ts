@@ -188,6 +188,7 @@ export class Node {
         self,
         options,
         isDown: (node) => this.isDown(node),
+        readsEarly: (node) => this.peers.versions.reads(node, FORMS.locks),
         now: () => this.#now,
         emit: (effect) => this.#onStanding(effect)
       })
@@ -624,9 +625,9 @@ export class Node {
     const { key } = effect
     if (this.membership !== undefined)
       return this.#replication.located(key, this.membership.ring.list(key), this.#now)
-    const { isVisitor, isOpenNetwork, quorum } = this.#options
-    // A visiting node of an open network may read no copies, and so needs only a coordinator (request/plan.ts).
-    const onlyForwards = isVisitor && isOpenNetwork && !isOwned(key) && !isGroupName(key)
+    const { isVisitor, quorum } = this.#options
+    // A visiting node leaves quorum reads to the coordinator (request/plan.ts), which saves it most connections.
+    const onlyForwards = isVisitor && !isOwned(key) && !isGroupName(key)
     this.#emit({ ...effect, type: 'placement.find', ...(onlyForwards && { exact: quorum.n }) })
   }
 

@@ -38,6 +38,8 @@ export interface KnownPeer {
   addresses: readonly string[]
   machine: string
   connected: boolean
+  /** Whether the peer held no copy when it entered. The caller of `reached` sets this. */
+  wasEmpty: boolean
   /** Whether the peer has ever answered a lookup of this node. */
   hasAnswered: boolean
   /** When the node was connected last, in milliseconds. */
@@ -110,6 +112,7 @@ export class Roster {
       addresses,
       machine,
       connected: true,
+      wasEmpty: false,
       hasAnswered: false,
       lastSeenMs: nowMs,
       failingSinceMs: undefined

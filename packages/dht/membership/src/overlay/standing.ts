@@ -24,6 +24,7 @@ import {
   type QuorumSettings,
   sha256
 } from '@halley/model'
+import { BUCKET_SIZE, nearestTo } from './distance.ts'
 
 export interface StandingOptions {
   /** Milliseconds for which a newcomer to an open network waits before it stores, and for which a new home is not relied on. */
@@ -48,8 +49,18 @@ export interface StandingInit {
   readonly self: NodeId
   readonly options: StandingOptions & PeerRules & { readonly quorum: Quorum; readonly isVisitor?: boolean }
   readonly isDown: (node: NodeId) => boolean
+  /** Whether the node can read the flag `early` of a record. */
+  readonly readsEarly: (node: NodeId) => boolean
   readonly now: () => Millis
   readonly emit: (effect: StandingEffect) => void
+}
+
+interface Neighbour {
+  readonly id: NodeId
+  readonly position: Uint8Array
+  readonly machine?: string
+  /** It held no copy when this node met it. */
+  readonly wasEmpty?: boolean
 }
 
 /** A network is established once N homes have been there for this part of `probationMs`. Nodes that start together need no probation. */
@@ -117,6 +128,8 @@ export class Standing {
   /** Connected homes that have become visiting nodes, and until when their handover may last. */
   readonly #leaving = new Map<NodeId, Millis>()
   #metHomesAt: Millis | undefined
+  /** Whether copies may have been stored before this node became a home. */
+  #isLate = false
   #probationEndsAt: Millis = 0
   #shortSince: Millis | undefined
   #homesNeeded = 0
@@ -161,6 +174,16 @@ export class Standing {
     return since > Math.max(earlier, this.#metHomesAt ?? since) + ARRIVAL_MS
   }
 
+  /**
+   * Whether this node is new, but became a home before its neighbours held any copy. If that is true of all homes of a key, it has no
+   * former ones. So a network whose nodes have started together need not ask them all whether a key is free.
+   */
+  isEarly(reader: NodeId): boolean {
+    const { self, readsEarly } = this.#init
+    if (this.#isLate || this.#role !== 'home' || !this.isHome(self) || !this.isNew(self)) return false
+    return reader === self || readsEarly(reader)
+  }
+
   /** The other nodes that are handing over their copies. */
   get leaving(): readonly NodeId[] {
     if (this.#leaving.size === 0) return NOBODY
@@ -201,15 +224,26 @@ export class Standing {
   }
 
   /** The homes that the overlay knows now. Returns whether it has forgotten one that is down. */
-  neighbours(neighbours: readonly { readonly id: NodeId; readonly machine?: string }[]): boolean {
+  neighbours(neighbours: readonly Neighbour[]): boolean {
     const { self, now, isDown } = this.#init
     this.#machines = new Map(neighbours.map(({ id, machine }) => [id, machine]))
     const homes = [...this.#machines.keys()]
     if (homes.some((node) => node !== self)) this.#metHomesAt ??= now()
+    this.#isLate ||= this.#meetsCopies(neighbours)
     const before = this.#since
     this.#since = new Map(homes.map((node) => [node, before.get(node) ?? now()]))
     this.countHomes()
     return before.keys().some((node) => !this.#since.has(node) && isDown(node))
+  }
+
+  /** Whether a node that already held copies is met on arrival, or later among the nearest. */
+  #meetsCopies(neighbours: readonly Neighbour[]): boolean {
+    const { self, now } = this.#init
+    const own = neighbours.find(({ id }) => id === self)
+    if (own === undefined) return true
+    const holds = (one: Neighbour): boolean => one !== own && !one.wasEmpty && !this.isHome(one.id)
+    if (now() <= (this.#metHomesAt ?? now()) + ARRIVAL_MS) return neighbours.some(holds)
+    return nearestTo(own.position, neighbours, ({ position }) => position, BUCKET_SIZE + 1).some(holds)
   }
 
   /** A node has declared its role. If this one has become a visiting node without asking, the network has found itself established. */
@@ -218,6 +252,7 @@ export class Standing {
     if (node !== self) return this.#peerDeclared(node, stores)
     if (stores || this.#role !== 'home') return
     this.#role = 'probation'
+    this.#isLate = true
     this.#probationEndsAt = now() + options.probationMs
     this.countHomes()
   }

@@ -49,14 +49,15 @@ const TYPES = {
   unlock: 35
 } as const satisfies Record<Message['type'], number>
 
-/** A `record` has no byte for flags, so one with `full` has a number of its own. */
-const FULL_RECORD = 31
+/** A `record` has no byte for flags, so one with `full` or `early` has a number of its own. */
+const [FULL_RECORD, EARLY_RECORD] = [31, 36]
 
 const [BACKGROUND, HINT] = [1, 2]
 
 /** @param record writes the record of a message that has one, which is always its last part */
 export function writeMessage(to: Writer, message: Message, record = writeRecord): void {
-  to.byte(message.type === 'record' && message.full ? FULL_RECORD : TYPES[message.type])
+  if (message.type !== 'record') to.byte(TYPES[message.type])
+  else to.byte(message.full ? FULL_RECORD : message.early ? EARLY_RECORD : TYPES.record)
   to.varint(message.id)
   switch (message.type) {
     case 'request':
@@ -108,6 +109,8 @@ export function readMessage(from: Reader, record = readRecord): Message {
       return { type: 'record', id, record: readRecord(from, true) }
     case FULL_RECORD:
       return { type: 'record', id, record: readRecord(from, true), full: true }
+    case EARLY_RECORD:
+      return { type: 'record', id, record: readRecord(from, true), early: true }
     case TYPES.write:
       return readWrite(from, id, record)
     case TYPES.stored:

@@ -292,6 +292,11 @@ export class Gate {
     return this.#host.getConnections(peer).some((connection) => this.#stateOf(connection).isVisitor)
   }
 
+  /** Whether the peer had no objects at its last greeting. */
+  isEmpty(connection: Connection): boolean {
+    return this.#stateOf(connection).greeting?.isEmpty === true
+  }
+
   /** Tells this node's role to the peers that believe otherwise. */
   declareRole(): void {
     this.#repeatHandshakes(
@@ -438,6 +443,7 @@ export class Gate {
       isFree: (isShared ? isFollowing : isJoining) || (isRedialled && isFounder === true && !hasGroups?.()),
       ...(isFounder ? { isReclaimable: true } : {}),
       ...(hasGroups?.() ? { hasGroups: true } : {}),
+      ...(isEmpty() ? { isEmpty: true } : {}),
       ...(reclaims ? { reclaims } : {}),
       ...(name === undefined ? {} : { name }),
       placement,

@@ -82,6 +82,8 @@ export interface Greeting {
   readonly reclaims?: true
   /** Whether the node knows of Raft groups. Two sets of them cannot be merged. */
   readonly hasGroups?: true
+  /** Whether the node has no objects. Absent up to 0.4.0. */
+  readonly isEmpty?: true
   readonly name?: string
   /** How keys are assigned to nodes, such as `xor` or `ring 4096`. */
   readonly placement: string
@@ -266,6 +268,7 @@ export function readGreeting(text: string): Greeting {
     ...(parsed.isReclaimable === true ? { isReclaimable: true } : {}),
     ...(parsed.reclaims === true ? { reclaims: true } : {}),
     ...(parsed.hasGroups === true ? { hasGroups: true } : {}),
+    ...(parsed.isEmpty === true ? { isEmpty: true } : {}),
     placement: readName(parsed.placement) ?? '',
     ...(isQuorum(quorum) ? { quorum } : {}),
     ...(isQuorum(agreed) ? { agreed } : {}),

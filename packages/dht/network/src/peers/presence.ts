@@ -313,8 +313,10 @@ export class Presence {
     const source = sourceOf(connection.remoteAddr)
     const isHome = addresses.length > 0 && !this.#gate.isVisitor(connection.remotePeer)
     const isNew = isHome && this.#roster.reached(id, addresses, steadyMs(), source)
-    if (isNew) this.#parent.onNewNode(id)
-    return isNew
+    if (!isNew) return false
+    this.#roster.get(id)!.wasEmpty = this.#gate.isEmpty(connection)
+    this.#parent.onNewNode(id)
+    return true
   }
 
   /** A relayed peer counts as expected until it is refused. It would be refused again, and so both would dial each other forever. */

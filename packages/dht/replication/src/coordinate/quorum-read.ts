@@ -3,14 +3,16 @@
 //
 //   reading ──► R answered ──► settling ──► all answered, or given up ──► settled: the stale homes are repaired
 //      │
-//      └──► no node is left to ask ──► failed
+//      ├──► no node is left to ask ──► failed
+//      └──► the object seems not to exist, and only the coordinator can confirm that ──► declined
 //
 // Wide and narrow reads. A wide read asks the N homes, as Dynamo does. A narrow read asks R of them, because most reads find R equal
 // answers and the other reads would be wasted. The remaining homes are spares: they are asked when one of the first is late or silent, and
 // when the answers differ or know nothing.
 //
 // Objects that seem not to exist. If no node knows the object, more nodes are asked, and R homes have to confirm it: fallbacks may know
-// nothing of an object that exists. So may new homes, and then R of the former ones have to confirm it too. A node that withholds its copy
+// nothing of an object that exists. So may new homes, and then R of the former ones have to confirm it too, unless all homes are
+// early: they came before anything was stored, so there are no former ones. A node that withholds its copy
 // has one, and while W nodes are leaving, an object may be on its way between them and its homes. A node that has seen all homes go
 // (repair/outages.ts) says so.
 // A put needs no such confirmation, since its version becomes a sibling of whatever exists.
@@ -32,7 +34,7 @@ import {
 } from '@halley/model'
 import { Fallbacks, type PreferenceList, type Standings } from '../preference-lists.ts'
 
-export type ReadPhase = 'reading' | 'settling' | 'settled' | 'failed'
+export type ReadPhase = 'reading' | 'settling' | 'settled' | 'failed' | 'declined'
 
 export interface ReadPlan {
   readonly self: NodeId
@@ -50,6 +52,8 @@ export interface ReadPlan {
   readonly strict: boolean
   /** Fallbacks suffice to say that there is no object. */
   readonly maybeNew: boolean
+  /** The request goes to the coordinator if this node declines it. */
+  readonly mayDecline?: boolean | undefined
   /** Present for a narrow read: the homes in the order in which to ask them. */
   readonly narrow?: (homes: readonly NodeId[]) => readonly NodeId[]
 }
@@ -66,6 +70,9 @@ export class QuorumRead {
   /** In a narrow read: homes that are up and were not asked so far. */
   #spareHomes: NodeId[] = []
   #widened = false
+  #asksFormerHomes = false
+  /** Nodes that became homes before their neighbours held any copy. A node is added before its answer. */
+  readonly early = new Set<NodeId>()
   /** A node has a copy, but does not take the reader for a home. */
   isWithheld = false
   /** Former homes that newcomers have pushed off the list. */
@@ -103,6 +110,7 @@ export class QuorumRead {
     // In a strict quorum no write is acknowledged by fallbacks.
     if (isFull && !this.#plan.strict && !this.#full.includes(node)) this.#full.push(node)
     const more = [...this.#followOwnQuorum(), ...this.#widenIfUnknown(), ...this.#askSparesIfStale()]
+    more.push(...this.#askFormerHomes())
     if (this.#full.length > 0) more.push(...this.#widenIfFull())
     this.#updatePhase(more)
     return more
@@ -120,7 +128,7 @@ export class QuorumRead {
   unanswered(node: NodeId, isWithheld = false): NodeId[] {
     this.isWithheld ||= isWithheld
     this.#failed.add(node)
-    const more = this.phase === 'reading' ? this.#askAnother() : []
+    const more = this.phase === 'reading' ? [...this.#askAnother(), ...this.#askFormerHomes()] : []
     if (this.#full.length > 0) more.push(...this.#widenIfFull())
     this.#updatePhase(more)
     return more
@@ -209,9 +217,18 @@ export class QuorumRead {
   get #confirmations(): number {
     const { standings, leaving } = this.#plan
     if (this.isWithheld || this.isDoubted || leaving.length >= this.#quorum.w) return 0
+    if (this.#mayAllBeEarly) return this.#homesAnswered
     const former = this.#homesWithout((node) => standings.isLatecomer(node))
     const confirming = former?.filter((node) => this.#answers.has(node))
     return Math.min(this.#homesAnswered, confirming?.length ?? Number.POSITIVE_INFINITY)
+  }
+
+  /** Whether each home is early, or has yet to answer. */
+  get #mayAllBeEarly(): boolean {
+    const isPending = (home: NodeId): boolean => this.#asked.has(home) && !this.#failed.has(home)
+    return this.#plan.list
+      .slice(0, this.#quorum.n)
+      .every((home) => (this.#answers.has(home) ? this.early.has(home) : isPending(home)))
   }
 
   /** The homes before some nodes came. Undefined if fewer than N others are known. */
@@ -252,27 +269,43 @@ export class QuorumRead {
 
   // A quorum that does not know the object may consist of newcomers: nodes that joined nearer to the key than those that hold it. The
   // former homes are next in the list. Each write reached W of those N, so any N - W + 1 of them include one that has it. The read asks
-  // that many more nodes, and waits for all of them. If many have joined, it goes on to the last former home, or to the end of the list
-  // and the former homes beyond it.
+  // that many more nodes, and waits for all of them.
   //
   // If this node is a home and has no record, the object is probably new. The read then widens at once, without waiting for R answers.
   #widenIfUnknown(): NodeId[] {
     const { n, r, w } = this.#quorum
-    const { self, list, standings } = this.#plan
+    const { self, list, leaving } = this.#plan
     const seemsAbsent =
       this.#answers.size >= r || (this.#answers.has(self) && list.slice(0, n).includes(self))
     if (this.phase !== 'reading' || this.#widened || !this.#isUnknown || !seemsAbsent) return []
+    // In a large overlay, new homes make themselves known only to their neighbours.
+    if (this.#plan.mayDecline && list.length >= REPLICAS && !list.slice(0, n).includes(self)) {
+      this.phase = 'declined'
+      return []
+    }
     this.#widened = true
+    const more = [...this.#askSpares(), ...this.#askMore(n - w + 1)]
+    return [...more, ...this.#askUnlisted(leaving)]
+  }
+
+  // If many nodes have joined, a widened read goes on to the last former home, or to the end of the list and the former homes beyond it.
+  #askFormerHomes(): NodeId[] {
+    const { list, standings, maybeNew, isDown } = this.#plan
+    if (!this.#widened || this.#asksFormerHomes || maybeNew || this.phase !== 'reading') return []
+    if (!this.#isUnknown || this.#mayAllBeEarly) return []
+    this.#asksFormerHomes = true
+    const { n, w } = this.#quorum
     const last = this.#homesWithout((node) => standings.isNew(node))?.at(-1)
-    const reach = this.#plan.maybeNew ? 0 : last === undefined ? list.length : list.indexOf(last) + 1
-    const more = [...this.#askSpares(), ...this.#askMore(Math.max(n - w + 1, reach - n))]
-    if (!this.#plan.maybeNew) this.#displaced = this.#findDisplaced()
-    const unlisted = [
-      ...this.#plan.leaving.filter((node) => !list.includes(node)),
-      ...this.#displaced.filter((node) => !this.#plan.isDown(node))
-    ]
+    const reach = last === undefined ? list.length : list.indexOf(last) + 1
+    this.#displaced = this.#findDisplaced()
+    const displaced = this.#displaced.filter((node) => !isDown(node))
+    return [...this.#askMore(reach - n - (n - w + 1)), ...this.#askUnlisted(displaced)]
+  }
+
+  #askUnlisted(nodes: readonly NodeId[]): NodeId[] {
+    const unlisted = nodes.filter((node) => !this.#plan.list.includes(node))
     for (const node of unlisted) this.#asked.add(node)
-    return [...more, ...unlisted]
+    return unlisted
   }
 
   #findDisplaced(): NodeId[] {

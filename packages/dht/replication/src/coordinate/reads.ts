@@ -11,6 +11,7 @@ import {
   Deadlines,
   EMPTY_RECORD,
   type Failure,
+  HEDGE_DECLINED,
   includes,
   isEmptyRecord,
   isOwned,
@@ -203,7 +204,7 @@ export class Reads {
   #located(read: Read, list: PreferenceList, isNarrow: boolean): void {
     if (read.isOver) return
     const { self, strict, standings, isDown, now } = this.#init
-    const { everyone, maybeNew, quorum = this.#init.quorum } = read.scope
+    const { everyone, maybeNew, mayDecline, quorum = this.#init.quorum } = read.scope
     const fastestFirst = (homes: readonly NodeId[]): readonly NodeId[] => {
       const ordered = this.#responseTimes.ordered(homes, self, read.origin?.by)
       const behind = this.#init.behind(read.key)
@@ -225,8 +226,10 @@ export class Reads {
       around: () => this.#init.around(read.key),
       everyone,
       maybeNew,
+      mayDecline,
       ...(isNarrow ? { narrow: fastestFirst } : {})
     })
+    if (standings.isEarly(self) && !this.#init.replica.isFull) read.quorumRead.early.add(self)
     this.#ask(read, read.quorumRead.start())
     this.#answerFromOwnCopy(read)
     this.#advance(read)
@@ -256,7 +259,8 @@ export class Reads {
         read.until,
         {
           isWaiting: () => !read.isOver && read.quorumRead?.phase === 'reading',
-          onCopy: (record, isFull) => {
+          onCopy: (record, isFull, isEarly) => {
+            if (isEarly) read.quorumRead?.early.add(node)
             const ms = now() - since
             this.#responseTimes.answered(node, ms)
             this.#hedging.answered(ms)
@@ -343,6 +347,8 @@ export class Reads {
       read.isAnswered = true
       if (quorumRead.isWidened) this.#init.counts.add('readsWidened')
       if (quorumRead.phase === 'failed') this.#fail(read, quorumRead)
+      else if (quorumRead.phase === 'declined')
+        this.#init.emit({ type: 'unread', turn: read.turn, failure: DECLINED })
       else if (read.screening?.isShutOut(quorumRead.quorum.n, this.#init.self))
         this.#init.emit({ type: 'unread', turn: read.turn, failure: shutOut(quorumRead.quorum) })
       else this.#reconcile(read, quorumRead, here)
@@ -404,6 +410,11 @@ export class Reads {
 function shutOut({ r }: Quorum): Failure {
   const message = 'the homes of the key do not take this node for one of its replicas'
   return { code: 'READ_QUORUM_UNMET', message, details: { need: r, got: 0, withheld: 1 } }
+}
+
+const DECLINED: Failure = {
+  code: HEDGE_DECLINED,
+  message: 'the coordinator has to confirm that there is no object'
 }
 
 const NO_ANSWERS: ReadObject['answers'] = new Map()

@@ -14,6 +14,7 @@ import {
 } from '@halley/model'
 import type { Handoff } from '../hints/handoff.ts'
 import type { Leases } from '../leases/leases.ts'
+import type { Standings } from '../preference-lists.ts'
 import { HOMES_MISSING } from '../repair/inheritance.ts'
 import { BackgroundQueue, type BackgroundQueueInit } from '../throttle.ts'
 import type { Change } from './copy.ts'
@@ -26,6 +27,7 @@ import type { Trees } from './trees.ts'
 
 export interface ServingInit extends Omit<BackgroundQueueInit, 'serve'> {
   readonly self: NodeId
+  readonly standings: Pick<Standings, 'isEarly'>
   readonly roles: Roles
   readonly senders: Senders
   readonly replica: Replica
@@ -103,13 +105,16 @@ export class Serving {
 
   /** Answered by `record`, or `failed`. */
   #read(from: NodeId, { id, key, background }: Rpc<'read'>): void {
-    const { replica, roles } = this.#init
+    const { replica, roles, standings } = this.#init
     replica.read(key, {
       onCopy: ({ record }) =>
         roles.mayRead(from, key, record, (refusal) => {
           const failure = isEmptyRecord(record) ? this.#whyUnconfirmed(key, background) : refusal
           if (failure !== undefined) this.#answer(from, { type: 'failed', id, failure })
-          else this.#answer(from, { type: 'record', id, record, ...(replica.isFull && { full: true }) })
+          else if (replica.isFull) this.#answer(from, { type: 'record', id, record, full: true })
+          else if (isEmptyRecord(record) && standings.isEarly(from))
+            this.#answer(from, { type: 'record', id, record, early: true })
+          else this.#answer(from, { type: 'record', id, record })
         }),
       refused: (failure) => this.#answer(from, { type: 'failed', id, failure })
     })

@@ -35,8 +35,10 @@ export class Neighbours {
   report(host: Host): readonly NodeId[] {
     const contacts = this.#overlay.contacts(host.id)
     const homes = this.#overlay.isVisitor(host.id) ? [...contacts] : [host.id, ...contacts]
-    if (host.isUp)
-      host.take({ type: 'placement.neighbours', neighbours: homes.sort().map((id) => this.#neighbour(id)) })
+    const neighbours = homes
+      .sort()
+      .map((id) => ({ ...this.#neighbour(id), wasEmpty: this.#overlay.wasEmpty(host.id, id) }))
+    if (host.isUp) host.take({ type: 'placement.neighbours', neighbours })
     return contacts
   }
 

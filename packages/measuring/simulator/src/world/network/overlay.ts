@@ -44,6 +44,7 @@ export interface OverlayInit {
   readonly roundTrip: RoundTrip
   /** The visiting nodes that are connected to this node. */
   readonly visitorsOf: (node: NodeId) => readonly NodeId[]
+  readonly isEmpty: (node: NodeId) => boolean
   /** A lookup has brought two nodes together that did not know each other. */
   readonly onMet: (node: NodeId, peer: NodeId) => void
 }
@@ -102,7 +103,9 @@ export class Overlay {
   }
 
   stop(node: NodeId): void {
-    this.#member(node).core = undefined
+    const member = this.#member(node)
+    member.core = undefined
+    for (const peer of member.roster.all()) peer.wasEmpty = false
   }
 
   join(node: NodeId): void {
@@ -127,6 +130,7 @@ export class Overlay {
     const member = this.#member(node)
     if (node === peer || this.isVisitor(peer) || !member.roster.reached(peer, [], this.#init.agenda.now))
       return
+    member.roster.get(peer)!.wasEmpty = this.#init.isEmpty(peer)
     member.listed = undefined
     member.core?.onNewNode(peer)
   }
@@ -163,6 +167,10 @@ export class Overlay {
     const member = this.#member(node)
     member.roster.remove(peer)
     member.listed = undefined
+  }
+
+  wasEmpty(node: NodeId, peer: NodeId): boolean {
+    return this.#member(node).roster.get(peer)?.wasEmpty === true
   }
 
   knows(node: NodeId, peer: NodeId): boolean {

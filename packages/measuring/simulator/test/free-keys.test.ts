@@ -1,0 +1,56 @@
+// What it costs to learn that a key is free in a young network, and that the saving never makes a taken key look free.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { type ClientRequest, encodeValue } from '@halley/model'
+import { NODE_DEFAULTS } from '@halley/request-path'
+import { createSimulation, type Simulation } from '../src/scenario.ts'
+
+const { probationMs } = NODE_DEFAULTS
+const KEYS = Array.from({ length: 40 }, (_, at) => `key ${at}`)
+const REQUEST_MESSAGES = /^(request|response|read|record|write|stored|confirm|confirmed|failed)$/
+
+const get = (key: string): ClientRequest => ({ op: 'get', key })
+const set = (key: string): ClientRequest => ({
+  op: 'put',
+  key,
+  value: encodeValue(1),
+  over: 'set',
+  conditions: {}
+})
+
+/** Sends a request for each key at once, each through another of the last nodes. */
+function askAll(simulation: Simulation, requestOf: (key: string) => ClientRequest) {
+  const { nodes } = simulation
+  const calls = KEYS.map((key, at) => simulation.ask(nodes.at(-1 - (at % nodes.length))!, requestOf(key)))
+  return calls.map((call) => simulation.answer(call))
+}
+
+function messagesOf(simulation: Simulation, requestOf: (key: string) => ClientRequest): number {
+  const before = simulation.events.length
+  assert.ok(askAll(simulation, requestOf).every(({ ok }) => ok))
+  const sent = simulation.events
+    .slice(before)
+    .flatMap((event) => (event.type === 'sent' ? event.message : []))
+  return sent.filter(({ type }) => REQUEST_MESSAGES.test(type)).length / KEYS.length
+}
+
+for (const isOpenNetwork of [true, false]) {
+  const kind = isOpenNetwork ? 'an open network' : 'a private cluster'
+  const options = { placement: 'xor', probationMs, isOpenNetwork, limitsCopies: isOpenNetwork } as const
+
+  test(`in ${kind} of 50 nodes that have just started, a free key costs few messages`, (t) => {
+    const simulation = createSimulation({ nodes: 50, options, bytes: false })
+    simulation.advance(1_100)
+    const [gets, sets] = [messagesOf(simulation, get), messagesOf(simulation, (key) => set(`other ${key}`))]
+    t.diagnostic(`${gets} for a get, ${sets} for a set`)
+    assert.ok(gets <= 16 && sets <= 20)
+  })
+
+  test(`when ${kind} grows sixfold just after its first writes, no key seems free`, () => {
+    const simulation = createSimulation({ nodes: 3, options, bytes: false })
+    askAll(simulation, set)
+    for (let at = 3; at < 20; at++) simulation.join(`n${at}`, { via: `n${at - 1}` })
+    const replies = askAll(simulation, get).map((one) => one.ok && one.op === 'get' && one.replies.length)
+    assert.deepEqual(new Set(replies), new Set([1]))
+  })
+}
