@@ -43,7 +43,7 @@ import { aged, BACKLOG_MS } from './receipts.ts'
 
 export interface OriginInit {
   readonly self: NodeId
-  readonly options: ReplicationOptions
+  readonly options: ReplicationOptions & { readonly isVisitor?: boolean; readonly placement?: string }
   readonly replication: Pick<
     Replication,
     'shared' | 'counts' | 'nodesOf' | 'latestNodesOf' | 'relocate' | 'expire'
@@ -154,6 +154,7 @@ export class Origin {
       self,
       quorum: options.quorum,
       isOpenNetwork: options.isOpenNetwork,
+      knowsOnlyHomes: options.isVisitor && options.placement === 'xor',
       hints,
       isDown: replication.shared.isDown,
       fastest: (homes) => this.#checks.fastest(homes),

@@ -40,7 +40,8 @@
 //
 // `direct` and `checked` are optimistic. Both need R + W > N, and neither takes a retry, a request with conditions, or one that waits for a
 // later reply. When a key's handlers turn out to rule one out, the origin remembers it (key-hints.ts). In a network that is open to
-// strangers only homes may read copies, so an origin that is not a home takes neither.
+// strangers only homes may read copies, so an origin that is not a home takes neither. A visiting node of the overlay looks up only the
+// homes, which is not enough for `direct`.
 //
 // The other files of this folder, in the order in which a request passes them:
 //
@@ -67,6 +68,8 @@ export interface OriginView {
   readonly quorum: Quorum
   /** Homes show their copies only to each other (replication/replica/roles.ts). */
   readonly isOpenNetwork?: boolean | undefined
+  /** The origin is a visiting node of the overlay for good. */
+  readonly knowsOnlyHomes?: boolean | undefined
   readonly hints: Pick<KeyHints, 'has'>
   readonly isDown: (node: NodeId) => boolean
   readonly fastest: (nodes: readonly NodeId[]) => NodeId | undefined
@@ -117,14 +120,14 @@ export function plan(progress: Progress, view: OriginView, redirect?: NodeId): D
 
 function mayGoDirect(
   progress: Progress,
-  { self, quorum, isOpenNetwork, hints, isDown }: OriginView
+  { self, quorum, isOpenNetwork, knowsOnlyHomes, hints, isDown }: OriginView
 ): boolean {
   const { request, caller, list, triedDirect, tried } = progress
   if (triedDirect || tried.size > 0 || needsCoordinator(request, caller)) return false
   const { n, r, w } = (request.op === 'put' ? request.quorum : undefined) ?? quorum
   // If quorums do not overlap, only the coordinator is sure to see the latest write.
   if (r + w <= n) return false
-  if (isOpenNetwork && !list.slice(0, quorum.n).includes(self)) return false
+  if ((isOpenNetwork || knowsOnlyHomes) && !list.slice(0, quorum.n).includes(self)) return false
   const isPlainPut = request.op === 'put' && request.code === undefined && list.slice(0, n).includes(self)
   if (!getsAnswer(request) && !isPlainPut) return false
   return list.find((node) => !isDown(node)) !== self && !hints.has(request.key, declinedHint(request))
