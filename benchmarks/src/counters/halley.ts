@@ -1,12 +1,10 @@
 // Halley as a contender: `halley start` with default flags, and deployed classes.
 import { acquainted, Processes, type Started } from '../../../test/force/processes.ts'
 import { freePort, LAUNCHER } from '../../../test/support/program.ts'
-import { eventually } from '../../../test/support/wait.ts'
 import { sum } from '../figures.ts'
+import { ALONE, deploy } from '../nodes.ts'
 import { CLASSES, type ClassName } from './classes.ts'
 import { type Contender, type Layout, PEER_HOST, portForPeers, raise } from './contender.ts'
-
-const ALONE = ['--n', '1', '--r', '1', '--w', '1']
 
 /** @param classes those to deploy. The first one serves the loads that name none. */
 export async function startHalley(
@@ -31,13 +29,7 @@ export async function startHalley(
   }
   await acquainted(nodes)
   const urls = nodes.map(({ http }) => http)
-  for (const name of classes) {
-    const [headers, body] = [{ 'content-type': 'text/javascript' }, await CLASSES[name].code()]
-    await eventually(async () => {
-      const answer = await fetch(`${urls[0]}/v1/classes/${name}`, { method: 'PUT', headers, body })
-      if (!answer.ok) throw new Error(await answer.text())
-    })
-  }
+  for (const name of classes) await deploy(urls[0] as string, name, await CLASSES[name].code())
   const change = (name = classes[0] as ClassName) => ({
     path: `/v1/classes/${name}/%s/add`,
     body: JSON.stringify(CLASSES[name].args)
