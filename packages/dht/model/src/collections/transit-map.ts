@@ -10,7 +10,7 @@
 // less CPU for each.
 export class TransitMap<K, V> {
   /** For each key, the index of its value. */
-  readonly #indices = new Map<K, number>()
+  #indices = new Map<K, number>()
   readonly #values: (V | undefined)[] = []
   readonly #free: number[] = []
 
@@ -30,6 +30,8 @@ export class TransitMap<K, V> {
   set(key: K, value: V): this {
     let index = this.#indices.get(key)
     if (index === undefined) {
+      // A Map that has reached the old generation makes all its later tables there.
+      if (this.#indices.size === 0) this.#indices = new Map()
       index = this.#free.pop() ?? this.#values.length
       this.#indices.set(key, index)
     }
