@@ -136,7 +136,7 @@ async function visitors({ others, bootstrap, plan, firstKey }: Scene) {
   }
 }
 
-/** The network serves gets, one at a time, while many nodes join it. */
+/** The network serves gets, one at a time, while many nodes join it. Afterwards some of those read the same keys. */
 async function burst({ swarm, others, bootstrap, plan, firstKey }: Scene) {
   let burstSeconds: number | undefined
   const joining = others.call('burst', bootstrap, plan.burst).then(({ ms }) => (burstSeconds = ms / 1_000))
@@ -150,7 +150,9 @@ async function burst({ swarm, others, bootstrap, plan, firstKey }: Scene) {
     }
     return { burstSeconds, burstGetMs, failures }
   }
-  return (await Promise.all([gets(), joining]))[0]
+  const [served] = await Promise.all([gets(), joining])
+  await others.call('wait', plan.aftermathMs)
+  return { ...served, failures: served.failures + (await others.call('request', 'get', firstKey, plan.keys)) }
 }
 
 type Child = Awaited<ReturnType<typeof startSwarm>>
