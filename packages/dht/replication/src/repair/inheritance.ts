@@ -56,6 +56,7 @@ export interface InheritanceInit {
   readonly n: () => number
   /** The doubts that are at least this old. Undefined if the node has none at all. */
   readonly doubts: (ageMs: Millis) => readonly Doubt[] | undefined
+  readonly isNews: (doubt: Doubt) => boolean
   readonly inherit: (doubt: Doubt, teller: NodeId) => void
   readonly now: () => Millis
   readonly wall: () => Millis
@@ -138,9 +139,9 @@ export class Inheritance {
 
   /** @param word undefined if this node has not known the sender as a home */
   claimed(from: NodeId, word: Word | undefined, details: Failure['details']): void {
-    const { options, standings, isRestarted, inherit, now, wall, send } = this.#init
+    const { options, standings, isRestarted, isNews, inherit, now, wall, send } = this.#init
     const doubt = readDoubt(details, wall())
-    if (doubt === undefined) return
+    if (doubt === undefined || !isNews(doubt)) return
     if (mayExport(options, from)) return inherit(doubt, from)
     const isHome = this.#present.some(({ id }) => id === from) || standings.leaving.includes(from)
     const count = this.#claims.filter(({ teller }) => teller.id === from).length

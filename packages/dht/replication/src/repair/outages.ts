@@ -155,6 +155,7 @@ export class Outages {
   readonly #machines: Map<Word, string>
   /** Nodes that have handed over, and have not come back since. */
   readonly #left = new LruMap<Word, true>(VIEW_NODES)
+  readonly #goneAt = new LruMap<Word, Millis>(4 * VIEW_NODES)
   readonly #volatile = new LruMap<NodeId, NodeId>(4 * VIEW_NODES)
   /** The homes before the restart, until a neighbour shows that the network has kept running. */
   #restart: View | undefined
@@ -174,6 +175,7 @@ export class Outages {
       isRestarted: init.stored !== undefined,
       n: () => this.#quorum.n,
       doubts: (ageMs) => this.#doubtsOlderThan(ageMs),
+      isNews: (doubt) => this.#isNews(doubt),
       inherit: (doubt, teller) => this.#inherit(doubt, teller)
     })
   }
@@ -210,6 +212,7 @@ export class Outages {
     // A node that is handing over drops its copies, so it must not count as a home that has stayed.
     if (!up.has(own)) for (const view of this.#views) setFate(view, own, undefined)
     const gone = before?.filter(({ word }) => !up.has(word)).map(({ word }) => word) ?? []
+    for (const word of gone) this.#goneAt.set(word, now())
     for (const view of this.#views) this.#follow(view, up, gone)
     for (const word of this.#machines.keys())
       if (!this.#views.some(({ homes }) => homes.has(word))) this.#machines.delete(word)
@@ -451,14 +454,22 @@ export class Outages {
   #doubtsOlderThan(ageMs: Millis): Doubt[] | undefined {
     const outages = this.#views.filter((view) => this.#isOutage(view))
     if (outages.length === 0) return undefined
-    const doubts = outages.filter((view) => this.#ageOf(view) >= ageMs).map((view) => this.#doubtOf(view))
-    return doubts.filter(({ missing, spans }) => missing.length >= this.#quorum.n && spans.length > 0)
+    const { standings, now } = this.#init
+    // A slow node will soon be heard again, and one that is handing over will say that it has left.
+    const leaving = standings.leaving.map((id) => this.#words.peek(id))
+    const isGone = (word: Word): boolean =>
+      now() - (this.#goneAt.peek(word) ?? Number.NEGATIVE_INFINITY) >= ageMs && !leaving.includes(word)
+    const doubts = outages.flatMap((view) => {
+      const missing = [...view.missing].filter(isGone).sort()
+      return missing.length >= this.#quorum.n && this.#ageOf(view) >= ageMs
+        ? this.#doubtOf(view, missing)
+        : []
+    })
+    return doubts.filter(({ spans }) => spans.length > 0)
   }
 
-  /** The keys whose homes are all missing from the view. A node that is still handing over will soon say that it has left. */
-  #doubtOf(view: View): Doubt {
-    const leaving = this.#init.standings.leaving.map((id) => this.#words.peek(id))
-    const missing = [...view.missing].filter((word) => !leaving.includes(word)).sort()
+  /** The keys whose homes in the view are all among the missing ones. */
+  #doubtOf(view: View, missing: readonly Word[]): Doubt {
     if (view.spans !== undefined) return { at: view.at, missing, spans: view.spans }
     const of = `${missing} ${view.homes.size}`
     if (view.doubt?.of === of) return view.doubt.doubt
@@ -472,12 +483,15 @@ export class Outages {
     return view.doubt.doubt
   }
 
-  #inherit({ at, missing, spans }: Doubt, teller: NodeId): void {
-    // A node that was a home by then has seen for itself what became of the nodes that it knew. But it may have come just after their crash.
+  /** A node that was a home by then has seen for itself what became of the nodes that it knew. But it may have come just after their crash. */
+  #isNews({ at, missing }: Doubt): boolean {
     const known = new Set(this.#words.values())
     const unnoticedMs = missing.every((word) => known.has(word)) ? 0 : OPEN_MS.most
-    const wasThere = this.#inTouchMs > this.#init.wall() - at + unnoticedMs
-    if (spans.length === 0 || wasThere || at <= this.#givenUpAt) return
+    return this.#inTouchMs <= this.#init.wall() - at + unnoticedMs && at > this.#givenUpAt
+  }
+
+  #inherit({ at, missing, spans }: Doubt, teller: NodeId): void {
+    if (spans.length === 0 || at <= this.#givenUpAt) return
     const inherited = this.#views.filter((view) => view.spans !== undefined && this.#isOutage(view))
     for (const view of inherited) {
       const isSame = view.homes.size === missing.length && missing.every((word) => view.homes.has(word))
