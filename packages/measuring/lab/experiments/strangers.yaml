@@ -6,7 +6,7 @@ about: >
 depth: nodes
 nodes: 50
 duration: 1 min
-workload: { objects: 100, lookups: 1000, puts: 50 % }
+workload: { objects: 100, lookups: 500, puts: 50 % }
 overlay: { alpha: 4, timeout: 2 s } # as in real nodes
 odd.share: 20 %
 sweep:
