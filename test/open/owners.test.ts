@@ -113,6 +113,8 @@ test('a modified node that is no replica can change neither the catalog nor the 
   ])
     for (const proof of [undefined, proveOwner(bob.privateKey, network.time)])
       assert.equal(await write(change, proof), 'NOT_OWNER', JSON.stringify(change))
+  for (const value of [7, 'text', null, [1]])
+    assert.equal(await outcome(raw.put(CATALOG, { value })), 'NOT_OWNER')
   assert.equal(await outcome(raw.delete(CATALOG)), 'REFUSED')
   assert.equal(await outcome(raw.deploy('notes/diary', { code: 'export default {}' })), 'REFUSED')
   for (const terms of [

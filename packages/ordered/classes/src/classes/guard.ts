@@ -5,15 +5,15 @@
 //   an instance   It gets only code that the catalog lists (sources.ts), and is removed only with its class.
 //
 // A node of 0.4.0 sends no proof. So a class is guarded only from its first deploy through a later release.
-import { HalleyError } from '@halley/local-client'
 import {
+  CodedError,
   decodeValue,
+  type EncodedValue,
   encodeValue,
   type Failure,
   isOrdered,
   orderedKey,
   parseStub,
-  type Sibling,
   type Value
 } from '@halley/model'
 import type { ClassGuard } from '@halley/objects'
@@ -33,7 +33,7 @@ export function guardOf(parts: ClassParts, catalog: Catalog): ClassGuard {
         return request.op === 'delete' || 'instance' in request ? ONLY_PUTS : undefined
       const { value, code, expiresAt, over, ownerProof } = request
       if (value === undefined || (code ?? expiresAt ?? over) !== undefined) return ONLY_PUTS
-      return changeFailure(parts, recordsIn(live[0]?.state), recordsIn(value), ownerProof)
+      return changeFailure(parts, live[0]?.state, value, ownerProof)
     }
     const record = catalog.records.get(catalog.nameOf(request.key))
     if (!isGuarded(record) || !takesCalls(record) || record.ordered !== isOrdered(request.key))
@@ -48,7 +48,7 @@ export function guardOf(parts: ClassParts, catalog: Catalog): ClassGuard {
   }
 }
 
-function recordsIn(state: Sibling['state'] | undefined): Records {
+function recordsIn(state: EncodedValue | undefined): Records {
   return recordsOf(
     state === undefined ? null : (decodeValue(state, 'the catalog', Number.POSITIVE_INFINITY) as object)
   )
@@ -56,17 +56,18 @@ function recordsIn(state: Sibling['state'] | undefined): Records {
 
 function changeFailure(
   parts: ClassParts,
-  before: Records,
-  after: Records,
+  stored: EncodedValue | undefined,
+  offered: EncodedValue,
   proof?: string
 ): Failure | undefined {
   try {
-    for (const [name, record] of before)
+    const after = recordsIn(offered)
+    for (const [name, record] of recordsIn(stored))
       if (isGuarded(record) && !isRoutine(record, after.get(name)))
         checkOwner(parts, `the class ${name}`, record, proof === undefined ? {} : { ownerProof: proof })
     return undefined
   } catch (error) {
-    if (!(error instanceof HalleyError)) throw error
+    if (!(error instanceof CodedError)) throw error
     return { code: error.code, message: error.message }
   }
 }
@@ -83,6 +84,7 @@ function isRoutine(before: ClassRecord, after: ClassRecord | undefined): boolean
   return (
     isEqual(decisionsOf(before), decisionsOf(after)) &&
     latestOf(after).version >= latest.version &&
+    isEqual(contentOf(latestOf(after)), contentOf(latest)) &&
     after.versions.every(isKnown)
   )
 }
