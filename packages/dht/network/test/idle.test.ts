@@ -74,4 +74,16 @@ it('a node parts from all but its neighbours, counts none as down, and notices l
   await gone.network.stop()
   node.network.send(gone.network.self, bytes('anybody?'))
   await until(() => !node.network.peers().some(({ id }) => id === gone.network.self), 'the node is forgotten')
+
+  const brief = await start({ role: VISITOR, abandonAfterMs: 100 })
+  const others = [...homes.values()].filter((home) => home !== gone)
+  const isAllNeeded = (): boolean =>
+    neighboursOf(
+      nodePosition(brief.network.self),
+      others.map(({ network }) => network.self)
+    ).size === others.length
+  while (isAllNeeded()) others.push(await start())
+  for (const { network } of others) await brief.libp2p.dial(addressOf(network))
+  const parted = await until(() => brief.parted[0], 'a parting')
+  await until(() => !brief.network.neighbours().some(({ id }) => id === parted), 'its expiry')
 })

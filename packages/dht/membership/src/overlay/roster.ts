@@ -44,6 +44,8 @@ export interface KnownPeer {
   hasAnswered: boolean
   /** When the node was connected last, in milliseconds. */
   lastSeenMs: number
+  /** Whether its last connection was closed by agreement, and no dial has failed since. The roster's user sets this. */
+  hasParted: boolean
   /** When the first dial since then failed, in milliseconds. */
   failingSinceMs: number | undefined
 }
@@ -113,6 +115,7 @@ export class Roster {
       machine,
       connected: true,
       wasEmpty: false,
+      hasParted: false,
       hasAnswered: false,
       lastSeenMs: nowMs,
       failingSinceMs: undefined

@@ -9,7 +9,7 @@
 // interruption does not lead to two connections. A peer whose connection was closed as idle (idle.ts) has parted, and is not lost: it stays
 // in the roster and the routing table until a dial fails, or for `abandonAfterMs`.
 import { setTimeout as pause } from 'node:timers/promises'
-import { steadyMs } from '@halley/clock'
+import { every, steadyMs } from '@halley/clock'
 import type { Roster } from '@halley/membership'
 import { showDuration } from '@halley/model'
 import type { AbortOptions, Connection, IdentifyResult, PeerId } from '@libp2p/interface'
@@ -67,8 +67,7 @@ export class Presence {
   readonly #awaitingIdentify = new Map<NodeId, Set<() => void>>()
   /** Peers that are probably still there if their connection ends: it goes through a relay, or this machine has moved. */
   readonly #expected = new Set<NodeId>()
-  /** The nodes of the roster that have parted, each with the timer of its expiry. */
-  readonly #parted = new Map<NodeId, NodeJS.Timeout>()
+  readonly #stopExpiry: () => void
   /** For each peer that was found at a bootstrap address: that address. */
   readonly #bootstrapOf = new Map<NodeId, string>()
   /** Bootstrap addresses that were not dialled yet. */
@@ -96,6 +95,7 @@ export class Presence {
       (target) => this.#dial(target),
       () => this.connected().length === 0
     )
+    this.#stopExpiry = every(tuning.abandonAfterMs / 4, () => this.#expireParted())
     libp2p.addEventListener('connection:open', ({ detail }) => {
       const id = detail.remotePeer.toString()
       if (detail.direct) this.#expected.delete(id)
@@ -117,7 +117,7 @@ export class Presence {
   }
 
   hasParted(id: NodeId): boolean {
-    return this.#parted.has(id)
+    return this.#roster.get(id)?.hasParted === true
   }
 
   /** A bootstrap node stays connected, because it is the way back after a partition. */
@@ -189,7 +189,7 @@ export class Presence {
   stop(): void {
     this.#stopped = true
     this.#redialer.stop()
-    for (const id of this.#parted.keys()) this.#endParting(id)
+    this.#stopExpiry()
   }
 
   /**
@@ -360,19 +360,23 @@ export class Presence {
 
   #onParted(id: NodeId): void {
     this.#parent.events.onParted?.(id)
-    if (!this.#roster.has(id)) return
-    const expire = (): void => {
-      this.#parted.delete(id)
+    const known = this.#roster.get(id)
+    if (known !== undefined) known.hasParted = true
+  }
+
+  #expireParted(): void {
+    for (const { id, hasParted, lastSeenMs } of this.#roster.all()) {
+      if (!hasParted || steadyMs() - lastSeenMs < this.#tuning.abandonAfterMs) continue
       this.#roster.remove(id)
       this.#parent.onExpired(id)
     }
-    this.#parted.set(id, setTimeout(expire, this.#tuning.abandonAfterMs).unref())
   }
 
   /** Returns whether the node had parted. */
   #endParting(id: NodeId): boolean {
-    clearTimeout(this.#parted.get(id))
-    return this.#parted.delete(id)
+    const hadParted = this.hasParted(id)
+    if (hadParted) this.#roster.get(id)!.hasParted = false
+    return hadParted
   }
 
   /** Dials a peer id or a bootstrap address. Rejects if that fails, and the redialer tries again later. */
