@@ -1,8 +1,8 @@
-// The greeting by which two nodes decide whether they belong to one cluster, and the proofs of its secret.
+// The introduction and the greeting, by which two nodes decide whether they belong to one cluster, and the proofs of its secret.
 import type { Connection } from '@libp2p/interface'
 import { PING_PROTOCOL } from '@libp2p/ping'
 import { keyOf, prove } from '../../../packages/dht/network/src/cluster/secret.ts'
-import { HANDSHAKE_PROTOCOL } from '../../../packages/dht/network/src/protocol.ts'
+import { HANDSHAKE_PROTOCOL, INTRODUCTION_PROTOCOL } from '../../../packages/dht/network/src/protocol.ts'
 import { json, odd, rarelyDamaged } from '../odd.ts'
 import type { Host } from '../peers.ts'
 import type { Prepare, Turn } from '../session.ts'
@@ -13,7 +13,7 @@ const KEYS = [keyOf(SECRET)]
 const CLUSTER = 'f'.repeat(16)
 
 export const greeting: Prepare = ({ setup }, peers) => ({
-  marks: ['greeting', 'admitted', ...(setup.isGuarded ? ['proof'] : [])],
+  marks: ['introduction', 'greeting', 'admitted', ...(setup.isGuarded ? ['proof'] : [])],
   turns: 4,
   async talk(turn, node) {
     const { random } = turn
@@ -21,7 +21,9 @@ export const greeting: Prepare = ({ setup }, peers) => ({
     const connection = await dialTo(turn, node, host)
     // A peer may greet again, and say something else.
     for (let count = random.pick([1, 1, 2, 4]); count > 0; count--) {
-      const wire = Wire.over(turn, await streamOn(turn, connection, HANDSHAKE_PROTOCOL))
+      const protocol = random.pick([HANDSHAKE_PROTOCOL, INTRODUCTION_PROTOCOL])
+      const wire = Wire.over(turn, await streamOn(turn, connection, protocol))
+      if (protocol === INTRODUCTION_PROTOCOL) await introduce(turn, wire)
       await meet(turn, wire, { host, connection, side: 0, isOdd: random.chance(0.7) })
     }
     // The node answers this ping only if it has admitted the peer.
@@ -31,6 +33,19 @@ export const greeting: Prepare = ({ setup }, peers) => ({
     turn.reached('admitted')
   }
 })
+
+/** Answers the node's introduction with the same, or with a mutation of it. Addresses are mutated only in a network namespace. */
+async function introduce(turn: Turn, wire: Wire): Promise<void> {
+  const { random, place } = turn
+  const { addresses, observed, ...rest } = JSON.parse(String(await wire.readFrame()))
+  turn.reached('introduction')
+  if (place.isSealed && random.chance(0.7))
+    return wire.writeFrame(
+      rarelyDamaged(random, Buffer.from(json(random, odd(random, { ...rest, addresses, observed }))))
+    )
+  const agent = random.pick([rest.agent, rest.agent, '', 'halley/9 forms/99', null])
+  wire.writeFrame(Buffer.from(JSON.stringify({ ...rest, agent, addresses: [], observed })))
+}
 
 interface Part {
   readonly host: Host

@@ -1,8 +1,8 @@
-// What a node speaks because it is a libp2p host: the handshake, identify, ping and the Kademlia overlay. Also Halley's message that a
-// peer has moved, and connections that end, after which the node dials.
+// What a node speaks because it is a libp2p host: the handshake, identify, ping and the Kademlia overlay. Also Halley's messages that a
+// peer has moved or offers to part, and connections that end, after which the node dials.
 import { PING_PROTOCOL } from '@libp2p/ping'
 import { multiaddr } from '@multiformats/multiaddr'
-import { KAD_PROTOCOL, MOVED_PROTOCOL } from '../../../packages/dht/network/src/protocol.ts'
+import { KAD_PROTOCOL, MOVED_PROTOCOL, PARTING_PROTOCOL } from '../../../packages/dht/network/src/protocol.ts'
 import { endpointOf } from '../../../packages/dht/network/src/reach/own-networks.ts'
 import { bytes, fieldsOf, isRecord, odd, rarelyDamaged, textOf } from '../odd.ts'
 import { addressOf, type Host } from '../peers.ts'
@@ -53,7 +53,7 @@ export const libp2p: Prepare = async ({ place }, peers) => {
   })
 
   return {
-    marks: ['handshake', 'pong', 'overlay', 'lookup'],
+    marks: ['handshake', 'pong', 'overlay', 'lookup', 'parting'],
     turns: 10,
     async talk(turn, node, number) {
       const { random } = turn
@@ -100,6 +100,12 @@ export const libp2p: Prepare = async ({ place }, peers) => {
             6: 'halley/9 forms/99'
           })
           await wire.ended()
+        },
+        async () => {
+          const wire = await open(PARTING_PROTOCOL)
+          wire.say(random.chance(0.5) ? {} : odd(random, { refusal: 'in use' }))
+          await wire.hear()
+          turn.reached('parting')
         },
         async () => (await open(MOVED_PROTOCOL)).write(bytes(random, 10))
       ])()

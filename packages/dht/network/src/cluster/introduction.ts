@@ -104,7 +104,7 @@ export class Introductions {
 }
 
 /** @throws Error if it is invalid */
-function readIntroduction(text: string) {
+export function readIntroduction(text: string) {
   const { agent, protocols, hasMore, addresses, observed } = JSON.parse(text) as Record<string, unknown>
   if (typeof agent !== 'string' || !isTexts(protocols) || !isTexts(addresses) || typeof observed !== 'string')
     throw new Error('the introduction is incomplete')
