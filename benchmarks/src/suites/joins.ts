@@ -85,7 +85,10 @@ async function* measure(system: string, sizes: readonly number[], hasBurst: bool
     const grown = await swarm.call('grow', bootstrap, size, plan.limitMs - startMs)
     startMs += grown.ms
     const network = { system, size, started: grown.nodes, seconds: figure(startMs / 1_000), figures: {} }
-    if (grown.nodes < size) return yield network
+    if (grown.nodes < size) {
+      yield network
+      return
+    }
     const settling = await swarm.call('wait', plan.aftermathMs / 2)
     const rest = await watch([], () => swarm.call('wait', plan.aftermathMs / 2))
     const full = await swarm.call('memory')

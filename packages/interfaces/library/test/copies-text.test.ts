@@ -72,3 +72,18 @@ test('a join hastens the count among few nodes, but not among many', () => {
   }
   assert.deepEqual([2, 20].map(isDueAfterJoin), [true, false])
 })
+
+test('a node counts soon after its start among few others, and later among many', () => {
+  const dueAt = (peers: number): boolean[] => {
+    const times = new CountTimes()
+    times.changed(0)
+    return [2_000, 200_000].map((now) => times.isDue(now, 0, peers))
+  }
+  assert.deepEqual(
+    [dueAt(5), dueAt(20)],
+    [
+      [true, true],
+      [false, true]
+    ]
+  )
+})

@@ -14,6 +14,9 @@ import type { Host } from '../libp2p/host.ts'
 import { INTRODUCTION_PROTOCOL, isOwnProtocol } from '../protocol.ts'
 import { Exchange } from './exchange.ts'
 
+/** How long a node waits for the dialler to open any stream, before it identifies the dialler itself. A busy one may take seconds. */
+const WAIT_MS = 5_000
+
 /** The stream of an introduction, on which the handshake continues. */
 export interface Introduced {
   readonly stream: Stream
@@ -46,8 +49,7 @@ export class Introductions {
     if (connection.direction === 'inbound') {
       if (!this.#awaited.has(connection)) this.#awaited.set(connection, Promise.withResolvers())
       const { promise, resolve } = this.#awaited.get(connection)!
-      // A dialler that opens no stream is identified by this node. A shorter wait would do that to every node that is merely busy.
-      const late = setTimeout(resolve, this.#timeoutMs, undefined).unref()
+      const late = setTimeout(resolve, Math.min(WAIT_MS, this.#timeoutMs), undefined).unref()
       return promise.finally(() => {
         clearTimeout(late)
         this.#awaited.delete(connection)
