@@ -34,7 +34,7 @@ export async function importAlwaysWritable(
 ): Promise<WriteResult> {
   const { client } = parts
   const nothing = await checkForm(client, key, given, options)
-  const { versions } = await parts.admit(key, given, options)
+  const { versions } = await parts.admit(key, given, options, options.whileHeld)
   if (options.dryRun) return nothing
   return parts.importing(() => client.restore(key, versions, options), key, versions)
 }
@@ -49,7 +49,7 @@ export async function importOrdered(
   const own = rowsPart(options)
   const nothing = await checkForm(client, key, given, options, own?.token)
   checkOrdered(key, given)
-  const admitted = await parts.admit(fullKey, given, options)
+  const admitted = await parts.admit(fullKey, given, options, options.whileHeld)
   const { versions } = admitted
   const part = own ?? rowsPart(admitted)
   if (options.dryRun) return nothing

@@ -44,9 +44,10 @@ export class Arrivals {
   readonly admit = async (
     key: string,
     versions: readonly ExportedVersion[],
-    ownership: Ownership & { readonly whileHeld?: boolean } = {}
+    ownership: Ownership = {},
+    whileHeld = false
   ): Promise<Admitted> => {
-    if (ownership.whileHeld && this.#catalog.classOf(key) !== undefined) {
+    if (whileHeld && this.#catalog.classOf(key) !== undefined) {
       const name = this.#catalog.nameOf(key)
       const { heldUntil = 0 } = this.#catalog.records.get(name) as ClassRecord
       if (heldUntil < this.#parts.wall() + HOLD_MARGIN_MS) throw lapsedHold(name)

@@ -1,6 +1,12 @@
 // The parts of the questions that a gateway (any node at which clients have joined rooms) asks the leader of a group, and of their answers
 // (../questions.ts). One stream carries all rooms of the group to the gateway, in pages. docs/internals/rooms.md has the whole protocol.
-import { CONNECTION_ID_CHARACTERS, isConnectionId, LEAVE_REASONS, ROOM_LIMITS } from '@halley/class-model'
+import {
+  CONNECTION_ID_CHARACTERS,
+  isConnectionId,
+  LEAVE_REASONS,
+  type LeaveReason,
+  ROOM_LIMITS
+} from '@halley/class-model'
 import { type ConnectionTerms, USER_BYTES } from '@halley/model'
 import {
   BOOLEAN,
@@ -58,7 +64,7 @@ export const CURSOR = struct({ stream: STREAM, page: whole() })
 export type Cursor = TypeOf<typeof CURSOR>
 
 /** The reasons that a gateway may give. `refused` is `expired` without a grace period, and needs protocol level 37. */
-const GATEWAY_REASON = oneOf(['left', 'lost', 'expired', 'refused'])
+const GATEWAY_REASON = oneOf<LeaveReason | 'refused'>(['left', 'lost', 'expired', 'refused'])
 
 export const ANNOUNCEMENT = struct({
   /** The values count only in this stream, and only if the number is higher than the last. The leaves always count. */
