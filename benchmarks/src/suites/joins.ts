@@ -13,9 +13,11 @@ const SIZES = [20, 50, 200]
 /** With this word, many further nodes join the last network at once. */
 const BURST = 'burst'
 
-const FULL = { limitMs: 300_000, aftermathMs: 20_000, keys: 12, burst: 100 }
-const SHORT = { limitMs: 300_000, aftermathMs: 200, keys: 2, burst: 2 }
+const FULL = { limitMs: 240_000, aftermathMs: 20_000, keys: 12, burst: 100 }
+const SHORT = { limitMs: 240_000, aftermathMs: 200, keys: 2, burst: 2 }
 type Plan = typeof FULL
+/** A slow network gets fewer visitors. */
+const VISITS_MS = 12_000
 
 const LABELS = {
   startSeconds: 'start of all, one after the other, s',
@@ -50,14 +52,19 @@ export interface JoinsResult {
 
 export async function bench(input = '', isShort = false): Promise<JoinsResult> {
   const { sizes, systems, hasBurst } = chosen(input)
+  const bareConnectionMs = await bareConnection(isShort ? 2 : 50)
   const networks = []
   for (const system of systems)
     for await (const network of measure(system, sizes, hasBurst, isShort ? SHORT : FULL)) {
-      process.stderr.write(`${JSON.stringify(network)}\n`)
+      process.stderr.write(`${JSON.stringify({ bareConnectionMs, ...network })}\n`)
       networks.push(network)
     }
+  return { bareConnectionMs, networks }
+}
+
+async function bareConnection(times: number): Promise<number> {
   using bare = await startSwarm('kad-dht')
-  return { bareConnectionMs: figure(await bare.call('bareConnection', isShort ? 2 : 50)), networks }
+  return figure(await bare.call('bareConnection', times))
 }
 
 function chosen(input: string) {
@@ -94,9 +101,8 @@ async function* measure(system: string, sizes: readonly number[], hasBurst: bool
     const full = await swarm.call('memory')
     const residentMb = (full.residentBytes - empty.residentBytes) / 1e6
     const scene = { swarm, others, bootstrap, plan, firstKey: at * plan.keys }
-    const failedPuts = await swarm.call('request', 'put', scene.firstKey, plan.keys)
-    const visits = await visitors(scene)
-    const crowd = hasBurst && at === sizes.length - 1 ? await burst(scene) : undefined
+    const { keys, ...visits } = await visitors(scene)
+    const crowd = hasBurst && at === sizes.length - 1 ? await burst(scene, keys) : undefined
     const figures: Figures = {
       startSeconds: startMs / 1_000,
       joinCpuMs: (grown.cpuMs + settling.cpuMs + rest.result.cpuMs) / (size - before),
@@ -108,7 +114,7 @@ async function* measure(system: string, sizes: readonly number[], hasBurst: bool
       restMb: (3_600 * rest.sentBytes) / rest.seconds / size / 1e6,
       ...visits,
       ...crowd,
-      failures: failedPuts + visits.failures + (crowd?.failures ?? 0)
+      failures: visits.failures + (crowd?.failures ?? 0)
     }
     const rounded = Object.entries(figures).map(([name, value]) => [name, figure(value)])
     yield { ...network, figures: Object.fromEntries(rounded) as Figures }
@@ -122,32 +128,39 @@ interface Scene {
   readonly others: Child
   readonly bootstrap: readonly string[]
   readonly plan: Plan
-  /** The number of the first of the keys that were just put. */
+  /** The number of the first of the keys that the visitors read. */
   readonly firstKey: number
 }
 
-async function visitors({ others, bootstrap, plan, firstKey }: Scene) {
+/** Each visitor reads a key that was just put. */
+async function visitors({ swarm, others, bootstrap, plan, firstKey }: Scene) {
+  const endMs = performance.now() + VISITS_MS
   const all = []
-  for (let at = 0; at < plan.keys; at++) all.push(await others.call('visit', bootstrap, firstKey + at))
+  let failedPuts = 0
+  for (let at = 0; at < plan.keys && (at < 2 || performance.now() < endMs); at++) {
+    failedPuts += await swarm.call('request', 'put', firstKey + at, 1)
+    all.push(await others.call('visit', bootstrap, firstKey + at))
+  }
   // The first half warms the process up.
-  const visits = all.slice(plan.keys / 2)
+  const visits = all.slice(all.length / 2)
   return {
     visitMs: median(visits.map(({ ms }) => ms)),
     visitConnections: mean(visits.map(({ connections }) => connections)),
     lookupsPerSecond: 1_000 / mean(visits.map(({ cpuMs }) => cpuMs)),
-    failures: all.filter(({ isFound }) => !isFound).length
+    keys: all.length,
+    failures: failedPuts + all.filter(({ isFound }) => !isFound).length
   }
 }
 
 /** The network serves gets, one at a time, while many nodes join it. Afterwards some of those read the same keys. */
-async function burst({ swarm, others, bootstrap, plan, firstKey }: Scene) {
+async function burst({ swarm, others, bootstrap, plan, firstKey }: Scene, keys: number) {
   let burstSeconds: number | undefined
   const joining = others.call('burst', bootstrap, plan.burst).then(({ ms }) => (burstSeconds = ms / 1_000))
   const gets = async () => {
     let [failures, burstGetMs] = [0, 0]
     for (let at = 0; burstSeconds === undefined; at++) {
       const begun = performance.now()
-      failures += await swarm.call('request', 'get', firstKey + (at % plan.keys), 1)
+      failures += await swarm.call('request', 'get', firstKey + (at % keys), 1)
       burstGetMs = Math.max(burstGetMs, performance.now() - begun)
       await swarm.call('wait', 50)
     }
@@ -155,7 +168,7 @@ async function burst({ swarm, others, bootstrap, plan, firstKey }: Scene) {
   }
   const [served] = await Promise.all([gets(), joining])
   await others.call('wait', plan.aftermathMs)
-  return { ...served, failures: served.failures + (await others.call('request', 'get', firstKey, plan.keys)) }
+  return { ...served, failures: served.failures + (await others.call('request', 'get', firstKey, keys)) }
 }
 
 type Child = Awaited<ReturnType<typeof startSwarm>>
