@@ -54,8 +54,8 @@ export async function removeDraft(file: string): Promise<void> {
 }
 
 /**
- * Compacts a database that is not open. The write-ahead log stays valid, because the copy has the same note about it. If the copy fails,
- * the file is unchanged.
+ * Compacts a database that is not open. The write-ahead log stays valid, because the copy keeps the database's note about that log
+ * (log/recovery.ts). If copying fails, the file is unchanged.
  */
 export async function compactFile(file: string, open: () => Promise<LmdbEngine>): Promise<void> {
   const engine = await open()
@@ -130,7 +130,7 @@ export class Compaction {
         `it needs ${megabytes(needed)} MB of the disk for a while, and ${megabytes(free)} MB are free`
       )
     const noted = async (changes: readonly Change[], committed: Promise<void>): Promise<void> => {
-      // Noted only after the commit. Otherwise the copy could get the old value, and miss the new one.
+      // The keys are recorded only after the commit. Otherwise the copy could get the old value, and miss the new one.
       await committed.finally(() => this.#note(changes))
     }
     this.#file = file
@@ -148,7 +148,7 @@ export class Compaction {
     }
   }
 
-  /** Steps 1 and 2. @throws StorageError COMPACTION_REFUSED, DISK_FULL, WRITE_FAILED */
+  /** Steps 1 and 2 of the list at the top of this file. @throws StorageError COMPACTION_REFUSED, DISK_FULL, WRITE_FAILED */
   async copy(): Promise<void> {
     await removeDraft(this.#file)
     try {

@@ -62,6 +62,7 @@ export interface Engine {
   /** Opens a snapshot, which later writes do not affect. */
   snapshot(): Snapshot
 
+  /** The space that is left, if the file cannot grow. See `Storage.room` in port.ts. */
   room?(): Room | undefined
   count(space: Space): number
   close(): Promise<void>

@@ -11,7 +11,7 @@ export const FORMAT_WITHOUT_LOG = 3
 
 export const LATEST_FORMAT = 6
 
-/** The keys in `meta` that raise the format while they exist. */
+/** The marks: keys in the table `meta` that raise the format number while they exist (port.ts). */
 const MARKS = [
   { key: SHARED_CODE_MARK, format: 5 },
   { key: FIELDS_MARK, format: LATEST_FORMAT }

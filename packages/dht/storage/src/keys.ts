@@ -1,5 +1,5 @@
-// The two forms of a key: its bytes, and text with one character for each byte. The order of such texts is the order of the bytes. Text
-// needs no copy and can be looked up in a Map, so changes have it on their way to the disk.
+// Converts between the two forms of a key: bytes, and Latin-1 text with one character for each byte. Both sort in the same order.
+// Text is immutable, so it needs no copy, and it can be a key of a Map. Changes therefore carry their keys as text on their way to the disk.
 import type { Change } from './port.ts'
 
 export function toText(key: Change['key']): string {
@@ -12,7 +12,7 @@ export function toBytes(key: Change['key']): Uint8Array {
   return typeof key === 'string' ? Buffer.from(key, 'latin1') : key
 }
 
-/** One array for each length up to this. */
+/** `borrowBytes` reuses one array for each key length up to this. */
 const SHORT_KEY_BYTES = 128
 
 const borrowed: Uint8Array[] = Array.from(

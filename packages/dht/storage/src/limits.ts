@@ -24,7 +24,7 @@ const ENGINE_KEY_MAX_BYTES = 1_978
 /** The longest stored key: a key of a user, and up to 512 bytes that the node adds (the id of a node, a region, a time). */
 export const KEY_MAX_BYTES = KEY_BYTES + 512
 
-/** The largest value. It fits into a frame, so that a node can send whatever it has stored. */
+/** The largest value. It fits into a network frame, so that a node can send whatever it has stored. */
 export const VALUE_MAX_BYTES = STORED_VALUE_BYTES
 
 /** The largest batch: three of the largest values with their keys. Its pages are in memory until the commit. */
@@ -40,7 +40,7 @@ export const GROUP_MAX_BYTES = 8 * MIB
 /** The size of the checksum that is stored in front of each value. */
 export const SEAL_BYTES = 4
 
-/** Each frame of the log begins at a new block. So an incomplete write can only damage its own frame. */
+/** Each frame of the log (the changes of one commit) begins at a new block. So an incomplete write can only damage its own frame. */
 export const LOG_BLOCK_BYTES = 4 * KIB
 
 /**
@@ -65,13 +65,13 @@ export const LOG_FRAME_MAX_BYTES = 1 * MIB
 export const LOG_WAIT_MS = 10_000
 
 /**
- * A write to the log may block the event loop if it has at most these bytes, and such writes have lately taken less than this on average.
- * Under load, commits are larger, and the event loop has other work while they are written.
+ * A write to the log is made synchronously, blocking the event loop, if it has at most LOG_BLOCKING_BYTES and such writes have lately averaged less
+ * than LOG_BLOCKING_MS. Under load, commits are larger, and the event loop has other work while they are written.
  */
 export const LOG_BLOCKING_BYTES = 2 * LOG_BLOCK_BYTES
 export const LOG_BLOCKING_MS = 0.5
 
-/** A log is created at the 16th commit of a series without a pause of a second. A node that seldom writes needs none. */
+/** The log is created at the 16th commit in a row without a pause of a second. A node that seldom writes needs no log. */
 export const LOG_FIRST_COMMIT = 16
 export const LOG_SERIES_PAUSE_MS = 1_000
 
@@ -89,7 +89,7 @@ export const CHECKPOINT_BYTES = 512 * KIB
 /** This many keys may change while a database is copied to compact it. They take up to 100 MB of memory. */
 export const COMPACTION_KEYS = 500_000
 
-/** The space that has to be left on the disk beside the copy: the old database grows meanwhile, because nothing in it is reused. */
+/** The disk space that must be free beside the copy. The old database grows while it is copied, because LMDB cannot reuse its pages then. */
 export const COMPACTION_SPARE_BYTES = 128 * MIB
 
 /** How much a scan reads at once. A single value may be larger. */

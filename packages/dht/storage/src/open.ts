@@ -42,7 +42,7 @@ export interface LmdbOptions {
   readonly mapSizeBytes?: number
   /** Whether to rename a damaged database and begin an empty one, which has a new actor. Default: no, a damaged database is refused. */
   readonly replaceDamaged?: boolean
-  /** Keys in `meta`. If one of their values is damaged, the whole database counts as damaged. */
+  /** Keys in the table `meta` that the node cannot do without. If one of their values is damaged, the whole database counts as damaged. */
   readonly vital?: readonly Uint8Array[]
   /** Whether to replace the database by a copy without free pages, which gives their space back to the disk. Default: no. */
   readonly compact?: boolean
@@ -132,7 +132,7 @@ async function moveAside(file: string): Promise<void> {
   await removeFile(`${file}-lock`)
 }
 
-/** Creates an empty database. A log without a database belongs to a database that was renamed or lost. */
+/** Creates an empty database. If the folder has a log, its database was renamed or lost, which counts as damage. */
 async function create(options: LmdbOptions, file: string): Promise<void> {
   const { folder, mapSizeBytes = MAP_BYTES, replaceDamaged = false } = options
   const log = join(folder, LOG_FILE)
@@ -205,7 +205,7 @@ async function checkNodeId(folder: string, engine: LmdbEngine, expected: string 
   if (expected === undefined) return
   const owner = engine.notes.get('owner')
   if (owner === undefined) {
-    // Backups name no node, whichever version made them.
+    // A database that has entries but names no node is a backup, whichever version of Halley made it.
     if (SPACES.some((space) => engine.count(space) > 0)) await stampAsBackup(engine)
     await engine.notes.set('owner', expected)
   } else if (owner !== expected) {

@@ -19,7 +19,7 @@ export const SPACES = ['record', 'index', 'timer', 'local', 'hint', 'meta'] as c
 
 export type Space = (typeof SPACES)[number]
 
-/** A key in `meta`. While it exists, records may name their code by its hash, and versions that cannot read that refuse the database. */
+/** A key in `meta`. While it exists, records may name their code by its hash, and releases that cannot read that refuse the database. */
 export const SHARED_CODE_MARK: Uint8Array = new TextEncoder().encode('shared-code')
 
 /** A key in `meta`. While it exists, stored values may have tagged fields, and versions before 0.4.0 refuse the database. */
@@ -37,7 +37,7 @@ export interface Change {
   readonly isNew?: boolean | undefined
 }
 
-/** What is left for a database whose file cannot grow. */
+/** The space that is left for a database whose file cannot grow. */
 export interface Room {
   /** Including the reserve. */
   readonly freeBytes: number
@@ -108,7 +108,7 @@ export interface Storage {
    */
   copy(): Generator<Uint8Array, void>
 
-  /** Undefined unless the disk has refused the last attempt to grow the database. A write makes another attempt. */
+  /** The space that is left, if the disk has refused the last attempt to grow the database. Otherwise undefined. Each write tries again. */
   room?(): Room | undefined
 
   /** How many keys the space holds. */

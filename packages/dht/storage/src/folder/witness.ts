@@ -8,7 +8,7 @@
 //   halley.witness-17-1766781473     the count, and when the file was created
 //
 // A tool that removes unknown files, such as `rsync --delete --inplace`, brings back the old witness. It has to create that file, which
-// the time in its name then gives away.
+// the creation time in the name then no longer matches the file's.
 import { readdirSync, renameSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { steadyMs } from '@halley/clock'
@@ -20,7 +20,7 @@ import { PRIVATE_FILE, removeFile } from './files.ts'
 const KEY = 'witness'
 const NAME = /^halley\.witness-(\d+)-(\d+)$/
 
-/** Writes within this time share a count. Nobody copies a folder, and restores it after a crash that follows sooner. */
+/** Writes within this time share one count. A backup and the crash that leads to its restore are never closer together than this. */
 const INTERVAL_MS = 10
 
 /** Room in a batch for the count. */
@@ -84,7 +84,7 @@ export async function witnessed(storage: Storage, options: WitnessOptions): Prom
   }
 }
 
-/** A batch that only removes must stay so, because a full disk still takes it. */
+/** Whether the count can be added to a batch. It is not added to a batch of only removals, which a full disk would then refuse. */
 function hasRoomForCount(changes: readonly Change[]): boolean {
   return (
     changes.some(({ value }) => value !== null) &&
@@ -109,7 +109,10 @@ function create(folder: string): { path: string; count: number; born: string } {
   return { path, count: 0, born: birthOf(path, folder) }
 }
 
-/** '0' where the time cannot be relied on (stamp.ts). A new file has not changed yet, so the folder shows whether the system records it. */
+/**
+ * The file's creation time, or '0' where that is unreliable (stamp.ts). A new file's two times are equal anyway, so the folder's times show whether
+ * the system records creation times.
+ */
 function birthOf(file: string, folder: string): string {
   const { birthtimeNs, ctimeNs } = statSync(folder, { bigint: true })
   const isRecorded = process.platform === 'linux' && birthtimeNs !== ctimeNs

@@ -71,7 +71,7 @@ type Flush = (file: FileHandle) => Promise<void>
 const FLUSH: Flush | undefined = process.platform === 'linux' ? undefined : (file) => file.datasync()
 
 export interface LmdbEngineOptions {
-  /** The path that the file will get. Default: it has it. */
+  /** The path that the file will be renamed to, if it is a draft. Default: its current path. */
   readonly name?: string
   // What differs between systems. The defaults are those of this system; tests replace them.
   /** The size of a page in a new database. */
@@ -114,6 +114,7 @@ export async function openLmdbEngine(
     await provided(changes, () => putAll(changes))
   }
 
+  // Reserves disk space for the changes, and then commits what `put` writes.
   async function provided(changes: readonly Change[], put: () => void): Promise<void> {
     const refusal = await room.provide(changes, extent)
     try {
@@ -141,7 +142,7 @@ export async function openLmdbEngine(
 
   function putAll(changes: readonly Change[]): void {
     for (const { space, key, value } of changes) {
-      // The library copies the key at once.
+      // lmdb-js copies the key at once, so the borrowed array may be reused.
       if (value === null) void trees[space].remove(borrowBytes(key))
       else void trees[space].put(borrowBytes(key), value)
     }
@@ -300,7 +301,7 @@ function readChunk(
   return found
 }
 
-/** The same bytes as a Uint8Array, which the port promises. lmdb-js returns a Buffer, whose `slice` does not copy. */
+/** The same bytes as a plain Uint8Array, as ../port.ts promises. lmdb-js returns a Buffer, whose `slice` does not copy. */
 function plain(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }

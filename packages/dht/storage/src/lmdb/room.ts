@@ -131,7 +131,7 @@ export class SpaceReserve {
     const left = this.#pages - extent.usedPages - all
     const isSmall = own <= Math.min(SPARE_PAGES / 2, extent.lastPage + 1 - extent.usedPages)
     const isUpkeep = changes.every(({ value, usesReserve }) => value === null || usesReserve)
-    // The estimate for many neighbouring keys is far too high, so LMDB decides about upkeep.
+    // Upkeep (removals, and changes marked `usesReserve`) is always tried, because the estimate for many neighbouring keys is far too high.
     if (!isUpkeep && left < reserve - (isSmall ? SPARE_PAGES / 2 : 0)) throw refusal
     return this.#pages >= needed ? undefined : refusal
   }
@@ -141,7 +141,7 @@ export class SpaceReserve {
     this.#measured = undefined
   }
 
-  /** Undefined unless the file cannot grow. */
+  /** The space that is left in a file that cannot grow. Undefined while it can. */
   left(measure: () => DatabaseSize): Room | undefined {
     if (!this.#isCapped) return undefined
     this.#measured ??= measure()
@@ -156,7 +156,7 @@ export class SpaceReserve {
    * used for that, because the caller can still refuse these changes.
    */
   async reserve(demand: WriteSize, measure: () => DatabaseSize): Promise<boolean> {
-    // `left` has to be exact then, so nothing may wait in the write-ahead log.
+    // Once the file cannot grow, `left` has to be exact, so no change may wait in the write-ahead log.
     if (this.#isCapped) return false
     this.#measured ??= measure()
     const size = this.#measured
@@ -179,7 +179,7 @@ export class SpaceReserve {
     this.#measured = undefined
   }
 
-  /** Cuts off the tail, unless the disk is full and might not give it back. The database must be closed already. */
+  /** Truncates the tail. On a full disk it is kept, because the space might be gone at the next start. The database must be closed already. */
   async close(extent: DatabaseSize): Promise<void> {
     const end = (extent.lastPage + 1) * this.#pageBytes
     if (!this.#isCapped && (await this.handle.stat()).size > end) await this.handle.truncate(end)
@@ -262,7 +262,7 @@ export function addWriteSize(demand: WriteSize, changes: readonly Change[], sign
   return { pageBytes, changes: demand.changes + sign * changes.length, leafBytes, overflowPages }
 }
 
-/** Four times the bytes: when a full page is split, both new ones are half empty, or emptier if entries are large. */
+/** The pages that a write adds. Leaf bytes count four times: when a full page is split, both new ones are half empty, or emptier if entries are large. */
 function newPages({ leafBytes, overflowPages, pageBytes }: WriteSize): number {
   return overflowPages + Math.ceil((4 * leafBytes) / pageBytes)
 }

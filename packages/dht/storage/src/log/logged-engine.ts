@@ -108,7 +108,10 @@ class LoggedEngine implements Engine {
     }
   }
 
-  /** The format number rises before the mark is written, and falls after it is removed. So no crash leaves it too low. */
+  /**
+   * Commits a change of a format mark (../format.ts). The format number rises before the mark is written, and falls after it is removed, so no crash
+   * leaves it too low.
+   */
   async #commitMark(changes: readonly Change[]): Promise<void> {
     await this.#flush()
     await noteFormat(this.#base, changes)
@@ -191,7 +194,7 @@ class LoggedEngine implements Engine {
     )
   }
 
-  // The note goes with the last batch, so the database records the checkpoint only when all of it is written.
+  // The note of the last applied frame (recovery.ts) goes with the last batch, so the database records the checkpoint only when all of it is written.
   async #writeToDatabase(generation: Generation, note: ReturnType<typeof logNote>): Promise<void> {
     let last: Change[] = []
     for (const batch of commitBatches(generation)) {

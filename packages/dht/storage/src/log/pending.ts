@@ -62,6 +62,7 @@ export class Generation {
   }
 }
 
+/** The change without its promise that the key is new, so that a later removal does not cancel it. */
 function asKnown(change: Change): Change {
   return { ...change, isNew: false }
 }

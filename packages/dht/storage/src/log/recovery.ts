@@ -91,7 +91,7 @@ async function replay(base: LmdbEngine, file: string, salt: Uint8Array, applied:
     throw error instanceof MissingFrame ? damaged(file, `is incomplete: ${error.message}`, error) : error
   }
   if (last === applied) return last
-  // A further frame may have been begun. Its number is not used again.
+  // The crash may have torn one more frame, so that frame's number is skipped.
   last++
   for (const piece of commitBatches(pending)) await base.commit(piece)
   await base.notes.set(...logNote(salt, last))
