@@ -21,9 +21,9 @@ const RENEW_MS = 1_000
 const IDLE_MS = 30_000
 /** How long the calls of always-writable classes wait for a check. */
 const GRACE_MS = 1_000
-/** A check that takes longer than the lease proves nothing about the calls that came meanwhile, so it is repeated. */
+/** The most checks in a row for waiting calls. A check that takes longer than the lease proves nothing, so it is repeated. */
 const CHECKS = 3
-/** A bucket of the overlay holds this many peers. A node that has as many may not know all others. */
+/** A Kademlia bucket holds this many peers. A node that knows as many may not know all nodes. */
 const BUCKET = 20
 
 /** Both clocks, because the monotonic one stops while a machine is suspended, and the wall clock can be set back. */
@@ -73,11 +73,11 @@ export class Lease {
   #isRenewing = false
   /** A peer's claim of a later revision. It stands until a check that began after it has ended. */
   #claim: { readonly revision: number; readonly at: Millis } | undefined
-  /** Set if the last check has failed, although this node reaches most of the cluster. The timer moves the end on. */
+  /** Set while the second exception in the header applies: the last check failed, but most of the cluster is reachable. `pulse` extends `end`. */
   #loss: { readonly pulse: Timer; readonly end: LeaseTime } | undefined
   /** How many checks in a row have begun for the calls that wait. 0 if none is in flight. */
   #checks = 0
-  /** The timer of the grace for which calls wait. */
+  /** Set while calls of always-writable classes wait: the timer that ends their grace. */
   #grace: Timer | undefined
   #isGraceOver = false
   /** The revision that each peer has announced last. */
@@ -88,7 +88,7 @@ export class Lease {
     this.#init = init
   }
 
-  /** A call wants the copy. Returns whether it has to wait for a `release`. It never overtakes calls of its kind that wait. */
+  /** A call needs the copy. Returns whether the call must wait for a `release`. It never overtakes waiting calls of its kind. */
   called(isOrdered: boolean, now: LeaseTime): boolean {
     this.#usedAt = now.steady
     if (!this.#isRenewing) this.#beginRenewing(now)
@@ -108,7 +108,7 @@ export class Lease {
     this.#endExceptions()
   }
 
-  /** A `check` has ended. A failure in the background is left to the calls, which meet it once the lease has run out. */
+  /** A `check` has ended. A failed background check fails no call: calls check for themselves once the lease has run out. */
   checked(isForCalls: boolean, failed: FailedCheck | undefined, now: LeaseTime): void {
     if (failed?.reachesMost) this.#extendLoss(now)
     else if (failed !== undefined) this.#loss = undefined
@@ -116,7 +116,7 @@ export class Lease {
     else if (this.#mayDoWithout(now) || this.#isCurrent(now)) this.#release(undefined, now)
     else if (failed !== undefined) this.#release(failed.failure, now)
     else if (this.#checks < CHECKS) this.#checkForCalls()
-    // A stranger may claim later revisions without end, so a valid lease is enough now.
+    // An untrusted peer could keep announcing later revisions, so after the last check a valid lease is enough.
     else this.#release(isBefore(now, this.#end) ? undefined : TOO_SLOW, now)
   }
 
@@ -192,7 +192,7 @@ export class Lease {
 
   #beginRenewing(now: LeaseTime): void {
     this.#isRenewing = true
-    // Without a lease, the call itself checks.
+    // If the lease has run out, the call starts a check itself, so none is needed here.
     const isAging = isBefore(now, this.#end) && this.#end.steady - now.steady < LEASE_MS - RENEW_MS
     if (isAging) this.#renew(now)
     else this.#renewLater()

@@ -85,7 +85,7 @@ function parsePath(line: string): Rule | string {
   if (line.length > LINE_LENGTH) return `it has more than ${LINE_LENGTH} characters`
   const [, host, path] = PATH_LINE.exec(line) ?? []
   if (path === undefined) return 'a path begins with "/" and has no spaces, such as /assets/*'
-  // With several, a long address could take seconds to match.
+  // With several wildcards, a long address could take seconds to match.
   if (path.split('*').length > 2) return 'a path has at most one "*"'
   const segments = (path || '/')
     .split('/')
@@ -112,7 +112,7 @@ function parseHeader(line: string): Rule['headers'][number] | string {
   if (written === undefined) return 'a header is written on one line, such as "X-Frame-Options: DENY"'
   const name = written.toLowerCase()
   if (RESERVED.test(name)) return `only the node sets ${written}`
-  // Netlify takes it for a password. Sent as a header, it would tell that password to every visitor.
+  // Netlify reads Basic-Auth as the page's password. Sent as a header, it would reveal that password to every visitor.
   if (name === 'basic-auth') return 'a page cannot have a password, and is public'
   if (/[^\t -~]/.test(value ?? ''))
     return `the value of ${written} has a character that is not printable ASCII`

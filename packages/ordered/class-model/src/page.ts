@@ -24,7 +24,7 @@ export interface PageFile {
   readonly pieces: readonly string[]
 }
 
-/** Holds a page's `PageSettings` as JSON. They are a file like any other, so that nodes of 0.3.0 store them and keep their pieces. */
+/** The file that holds a page's `PageSettings` as JSON. As an ordinary file of the page, it is stored and kept by nodes of 0.3.0 too. */
 export const PAGE_SETTINGS_FILE = '.halley/page.json'
 
 export interface PageSettings {

@@ -1,5 +1,6 @@
-// The connections and broadcasts of a room (docs/build/rooms.md), as the handlers of its instance read and write them. Connections are
-// attachments, so a join and a leave commit with their hooks. Broadcasts are part of an event's outcome, and are never stored.
+// The connections and broadcasts of a room (docs/build/rooms.md), as the handlers of its instance read and write them.
+// Connections are attachments (keyed values stored beside the object's state), so they commit together with the changes of `onJoin` and `onLeave`.
+// Broadcasts are part of an event's outcome, and are never stored.
 import {
   type Attachments,
   type Broadcast,
@@ -29,14 +30,14 @@ export const ROOM_LIMITS = {
   nameBytes: 256,
   /** The size of the message that `disconnect` gives the client. */
   messageBytes: 1_024,
-  /** The longest grace period, and the connections of a room that has one. A join there reads them all. */
+  /** The longest grace period, and the most connections of a room that has one, because a join there reads them all. */
   graceMs: 600_000,
   connectionsWithGrace: 1_000,
   /** What one handler may read of the connections. */
   readBytes: 8 * 1024 * 1024
 } as const
 
-/** The gateway of a connection that no client holds: its client is away, or it was imported, or cannot be read. */
+/** The `gateway` of a connection without a client: the client is away, or the connection was imported or is unreadable. */
 export const NO_GATEWAY = '-'
 
 export const LEAVE_REASONS = ['left', 'lost', 'expired', 'disconnected', 'deleted'] as const
@@ -62,15 +63,15 @@ export interface StoredConnection {
   readonly address: string | undefined
   readonly info: EncodedValue | undefined
   readonly joinedAt: Millis
-  /** Whether the others see it. */
+  /** Whether the room's other clients see this connection. */
   readonly isListed: boolean
-  /** From `disconnect`. */
+  /** The message for the client that was passed to `disconnect`. */
   readonly message: string | undefined
-  /** Set while its client is away: the length of the grace period, after which it leaves. */
+  /** Set while the client is away: the length of the grace period, after which the connection leaves the room. */
   readonly graceMs: number | undefined
 }
 
-/** The class's code writes the value, so each field is checked. @throws ModelError */
+/** Parses a stored connection. Code in the sandbox has written it, so each field is checked. @throws ModelError */
 export function storedConnection(value: Value): StoredConnection {
   const { gateway, user, address, info, joinedAt, isListed, message, graceMs } = fieldsOf(value)
   return {
@@ -102,7 +103,7 @@ type Read<T> = { readonly value: T } | Failure
 export class RoomTransaction {
   /** Undefined unless the run has broadcast, or has changed a connection. */
   broadcasts: Broadcast[] | undefined
-  /** A value that the sandbox allows, but a room does not. */
+  /** Set if the handler wrote a value that the sandbox allows, but a room does not. */
   failure: Failure | undefined
   readonly #changed: Attachments & Pick<ChangedAttachments, 'set'>
   #readBytes = 0
@@ -156,7 +157,7 @@ export class RoomTransaction {
   }
 }
 
-/** The size limit of a row. The largest claims take half of it. */
+/** The size limit of a stored connection, which is that of a row. A user's claims take at most half of it. */
 const STORED_BYTES = 65_536
 
 /** @throws ModelError */
@@ -166,7 +167,7 @@ export function decodeConnection(bytes: Uint8Array): Value {
 
 function broadcastOf(given: Value | undefined): Broadcast {
   const { name, value = null, to, except } = fieldsOf(given)
-  // Any other text names no connection.
+  // Text that is not a connection id cannot match any connection, so it is dropped.
   const idsOf = (ids: Value | undefined) => (Array.isArray(ids) ? ids.filter(isConnectionId) : undefined)
   return {
     name: text(name, 'the name of an event', ROOM_LIMITS.nameBytes),

@@ -1,4 +1,5 @@
-// Rows: the sorted collection that handlers of an ordered object have beside `this` (docs/build/rows.md). They are one table of its attachments.
+// Rows: the sorted collection that handlers of an ordered object have beside `this` (docs/build/rows.md). They are one table of the object's
+// attachments, the keyed values that are stored beside its state.
 // The sandbox limits what a handler writes (ROW_LIMITS); this file limits what it reads, and what an object holds.
 import {
   type Attachment,
@@ -73,7 +74,7 @@ export class RowTransaction {
   readonly #changed: ChangedAttachments
   readonly #read = { reads: 0, rows: 0, bytes: 0 }
   readonly #written = { rows: 0, bytes: 0 }
-  /** A value that the sandbox allows, but that cannot be stored. */
+  /** Set if the handler wrote a value that the sandbox allows, but that cannot be stored. */
   #invalid: Failure | undefined
   #room: RoomTransaction | undefined
 
@@ -97,7 +98,7 @@ export class RowTransaction {
     return this.#room?.broadcasts
   }
 
-  /** Undefined if there are none. Deleting a row that does not exist is no change. */
+  /** The changed rows and connections, or undefined if there are none. Deleting a row that does not exist is no change. */
   get changes(): AttachmentChange[] | undefined {
     const { changes } = this.#changed
     const hasEffect = changes.some(([name, value]) => value !== null || this.#base.get(name) !== undefined)

@@ -1,4 +1,4 @@
-// What a query selects beyond one range of keys (keys.ts): the ranges of a `where` with lists of values, and the items that pass a `filter`.
+// The conditions of an index query that go beyond one range of keys (keys.ts): a `where` with lists of values, and a `filter`.
 //
 // A filter compares the bytes of keys, so that it orders values exactly as an index does.
 import { contentOf, isPlainObject, type Span, type Value } from '@halley/model'
@@ -11,7 +11,7 @@ import {
 } from './definition.ts'
 import { checkedKey, fieldKey, indexTypeOf, invalid, spanOfBounds, spanOfRange } from './keys.ts'
 
-/** The positions that `where` selects, in ascending order and without overlaps. @throws ModelError REQUEST_INVALID */
+/** The ranges of index positions that `where` selects, in ascending order and without overlaps. @throws ModelError REQUEST_INVALID */
 export function spansOfRange(definition: IndexDefinition, range: IndexRange): Span[] {
   const { where } = range
   if (!isPlainObject(where)) return [spanOfRange(definition, range)]
@@ -47,7 +47,7 @@ function listedValues(field: string, list: unknown): IndexValue[] {
   if (!Array.isArray(list)) throw invalid(`"in" of ${field} must be an array of values`)
   if (list.length > INDEX_LIMITS.listed)
     throw invalid(`"in" of ${field} has ${list.length} values; at most ${INDEX_LIMITS.listed} are allowed`)
-  // An object among them would be taken for bounds.
+  // Each value is checked here, because `spanOfRange` would take an object for bounds.
   for (const value of list) checkedKey(field, value, undefined, 0)
   return list
 }
@@ -101,7 +101,7 @@ export function compileFilter(definition: IndexDefinition, filter: unknown): (it
     const testWith = (encode: typeof keyOf) => {
       const listed = values && new Set(values.map(encode))
       const span = spanOfBounds(field, bounds, '', encode)
-      // In a position, an id follows the key.
+      // A span bounds positions, in which an id follows the key. The zero byte stands in for that id.
       return (key: string): boolean => (listed?.has(key) ?? true) && isInSpan(`${key}\0`, span)
     }
     const readings = [testWith(keyOf)]
@@ -132,7 +132,7 @@ export function dateOfText(value: unknown): Date | undefined {
   return new Date(day).toJSON()?.startsWith(day) && !Number.isNaN(date.getTime()) ? date : undefined
 }
 
-/** What cannot be a key, such as an object, equals no value and lies in no range. */
+/** The keys of a field's value. A value that cannot be a key, such as an object, gives none: it equals no value and lies in no range. */
 function keysOfValue(value: Value = null): Keys {
   const items = value instanceof Set ? contentOf(value) : Array.isArray(value) ? value : [value]
   return items.flatMap((item) => (indexTypeOf(item) === undefined ? [] : fieldKey(item as IndexValue)))

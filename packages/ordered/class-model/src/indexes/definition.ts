@@ -2,7 +2,7 @@
 // entries of its own instances from their states (docs/internals/indexes.md).
 //
 // A version's definitions are `versions[n].indexes` in the class's record (ordered/classes/src/classes/record.ts), as `IndexDefinitions`. The groups
-// keep those of the latest version, and during a rollout to a share those of the stable version too. A deploy only has to write the record.
+// keep those of the latest version, and during a canary those of the stable version too. A deploy only has to write the record.
 import { isPlainObject, ModelError, type Value } from '@halley/model'
 
 /** A part of a key. Text is in the order of its code points. A field that is missing counts as null, which comes first. */
@@ -140,13 +140,13 @@ export interface IndexStatus {
   readonly groups: { readonly ready: number; readonly all: number }
   /** The instances that the build has read so far. */
   readonly scanned: number
-  /** Why the build does not continue at present. */
+  /** Why the build is stalled at present. */
   readonly stalled?: string
-  /** Why queries of it fail although it is built: some instances have a version with other fields. */
+  /** Why queries fail although the index is built: some instances run a version with other fields. */
   readonly blocked?: string
   readonly entries: number
   readonly bytes: number
-  /** The instances that it cannot hold, and the first few of them. */
+  /** How many instances the index cannot hold. `failures` names the first few. */
   readonly unindexed: number
   readonly failures: readonly { readonly id: string; readonly reason: string }[]
   /** On an open network: the groups that refused this node, as `group 3`. The state and the counts are those of the others. */

@@ -1,7 +1,7 @@
 // Derives the entries that an instance has in an index from its state, and turns an entry back into an item of a page.
 //
-// An entry's position is its key and the id of the instance (keys.ts). Its value has the end of the instance's lifetime, the id if the
-// position has only its beginning, and the fields of `with`.
+// An entry is stored under its position: the index key, followed by the id of the instance (keys.ts). Its value holds the instance's expiry time, the
+// full id if the position has only a shortened one, and the fields that the definition lists in `with`.
 
 import {
   type Attachment,
@@ -46,7 +46,7 @@ export interface Indexed {
 
 export const NOT_INDEXED: Indexed = { entries: new Map(), bytes: 0, types: [] }
 
-/** A position has this many bytes of an id, and a hash of a longer one. */
+/** A position holds at most this many bytes of an id. A longer id is cut off there, and followed by its hash. */
 const ID_BYTES = 256
 const HASH_DIGITS = 32
 
@@ -89,6 +89,7 @@ export class Indexer {
     this.fields = new FieldReader(paths.map(([name]) => name as string))
   }
 
+  /** The entries of one instance, or why the index cannot hold it. */
   of(id: string, state: EncodedValue, expiresAt: Millis | undefined): Indexed {
     try {
       const fields = this.fields.read(state)
@@ -124,7 +125,7 @@ export class Indexer {
     return { entries, bytes, types, isExpiring: expiresAt !== undefined }
   }
 
-  /** The items of the key's list, or one entry without an item. */
+  /** The items of the list among the key's fields, each of which gets an entry. Without a list: one `undefined`, for the only entry. */
   #items(fields: Value): readonly (Item | undefined)[] {
     let found: readonly Value[] | ReadonlySet<Value> | undefined
     for (const path of this.#key) {
@@ -145,7 +146,7 @@ export class Indexer {
       : (list instanceof Set ? contentOf(list) : (list as readonly Value[])).map((value) => ({ list, value }))
   }
 
-  /** @param types what earlier items had. This one adds to it */
+  /** The index key of one entry. @param types the field types that earlier items had. This item's are added */
   #keyOf(fields: Value, item: Item | undefined, types: (IndexType | undefined)[]): string {
     let key = ''
     for (let at = 0; at < this.#key.length; at++) {
@@ -168,7 +169,7 @@ export class Indexer {
     return key
   }
 
-  /** A missing field is an empty list, and any other a list of its value. */
+  /** Encodes the fields of `with`: a missing field as `[]`, and any other as `[value]`. */
   #carried(fields: Value, item: Item | undefined): EncodedValue {
     const values = this.#with.map((path) => {
       const value = valueAt(fields, path, item, false)
@@ -188,7 +189,7 @@ function propertyOf(value: Value | undefined, name: string): Value | undefined {
   return isPlainObject(value) && Object.hasOwn(value, name) ? (value[name] as Value) : undefined
 }
 
-/** @param isKey whether a path that ends at the list means its item, too */
+/** The value at a dotted path. A path through the key's list continues in `item`. @param isKey whether a path that ends at the list gives `item` too */
 function valueAt(fields: Value, path: readonly string[], item?: Item, isKey = true): Value | undefined {
   let value: Value | undefined = fields
   for (const name of path)

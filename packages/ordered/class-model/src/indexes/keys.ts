@@ -98,7 +98,7 @@ export function spanOfRange({ key, types }: IndexDefinition, { where = {} }: Ind
     if (!given.includes(field))
       throw invalid(`the key is sorted by ${field} first, so "where" needs a value for that field too`)
     const wanted = where[field]
-    // Leaving the condition out would select everybody's entries for a caller without a user.
+    // Ignoring the condition would be unsafe: `{ owner: user }` would select everybody's entries if `user` is undefined.
     if (wanted === undefined)
       throw invalid(`${field} is undefined in "where"; give it a value, or null, or leave it out`)
     const keyOf = (value: unknown): string => checkedKey(field, value, types?.[field], start.length)
@@ -136,6 +136,7 @@ export function spanOfBounds(
   return { after: start + lower.sort().at(-1), before: start + upper.sort()[0] }
 }
 
+/** Checks and encodes a value of a query. @param before the bytes that the earlier fields of the key take */
 export function checkedKey(
   field: string,
   value: unknown,

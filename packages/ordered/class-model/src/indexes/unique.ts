@@ -1,4 +1,5 @@
-// The keys of a unique index, as the groups, a status and a dry run compare them. A key is a position (keys.ts) without the instance's id.
+// The keys of a unique index, in the form in which Raft groups, status reports and dry runs compare them to find duplicates.
+// A key is the position of an index entry (keys.ts) without the instance's id.
 import type { Span } from '@halley/model'
 import type { IndexDefinition } from './definition.ts'
 import { splitPosition } from './keys.ts'
