@@ -1,4 +1,5 @@
-// Measures the groups at this node for metrics. It only reads, so it unquiesces no group. The state on the disk is up to a heartbeat old.
+// Computes the metrics of the Raft groups at this node: storage, missing members, late timers.
+// It only reads, so it wakes no quiescent (idle) group. It reads the state on the disk, which is up to a heartbeat old.
 import { type Millis, under } from '@halley/model'
 import { keyNumber } from './disk/journal.ts'
 import { unlessDamaged } from './disk/layout.ts'
@@ -14,7 +15,7 @@ export interface Condition {
   readonly storageUsed: number
   /** Bytes that receipts take in these groups, in addition. */
   readonly receiptBytes: number
-  /** Owners that have no room left. */
+  /** How many owning nodes have used up their storage allowance. */
   readonly ownersFull: number
   /** The groups that this node leads which have fewer than N current members. */
   readonly short: number
@@ -24,7 +25,7 @@ export interface Condition {
 
 /** What one group has stored. */
 interface Reading {
-  /** The end of the log at the time. */
+  /** The index of the log's last entry when the reading was taken. */
   readonly index: number
   readonly usage: readonly (readonly [key: string, bytes: number])[]
   readonly storedBytes: number
@@ -32,7 +33,7 @@ interface Reading {
   readonly firstWake: Millis
 }
 
-/** A quiescent group does not change, so it is read once. */
+/** Cache of the readings of quiescent groups, which do not change. */
 const quiescent = new WeakMap<Group, Reading>()
 
 export function conditionOf(groups: readonly Group[], options: OrderOptions, wall: Millis): Condition {
@@ -84,7 +85,7 @@ function bytesOf(value: Uint8Array | undefined): number {
   return (value && unlessDamaged(() => BYTES.decode(value))) ?? 0
 }
 
-/** The followers of a quiescent group are silent by agreement. It quiesces only while all of them are current. */
+/** How many voters are up to date. In a quiescent group all count although they are silent, because it quiesces only while all are current. */
 function currentMembers({ raft, reconfiguration }: Group): number {
   const { voters } = raft.log.configuration.members
   return voters.filter((member) => raft.isQuiescent || reconfiguration?.stateOf(member) === 'current').length

@@ -84,7 +84,7 @@ export const GROUP_MESSAGES = {
   /** One round trip confirms all leaderships of a node (indexes/server.ts). `denied`: the groups whose checks have failed. */
   confirm: struct({ round: whole(), checks: TERM_CHECKS }),
   confirmed: struct({ round: whole(), denied: GROUPS }),
-  /** The sender's limits, for a leader (groups/allowances.ts). */
+  /** The sender's resource limits, so that a leader can hand over to a member that allows more (groups/allowances.ts). */
   allows: struct({ allowances: ALLOWANCES })
 }
 

@@ -1,4 +1,4 @@
-// The settings of ordered objects, and what the core counts.
+// The settings of ordered objects, their defaults, and the counters that the Raft core reports as metrics.
 import {
   type Counts,
   type DestinationUrls,

@@ -1,5 +1,5 @@
-// The core of ordered objects, as a switchboard (docs/build/ordered.md). A key's hash chooses one of a fixed number of groups. Each group
-// is a Raft log, whose leader runs the handlers and logs their outcomes.
+// The core of ordered objects (docs/build/ordered.md). This file only connects the parts below, and dispatches messages to them.
+// A key's hash chooses one of a fixed number of groups. Each group is a Raft log, whose leader runs the handlers and logs their outcomes.
 //
 //   a client's request ──► origin/router ──► groups/local-groups ──► objects/service ──► the objects core
 //                          origin/watchers           │                     │
@@ -70,7 +70,7 @@ export type OrderEffect =
   | { readonly type: 'message.send'; readonly to: NodeId; readonly message: Message }
   /** One atomic write, answered by `written` or `unwritten`. No other follows before that. */
   | { readonly type: 'order.write'; readonly changes: readonly Change[] }
-  /** For the log. */
+  /** For the node's log: a group's data is damaged, or a peer belongs to another group set. */
   | { readonly type: 'order.damaged'; readonly group: number; readonly unreadable: string | undefined }
   | { readonly type: 'order.foreign'; readonly peer: NodeId }
 
@@ -89,7 +89,7 @@ export interface OrderInit {
   readonly clocks: ClusterClocks
   /** An assertion has failed. */
   readonly broken: (message: string) => void
-  /** Checks the proof of a request from another node. */
+  /** Checks the caller's signature (its proof) on a request from another node. */
   readonly prove: (request: ClientRequest, caller: Caller) => Caller | Failure
   /** This node's limits. Default: it compares none. */
   readonly allowances?: Allowances
@@ -107,7 +107,7 @@ export interface OrderInit {
 /** After the disk has refused a write, the members start again from what it has. */
 const REOPEN_MS = 1_000
 
-/** Among strangers, any node may recover a group that has had no leader for this long. */
+/** On an open network, any node may recover a group that has had no leader for this long. */
 const ABANDONED_MS = 24 * 3_600_000
 
 export class Order {
@@ -186,7 +186,7 @@ export class Order {
     return this.#groupSet?.groups
   }
 
-  /** Members that this node has. It should not leave before they are gone. */
+  /** In how many groups this node has a member. The node should not leave the cluster before that is 0. */
   get members(): number {
     return this.#members?.size ?? membersOn(this.#init.disk)
   }
@@ -317,6 +317,7 @@ export class Order {
     this.#router.lost(node)
   }
 
+  /** The write in flight is durable. */
   written(): void {
     const wasFounded = this.#groupSet !== undefined
     this.#router.written()
@@ -326,7 +327,7 @@ export class Order {
     for (const node of this.#init.electorate().nodes) if (node !== this.#init.self) this.met(node)
   }
 
-  /** Raft cannot continue with a gap between memory and disk, so the members behave as if the node had crashed. */
+  /** The disk has refused a write. Raft cannot continue with a gap between memory and disk, so the members behave as if the node had crashed. */
   unwritten(): void {
     this.counts.add('storesRefused')
     this.#members?.close()
@@ -430,7 +431,7 @@ export class Order {
       this.#statusPoll.found(from, message)
     }
     if (this.#speaksForGroup(message) && !this.#believes(from, message.group)) {
-      // A former member is still told to go. Its term would depose the leader.
+      // A former member is still dismissed. Only its term is ignored, because that would depose the leader.
       if (message.type !== 'find' || !message.stray?.term) return
       return this.#take(from, { ...message, stray: { ...message.stray, term: 0 } })
     }
@@ -449,7 +450,7 @@ export class Order {
   /** Whether the message could change this node's member, or where it sends the queries of its clients. */
   #speaksForGroup(message: GroupMessage): boolean {
     const { group, epoch } = message
-    // A recovery in a partition loses what the majority has written. So a member takes it from any node only if nobody else has cared.
+    // A recovery in a partition loses what the majority has written. So a member lets an untrusted node start one only after ABANDONED_MS.
     if (message.type === 'recover') {
       const waitMs =
         this.#members?.groupOf(group) === undefined ? this.#init.options.electionMs : ABANDONED_MS
@@ -486,6 +487,7 @@ export class Order {
     this.#send(leader, { type: 'allows', group: 0, epoch: 0, allowances }, true)
   }
 
+  /** Checks a query's sender and passes the query to the group's service. A follower forwards it to the leader instead. */
   #asked(from: NodeId, message: GroupMessageOf<'ask'>): void {
     const { self, prove } = this.#init
     const { group: index, epoch, origin, id, query } = message

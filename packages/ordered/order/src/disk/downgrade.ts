@@ -34,10 +34,10 @@ const FORMATS: Readonly<Record<string, Format<unknown>>> = {
   [OUTBOX_KEYS.wideInbox]: RECEIVED
 }
 
-/** The keys of the log and of the state on a disk (layout.ts). */
+/** Matches the disk keys of a group's log (`l`) and state (`d`); see layout.ts. */
 const DISK_KEY = /^(?:G.|H..)([ld])/s
 
-/** For a change of the disk. */
+/** Converts a change that is on its way to the disk. */
 export function toLegacyChange(change: Change): Change {
   const [key, value, ...hint] = change
   const [prefix, part] = DISK_KEY.exec(key) ?? []

@@ -3,8 +3,8 @@
 // One write is in flight at a time, and carries whatever has queued up, so all groups share one sync. The queue may be cut anywhere. Callers
 // therefore order their changes so that every prefix is a valid state to restart from.
 //
-// A member cannot continue after a refused write, and even a deletion takes writes: an entry, a checkpoint, perhaps a vote. So the groups
-// ask before they queue much, and share the disk's reserve like this:
+// Full disk. A Raft member cannot continue after a refused write, and even a deletion takes writes: an entry, a checkpoint, perhaps a vote.
+// So the groups check for room before they queue much. The storage keeps a reserve of space, which they share like this:
 //
 //   less than all of it is free   the disk `isFull`: leaders refuse what grows the data, and followers tell their leaders
 //   less than half                followers take only small entries
@@ -106,7 +106,7 @@ export class Journal {
     return ticket <= this.#durable
   }
 
-  /** Whether anything fits. */
+  /** Whether the disk has room, so that any write fits. */
   get hasRoom(): boolean {
     return this.disk.room?.() === undefined
   }
@@ -127,6 +127,7 @@ export class Journal {
     return Math.max(SMALL_BYTES, this.#roomAbove(1 / 8))
   }
 
+  /** The bytes that can still be queued if this share of the reserve is to stay free. */
   #roomAbove(shareOfReserve: number): number {
     const room = this.disk.room?.()
     if (room === undefined) return Number.POSITIVE_INFINITY

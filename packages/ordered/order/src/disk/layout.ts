@@ -38,12 +38,14 @@ export class Damaged extends Error {
 }
 
 /**
- * What a snapshot carries instead of a value with a wrong checksum. No format can read either. `SUSPECT` goes to a voter, which then has
- * the same damage; `LOST` says that no member has the value.
+ * Markers that a Raft snapshot carries in place of a value with a wrong checksum. No format can decode them.
+ * `SUSPECT`: another member may still have the value. It is sent only if the leader needs this follower's vote to remove itself.
+ * `LOST`: no member has the value.
  */
 export const SUSPECT = new Uint8Array([0xfe])
 export const LOST = new Uint8Array([0xff])
 
+/** Whether other members may have the value intact: its checksum is wrong here (it reads as no bytes), or it is `SUSPECT`. */
 export function isLocalDamage(bytes: Uint8Array | undefined): boolean {
   return bytes?.length === 0 || (bytes?.length === 1 && bytes[0] === SUSPECT[0])
 }
@@ -103,7 +105,7 @@ export const MAX_GROUPS = 1_024
 /** The number of a group. */
 export const GROUP = whole(0, MAX_GROUPS - 1)
 
-/** Beyond this number, a node checks its groups less often. Releases before 0.3.0 cannot open a folder with more. */
+/** With more groups than this, a node checks each less often. Also, releases before 0.3.0 cannot open a folder with more groups. */
 export const FEW_GROUPS = 64
 
 /** The record of the creation of a cluster's groups. Its id tells them apart from the groups of any other creation. */
@@ -111,11 +113,12 @@ export const GROUP_SET = stored(struct({ id: ID, groups: whole(1, MAX_GROUPS) })
 
 export type GroupSet = TypeOf<typeof GROUP_SET>
 
+/** This node's vote for the node that may create the groups (groups/creation.ts). */
 export const PLEDGE = stored(struct({ candidate: NODE, round: whole() }))
 
 export type Pledge = TypeOf<typeof PLEDGE>
 
-/** Without a member, the node keeps the group's data only for a recovery. */
+/** `member` is absent if this node is no longer in the group. It then keeps the group's data only for a recovery. */
 export const MEMBER = stored(struct({ epoch: whole(), member: optional(MEMBER_ID) }))
 
 export const VOTE = stored(struct({ term: whole(), votedFor: orUndefined(MEMBER_ID) }))

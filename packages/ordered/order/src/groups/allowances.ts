@@ -1,8 +1,8 @@
-// Only the leader runs a group's handlers, so its limits would be the group's. Members therefore tell their leaders how much their nodes
-// allow, and a leader that has to refuse an event for a limit hands over to a voter that allows more (reconfiguration.ts).
+// Tracks the resource limits of other nodes. Only the leader runs a group's handlers, so its limits would be the whole group's.
+// Members therefore report their nodes' limits, and a leader that must refuse an event hands over to a voter that allows more (reconfiguration.ts).
 //
-// An allowance is one number for each error code. So the leadership moves only upwards for a request, and not at all between equal nodes,
-// whose budgets would otherwise add up.
+// An allowance is the limit behind one error code, as a number. Leadership moves only to a node with a higher allowance. It never moves between equal
+// nodes, because an object could then use up the budget of each in turn.
 import { LruMap, type NodeId } from '@halley/model'
 import { list, pair, type TypeOf, text, whole } from '../wire/codec.ts'
 

@@ -30,7 +30,7 @@ const SLACK = 1.15
 /** Rather than exceed this multiple, a group takes its leader from outside its list. */
 const MOST_LEADS = 1.5
 
-/** Whether one member may be missing from the list. Each majority then still has a member on it, which names the others. */
+/** Whether a group may have one member from outside its preference list. Each majority then still has a member on the list, which names the others. */
 export function mayHaveOutsider(n: number): boolean {
   return n > 1
 }
@@ -95,6 +95,7 @@ export function assign(lists: Lists, n: number, sites: ReadonlyMap<NodeId, Site>
   const zones = Map.groupBy(nodes, (node) => siteOf(node).zone)
   const zoneWeights = new Map([...zones].map(([zone, members]) => [zone, weightOf(members)]))
   const totalWeight = weightOf(nodes)
+  // The leaders are assigned first, and then the other members.
   fill(1, (node) => (lists.length * siteOf(node).weight) / totalWeight)
   fill(n, (node) => {
     const { zone, weight } = siteOf(node)
@@ -128,7 +129,7 @@ export class Assignment {
     this.#init = init
   }
 
-  /** Whether the last two readings agree. Lists are renewed one by one, so after a change a reading may mix old and new ones. */
+  /** Whether the last two readings of the preference lists agree. They are renewed one by one, so a reading may mix old and new lists. */
   get isSteady(): boolean {
     return this.#isSteady
   }

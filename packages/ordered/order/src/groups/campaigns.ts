@@ -35,7 +35,7 @@ export class Campaigns {
     return true
   }
 
-  /** The group serves. */
+  /** Ends the group's turn, because it serves requests now. */
   ended(group: number): void {
     this.#running.delete(group)
   }

@@ -1,13 +1,13 @@
 // Decides which node creates a cluster's groups. That must happen once: two sets of groups cannot be merged.
 //
-// A node whose client needs the groups becomes a candidate, and creates them when a majority of the nodes has pledged itself to it.
+// A node whose client needs the groups becomes a candidate. It creates them when a majority of the nodes has given it their pledge (vote).
 //
 //   candidate ──claim──► voter      The voter stores its pledge, unless it has one already.
 //   candidate ◄─pledge── voter      It names the candidate that it is pledged to, and the nodes that it knows.
 //   candidate ─release─► voter      That round is over, and has created nothing.
 //
-// A pledge does not expire, since its candidate may have won. Only the candidate can release it. A node that knows of groups answers with
-// their group set instead, which ends the matter.
+// A pledge does not expire, since its candidate may have won. Only the candidate can release it. A node that already knows of groups answers with their
+// id and number (the group set) instead, and the candidate adopts those groups.
 //
 // The node that generated the cluster's id, its maker, is asked first.
 import type { Millis, NodeId, Prng } from '@halley/model'
@@ -60,11 +60,11 @@ const IDLE_MS = 2_000
 
 export class Creation {
   readonly #init: CreationInit
-  /** Each journal begins with what is durable. */
+  /** Cache of this node's pledge. It is kept for each journal, because a new journal (after a failed write) has to start from the disk. */
   readonly #pledges = new WeakMap<Journal, Pledge | undefined>()
   #round: Round | undefined
   #rounds = 0
-  /** The group set may be on the disk from now on, even if its write has failed. */
+  /** This node has won a round. The group set may be on the disk from then on, even if its write was reported as failed. */
   #hasWon = false
   #neededAt: Millis = Number.NEGATIVE_INFINITY
   #beginsAt: Millis = 0
@@ -123,7 +123,7 @@ export class Creation {
       nodes: nodes.slice(0, ELECTORATE_NODES),
       mayHaveForgotten
     } as const
-    // An earlier candidate gets it too, so that it releases the pledge if its round is over.
+    // The candidate that holds the pledge gets the answer too, so that it releases the pledge if its round is over.
     journal.after(journal.write([]), () => {
       for (const to of new Set([from, pledge.candidate])) this.#init.send(to, answer)
     })
@@ -171,7 +171,11 @@ export class Creation {
     }
   }
 
-  /** A node that may have forgotten counts only if nobody is missing: whoever remembers would have answered. The maker breaks a tie. */
+  /**
+   * Creates the groups if the round is won: all voters have pledged, or a majority has. The maker breaks a tie.
+   * A voter that may have forgotten an earlier pledge does not count towards that majority. It counts only if all have pledged, since any node that
+   * remembers has then answered.
+   */
   #decide({ voters, pledges, isListed }: Round): void {
     const { self, n, creationFacts, create } = this.#init
     const { creator } = creationFacts()
@@ -208,5 +212,5 @@ export class Creation {
   }
 }
 
-/** Voters beyond which a candidate adds none that it knows only from others. */
+/** Once a round has this many voters, the candidate adds no more that it knows only from other voters' pledges. */
 const VOTERS = 256

@@ -1,10 +1,10 @@
-// Which group an ordered object belongs to.
+// Maps the key of an ordered object to its Raft group, by the key's hash.
 import { type Key, memoize, sha256 } from '@halley/model'
 
-/** A request asks several times, and busy objects are asked for again and again. */
+/** Cached, because one request needs the hash several times, and busy objects get many requests. */
 const hashOf = memoize(8_192, (key: Key) => Number.parseInt(sha256(key).slice(0, 8), 16))
 
-/** The group of a marked key. */
+/** The group of a key. The key must have the mark of ordered keys (`orderedKey`). */
 export function groupOf(key: Key, groups: number): number {
   return hashOf(key) % groups
 }

@@ -1,4 +1,4 @@
-// A set of groups that is filled and emptied many times a second. A Set would rebuild its table each time.
+// A queue of group numbers without duplicates. It is filled and emptied many times a second, and a Set would rebuild its table each time.
 export class GroupQueue {
   readonly #has: boolean[] = []
   readonly #groups: number[] = []

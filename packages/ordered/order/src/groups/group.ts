@@ -76,12 +76,13 @@ export class Group {
   readonly #times: RaftTimes & { electionMs: Millis }
   /** The leader that has last asked this member to take over, and its term. */
   #handover: { readonly from: MemberId; readonly term: number } | undefined
+  /** The parts that exist only while this member is the leader. */
   #reign:
     | { readonly leader: Leader; readonly service: Service; readonly reconfiguration: Reconfiguration }
     | undefined
-  /** Until this member first hears from a leader. */
+  /** The check for a rolled-back disk. It lasts from the start until this member first hears from a leader. */
   #probation: Probation | undefined
-  /** The latest messages of an election that wait for the verdict of the check after a start. */
+  /** Vote requests and votes that wait for the verdict of `#probation`: the latest of each sender. */
   readonly #ballots = new Map<string, readonly [from: MemberId, message: MessageOf<'vote' | 'voted'>]>()
 
   /** @throws Damaged */
@@ -176,7 +177,7 @@ export class Group {
     this.service?.tick()
   }
 
-  /** Called for each heartbeat. A group quiesces, and beats rarely, if neither part has anything to do. */
+  /** Called for each heartbeat. The group quiesces (beats rarely) if neither its service nor its reconfiguration has anything to do. */
   beat(): void {
     const { clocks, options, log } = this.#init
     this.#times.electionMs = electionMsOf(clocks, options, log.configuration.members)

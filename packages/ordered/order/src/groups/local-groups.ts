@@ -38,7 +38,7 @@ export interface LocalGroupsInit extends SharedParts {
   readonly disk: Disk
   /** Differs from call to call and from start to start, and no other node can guess it. */
   readonly unique: () => string
-  /** A member or remains of this node hear from no leader. */
+  /** Asks other nodes about a group in which this node hears from no leader. `stray` names this node's member, if it has one. */
   readonly seek: (group: number, stray: GroupMessageOf<'find'>['stray']) => void
   /** @param unreadable why an intact entry of the log cannot be read, if that is the damage */
   readonly damaged: (group: number, unreadable: string | undefined) => void
@@ -48,7 +48,7 @@ export interface LocalGroupsInit extends SharedParts {
 type Place =
   | { readonly is: 'member'; readonly epoch: number; readonly group: Group; leaderlessBeats: number }
   | { readonly is: 'remains'; readonly epoch: number; readonly log: Log | undefined; leaderlessBeats: number }
-  /** The disk is creating or removing it. */
+  /** The writes that create or remove the member are not durable yet. */
   | { readonly is: 'changing'; readonly epoch: number }
 
 /** Keys that one write removes. */
@@ -57,7 +57,7 @@ const PURGE_BATCH = 2_000
 /** How often an election that waits asks for its turn. */
 const QUEUE_MS = 100
 
-/** Keys whose values in all groups are cached. There is one for each owner of objects. */
+/** How many keys `#elsewhere` caches. They are counters of storage, one for each owning node. */
 const READINGS = 256
 
 export class LocalGroups {
@@ -76,7 +76,7 @@ export class LocalGroups {
   /** Groups whose elections wait for their turn. */
   readonly #queued = new Set<number>()
   readonly #touched = new GroupQueue()
-  /** Groups whose leaders were flushed while the disk was busy. Their new entries are sent when it takes its next batch. */
+  /** Groups whose leaders were flushed while the disk was busy. Their new entries are sent when the disk takes its next batch. */
   readonly #behindWrite = new GroupQueue()
   /** The latest epoch that this node has begun in each group. A purge does not erase it, so a repeated `recover` begins none twice. */
   readonly #recovered = new Map<number, number>()
@@ -138,7 +138,7 @@ export class LocalGroups {
     return this.#places.get(index)?.epoch
   }
 
-  /** The node's member in a group, unless the other node knows of a later epoch. */
+  /** The node's member in a group. If a peer names a later `epoch`, the group was recovered without this member, which then resigns. */
   groupAt(index: number, epoch: number): Group | undefined {
     if (epoch > (this.#places.get(index)?.epoch ?? epoch)) this.#resign(index)
     return this.groupOf(index)
@@ -149,7 +149,7 @@ export class LocalGroups {
     if (this.#groupSet !== undefined || this.#isCreating) return
     // A node that has left may stop at any moment, and take the only members with it.
     if (this.#init.placement.hasLeft(this.#init.self)) return
-    // The record is damaged. New groups would overwrite the logs of the old ones, which `halley restore` can still read.
+    // The group set's record is there but damaged. New groups would overwrite the logs of the old ones, which `halley restore` can still read.
     if (this.#init.disk.read(GROUP_SET_KEY) !== undefined) return
     this.#isCreating = true
     const groupSet = { id: this.#nonce(), groups: this.#init.options.orderedGroups }
@@ -160,7 +160,7 @@ export class LocalGroups {
     )
   }
 
-  /** Another node has told of the groups. */
+  /** Adopts the group set that another node has reported. */
   adopt(groupSet: GroupSet): void {
     if (this.#groupSet !== undefined || this.#isCreating) return
     const { disk } = this.#init
@@ -169,12 +169,13 @@ export class LocalGroups {
       this.journal.write([record])
       return this.#open(groupSet)
     }
-    // The record is damaged, so the members may belong to an earlier group set. They would lead groups of their own under the new one's name.
+    // The stored record is damaged, so this node's members may belong to an earlier group set. They are removed, or they would lead groups of their own
+    // under the new set's id.
     this.#isCreating = true
     this.journal.after(this.journal.write([record, ...withoutMembers(disk)]), () => this.#open(groupSet))
   }
 
-  /** Returns whether it was time for a heartbeat. */
+  /** Runs the elections, timers and heartbeats that are due. Returns whether it was time for a heartbeat. */
   tick(): boolean {
     const { now, options } = this.#init
     if (now() < this.deadline) return false
@@ -321,7 +322,7 @@ export class LocalGroups {
       raft.observe(term)
       return raft.whenDurable(() => joined(raft.id))
     }
-    // The leader asks again.
+    // The remains are purged first. The leader will repeat its invitation.
     if (place?.is === 'remains') return this.#purge(index, epoch)
     if (place !== undefined || placement.hasLeft(self) || term > HIGHEST_ADOPTED) return
     const member = this.#nonce() + self
@@ -338,7 +339,7 @@ export class LocalGroups {
     const raft = this.groupOf(index)?.raft
     if (place?.is === 'changing' || epoch <= (place?.epoch ?? 0) || raft?.leaderId !== undefined) return
     if (epoch <= (this.#recovered.get(index) ?? 0)) return
-    // Another node chose this one for its log. If that is gone, the message is late, and an empty epoch would wipe out the group.
+    // Another node chose this one for its log. If that log is gone, the message is out of date, and recovering from nothing would wipe the group.
     if (from !== this.#init.self && (statusOf(place)?.last.index ?? 0) === 0) return
     this.#recovered.set(index, epoch)
     this.#resign(index)
@@ -381,15 +382,15 @@ export class LocalGroups {
       return void this.#places.set(index, { is: 'member', epoch, group, leaderlessBeats: 0 })
     this.#places.set(index, { is: 'remains', epoch, log, leaderlessBeats: 0 })
     if (member === undefined) return
-    // An intact log keeps its member on the disk, so that a version that can read it continues with all its entries.
+    // If the log is intact but unreadable here, the member stays on the disk, so that a release that can read the log continues with it.
     if (log?.unreadable === undefined) this.journal.write([[keys.member, MEMBER.encode({ epoch })]])
     counts.add('seatsLost')
     damaged(index, log?.unreadable)
   }
 
   /**
-   * A member of 0.3.0 took an oversized entry of its own for damage, and gave up its membership. If it was the only voter, no other can
-   * have continued the group, so it takes its place again.
+   * Undoes a mistake of release 0.3.0, whose member took an oversized entry of its own for damage, and gave up its membership. If that member was
+   * the only voter, no other can have continued the group, so it becomes a member again.
    */
   #reinstate(index: number, epoch: number, log: Log | undefined): MemberId | undefined {
     if (log === undefined || log.isCutShort) return undefined
@@ -502,7 +503,7 @@ export class LocalGroups {
     this.journal.after(this.journal.write(changes), () => this.#purgeRest(index, epoch))
   }
 
-  /** A member that was removed while its node was away learns that only by asking. It asks ever less often. */
+  /** Asks other nodes about a group without a leader, with backoff. Only by asking does a member learn that it was removed while it was away. */
   #seekIfLeaderless(index: number, place: Place & { leaderlessBeats: number }): void {
     const raft = this.groupOf(index)?.raft
     const beats = raft?.leaderId === undefined ? place.leaderlessBeats + 1 : 0

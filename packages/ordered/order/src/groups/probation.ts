@@ -1,4 +1,5 @@
-// Keeps a member that has just started from electing a leader that lacks committed entries, in case its disk was rolled back.
+// Keeps a Raft member that has just started from electing a leader that lacks committed entries, in case its disk was rolled back.
+// This is unrelated to the probation of new nodes on an open network.
 //
 // Raft's rule compares a candidate's log with the voter's own. That is enough only if the voter remembers what it has acknowledged. A node
 // notices a restored folder and gives up its membership, but nothing on a disk shows that the whole disk is a snapshot. So until it hears
@@ -32,7 +33,7 @@ export class Probation {
   admits(candidate: Position, now: Millis): boolean | undefined {
     const { heartbeatMs, electionMs } = this.#times
     this.#since ??= now
-    // A member with a longer log may be unable to win.
+    // Give up after a while, because the member with the longer log may be unable to win.
     if (now - this.#since > 3 * electionMs) return true
     const logs = [...this.#logs.values()].filter(({ at }) => now - at < 2 * heartbeatMs)
     if (logs.some(({ last }) => last !== undefined && isBehind(candidate, last))) return false

@@ -49,7 +49,7 @@ export interface ReconfigurationInit {
   readonly options: OrderOptions
   readonly counts: OrderCounts
   readonly now: () => Millis
-  /** Whether requests of workflows are in flight, which another leader would repeat, or whose streams it would break off. */
+  /** Whether HTTP requests of workflows are in flight. A new leader would repeat them, or break off their streams. */
   readonly hasRequests: () => boolean
   readonly send: (to: NodeId, message: GroupMessageBody) => void
 }
@@ -68,7 +68,7 @@ const LONGEST_INVITATION_MS = 10_000
 /** The leadership moves only after the group has been stable for this long. Otherwise unsteady links would keep it moving. */
 const STABLE_MS = 3_000
 
-/** The first heartbeat of a term has the lists renewed, and the next two compare them. */
+/** A new leader trusts the assignment after this many heartbeats: the first renews the preference lists, and the next two compare them. */
 const FRESH_BEATS = 3
 
 export class Reconfiguration {
@@ -139,7 +139,7 @@ export class Reconfiguration {
     if (follower !== undefined) follower.isLost = true
   }
 
-  /** A member hears from no leader. */
+  /** A member reports that it hears from no leader. It is dismissed unless it belongs to the group or is being invited. */
   stray(member: MemberId): void {
     const { leader, member: own } = this.#init
     const isInvited = this.#newcomers.has(nodeOf(member)) && !this.#dismissed.has(member)
@@ -189,11 +189,12 @@ export class Reconfiguration {
     })
   }
 
+  /** Compares the voters with the wanted members, and takes the next step: invite, dismiss, change the voters, or hand over the leadership. */
   #review(): void {
     const { leader, counts, now, placement, assignment, group } = this.#init
     this.#isContent = false
     if (this.#list === undefined || !leader.isSettled || leader.isHandingOver) return
-    // Another leader has to decide on the members.
+    // This node's N is not the cluster's, so another leader has to decide on the members.
     if (placement.isMisfit() && !this.#isRetiring) return this.#transferLeadership()
     const { voters, isForming } = leader.members
     if (isForming || this.#trustsAssignment) this.#assigned = assignment.of(group)
@@ -215,14 +216,15 @@ export class Reconfiguration {
     leader.unquiesce()
   }
 
-  /** A node that has just become a leader may have old lists in its cache. It would undo what the last leader has done. */
+  /** A node that has just become the leader may have stale preference lists. Acting on them would undo what the last leader has done. */
   get #trustsAssignment(): boolean {
     return this.#beats >= FRESH_BEATS && this.#init.assignment.isSteady
   }
 
   /**
-   * The list with the assigned nodes first. Until those are known, the voters keep their places. Nor does a voter make way for a node that
-   * has yet to prove itself: two such nodes that go would take the group's majority along. Slow nodes come last.
+   * The preference list in the order in which its nodes are wanted: the assigned nodes first, and slow nodes last.
+   * Until the assignment is known, the voters keep their places. Nor does a voter make way for a node that is not yet likely to stay (`hasProved`): two
+   * such nodes that leave would take the group's majority with them.
    */
   #ranked(list: readonly NodeId[]): NodeId[] {
     const { leader, placement, options } = this.#init
@@ -238,7 +240,7 @@ export class Reconfiguration {
     return [...new Set([...this.#onSeveralMachines(welcome), ...welcome, ...list])]
   }
 
-  /** The first nodes of each machine, as many as the group could lose at once. */
+  /** Keeps only the first nodes of each machine: no more than the group can lose at once, but at least one. */
   #onSeveralMachines(nodes: readonly NodeId[]): NodeId[] {
     const { placement, options } = this.#init
     const most = Math.max(1, failuresSurvived(options.quorum.n))
@@ -247,7 +249,11 @@ export class Reconfiguration {
     return nodes.filter((node) => first.has(node))
   }
 
-  /** The members that should vote, in the order of the list. Undefined stands for a node that was invited a moment ago. */
+  /**
+   * The members that should vote. Undefined stands for a node that was invited a moment ago.
+   * They are chosen in this order: the first nodes of the list that answer, silent voters that are expected back, other voters, and leaving voters that
+   * are still needed.
+   */
   #wanted(list: readonly NodeId[]): (MemberId | undefined)[] {
     const { leader, placement, options } = this.#init
     const { n } = options.quorum
@@ -324,8 +330,8 @@ export class Reconfiguration {
   }
 
   /**
-   * The creator does not serve by itself, because it would acknowledge writes with a single copy. After a recovery, an operator has said
-   * so.
+   * Lets a new group begin to serve. It needs a second voter for that (unless N is 1), or it would acknowledge writes with a single copy. After a
+   * recovery one voter is enough, because an operator has asked for it.
    */
   #finishForming(): void {
     const { leader, options, epoch } = this.#init
@@ -338,6 +344,7 @@ export class Reconfiguration {
     if (successor !== undefined) this.#init.leader.handOver(successor)
   }
 
+  /** Hands the leadership to the first wanted member once the group has been stable for a while. That spreads the leaders over the nodes. */
   #spread(first: MemberId): void {
     const { leader, member: own, predecessor, allowances, now } = this.#init
     if (!this.#trustsAssignment) return

@@ -1,11 +1,11 @@
-// Among strangers, decides who may speak for a group. Raft believes every sender, so any node could otherwise pose as a leader: to the
-// members, whose logs it would overwrite, and to the nodes of clients, which it would answer.
+// Decides which nodes may speak for a Raft group on an open network. Raft believes every sender, so any node could otherwise pose as a leader.
+// It could then overwrite the members' logs, and answer the nodes of clients.
 //
-// A member believes its voters, and while it hears a leader nobody else. Everything else is decided by the witnesses: the other nodes of the
-// group's list that have a member. A node is believed if as many of them name it as do not.
+// A member believes its group's voters, and while it hears a leader nobody else. All other cases are decided by the witnesses: the other nodes of the
+// group's preference list that have a member. A node is believed if at least as many witnesses name it, as a voter or the leader, as do not.
 //
-// A witness without a leader may be a former member, so it objects only for as long as an election takes. But while any node has a
-// member, some witness has to name the sender: a leader has followers. A message that comes before the verdict is dropped. Its sender repeats it, as after any loss.
+// A witness without a leader may be a former member, so it objects only for as long as an election takes. But while any node has a member, some witness
+// has to name the sender, since a real leader has followers. A message that arrives before the verdict is dropped, and its sender retries.
 import { LruMap, type Millis, type NodeId } from '@halley/model'
 import type { GroupStatus } from '../group-messages.ts'
 import type { OrderOptions } from '../options.ts'
@@ -27,7 +27,7 @@ export interface WitnessesInit {
 interface Witness {
   readonly firstAskedAt: Millis
   askedAt: Millis
-  /** Undefined until it has answered. `objects`: it counts against the nodes that it does not name. */
+  /** The witness's answer, once it has come. `named`: its voters and its leader. `objects`: it counts against the nodes that it does not name. */
   word?: { readonly named: readonly NodeId[]; readonly isMember: boolean; readonly objects: boolean }
   leaderlessSince?: Millis | undefined
 }

@@ -1,5 +1,5 @@
-// Paces the builds and sweeps of indexes in all groups that a node leads. One step runs at a time. The next one waits until that is
-// committed, and then as long again. So they take at most half of the time, and slow down when the disks or the followers are busy.
+// Paces the background work on indexes (backfills, and the removal of dropped indexes) in all groups that a node leads. One step runs at a time.
+// The next waits until that step is committed, and then as long again. So the work takes at most half of the time, and slows down under load.
 import type { Millis } from '@halley/model'
 
 /** Takes one step. If it has appended an entry, it calls `committed` afterwards, unless its term ends. */

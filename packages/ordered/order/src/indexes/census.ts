@@ -1,5 +1,5 @@
-// Counts the instances of one index in one group, by the version of their class and by the types of their keys. From that, the asking node
-// knows whether a query would read a shape that its code does not know, and whether any value has the wrong type.
+// The census of one index in one group: counts its instances by the version of their class and by the types of their keys.
+// The node that runs a query learns from it whether some instance has fields that the query's code does not know, or a value of the wrong type.
 //
 // The log entry that changes an instance also changes the counts. Instances that are older than the census are counted by the scan that
 // builds the index (group-indexes.ts). A leader of release 0.3.0 keeps an index without its census, so the census begins again after one.
@@ -28,12 +28,12 @@ function characterOf(type: IndexType | undefined): string {
 }
 
 export class Census {
-  /** Begins the keys of the index. */
+  /** The prefix of the index's keys in the group's state. */
   readonly #start: string
   readonly #counts = new Map<Kind, number>()
   #head: CensusHead
 
-  /** @param slot the name of the index's slot */
+  /** @param slot the name of this build of the index (format.ts) */
   constructor(slot: string, term: number) {
     this.#start = INDEX_KEYS.content + slot
     this.#head = { term, cursor: '', isComplete: false }

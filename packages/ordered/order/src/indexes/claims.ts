@@ -1,5 +1,5 @@
-// Keeps the keys of unique indexes unique, for one term of a group's leader. An event that gives its instance a new key needs a claim
-// before it may commit. The leader announces the claim in its memory, and then asks all groups who has the key, or has announced it.
+// Keeps the keys of unique indexes unique, for one term of a group's leader. An event that gives its instance a new key needs a claim (a lock on the
+// key) before it may commit. The leader announces the claim by noting it in memory, and then asks all groups who has or claims the key.
 //
 //   announced ──► ask ──► an instance has the key ─────► UNIQUE_TAKEN
 //       ▲          ├────► nobody has or claims it ─────► commit. The claim ends when the entry is in the log
@@ -37,7 +37,7 @@ export interface Claim {
   readonly names: ReadonlySet<string>
   isAnnounced: boolean
   pauseMs: Millis
-  /** What has held it up last. */
+  /** What has last delayed the claim, for the message if it times out. */
   obstacle: string
   /** Why the event must not commit, once that is known. */
   failure?: Failure | undefined
@@ -70,7 +70,7 @@ export class Claims {
   make(indexes: readonly NewKeys[], decided: () => void): Claim {
     const names = new Set(namesOf(indexes))
     const claim: Claim = { indexes, names, isAnnounced: false, pauseMs: PAUSE_MS.first, obstacle: SILENT }
-    // A stream of newcomers must not keep the lowest group from ever seeing the key unclaimed.
+    // A claim that finds others waiting does not announce itself yet. Otherwise new claims could keep the lowest group from ever winning.
     if (!names.values().some((name) => this.#wanted.has(name))) this.#announce(claim)
     for (const name of names) this.#wanted.set(name, (this.#wanted.get(name) ?? 0) + 1)
     // The client's node must still be waiting when the claim is given up.
@@ -114,7 +114,7 @@ export class Claims {
     }
   }
 
-  /** No instance is known to have a key of the claim. Its announcement has not changed since it asked. */
+  /** Decides, asks again or backs off, once all answers say that no instance has the keys. `isAnnounced` has not changed since the question. */
   #judge(claim: Claim, answers: readonly (IndexAnswer | Failure)[]): void {
     const { group } = this.#init
     const obstacle = answers.map(obstacleIn).find((found) => found !== undefined)

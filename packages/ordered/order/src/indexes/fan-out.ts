@@ -1,6 +1,6 @@
-// Asks all groups a question about an index, with one request for each node that is known to lead some, and joins the answers. A group
-// that such a node has missed is asked by itself, so that the router looks for its leader. If any group does not answer, the question fails.
-// Only a status leaves out the groups that refuse this node.
+// Asks all Raft groups a question about an index, and merges the answers. Each node that is known to lead some groups gets one request.
+// A group for which that node cannot answer is asked separately, so that the router looks for its leader.
+// If any group does not answer, the question fails. Only a question for the status leaves out the groups that refuse this node.
 import type { Failure, NodeId } from '@halley/model'
 import type { Outcome, Router } from '../origin/router.ts'
 import {
@@ -27,7 +27,7 @@ export function askAllGroups(
   const stamps =
     question.op === 'watch' ? Array.from({ length: count }, (_, at) => question.stamps[at] ?? 0) : []
   let hasChanged = false
-  /** Requests that are not long polls, as far as this node can tell. */
+  /** The requests in flight that will be answered at once, unlike the long polls of a watch. A watch that has seen a change waits only for these. */
   let urgent = 0
 
   const end = (answer: IndexAnswer | Outcome): void => {
@@ -60,7 +60,7 @@ export function askAllGroups(
         }
         if (!('kind' in outcome) || outcome.kind !== 'indexed') return end(outcome)
         const isAsked = (group: number): boolean => groups.includes(group)
-        // Each further request is for fewer groups or entries, whatever the node says.
+        // A follow-up request must cover fewer groups or entries, so that a faulty node cannot cause an endless loop.
         const isProgress = outcome.rest.length < groups.length || (outcome.resume ?? '') > (resume ?? '')
         if (
           outcome.missed.includes(groups[0] as number) ||

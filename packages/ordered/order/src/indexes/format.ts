@@ -1,5 +1,5 @@
-// The indexes of classes in a group's state, and the queries about them. Each build of an index gets a new slot, so that the entries of an
-// earlier one can be swept meanwhile.
+// How indexes are stored in a Raft group's state, and the messages that query them. Each build of an index gets a new key prefix, its slot, so that the
+// entries of an earlier build can be removed meanwhile.
 //
 //   X slot              the head: what is indexed, and how far the build is
 //   Y slot b            how far the census is (census.ts)
@@ -56,7 +56,7 @@ export interface IndexCatalog {
 export interface WantedIndex {
   readonly className: string
   readonly definition: IndexDefinition
-  /** The versions of the class that declare it, with its name and its types there. Only their calls are refused for its sake. */
+  /** The versions of the class that declare the index, with its name and types in each. Only their calls fail if it cannot hold an instance. */
   readonly declared: ReadonlyMap<number, { readonly name: string; readonly types: IndexDefinition['types'] }>
 }
 
@@ -73,7 +73,7 @@ export const HEAD = stored(
     definition: DEFINITION,
     /** The revision of a catalog that has the index. A leader with an earlier one leaves the index alone. */
     revision: whole(),
-    /** The epoch and the term of the last leader that has kept the index. */
+    /** The epoch and the term of the last leader that has maintained the index. */
     epoch: whole(),
     term: whole(),
     scanned: whole(),
@@ -130,7 +130,7 @@ const SPAN = struct({ after: BOUND, before: BOUND, reverse: DEFAULT_FALSE })
 
 export const GROUPS = list(GROUP, 2 * MAX_GROUPS)
 
-/** A group's stamp changes with its part of the index. */
+/** For a watch: each group's stamp, a number that changes whenever the group's part of the index does. */
 const STAMPS = list(whole(), MAX_GROUPS)
 
 /** What a node asks all groups about one index. */
@@ -142,7 +142,7 @@ const INDEX_QUESTION = merged(
     status: struct({}),
     /** A long poll. It is answered when the stamp of a group is not the one in this list, by the group's number, or after some seconds. */
     watch: struct({ stamps: STAMPS }),
-    /** Who has or claims these keys of a unique index, for a claim in this group (claims.ts). The count is 0 unless one is taken. */
+    /** Asks who has or claims these keys of a unique index, for a claim in `group` (claims.ts). The answer's `count` is 0 unless a key is taken. */
     rivals: struct({ keys: list(BOUND, INDEX_LIMITS.entries), group: GROUP })
   })
 )
@@ -231,7 +231,7 @@ export type PartialAnswer = Omit<IndexResult, 'kind' | 'missed' | 'rest' | 'resu
 
 /** What all groups say together. */
 export interface IndexAnswer extends PartialAnswer {
-  /** Their number. */
+  /** The number of groups. */
   readonly all: number
   /** The groups that a status leaves out, because they show their indexes only to their members. */
   readonly refused?: readonly number[]

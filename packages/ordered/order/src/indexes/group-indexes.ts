@@ -1,4 +1,4 @@
-// Keeps the indexes of one group's instances, for one term of its leader (docs/internals/indexes.md). The entry that changes an instance also
+// Maintains the indexes of one group's instances, for one term of its leader (docs/internals/indexes.md). The log entry that changes an instance also
 // changes its index entries, whatever the cause: a call, an import, a deletion or the end of a lifetime.
 //
 //   the catalog asks for it ──► building ──all instances are read──► ready
@@ -62,7 +62,7 @@ import {
 export interface IndexParts extends Pick<ClaimsInit, 'askAllGroups'> {
   readonly catalog: () => IndexCatalog
   readonly background: Background
-  /** A group's part of this index has another stamp. */
+  /** Called when a group's part of this index has changed. */
   readonly changed: (id: string) => void
 }
 
@@ -82,17 +82,17 @@ export interface Slot {
   head: Head
   totals: IndexTotals
   readonly indexer: Indexer
-  /** The census is never ahead of the build, and a build that has ended has completed it, unless release 0.3.0 has led the group since. */
+  /** Counts the instances by version (census.ts). It is never ahead of the build, and ends with it, unless release 0.3.0 has led the group since. */
   readonly census: Census
   /** The index of the last log entry that may have changed it. */
   stamp: number
   stalled?: string | undefined
-  /** A call's new state is looked at twice, and is the former state of the next call. */
+  /** Cache of the entries of the last two states. A call's new state is indexed twice, and is then the former state of the next call. */
   readonly recent: [Sibling, Indexed][]
   readonly pages: LruMap<string, { readonly stamp: number; readonly pairs: Pair[]; isWhole: boolean }>
 }
 
-/** What a draft does to the indexes, if they can take it. */
+/** What a draft (a new version of an object that is not in the log yet) does to the indexes, if they can take it. */
 interface Checked {
   /** In bytes. */
   readonly growth: number
@@ -104,7 +104,7 @@ interface Checked {
 
 const UNCHANGED: Checked = { growth: 0, newKeys: [] }
 
-/** The totals of an index, and two counts of its census. */
+/** The keys that a write may change besides entries: the totals of the index, and two counts of its census. */
 const COUNTS_CHANGED = 3
 
 /** What one step of a build or a sweep reads at most. It takes a few milliseconds. */
@@ -242,7 +242,7 @@ export class GroupIndexes {
     this.#work()
   }
 
-  /** Uniqueness does not change the entries, so it begins and ends without a build. */
+  /** Keeps an index that the new catalog still has. A change of `unique` does not affect the entries, so it needs no new build. */
   #keep(slot: Slot, definition: Head['definition'], revision: number): void {
     slot.head = { ...slot.head, revision }
     if (definition.unique === slot.head.definition.unique) return
@@ -259,15 +259,15 @@ export class GroupIndexes {
     if (this.#byId.get(slot.head.id) === slot) this.#init.store.append([this.#drop(slot)])
   }
 
-  /** An import replaces a damaged object, whose entries nobody can find. */
+  /** Rebuilds the indexes of an object's class, because an import replaces the damaged object, and its old entries cannot be derived. */
   replacing(key: Key): void {
     for (const slot of this.#slotsOf(key)) this.rebuild(slot)
   }
 
   /**
-   * What a draft does to the indexes, or why they cannot take it. Only the instance's own code is refused, and only for a new fault.
-   * Otherwise an index could keep an instance from being imported, upgraded or repaired. A call that upgrades it may be refused, because
-   * the sweep of its class upgrades it anyway.
+   * What a draft does to the indexes, or why they cannot take it.
+   * Only a change by the instance's own code is refused, and only if the indexes could hold the instance before. Otherwise an index could keep an
+   * instance from being imported, upgraded or repaired. A call that upgrades the instance may be refused, because the sweep upgrades it anyway.
    *
    * @param upgradedState the state between an upgrade and the rest of its event
    */
@@ -315,7 +315,7 @@ export class GroupIndexes {
     return { id, name: declared.at(-1)?.name ?? id, fields: definition.key }
   }
 
-  /** Adds what the next entry has to change in the indexes, because it changes this object. An index without room is built again. */
+  /** Adds the changes of the indexes to the log entry that changes this object. An index whose changes do not fit into the entry is built again. */
   update(changes: Change[], { key, before, after }: Draft): void {
     let size: EntrySize | undefined
     for (const slot of this.#slotsOf(key)) {
@@ -362,7 +362,7 @@ export class GroupIndexes {
     return slot
   }
 
-  /** Returns the change that the next entry has to make. */
+  /** Drops the index in memory. Returns the change that the next entry has to make. */
   #drop(slot: Slot): Change {
     const { id, className } = slot.head
     const others = this.#byClass.get(className)?.filter((other) => other !== slot) ?? []
@@ -373,7 +373,7 @@ export class GroupIndexes {
     this.#catalog = undefined
     slot.head = { ...slot.head, state: 'dropped' }
     this.#touch(slot)
-    // A full entry must have room for this, and nobody reads the definition again.
+    // The definition is replaced by a tiny one, because even a full entry must have room for this change. Nobody reads it again.
     return headChange({ ...slot, head: { ...slot.head, definition: { key: ['-'] }, cursor: '' } })
   }
 
@@ -445,7 +445,7 @@ export class GroupIndexes {
       const indexed = version === undefined ? DAMAGED : indexedIn(slot, id, version)
       const kind = kindOf(version, indexed.types)
       kinds.set(kind, (kinds.get(kind) ?? 0) + 1)
-      // Most of a large state is not looked at.
+      // Indexing skips most of a large state, so only an eighth of its size counts.
       bytes += indexed.bytes + value.length / 8
       if (head.state === 'ready' || cursor <= head.cursor) continue
       totals = difference(changes, slot, totals, id, NOT_INDEXED, indexed) ?? totals
@@ -461,7 +461,7 @@ export class GroupIndexes {
     return true
   }
 
-  /** The totals sort last, so the storage is given back with the last keys. */
+  /** Removes the next keys of a dropped index. Its totals sort last, so its storage is released together with its last keys. */
   #sweep(name: string): void {
     const { store } = this.#init
     const start = INDEX_KEYS.content + name
@@ -478,8 +478,8 @@ export class GroupIndexes {
 }
 
 /**
- * Whether no leader after this term has changed the state. A leader that knows indexes writes its term into their heads before any other
- * change, so such a leader would be of a release before 0.3.0.
+ * Whether no leader after this term has changed the state. A leader that maintains indexes first writes its term into their heads. So any change in
+ * a later term than the head's comes from a release before 0.3.0, which has left the index out of date.
  */
 function isUnchangedSince(log: Log, term: number): boolean {
   for (let { index } = log.last; (log.termAt(index) as number) > term; index--)

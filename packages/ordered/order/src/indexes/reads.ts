@@ -103,7 +103,7 @@ function* failuresOf({ indexes, slot }: Source): Iterable<Pair> {
   if (slot !== undefined && slot.totals.unindexed > 0) yield* indexes.scan(slot, FAILURES, EVERYTHING)
 }
 
-/** The entries in some parts of a span. A group has none in most parts, so the first entry beyond one tells which others to skip. */
+/** The entries in some parts of a span. A group has no entries in most parts, so the first entry beyond one part shows which others to skip. */
 function* entriesIn({ indexes, slot }: Built, whole: Span, parts: readonly Span[]): Generator<Pair> {
   let beyond: string | undefined
   for (const part of parts) {
@@ -121,7 +121,7 @@ function* entriesIn({ indexes, slot }: Built, whole: Span, parts: readonly Span[
   }
 }
 
-/** An instance whose lifetime is over has its entries until its timer removes it. */
+/** Leaves out the entries of expired instances, which stay in the index until a timer removes the instance. */
 function* liveEntries(source: Built, pairs: Iterable<Pair>, damaged: Set<Built>): Generator<Pair> {
   const { indexes, slot } = source
   if (slot.totals.entries === 0) return
@@ -163,7 +163,7 @@ function counted(
   return { count }
 }
 
-/** The types come from another node, and may be more than the key has fields. */
+/** The types come from another node, so the list may be longer than the key. */
 function hasTypes(position: string, types: KeyTypes): boolean {
   try {
     return mistypedField(position, types) === undefined

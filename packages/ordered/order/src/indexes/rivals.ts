@@ -1,4 +1,4 @@
-// Tells a claim (claims.ts) who else has its keys or has announced them, in the groups that one node leads.
+// Answers the check for a unique key (claims.ts): whether an instance has the key, or another group claims it, in the groups that one node leads.
 import { EMPTY_ANSWER, type PartialAnswer, type RivalsQuestion } from './format.ts'
 import type { Source } from './reads.ts'
 

@@ -2,10 +2,10 @@
 //
 //   request ──► the leaderships are confirmed ──► read and merge ──► until what was read is committed ──► answer
 //
-// Raft confirms a leader by a round of heartbeats (section 6.4 of Ongaro's dissertation). All that it needs is a majority of members who
-// were in the leader's term after the query had begun: then no later leader had been elected. So a request names the terms of its sender's
-// members, which with three voters is enough. For the other groups, the leader's node asks each node once. That changes nothing in the
-// groups, so those that are quiescent stay so. Requests that arrive together share the round.
+// So the node must first confirm that it still leads the groups. Raft does that with a round of heartbeats (section 6.4 of Ongaro's dissertation).
+// But any proof will do that a majority was in the leader's term after the query had begun, since no later leader can have been elected by then.
+// A request therefore names the terms of its sender's own members, which with three voters is enough. For the other groups, this node asks each voter's
+// node once. That wakes no quiescent group. Requests that arrive together share the round.
 import type { Failure, Millis, NodeId } from '@halley/model'
 import type { GroupMessageOf, Send } from '../group-messages.ts'
 import type { LocalGroups } from '../groups/local-groups.ts'
@@ -28,12 +28,12 @@ export interface IndexServerInit {
   readonly send: Send
 }
 
-/** One term of this node in one group. */
+/** A group that this node leads, in one term. */
 interface Led {
   readonly group: number
   readonly leader: Leader
   readonly service: Service
-  /** The request itself has confirmed it. */
+  /** The terms that the request names have confirmed the leadership already. */
   readonly isConfirmed: boolean
 }
 
@@ -207,7 +207,7 @@ export class IndexServer {
   #endRound(number: number, { askers, open }: Round): void {
     this.#rounds.delete(number)
     this.#confirming -= askers.length
-    // Heartbeats show whether another member leads.
+    // A round of heartbeats will show whether another member leads the groups that were not confirmed.
     for (const { leader } of open.values()) leader.unquiesce()
     for (const asker of askers) {
       asker.led = asker.led.filter(
@@ -242,10 +242,10 @@ export class IndexServer {
       rest: [],
       ...(question.op === 'rivals' ? rivalsIn(sources, question) : answerFrom(sources, request))
     }
-    // If this node has asked itself, the rest of a count would follow in the same step.
+    // An unfinished count is answered at the next tick. If this node had asked itself, the rest would otherwise run without a break.
     const reply: Asker['reply'] =
       result.rest.length === 0 ? asker.reply : () => this.#paused.push(() => asker.reply(result))
-    // Later entries have not changed the index, so the answer need not wait for them.
+    // The answer waits only until the last change of the index is committed, not for later entries.
     const behind = led.filter(({ leader }, at) => (sources[at]?.slot?.stamp ?? 0) > leader.commit)
     if (behind.length === 0) return reply(result)
     this.#uncommitted.add(asker)
@@ -313,7 +313,7 @@ function missedBy({ request, led }: Asker): number[] {
   return request.groups.filter((group) => !served.has(group))
 }
 
-/** In the order of the request. A group that this node no longer serves has 0, which no other has. */
+/** The stamp of each group's part of the index (format.ts), in the order of the request. It is 0 only for a group that this node no longer serves. */
 function stampsOf({ request, led }: Asker): number[] {
   const services = new Map(led.map(({ group, service }) => [group, service]))
   return request.groups.map((group) => {

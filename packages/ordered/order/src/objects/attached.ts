@@ -1,5 +1,6 @@
-// The attachments of a group's objects (model/attachments.ts), as keys of the group's state. They lie under the id of the object's life
-// (`born`), not under its key. So deleting an object only marks that life as garbage, whatever its size, and later entries sweep it.
+// Stores the attachments of a group's objects: keyed values beside an object's state, such as its rows (model/attachments.ts).
+// They are stored under the id of the object's life (`born`), which lasts from its creation to its deletion, and not under its key. So deleting an
+// object only marks that life as garbage, whatever its size, and later log entries remove the attachments.
 import {
   type AttachmentChange,
   type Attachments,

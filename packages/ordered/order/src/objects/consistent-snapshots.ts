@@ -7,7 +7,7 @@
 //   kept     the group delivers again. The snapshot can be read until its lease ends
 //
 // An import has only the step `importing`, which is a pause: a message must not reach a receiver that is about to be replaced.
-// Before it, the step `paused` without a lease raises the group's revisions: its id is a revision in hex.
+// Before that, an import raises the group's revisions. It asks for that with the step `paused`, no lease, and the revision in hex as the id.
 // All of this is in the log, so it survives a change of the leader, and a copy of the disk has it too.
 import { type Millis, type Span, under } from '@halley/model'
 import { type Change, changeBytes, type Pair } from '../disk/journal.ts'
@@ -22,7 +22,7 @@ import type { Readable } from './view.ts'
 const LEASE = stored(
   struct({
     step: oneOf(CUT_STEPS),
-    /** By the group's age. */
+    /** The end of the lease, on the group's `age` clock (group-clock.ts). */
     until: whole()
   })
 )
@@ -41,10 +41,10 @@ const CUTS = 4
 /** Saved values that one entry removes, and the bytes that finding them may read. */
 const SWEEP = { keys: 1_000, bytes: 4 * 1024 * 1024 }
 
-/** Leaves room below the highest counter of a context. */
+/** The highest revision that an import may ask for. It leaves room below the highest counter that a context can hold. */
 const HIGHEST_RAISE = 2 ** 48 - 2 ** 44
 
-/** What snapshots need of the group's store, which reads snapshots itself. */
+/** What snapshots need of the group's store. It is an interface because store.ts imports this file. */
 interface State {
   readonly view: Readable
   readonly age: Millis
@@ -92,7 +92,7 @@ export class ConsistentSnapshots {
       const [first] = [...this.#leases].sort(([, a], [, b]) => a.until - b.until)
       this.#record(first?.[0] as string, undefined)
     }
-    // A repeated query may arrive after the next step.
+    // A step never goes back, because a retried request may arrive after the next step.
     if (known === undefined || CUT_STEPS.indexOf(step) >= CUT_STEPS.indexOf(known.step))
       this.#record(cut, leaseMs === 0 ? undefined : { step, until: this.#store.age + leaseMs })
     return known !== undefined

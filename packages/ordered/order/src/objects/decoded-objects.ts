@@ -1,8 +1,8 @@
-// The objects that a leader has used lately, decoded, so that a call need not read and decode its instance.
+// Cache of the decoded objects that a leader has used lately, so that a call need not read and decode its instance.
 import { bareKey, type Key, LruMap, type Sibling, textKey, VALUE_BYTES } from '@halley/model'
 import { KEYS } from './format.ts'
 
-/** What the leaders of all groups keep together. Each keeps a few objects in any case. */
+/** The size of the caches of all groups together. Each may hold FEW_OBJECTS in any case. */
 const ALL_GROUPS_BYTES = 16 * 1024 * 1024
 const FEW_OBJECTS = 64
 
@@ -25,7 +25,7 @@ export class DecodedObjects {
     return this.#objects.get(key)
   }
 
-  /** The object's key in the state. The same string for each change is quick to look up. */
+  /** The object's key in the group's state. It is cached, because a Map finds a string faster if it is the very same one. */
   nameOf(key: Key): string {
     return this.#objects.peek(key)?.name ?? nameOf(key)
   }

@@ -1,5 +1,6 @@
-// The attachments of an ordered object, as the handlers of one event read them. They do that between two steps of the core, so reading
-// changes nothing and never throws. It only notes what it met, and service.ts draws the consequences when the event ends.
+// The attachments of an ordered object (keyed values beside its state, such as rows), as the handlers of one event read them.
+// Handlers run between two steps of the core, so reading changes nothing and never throws. It only records what it has read, and any damage.
+// service.ts acts on that record when the event ends.
 import {
   type Attachment,
   type Attachments,
@@ -11,7 +12,7 @@ import {
 import { Damaged } from '../disk/layout.ts'
 
 export interface Reading {
-  /** The life whose attachments the event has read, and the damage that it met there. */
+  /** The id (`born`) of the object whose attachments the event has read, and the damage that it found there. */
   readLife?: string | undefined
   damage?: Damaged | undefined
 }

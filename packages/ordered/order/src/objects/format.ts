@@ -1,7 +1,7 @@
 // The keys and value formats of a group's replicated state. Raft knows only keys and values; the leader gives them this meaning.
 // The messages and webhooks of objects have further keys (outbox/format.ts), and so do indexes (indexes/format.ts).
 //
-//   c                     the group's clocks (store.ts)
+//   c                     the group's clocks (group-clock.ts)
 //   e                     how far an import has raised the revisions (revisions.ts)
 //   h id                  how many objects have a code (sources.ts)
 //   i id                  that code
@@ -112,7 +112,7 @@ export const BYTES = stored(SUM)
 
 export const TOTALS = stored(struct({ count: SUM, bytes: SUM }))
 
-/** A byte in front tells any value from a damaged one. */
+/** An attachment is stored with a zero byte in front, so that even an empty value can be told from a damaged one, which reads as no bytes. */
 export const ATTACHMENT: Format<Uint8Array> = {
   encode(value) {
     const bytes = new Uint8Array(1 + value.length)
@@ -152,7 +152,7 @@ export const RECEIPT = stored(
   })
 )
 
-/** The mark of a session, and encoded answers with their numbers. */
+/** A page of a session (sessions.ts): encoded answers with their request numbers, and the mark, below which numbers are refused. */
 export const PAGE = stored(
   struct({ mark: whole(), answers: list(pair(whole(), view(LARGE_RECORD_BYTES)), LARGE_RECORD_BYTES) })
 )

@@ -8,10 +8,10 @@
 //   12:00    ?    14:00      12:00 to 14:00    continues as it was
 //   14:00    ?    14:00      14:00 to 14:00    follows the majority
 //
-// The time is in doubt when a term begins, when the leader's wall clock leaps forwards (its machine may have slept), and when the bounds
-// demand a leap. The group then serves nothing until the clocks are measured again, which takes one round trip. If the time has to go back
-// by less than five minutes, it runs at half speed instead. A new leader that has measured only two clocks, which disagree, takes the
-// earlier one, unless that lies before the group's last change.
+// The time is in doubt when a term begins, when the leader's wall clock leaps forwards (its machine may have slept), and when the bounds demand a leap.
+// The group then serves nothing until the clocks are measured again, which takes one round trip.
+// If the time has to go back by less than five minutes, it runs at half speed instead.
+// A new leader that has measured only two clocks, which disagree, takes the earlier one, unless that lies before the group's last change.
 //
 // `age` is for receipts and leases. It adds up how long leaders have led, and no wall clock can advance it.
 import type { ClusterClocks, Millis, NodeId } from '@halley/model'
@@ -47,13 +47,13 @@ const PATIENCE_MS = 1_000
 /** The leader's wall clock is finer than any sample, so it is shown if it is this close to the group's time. */
 const CLOSE_MS = 250
 
-/** The leaps of a wall clock that is wrong by more than this say nothing. A very fast clock would otherwise keep the time in doubt. */
+/** A leap of the leader's wall clock is ignored if that clock is wrong by more than this. A very fast clock would keep the time in doubt. */
 const WRONG_MS = 60_000
 
-/** A smaller step back may mean that the leader's monotonic clock is fast, so the age takes it too. */
+/** A correction backwards by less than this may mean that the leader's monotonic clock is fast, so it is applied to `age` too. */
 const DRIFT_MS = 15_000
 
-/** Waiting for the clocks to catch up with more than this would stop all timers for too long. */
+/** A larger correction sets the time back at once. Waiting for the clocks to catch up would stop all timers for too long. */
 const SET_BACK_MS = 300_000
 
 /** Measures a member's clock along with a message to it. A candidate thereby knows the clocks as soon as it has the votes. */

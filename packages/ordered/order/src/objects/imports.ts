@@ -1,5 +1,5 @@
-// Imports an object with rows. They do not fit into one entry, and yet the object has to be replaced at once. So the rows are first staged
-// in a hidden object, part by part. The put that restores the state then takes over that object's life, and with it the rows.
+// Imports an object with rows. The rows do not fit into one log entry, yet the object has to be replaced atomically. So they are first staged in a
+// hidden object, part by part. The put that restores the state then takes over the hidden object's id (`born`), under which the rows are stored.
 //
 // The hidden object counts towards the storage limits and expires like any other, so an import that is abandoned leaves nothing behind.
 // It may use the room of the object that it replaces, or a cluster that is half full could not restore its own backup.
@@ -22,7 +22,7 @@ import type { Draft, Store } from './store.ts'
 /** How long staged rows wait for their next part. */
 const STAGED_MS = 600_000
 
-/** A token is 16 hex digits that begin with these. A restored version names one as its `born`, which has no other meaning there. */
+/** A token is 16 hex digits that begin with these. The put of an import passes the token in its version's `born`, which is otherwise unused. */
 const TOKEN_MARK = '5746ed00'
 
 /** The token of the rows of an import, up to and including one part. */
@@ -59,7 +59,7 @@ export function stage(
     rowsFull(store.attachmentsOf(after).totals(ROWS_TABLE).bytes + bytes) ??
     store.roomFailure(draft, undefined, replaced)
   if (failure === undefined) store.append([], draft)
-  // The earlier parts would take the last of the room from everybody else.
+  // After a failure the earlier parts are removed, or they would use up the last free storage.
   else if (before !== undefined) store.append([], { key: hidden, before, after: undefined })
   return failure
 }

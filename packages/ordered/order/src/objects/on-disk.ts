@@ -1,5 +1,6 @@
-// Reads ordered objects straight from the disks of members, for restoring a backup and for tools that show replicas. Nodes never read
+// Reads ordered objects straight from the disks of Raft members, for restoring a backup and for tools that show replicas. Running nodes never read
 // objects this way. Each object is as of the last entry in a member's log, which may not have been committed.
+// The parameter `cut` is the id of a consistent snapshot (consistent-snapshots.ts).
 
 import { type RowPosition, spanOfExport } from '@halley/class-model'
 import {
@@ -87,8 +88,8 @@ export function outboxesOnDisks(disks: readonly Disk[], cut?: string) {
 }
 
 /**
- * What the disks have of the groups; undefined if they know of none. A group is whole if a copy has the consistent snapshot, or if a
- * majority of its members is there. Otherwise even the longest log may lack acknowledged writes.
+ * Describes the groups on the disks; undefined if the disks know of none. A group is `missing` if no disk has its log.
+ * It is `lagging` unless a disk has the consistent snapshot, or a majority of its members is there: even the longest log may then lack acknowledged writes.
  */
 export function groupsOnDisk(disks: readonly Disk[], cut?: string) {
   if (cut === undefined && disks.every((disk) => disk.read(GROUP_SET_KEY) === undefined)) return undefined
@@ -117,7 +118,7 @@ export function groupsOnDisk(disks: readonly Disk[], cut?: string) {
   return { ...found, cluster: actor, groups: views.length }
 }
 
-/** Stands in for a damaged record: any message may have run. */
+/** Stands in for a damaged record of received messages. It says that any message may have run already. */
 const UNKNOWN: Recorded = { received: [], floor: 'f'.repeat(14) }
 
 const EMPTY: Readable = { read: () => undefined, scan: () => [] }
@@ -158,7 +159,7 @@ function longestLog(disks: readonly Disk[], group: number) {
   const keys = groupKeys(group)
   let best: { readonly epoch: number; readonly log: Log } | undefined
   for (const disk of disks) {
-    // Nothing takes the journal's changes, so the disk stays as it is.
+    // This journal is never flushed, so the disk stays as it is.
     const found = unlessDamaged(() => ({
       epoch: MEMBER.decode(disk.read(keys.member)).epoch,
       log: new Log(new Journal(disk), keys, ORDER_DEFAULTS)

@@ -1,8 +1,8 @@
-// The next entry of a group's log, while calls still join it. It stays open until the disk can take it, or something else needs the log. It
-// has the last state of each instance, the last value of every other key, such as a row, and the answers for retries.
+// The open entry: the next entry of a group's log, while calls are still being batched into it. It stays open until the disk can take it, or something
+// else needs the log. It has the last state of each instance, the last value of every other key, such as a row, and the retries' answers.
 //
-// A revision comes from the index of an entry. Different instances may have the same one, but each call of one instance needs its own. So
-// an empty entry precedes it for each earlier call of the first instance, and every other instance changes only once:
+// A revision comes from the index of a log entry. Different instances may share a revision, but each call of one instance needs its own.
+// So the entry is preceded by an empty one for each earlier call of the first instance, and every other instance may change only once:
 //
 //   index      41   42   43
 //   entry      [ ]  [ ]  [the changes of all five calls]
@@ -24,9 +24,9 @@ export interface Changed {
 }
 
 export class OpenEntry {
-  /** Few enough to be searched, since their calls are limited. */
+  /** An array is fast enough to search, because an entry has few calls. */
   readonly instances: Changed[] = []
-  /** The indexes of the log that it takes. */
+  /** How many indexes of the log it takes, with the empty entries before it. */
   length = 1
   /** The changes to keys other than those of the instances. */
   changes: Map<string, Uint8Array | null> | undefined

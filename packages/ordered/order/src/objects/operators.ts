@@ -1,4 +1,4 @@
-// What the leader of a group answers to the questions of operators (../questions.ts), who bypass the handlers of its objects.
+// Answers the administrative questions (../questions.ts) at a group's leader, such as listings, exports and imports. They bypass all handlers.
 // service.ts holds each answer back until a majority has confirmed the leader, and has committed what the question has changed.
 import { type Failure, NO_TOTALS } from '@halley/model'
 import { pageOfDeadLetters } from '../outbox/dead-letters.ts'

@@ -1,9 +1,10 @@
 // Bounds the disk space of receipts (receipts.ts). They cannot be dropped early, or a retry would run twice. So a request whose receipt has
 // no room is refused, and its changes are discarded.
 //
-// The receipts of all groups at a node may take as much as its objects may. Each group has its part of that in any case, and at least
-// RESERVED_BYTES, even if another group has taken more. An address is refused when it holds four times what is still free, and for a large
-// receipt when it holds as much as is free. So other addresses still find room, and so do small answers at the same address.
+// The receipts of all groups at a node may take as much space as its objects may. Each group is guaranteed an equal part of that, and at least
+// RESERVED_BYTES, even if another group has taken more.
+// A client address is refused when it holds four times what is still free. For a large receipt, it is refused when it holds as much as is free.
+// So other addresses still find room, and so do small answers at the same address.
 import { type Source, sourceOf } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
 import { unlessDamaged } from '../disk/layout.ts'
@@ -29,7 +30,7 @@ export interface RoomInit {
   readonly groups: number
 }
 
-/** The receipts of one generation. A new leader knows only their sum. */
+/** The bytes of one generation's receipts (receipts.ts), and of each client address. A new leader knows only the sum. */
 interface Tally {
   bytes: number
   readonly bySource: Map<Source, number>
@@ -97,7 +98,7 @@ export class ReceiptRoom {
     this.#current.bySource.set(source, (this.#current.bySource.get(source) ?? 0) + bytes)
   }
 
-  /** Bytes of the current generation are replaced. @param charges who was charged for them, as far as that is known */
+  /** Frees bytes of the current generation, because a page is replaced. @param charges who was charged for them, as far as that is known */
   release(bytes: number, charges: readonly (readonly [Source, number])[]): void {
     const { bySource } = this.#current
     this.#current.bytes = Math.max(0, this.#current.bytes - bytes)

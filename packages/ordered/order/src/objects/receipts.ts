@@ -6,8 +6,9 @@
 // nothing. A large answer without a change is stored only while there is plenty of room. Otherwise its receipt only says that the request
 // has no effect. A retry then runs again, and fails if it would have one.
 //
-// Receipts are stored by generations of the group's age. The current and the previous generation are consulted; older ones are removed.
-// receipt-room.ts bounds their size. The answer to a numbered request is kept by its session instead, and for less long (sessions.ts).
+// Receipts are stored in generations: periods of `receiptMs` on the group's `age` clock (group-clock.ts). The current and the previous generation are
+// consulted, and older ones are removed. receipt-room.ts bounds their size.
+// A request may be numbered within a session instead. The session then keeps its answer, only until the sender has it (sessions.ts).
 import {
   type Attempt,
   awaitsLateReply,
@@ -45,7 +46,7 @@ export interface IdentifiedRequest {
   readonly attempt: Attempt
   /** The names under which it is known while it is in progress. */
   readonly names: readonly string[]
-  /** The name of the request's predecessor, if the request names one. */
+  /** The name of the request's predecessor, which must have run first, if the request names one. */
   readonly after: string | undefined
   /** The request's place in a session. `session` includes the user and the scope. */
   readonly numbered: Numbered | undefined
@@ -73,9 +74,9 @@ export const NO_ROOM: Failure = {
 }
 
 export function identify(request: ClientRequest, caller: Caller, attempt: Attempt): IdentifiedRequest {
-  // Anybody may replay a signed write, with any id. Only a receipt under the id in its proof stops that.
+  // A signed write uses no session. Anybody could replay it under another id, and only a receipt under the signed id stops that.
   const numbered = caller.request === undefined ? numberedOf(caller, attempt.scope, attempt.id) : undefined
-  // Nobody else can guess the session in an id that the client's node has made, so that id is name enough.
+  // An id that the client's node has made needs no further name, because nobody else can guess its session.
   const isOwn = numbered !== undefined && attempt.scope === caller.id
   const names = isOwn ? [attempt.id] : namesOfAttempt(caller, attempt)
   const after = isOwn ? attempt.after : nameOfPredecessor(caller, attempt)
@@ -94,7 +95,7 @@ function numberedOf({ id: origin, user = '' }: Caller, scope: string, id: string
   return numbered
 }
 
-/** The name that a session had last. The same string for each request is quick to look up. */
+/** Cache of each session's full name. Reusing the very same string for each request makes lookups in a Map faster. */
 const lastName = memoize(4_096, (_session: string) => ({ scope: '', user: '', name: '' }))
 
 const UNKNOWN: ClientResponse = { ok: false, failure: OUTCOME_UNKNOWN }
@@ -132,7 +133,7 @@ export class Receipts {
     this.#oldest = this.#findOldest()
   }
 
-  /** Whether they take room that other groups may need. */
+  /** Whether the receipts take more than RESERVED_BYTES, and so space that other groups may need. */
   get areMany(): boolean {
     return this.#room.bytes > RESERVED_BYTES
   }
@@ -146,7 +147,7 @@ export class Receipts {
       const answer = session.answer(numbered.number)
       if (answer !== undefined) return responseFor(caller, ANSWER.decode(answer))
       if (numbered.number < session.mark) return UNKNOWN
-      // If no member can read a page, new requests still have to run. A node's own session would otherwise fail for minutes.
+      // If no member can read a page of the session, new requests still have to run. A node's own session would otherwise fail for minutes.
       const { damage } = session
       if (damage !== undefined && (elapsedMs > 0 || (damage.isLocal && this.#retire()))) throw damage
       // Only a retry can have a receipt from a release before sessions.
@@ -180,7 +181,7 @@ export class Receipts {
       answer = { response: NOT_KEPT, capability: undefined }
       bytes = ANSWER.encode(answer)
     }
-    // A deletion is always possible. Each needs an object, whose creation was not forced.
+    // A deletion gets its receipt even without room. That is bounded, because each deletion needs an object whose creation found room.
     const isForced = hasEffect && request.op === 'delete'
     const session = numbered && this.#sessions.get(numbered.session)
     const outcome = numbered && session?.add(numbered, bytes, caller, this.#room, isForced)

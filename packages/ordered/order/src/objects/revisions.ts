@@ -1,5 +1,5 @@
-// Numbers the entries of a group for revisions. An entry's position is its index, plus an offset once an import has raised the revisions
-// above those of its source. The index itself cannot jump while the group has several members.
+// Maps the index of a log entry to its position, from which revisions are derived. The position is the index plus an offset.
+// The offset is 0 until an import raises the revisions above those of its source. The index itself cannot jump while the group has several members.
 import type { Change } from '../disk/journal.ts'
 import { stored, unlessDamaged } from '../disk/layout.ts'
 import { recoveriesOf } from '../groups/epoch.ts'
@@ -7,7 +7,7 @@ import { struct, type TypeOf, whole } from '../wire/codec.ts'
 import { HIGHEST_SUM, KEYS } from './format.ts'
 import type { Readable } from './view.ts'
 
-/** The position that an entry had. */
+/** The anchor stores the offset, as the index and the position of one entry. */
 const ANCHOR = stored(struct({ epoch: whole(), index: whole(), position: whole(0, HIGHEST_SUM) }))
 
 type Anchor = TypeOf<typeof ANCHOR>
@@ -15,7 +15,7 @@ type Anchor = TypeOf<typeof ANCHOR>
 /** The anchor is written again after this many entries, so that a recovery knows roughly how far the positions had got. */
 const RENEWAL = 2 ** 20
 
-/** As far as a recovery moves the index (groups/local-groups.ts), plus the entries since the anchor. */
+/** How far positions jump at a recovery: as far as the index does (groups/local-groups.ts), plus the entries since the anchor. */
 const RECOVERY = 2 ** 32 + RENEWAL
 
 export class Positions {
@@ -55,7 +55,7 @@ export class Positions {
     this.#anchor = undefined
   }
 
-  /** What the entry has to record. */
+  /** The new anchor that the entry with this index has to store, if one is due. */
   change(index: number): Change | undefined {
     const anchor = this.#anchor
     if (

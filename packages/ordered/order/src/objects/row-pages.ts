@@ -69,7 +69,7 @@ export class RowPages {
 
   /** @throws Damaged */
   read(asked: FieldsOf<'rows'>): RowsPage {
-    // The wire format has no name for the span of an export, so the leader supplies it.
+    // An export begins with `snapshot` 0. Its span includes the room's connections, which the wire format cannot express, so it is set here.
     const listing = asked.snapshot === 0 ? { ...asked, span: spanOfExport() } : asked
     const { key, span, limit, snapshot: wanted } = listing
     const store = this.#store

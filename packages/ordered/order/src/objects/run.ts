@@ -23,7 +23,7 @@ import type { Draft } from './store.ts'
 
 export type EventRequest = ClientRequest | { readonly op: 'tick'; readonly key: Key; readonly on: 'primary' }
 
-/** An event cannot commit yet. It keeps its object's gate meanwhile, and its changes take an entry of their own. */
+/** An event cannot commit yet. No other event of its object runs meanwhile, and its changes will take a log entry of their own. */
 export interface Postponed {
   /** Calls `retry` once, in a later step of the node, and also if the term ends. The event then offers the same commit again. */
   until(retry: () => void): void
@@ -41,7 +41,7 @@ export interface OrderedEvent {
   commit(commit: Commit): Written
   /** Calls `action` when the event is committed, and not at all if it is discarded. */
   afterwards(action: () => void): void
-  /** The handlers of a batch that began with this event have run. False if one of them has read damaged rows, and it is not known which. */
+  /** Called after the handlers of a batch that began with this event. False if one of them has read damaged rows; it is not known which. */
   isBatchSound(): boolean
   /** @param response undefined for a tick */
   end(response: ClientResponse | undefined): void
@@ -51,7 +51,7 @@ export interface OrderedEvent {
 export interface Requester {
   readonly id: number
   readonly reply: (result: Result) => void
-  /** Whether the log has an entry for it. */
+  /** Whether the log has an entry for the query, so that it may take effect. */
   isLogged: boolean
 }
 
@@ -76,9 +76,9 @@ export class Run implements OrderedEvent, Reading {
   waiting: readonly (() => void)[] = []
   /** An earlier attempt was answered without an effect, so this one must have none. */
   isRerun = false
-  /** The event is in its object's mailbox, or beyond. */
+  /** The event has been passed to the objects core, where it may still be queued. */
   hasBegun = false
-  /** Why it must not run. That leaves no receipt. */
+  /** Why the event must not run. Such a refusal leaves no receipt. */
   refusal: Failure | undefined
   readLife: string | undefined
   damage: Damaged | undefined
@@ -88,7 +88,7 @@ export class Run implements OrderedEvent, Reading {
   /** The event's messages and webhooks. */
   sent: { readonly key: Key; readonly born: string; readonly sending: Sending } | undefined
   room: RoomChanges | undefined
-  /** To the unique keys that it gives its instance. */
+  /** The event's claim to the unique keys that it gives its instance (indexes/claims.ts). */
   claim: Claim | undefined
   readonly #steps: RunSteps
 

@@ -222,8 +222,8 @@ export class Service {
   }
 
   /**
-   * Watches and cuts need heartbeats to end in time. A timer or a send needs them so that a dead leader is replaced before it is due.
-   * Receipts need them to expire.
+   * Whether the group can do without frequent heartbeats. Watches, consistent snapshots (cuts) and receipts need them to expire in time.
+   * A timer or a send needs them so that a dead leader is replaced before it is due.
    */
   get mayQuiesce(): boolean {
     return (
@@ -256,7 +256,7 @@ export class Service {
     if (query.kind === 'watch') this.#poll(requester, query.key, query.revision)
     else if (isRoomQuery(query))
       this.rooms.ask(query, (result) => this.#answer(requester, 'code' in result ? failed(result) : result))
-    // A message that left before the pause of an import may be one that the import is about to take back.
+    // An import refuses deliveries: a message that left before its pause may be one that the import is about to take back.
     else if (!this.#hasRoom || (query.kind === 'deliver' && this.#cuts.isImporting))
       this.#answer(requester, failed(BUSY))
     else if (query.kind === 'deliver')
@@ -281,7 +281,7 @@ export class Service {
     }
     for (let left = SWEEPS; left > 0 && this.#hasRoom && this.#receipts.sweep(); ) left--
     for (let left = SWEEPS; left > 0 && this.#hasRoom && this.#cuts.sweep(); ) left--
-    // A cut would have to save all the garbage.
+    // Garbage is not removed during a consistent snapshot, which would have to save all of it.
     for (let left = SWEEPS; left > 0 && this.#hasRoom && this.#cuts.size === 0 && this.#store.sweep(); )
       left--
     if (this.#hasRoom && this.#cuts.size === 0) this.#outbox.dead.sweep()
@@ -303,6 +303,7 @@ export class Service {
     for (const requester of [...this.#askers.values()]) this.#redirect(requester)
   }
 
+  /** Whether the leader serves, and its backlog of uncommitted entries and held answers allows more. */
   get #hasRoom(): boolean {
     const { leader, log } = this.#init
     const { commit, held } = leader
@@ -353,18 +354,18 @@ export class Service {
   #admitAfter(earlier: Run, requester: Requester, request: ClientRequest, caller: Caller): void {
     if (earlier.waiting.length >= WAITING_ATTEMPTS) return this.#answer(requester, failed(REPEATED))
     earlier.whenEnded(() => {
-      // If this attempt waited for the claim as well, its client would time out without learning that nothing was done.
+      // The earlier attempt gave up on a unique key. If this one waited as long, its client would time out without learning that nothing was done.
       if (earlier.claim?.failure?.code === 'BUSY') this.#fail(requester, earlier.claim.failure)
       else this.#admit(requester, request, caller)
     })
   }
 
   /**
-   * While the majority is slow, each gateway that the client has tried sends the request again and again. These attempts share one place
-   * among the held answers, or a few hundred requests would fill them all.
+   * Answers a retry from its receipt, once the leadership is confirmed. While the majority is slow, each gateway that the client has tried sends the
+   * request again and again. These attempts share one place among the held answers, or a few hundred requests would fill them all.
    */
   #repeat(requester: Requester, { names }: IdentifiedRequest, response: ClientResponse): void {
-    // An attempt that was too old to run may be followed by one that has run, and whose entry comes later.
+    // The outcome is part of the name: an attempt that was too old to run may be followed by one that has run, and whose entry comes later.
     const name = JSON.stringify([names, response.ok || response.failure.code])
     const repeats = this.#repeats.get(name) ?? []
     if (repeats.length >= WAITING_ATTEMPTS) return this.#answer(requester, failed(REPEATED))
@@ -390,7 +391,7 @@ export class Service {
     this.#init.run(run)
   }
 
-  /** The predecessor need not be committed: its changes come first in the log. */
+  /** Refuses a request whose predecessor has not run. The predecessor need not be committed: its changes come first in the log. */
   #turnFailure({ identified }: Run): Failure | undefined {
     if (identified?.after === undefined || this.#isOver) return undefined
     try {
@@ -460,6 +461,7 @@ export class Service {
     return readLife === undefined || this.#store.isAlive(key, readLife) ? undefined : ELSEWHERE
   }
 
+  /** Commits an event, and notes what it does to the object's room: its connections and broadcasts. */
   #commitWithRoom(run: Run, commit: Commit): Written {
     const { sending } = commit
     const written =
@@ -478,7 +480,7 @@ export class Service {
     const failure =
       this.#outbox.pending.roomFailure(key, bornBefore, sending, run.outboxEvent !== undefined) ??
       this.#diskFailure([], false)
-    // A tick has no client who would see this.
+    // A tick has no client to receive the failure, so the failure is reported here.
     const refused = (why: Failure): Failure => {
       if (why !== ELSEWHERE && run.request.op === 'tick') this.#init.transport.report(key, why)
       return why
@@ -518,6 +520,7 @@ export class Service {
     return outbox === undefined ? response : { ...response, outbox }
   }
 
+  /** Turns an event's changes into `run.draft`, after checking the indexes, the unique keys and the storage limits. `#conclude` logs the draft. */
   #commit(run: Run, { key, base, edits, attached, visitor, upgradedState, sending }: Commit): Written {
     const { request } = run
     const before = this.#load(request)
@@ -598,15 +601,15 @@ export class Service {
   }
 
   #isForNextLeader(failure: Failure): boolean {
-    // A method may throw any code.
+    // A failure that a method has thrown can have any code, so it says nothing about this node's limits.
     return (
       failure === ELSEWHERE || (failure.details?.method === undefined && this.#init.refused(failure.code))
     )
   }
 
   /**
-   * Sends are numbered by their entries, a snapshot has to see each change before it is made, and a claim must last until its key is in
-   * the index. So those take entries of their own.
+   * Whether the event may share the open entry (open-entry.ts) with other calls. Three kinds cannot: sends are numbered by their entries, a
+   * consistent snapshot has to see each change before it is made, and a claim must last until its key is in the index.
    */
   #mayJoin({ request, draft, sent, outboxEvent, claim }: Run): boolean {
     if (!isGetOrCall(request) || (sent ?? outboxEvent ?? claim) !== undefined || this.#cuts.size > 0)
@@ -614,6 +617,7 @@ export class Service {
     return draft === undefined || keepsCode(draft.before, draft.after)
   }
 
+  /** Ends an event: records its receipt and its sends, logs its changes, and holds its answer until the commit or the leader's confirmation. */
   #conclude(run: Run, response: ClientResponse | undefined): void {
     const { request, requester, identified, isRerun, draft, outboxEvent, sent } = run
     if (sent && identified && response) {
@@ -643,7 +647,8 @@ export class Service {
       (response && outboxEvent?.conclude(response, sent !== undefined, draft !== undefined)) ?? []
     const receipt = this.#receipts.changes()
     const changes = [...receipt, ...(added?.changes ?? []), ...concluded]
-    // An emitted call has no answer that could be stale, and its broadcasts must keep their place among those of writes.
+    // With nothing to log, the leader is confirmed first. A room's event waits for earlier commits instead: an emitted call has no answer that could be
+    // stale, and its broadcasts must keep their place among those of writes.
     if (draft === undefined && changes.length === 0) {
       if (room === undefined) return leader.afterConfirmation(release)
       return log.last.index <= leader.commit ? release() : leader.afterCommit(release)
@@ -688,6 +693,7 @@ export class Service {
     return this.#retire(error)
   }
 
+  /** Handles damaged data. If another member may have it intact, this leader leaves the group, and the request is sent again. */
   #retire({ isLocal }: Damaged): Failure {
     return isLocal && this.#init.damaged() ? ELSEWHERE : DAMAGED
   }
@@ -753,7 +759,7 @@ const MAIL_BYTES = 256 * 1024
 /** Attempts that may wait for an earlier attempt at the same request. */
 const WAITING_ATTEMPTS = 16
 
-/** Calls of one instance keep their order in its mailbox, so a successor can queue at once, and join the same batch. */
+/** Whether the predecessor is a call that is already queued for the same instance. Calls keep their order there, so the successor need not wait. */
 function isAheadOf({ hasBegun, identified }: Run, { op, key }: ClientRequest): boolean {
   return hasBegun === true && op === 'call' && identified?.request.op === op && identified.request.key === key
 }

@@ -1,5 +1,5 @@
-// Keeps the answers to numbered requests (dht/model/src/sessions.ts) until their sender has them. receipts.ts uses this in place of one receipt
-// for each request.
+// A session is one sender's series of numbered requests (dht/model/src/sessions.ts). This file keeps their answers until the sender has them, which
+// receipts.ts uses in place of one receipt for each request. Each request carries a mark: the sender needs no answer below that number.
 //
 // The answers that one entry gives to a session form a page, which also has the session's mark. A page is stored in a numbered slot, and
 // the next page replaces one whose answers are all below the mark:
@@ -53,7 +53,7 @@ class Session {
   readonly #view: Readable
   readonly #prefix: string
   readonly #pageOf = new Map<number, Page>()
-  /** The pages with answers that may be needed, oldest first, and the others. */
+  /** The pages with answers that may be needed, oldest first, and those whose slots can be reused. */
   readonly #needed: Page[] = []
   readonly #free: Page[] = []
   #slots = 0

@@ -1,5 +1,6 @@
-// The ordered objects of one Raft group, as its leader reads and writes them. Each write has an entry of the log, whose position gives the
-// object's revision (revisions.ts). Calls share an entry (open-entry.ts). Methods that read throw Damaged.
+// The ordered objects of one Raft group, as its leader reads and writes them. Each write has an entry of the log, whose position gives the object's
+// revision (revisions.ts). Calls share the open entry (open-entry.ts) until it is sealed, that is, appended to the log.
+// An object's life lasts from its creation to its deletion, and has the id `born`. Methods that read throw Damaged.
 
 import { hasConnections, hasExportedRows } from '@halley/class-model'
 import {
@@ -67,11 +68,11 @@ export interface StoreInit extends GroupClockInit {
   readonly recorded: () => Change[]
   /** An entry is about to change these attachments. */
   readonly changing: (version: Sibling, changes: readonly AttachmentChange[]) => void
-  /** What an entry with these changes has to save for cuts. */
+  /** The former values that an entry with these changes has to save for consistent snapshots. */
   readonly preserve: (changes: readonly Change[]) => readonly Change[]
   /** Adds the changes of indexes to those of an entry that changes the object. */
   readonly index: (changes: Change[], change: Draft) => void
-  /** An entry has deleted the object with this life, or has imported another. */
+  /** An entry has deleted the object, or an import has replaced it. `before` and `after` are the ids of the lives. */
   readonly replaced: (key: Key, before: string | undefined, after: string | undefined) => void
   /** An entry has changed the object. `dueAt`: when it has to be woken next. */
   readonly changed: (key: Key, dueAt: Millis | undefined) => void
@@ -100,6 +101,7 @@ export class Store {
   readonly #cache: DecodedObjects
   #open: OpenEntry | undefined
   #mayHaveGarbage = true
+  /** Bytes from `count` that no entry has recorded yet. */
   #uncounted = 0
   /** A draft is checked for room before it is appended, and its attachments are looked up only once. */
   readonly #attaching = new WeakMap<Draft, Attaching>()
@@ -223,9 +225,10 @@ export class Store {
   }
 
   /**
-   * @param changes gets those that every entry has, and those of indexes and snapshots
-   * @param objects whose changes they are
-   * @param draft if the view does not have its changes yet
+   * Appends one entry to the log.
+   * @param changes the entry's changes. The clocks, and the changes of indexes and consistent snapshots, are added to this array
+   * @param objects the objects that the entry changes
+   * @param draft given if the view does not have its changes yet
    */
   #append(changes: Change[], objects: readonly Draft[], draft?: Draft): void {
     const { leader, log, index, preserve, changing } = this.#init
@@ -328,7 +331,10 @@ export class Store {
     return this.#init.diskFailure(changes, false) ?? this.#limitFailure(new Map([[KEYS.usage, bytes]]))
   }
 
-  /** @param isOwn one of Halley's own objects. Those may use their group's share at a full node, so that a class can still be removed */
+  /**
+   * Checks the storage limits. @param isOwn one of Halley's own objects, which may use its group's share at a full node, so that a class can still
+   * be removed
+   */
   #limitFailure(
     growths: ReadonlyMap<string, number>,
     visitor?: Visitor,
@@ -392,7 +398,7 @@ export class Store {
     let [seen, bytes, last] = [0, 0, after]
     for (const [name, value] of view.scan(span)) {
       const key = keyText(name.slice(1))
-      // Only a leader that lies stores such a name, and no node could read a page that has it.
+      // Only a malicious leader stores an invalid key, and no node could read a page that has it.
       if (!isKey(key)) continue
       if (seen++ === limit || bytes >= PAGE_BYTES) return { objects, unread, next: last }
       last = key
@@ -430,7 +436,7 @@ export class Store {
     const bytes = this.view.read(KEYS.object + name)
     const version = bytes === undefined ? undefined : readVersion(this.#codes, bytes)
     this.#cache.set(key, version)
-    // A recovery may have continued from part of a snapshot, which had the object but not its alarm.
+    // Restores a missing key for the object's wake time. A recovery may have continued from a partial snapshot, which had only the object.
     const due = wakeTime(version)
     const wake = due === undefined ? undefined : KEYS.timer + numberKey(due) + name
     if (wake !== undefined && this.view.read(wake) === undefined) {
@@ -455,7 +461,7 @@ export class Store {
     const isHidden = joins && bareKey(key).startsWith(HIDDEN)
     if ((joins && !isHidden) || (staged && hasConnections(this.attachmentsOf(staged.version))))
       changes.push([roomKey(key), MARK])
-    // The object's alarm stays, and is dropped when it finds no object.
+    // The key for the staged object's wake time stays. timers.ts drops it when it finds no object.
     if (staged !== undefined) changes.push([KEYS.object + textKey(bareKey(staged.key)), null])
     if (before && before.born !== after?.born && attachedBytes(this.view, before.born) !== undefined) {
       changes.push(garbageMark(before.born))

@@ -1,6 +1,6 @@
-// Hands the requests of this node's clients to the router. One that comes without an id gets one, so that the router can send it again.
-// The node has one session in each group for this (objects/sessions.ts). A single session would let a group without a leader hold back
-// the mark in all others.
+// Hands the ordered requests of this node's clients to the router. A request without an id gets one, so that the router can safely retry it.
+// The ids are numbers in a session (objects/sessions.ts), and the node has one session for each group. With a single session, a request that waits for a
+// group without a leader would keep all other groups from dropping their stored answers.
 import {
   type Attempt,
   type Caller,
@@ -38,7 +38,7 @@ export class ClientRequests {
 
   /** Returns a function that cancels the request. It gets no response then. */
   start(request: ClientRequest, given: Caller, done: (response: ClientResponse) => void): () => void {
-    // An emitted call is never retried, so it needs no id.
+    // An emitted call (sent through a room, without waiting for a response) is never retried, so it needs no id.
     const isEmit = given.connection?.event === 'emit'
     const own = isEmit || given.attempt !== undefined ? undefined : this.#ownAttempt(request.key)
     const attempt = isEmit ? undefined : (given.attempt ?? own?.attempt)

@@ -7,6 +7,7 @@
 //         └── `elsewhere`, a broken connection, silence ◄──┘
 //
 // A node that knows nothing of a group says just that. Only a leader can say that an object does not exist.
+// The maker is the node that generated the cluster's id (groups/creation.ts).
 import {
   type Failure,
   type Key,
@@ -63,11 +64,11 @@ export interface Pending {
   route: Route
   /** Each sending has an id of its own. */
   ids: readonly number[]
-  /** Sendings that may have been carried out. */
+  /** How many sendings may have been carried out. */
   inDoubt: number
   /** The last refusal that did not end the query, because another sending was in doubt. */
   refusal?: Failure
-  /** When it should have timed out, if this node had just been paused. It then waits a little longer, to learn how its group is. */
+  /** Set if the query timed out just after this node was paused. It then waits a little longer, to learn the state of its group. */
   extendedAt?: Millis
   /** The node that the query was last sent to, unless it has refused the query. */
   sentTo: NodeId | undefined
@@ -93,7 +94,7 @@ interface Route {
   via: NodeId | undefined
   isDirect: boolean
   heardAt: Millis
-  /** A follower that hears the leader, and since when one does while the leader does not answer here. */
+  /** A follower that could pass queries on, because it hears the leader while this node does not. `since`, `at`: the first and last such report. */
   relay: { readonly node: NodeId; readonly since: Millis; readonly at: Millis } | undefined
   findAt: Millis
   findMs: number
@@ -225,7 +226,7 @@ export class Router {
     }
   }
 
-  /** A leader knows which voters answer it. Without one, a majority that answers this node is about to elect one. */
+  /** Notes whether the group has a majority: by the leader's report, or else because a majority answers this node and will elect one. */
   #noteMajority(route: Route, { member, term, members, leading }: GroupStatus): void {
     const now = this.#init.now()
     const { answeredAt } = route
@@ -252,7 +253,7 @@ export class Router {
 
   answered(from: NodeId, { id, result }: GroupMessageOf<'answer'>): void {
     const sending = this.#byId.get(id)
-    // Ids are easy to guess. This node itself answers a query that cannot be sent.
+    // Only the node that was asked may answer, since ids are easy to guess. This node itself answers a query that cannot be sent.
     if (sending === undefined || (from !== sending.to && from !== this.#init.self)) return
     const { pending } = sending
     const { route, ids, query } = pending
@@ -302,6 +303,7 @@ export class Router {
     for (const route of this.#routes.values()) if (route.pending.size > 0) this.#check(route)
   }
 
+  /** Times out or resends the group's queries. If the leader is silent, looks for it again, and switches to a follower that can reach it. */
   #check(route: Route): void {
     const now = this.#init.now()
     let oldest = Number.POSITIVE_INFINITY
@@ -343,9 +345,9 @@ export class Router {
   #timeoutMs(query: Query): Millis {
     const { kind } = query
     const { options } = this.#init
-    // There is only the chance that this node is about to meet another.
+    // The timeout is short, because the query can only succeed if this node is about to meet another.
     if (this.#isTooLonely) return Math.min(options.requestTimeoutMs, 2_000)
-    // A room stands still until a lost poll or announcement is made again.
+    // The timeout is short, because a room is stalled until a lost poll or announcement is repeated.
     if (kind === 'listen' || kind === 'announce') return LISTEN_MS + 1_500
     return isLongPoll(query) ? POLL_MS + 3_000 : options.requestTimeoutMs
   }
@@ -419,10 +421,11 @@ export class Router {
     return members.includes(self) && 2 * members.filter(runs).length > members.length
   }
 
+  /** The failure for a query that has timed out, with the most likely cause. */
   #failure(pending: Pending): Failure {
     const { query, route, inDoubt, refusal, since, extendedAt = Number.POSITIVE_INFINITY } = pending
     const { groupSet, missing, options, now } = this.#init
-    // An export takes STORAGE_FAILED to mean that one object is damaged, and continues without it.
+    // Only clients' requests get this failure. An export would take STORAGE_FAILED to mean that one object is damaged, and continue without it.
     if (query.kind === 'request' && this.#isDiskAtFault(pending)) return withOutcome(UNWRITABLE, inDoubt > 0)
     if (groupSet() === undefined) return this.#isTooLonely ? ALONE : unfounded(missing())
     // A leader takes an election timeout to notice that a member is gone, so earlier signs of a majority prove nothing.

@@ -155,7 +155,8 @@ export class StatusPoll {
 const ANSWERS = 128
 
 /**
- * Whether a leader has answered, and each member that it takes for current. A leader needs `electionMs` to notice that one has stopped.
+ * Whether the leader has answered, and so has each member that it counts as current. Its word is not enough: it needs `electionMs` to notice that a
+ * member has stopped.
  */
 function isSettled({ answers }: Poll): boolean {
   return [...answers.values()].some(
@@ -168,7 +169,7 @@ function isSettled({ answers }: Poll): boolean {
   )
 }
 
-/** The most advanced first. */
+/** The answers, with the latest epoch and the longest log first. */
 function reportsOf({ answers }: Poll): Report[] {
   const reports = [...answers].flatMap(([node, { epoch, status }]) =>
     status ? [{ node, epoch, status }] : []

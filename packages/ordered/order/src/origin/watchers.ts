@@ -43,7 +43,7 @@ export class Watches {
     this.#keys.delete(key)
   }
 
-  /** Whether the leader has something that the watcher has not seen. */
+  /** `settled` if the leader has a change that the watcher has not seen, or if the leader is unreachable. */
   changeSince(key: Key, { context, versions }: SeenRevision): 'none' | 'settled' {
     const known = this.#keys.get(key)?.known
     if (known === undefined || known === 'unreachable') return known === undefined ? 'none' : 'settled'

@@ -76,7 +76,7 @@ export class DeadLetters {
     )
   }
 
-  /** Keeps a letter whose id is not kept yet. If there is no room, the longest queue loses its oldest: one destination displaces no other. */
+  /** Stores a letter whose id is not stored yet. Without room, the longest queue loses its oldest, so one destination cannot displace another. */
   keep(serial: Serial, letter: DeadLetter): Change[] {
     const { store, options, groups, counts } = this.#parts
     const body = DEAD_BODY.encode(letter)
@@ -87,7 +87,7 @@ export class DeadLetters {
     ]
     store.count(this.#enter(serial, head).bytes)
     const allowed = Math.min(LIMITS.bytes, (LIMITS.share * options.storageBytes) / groups)
-    // An entry has room for a limited number of changes. Later ones continue, if the limit was lowered.
+    // The evictions are bounded, because a log entry has limited room. If the limit was lowered, later entries continue them.
     for (
       let left = EVICTIONS;
       left > 0 && (this.#byId.size > LIMITS.letters || this.#bytes > allowed);
@@ -104,7 +104,7 @@ export class DeadLetters {
     return changes
   }
 
-  /** The sender has not learnt of this letter's failure after all, so it is told whatever becomes of a resend. */
+  /** Clears `wasTold`, because the onAnswer that was to report the failure has failed too. The sender is then told the outcome of any resend. */
   untell(id: string): Change[] {
     const key = OUTBOX_KEYS.deadHead + this.#byId.get(id)?.serial
     const head = unlessDamaged(() => DEAD_HEAD.decode(this.#parts.store.view.read(key)))
@@ -120,12 +120,12 @@ export class DeadLetters {
     return letter?.serial === serial ? this.#remove(letter) : []
   }
 
-  /** Removes those of a sender, in entries of their own. */
+  /** Removes the letters of one sender, in log entries of their own. */
   forget(from: string): void {
     this.#removeAll((letter) => letter.from === from)
   }
 
-  /** Removes those whose time is over. */
+  /** Removes the letters that are damaged or have expired. */
   sweep(): void {
     const { store } = this.#parts
     if (this.#damaged.length > 0) store.append(this.#damaged.splice(0, SWEEP.letters).flatMap(removal))
@@ -171,17 +171,17 @@ export class DeadLetters {
 /** What a letter counts for besides its body. */
 const HEAD_BYTES = 256
 
-/** Letters that make room for one other. An entry keeps up to KEPT_AT_ONCE, and may have 10,000 changes. */
+/** The most letters that are evicted for one new letter. An entry adds up to KEPT_AT_ONCE letters, and may have 10,000 changes. */
 const EVICTIONS = 64
 
-/** Letters that one entry keeps. */
+/** The most letters that one log entry adds. */
 export const KEPT_AT_ONCE = 32
 
 function removal(serial: Serial): Change[] {
   return [OUTBOX_KEYS.deadHead, OUTBOX_KEYS.deadBody].map((prefix) => [prefix + serial, null])
 }
 
-/** From a leader's state or from a disk. Without content, each letter has an empty one and no answer. */
+/** A page of the dead letters in a leader's state or on a disk. Without `withContent`, each letter has empty content and no answer. */
 export function pageOfDeadLetters(view: Readable, withContent: boolean, after: Serial = ''): DeadLettersPage {
   const letters: DeadLettersPage['letters'][number][] = []
   let [seen, bytes, last] = [0, 0, after]

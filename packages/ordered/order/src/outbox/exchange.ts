@@ -1,5 +1,5 @@
-// One attempt at the request of a workflow's `fetch`. The driver reports what arrives, and this file makes parts of it for the sender, and
-// enforces the limits of size and time. Each part becomes an event and an entry of the log, so there should be few.
+// One attempt at the HTTP request of a workflow's `fetch`. The driver reports what arrives. This file cuts the response into parts for the workflow (the
+// sender), and enforces the limits of size and time. Each part becomes an event and a log entry, so there should be few.
 //
 //   sent ──► no response ──► the outbox may repeat it
 //     └──► head ──► gathering ──► the end, or an error ──► the last part
@@ -17,7 +17,7 @@ import {
 import { sendError } from './format.ts'
 import type { HttpRequest, OutboxTransport, ResponseEvent } from './parts.ts'
 
-/** A stream is gathered this long for its first part, and a millisecond longer for each further one. Ten minutes make 1,000 parts. */
+/** A stream's chunks are collected this long for its first part, and 1 ms longer for each further part. Ten minutes make 1,000 parts. */
 const GATHER_MS = 100
 
 /** A part of a stream ends with the chunk that reaches this size. */
@@ -134,7 +134,7 @@ export class Exchange {
   }
 }
 
-/** A body that is of use only as a whole is one part, so that no change of leader can break it off. */
+/** Whether to stream the body, and its size limit. A body that is only useful whole is one part, so that no change of leader can break it off. */
 function treatmentOf({ headers }: ResponseHead): { limit: number; isStream: boolean } {
   const type = headerOf(headers, 'content-type') ?? ''
   if (EVENTS.test(type)) return { limit: STREAM_BYTES, isStream: true }

@@ -124,7 +124,7 @@ export interface Answer extends Extensible {
 /** The oldest messages that wait in one group for one object. */
 export interface Delivery {
   readonly key: Key
-  /** The group of the senders, and its floor. */
+  /** The group of the senders, and its floor: the serial number below which it has recorded all answers. */
   readonly group: number
   readonly floor: Serial
   readonly letters: readonly Letter[]
@@ -238,7 +238,7 @@ const ANSWER_FIELDS = new TaggedFields<Answer>({
 
 export const SEND_ID = text(64)
 
-/** if there are tagged fields: a 0, with which no id begins, and the fields · id */
+/** The bytes are the id. If there are tagged fields, they come first, after a 0 with which no id begins. */
 export const NAME = stored<Codec<SendName>>({
   write(to, name) {
     if (NAME_FIELDS.areWritten(to, name)) {
@@ -316,7 +316,7 @@ export const ANSWER = stored<Codec<Answer>>({
   }
 })
 
-// ── formats that contain those ──
+// ── formats that contain the formats above ──
 
 export const DEAD_HEAD = stored(merged(NAME, struct({ envelope: ENVELOPE, failedAt: whole() })))
 

@@ -131,8 +131,8 @@ export class Inbox {
   }
 
   /**
-   * 0.3.0 kept one byte of a group's number, so two groups could share a record. It answers the messages that were in flight during the
-   * update, but says nothing about any other.
+   * Looks for the answer in a record of release 0.3.0. That release kept only one byte of a group's number, so two groups could share a record. Such
+   * a record answers the messages that were in flight during the update, but says nothing about any other.
    */
   #sharedAnswer(
     { key, group }: Batch,
@@ -145,6 +145,7 @@ export class Inbox {
     return shared?.received.find(([one]) => one === serial)?.[1]
   }
 
+  /** Runs one message: looks up the receiver's class, begins the event, and records its answer in the event's log entry. */
   #run(batch: Batch, letter: Letter, received: Received): void {
     const { transport, begin, store, self, isOver } = this.#parts
     const { key, name, letters, answers, found } = batch
@@ -181,7 +182,7 @@ export class Inbox {
       conclude: (response, hasSent, hasChanged) => {
         if (response.ok) {
           const value = response.op === 'get' ? response.replies[0]?.value : undefined
-          // A workflow's reads travel as messages too.
+          // A workflow's reads travel as messages too, but do not count as traffic between classes (traffic.ts).
           const isRead = letter.method.startsWith(RUN_CALL) && !hasSent && !hasChanged
           const count = instance.instance && !isRead ? counted(store.view, letter, className as string) : []
           return [...record({ value, hasSent }), ...count]
@@ -207,7 +208,7 @@ export class Inbox {
     transport.findClass(batch.key, done, letter)
   }
 
-  /** Removes some records of the group whose answers it has. */
+  /** Removes some records of messages from the delivering group that lie below its floor. */
   #sweep({ group, floor }: Delivery): void {
     const { store, groups } = this.#parts
     const sweep = this.#sweeps.get(group) ?? { deliveries: 0, after: undefined }
@@ -239,7 +240,7 @@ const REPEATED = sendError('BUSY', 'an earlier attempt is still running')
 
 const RETIRING: Failure = { code: 'NO_MAJORITY', message: "the receiver's group is changing its leader" }
 
-/** Only after a forced recovery, or damage at all members, does a leader that can commit ask for such an answer. */
+/** Stands in for an answer that is no longer recorded. A valid leader asks for one only after a forced recovery, or damage at all members. */
 const FORGOTTEN: Answer = {
   error: sendError(
     OUTCOME_UNKNOWN.code,

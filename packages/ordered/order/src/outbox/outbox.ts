@@ -10,9 +10,9 @@
 // A send or an onAnswer that fails for good is kept as a dead letter, which an operator can resend. Its sender is told of a failure only
 // once.
 //
-// The request of a workflow goes the way of a webhook, but is repeated only if no response came. The parts of a streamed response go to
-// onAnswer from memory. The entry of the first part records BROKEN_OFF as the answer, and the last part replaces that. So a later leader,
-// or an import, neither repeats the request nor leaves its reader waiting.
+// The HTTP request of a workflow's `fetch` is handled like a webhook, but is repeated only if no response came. The parts of a streamed response go to
+// onAnswer from memory. The entry of the first part records the error BROKEN_OFF as the answer, and the last part replaces that.
+// So a later leader, or an import, neither repeats the request nor leaves its reader waiting.
 //
 // The messages of this group for one receiver form a lane, which is a FIFO queue (lanes.ts). They are delivered in the order of the log,
 // a batch at a time, and a batch always begins with the oldest message that has no committed answer. inbox.ts depends on that.
@@ -80,13 +80,13 @@ const WEBHOOK_SLOTS = 32
 const REQUEST_SLOTS = 256
 
 /**
- * A request that takes longer than this makes its sender a slow one for that destination, until another takes less. So senders whose
- * requests hang compete only with each other. The request itself gives up its slot, as long as fewer than LINGERING have done so.
+ * A webhook that takes longer than this marks its sender as slow for that destination, until another takes less. So senders whose webhooks hang
+ * compete only with each other. The slow webhook itself gives up its slot, as long as fewer than LINGERING have done so.
  */
 const PROMPT_MS = 1_000
 const LINGERING = 128
 
-/** No attempt is expected to run this long at its destination. A 409 that lasts longer is a conflict of another kind. */
+/** A 409 usually means that an earlier attempt is still running at the destination. One that lasts longer than this is a real conflict. */
 const OVERLAP_MS = 3_600_000
 
 /** The HTTP client gets this long to report a response whose body was still arriving when the time was up. */
@@ -174,7 +174,7 @@ export class Outbox {
   restore(sends: readonly SavedSend[], index: () => number): Failure | undefined {
     const { store } = this.#parts
     if (this.pending.isOverfull) return OVERFULL
-    // Loading may append an entry.
+    // This comes before `index()` is read, because loading an expired sender appends an entry.
     const borns = sends.map(({ envelope }) => store.load(orderedKey(envelope.from))?.born ?? '')
     const known = this.pending.idsFrom(sends)
     const added = sends.flatMap((send, at) =>
@@ -192,7 +192,7 @@ export class Outbox {
     const { store } = this.#parts
     for (let at = 0; at < letters.length; at += KEPT_AT_ONCE) {
       const part = letters.slice(at, at + KEPT_AT_ONCE)
-      // Loading may append an entry.
+      // This comes before `index()` is read, because loading an expired sender appends an entry.
       const borns = part.map(({ envelope }) => store.load(orderedKey(envelope.from))?.born ?? '')
       const changes = part.flatMap((letter, position) => {
         const envelope = { ...letter.envelope, born: borns[position] as string }
@@ -253,7 +253,7 @@ export class Outbox {
     return removals.length
   }
 
-  /** An import has turned back time for the object, and brings the sends that it had then. */
+  /** An import has replaced the object, and brings the sends that it had at the time of the export. So its present sends are cancelled. */
   replaced(key: Key): void {
     const entries = this.pending.of(key)
     // Their sender is gone. A send that stayed for its answer would keep out the imported one with the same id.
@@ -263,8 +263,8 @@ export class Outbox {
   }
 
   /**
-   * What an operator's query cancels. An answer is given up only if its onAnswer has failed. The query may be repeated, so it never
-   * matches the answers that it has caused itself. @throws Damaged
+   * The sends that an operator's `cancel` applies to. A send with an answer is cancelled only if its onAnswer has failed. The query may be retried,
+   * so it never matches the SEND_CANCELLED answers that it has caused itself. @throws Damaged
    */
   cancellable({ key, id, withMessages }: FieldsOf<'cancel'>): Entry[] {
     const { pending } = this
@@ -276,7 +276,7 @@ export class Outbox {
     })
   }
 
-  /** Gives up these sends. The sender's onAnswer learns of each, unless it is the one that waits, or has been told of a failure. */
+  /** Cancels these sends. The sender's onAnswer is told of each, unless the send has its answer already, or its failure was reported before. */
   cancel(entries: readonly Entry[], why: string): void {
     const answer = { error: sendError('SEND_CANCELLED', why) }
     for (let at = 0; at < entries.length; at += CANCELLED) {
@@ -298,7 +298,7 @@ export class Outbox {
     }
   }
 
-  /** The object has new code, which may take the answers on which its onAnswer has failed. */
+  /** The object has new code, so the answers on which its onAnswer has failed are retried now. */
   upgraded(key: Key, born: string): void {
     for (const entry of this.pending.sentBy(key, born)) entry.retry?.()
   }
@@ -308,7 +308,7 @@ export class Outbox {
     if (entry.isRemoved) return
     if (isAnswered || entry.part !== undefined) this.#pool('answers', this.#runAnswer).add(from, entry)
     else if (kind === 'request') {
-      // Code chooses the origins, so those of no destination share a pool.
+      // Code can name any number of URL origins, so all that belong to no destination share one pool.
       const urls = [...(this.#parts.options.destinationUrls?.values() ?? [])]
       const origin = urls.some((url) => url.startsWith(`${to}/`)) ? to : ''
       const pool = this.#pool(`requests ${origin}`, this.#request, REQUEST_SLOTS)
@@ -374,6 +374,7 @@ export class Outbox {
 
   // ── webhooks ──
 
+  /** Makes one attempt at the first webhook of a lane, and then records its answer or schedules a retry. `free` releases the lane's slot. */
   #post(lane: Set<Entry>, free: Done, isSlow: boolean): void {
     const { transport, options, counts } = this.#parts
     const entry = first(lane)
@@ -500,7 +501,7 @@ export class Outbox {
       const { error } = answer
       // A workflow handles the failure of its request, so no operator has to.
       const isKept = entry.envelope.kind !== 'request'
-      // For a run, a method that throws is no failed send at all.
+      // If a method that a workflow has called throws, that is the call's result, and not a failed send.
       const failure =
         error === undefined || entry.envelope.method.startsWith(RUN_CALL)
           ? []
@@ -528,13 +529,14 @@ export class Outbox {
     })
   }
 
+  /** Runs the sender's onAnswer for the first send of a lane. A failure is retried with backoff, and in the end becomes a dead letter. */
   readonly #runAnswer: Serve<Entry> = (lane, done) => {
     const { self, store, begin } = this.#parts
     const entry = first(lane)
     const { kind, from, born, isAnswered } = entry.envelope
     const { part } = entry
     const attempts = part === undefined ? entry.envelope.attempts : 0
-    // The journal of a workflow has a limit, which ends its loops.
+    // A workflow's request gets a fresh allowance of sends, because the limit on its journal already ends its loops.
     const allowance = kind === 'request' ? SEND_ALLOWANCE : entry.envelope.allowance
     const key = orderedKey(from)
     const remove = (error?: SendError): Change[] => {
@@ -553,19 +555,19 @@ export class Outbox {
     let isOver = false
     const { now } = this.#parts
     entry.triedSince ??= now()
-    // A failure that does not pass, such as a handler that always runs out of time, counts like any other.
+    // A transient failure is free only for PASSING_MS. After that it counts like any other, as when a handler always runs out of time.
     const mayPass = attempts === 0 && now() - entry.triedSince < PASSING_MS
     begin({
       request: { op: 'get', key, mail: { event: 'answer', argument: found.argument, allowance, born } },
       caller: { id: self },
       conclude: (response) => {
         failure = response.ok ? undefined : response.failure
-        // A retry would have the same allowance.
+        // SENDS_EXCEEDED is not retried, because a retry would have the same allowance.
         const isLast = failure?.code === 'SENDS_EXCEEDED' || attempts + 1 >= ANSWER_ATTEMPTS
         isOver = failure === undefined || isLast
         if (part === undefined || entry.isRemoved || (isLast && failure !== undefined))
           return isOver ? remove(failure && answerError(failure)) : []
-        // A stream cannot wait for a deploy.
+        // A part of a stream is retried only after a transient failure, because a stream cannot wait for a deploy that fixes the handler.
         if (failure !== undefined && mayPass && isPassing(failure)) return []
         if (failure !== undefined) entry.attempt?.close()
         return isAnswered ? [] : this.pending.answer(entry, BROKEN_OFF, allowance)
@@ -707,10 +709,10 @@ export class Outbox {
 /** How often an onAnswer that keeps failing is run. With the backoff, that takes three days. */
 const ANSWER_ATTEMPTS = 440
 
-/** An answer waits this long for the sender's budget, or for a busy node. */
+/** The pause before onAnswer is retried after a transient failure, such as an exhausted budget or a busy node. */
 const ANSWER_PAUSE_MS = 250
 
-/** And this long in all, before it lets the sender's later answers pass. A budget is renewed every minute. */
+/** How long such retries last in all, before the sender's later answers may overtake. A budget is renewed every minute. */
 const PASSING_MS = 120_000
 
 const OVERFULL: Failure = {

@@ -59,10 +59,10 @@ export type ResponseEvent =
   | { readonly isEnd: true }
   | Extract<WebhookResult, { readonly problem: string }>
 
-/** The version that an instance should have, or why there is none: CLASS_UNKNOWN, OUTBOX_UNSUPPORTED, or a failure that will pass. */
+/** The version that an instance should have, or why there is none: CLASS_UNKNOWN, OUTBOX_UNSUPPORTED, or a transient failure. */
 export type ClassResult = ClassVersion | Failure | { readonly answer: Answer }
 
-/** A run's call of a query function. The class answers it without an instance, so its result is an `answer`, or a failure that will pass. */
+/** A workflow's call of a query function. The class answers it without an instance, so the result is an `answer`, or a transient failure. */
 export type QueryLetter = Pick<Letter, 'from' | 'method' | 'args'>
 
 /** The ways out of a group. Each calls `done` at most once, and never before it has returned. */

@@ -142,7 +142,7 @@ export class Pending {
     return this.#bySender.get(senderOf({ from: bareKey(key), born }))?.entries ?? []
   }
 
-  /** Whether the group has more than an export can have had. */
+  /** Whether more sends wait than any group can have had when it was exported. An import is refused then. */
   get isOverfull(): boolean {
     const { sends, bytes } = LIMITS.group
     return this.entries.size > HEADROOM * sends || this.#all.bytes > HEADROOM * bytes

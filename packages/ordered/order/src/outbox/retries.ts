@@ -1,15 +1,15 @@
-// When the outbox tries again, and what the response to a webhook means.
+// The outbox's retry policy: the backoff between attempts, and which responses to a webhook count as success, or as worth a retry.
 import { type Millis, type MissingBody, SEND_BYTES, type SendError, sha256 } from '@halley/model'
 import { type Answer, sendError } from './format.ts'
 import type { WebhookResult } from './parts.ts'
 
-/** A message waits for other nodes or for a budget, which return soon. A webhook, or a failing onAnswer, may wait for a person. */
+/** `short` is for messages, which wait for a node or a budget. `long` is for webhooks and a failing onAnswer, which may need a person. */
 export const BACKOFF = {
   short: { firstMs: 100, longestMs: 5_000 },
   long: { firstMs: 1_000, longestMs: 600_000 }
 }
 
-/** The attempts at a request that gets no response. The pauses add up to a minute. A time-out counts for more, because it has taken long. */
+/** How many attempts a workflow's request gets if no response comes. The pauses add up to a minute. Timeouts are slow, so they get fewer. */
 export function attemptsAt({ code }: SendError): number {
   return code === 'TIMEOUT' ? 2 : 7
 }
@@ -28,7 +28,7 @@ export function backoffMs(kind: keyof typeof BACKOFF, attempts: number, name: st
 }
 
 /**
- * The answer if this attempt is the last one, and the least pause if another one could help.
+ * Judges the result of an attempt at a webhook. `answer` applies if this attempt is the last. `retryInMs`, the least pause, is set if a retry could help.
  * @param mayOverlap an earlier attempt may still be running at the destination
  */
 export function judge(

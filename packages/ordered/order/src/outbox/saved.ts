@@ -63,7 +63,7 @@ export function pageOfSends(view: Readable, name: GroupName, after: Serial = '')
   return { sends, damaged, hasReceived }
 }
 
-/** A sender that is gone wants no answer. */
+/** The envelope, with `wantsAnswer` cleared if its sender no longer exists. */
 export function withLivingSender(view: Readable, envelope: Envelope): Envelope {
   const sender = view.read(KEYS.object + textKey(envelope.from))
   const isAlive = sender && unlessDamaged(() => OBJECT.decode(sender))?.version.born === envelope.born

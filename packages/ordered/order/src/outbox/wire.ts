@@ -1,4 +1,4 @@
-// The parts of group messages (../questions.ts) that concern messages and webhooks.
+// The wire formats of messages and webhooks, as parts of the questions to a leader and of their results (../questions.ts).
 import { type OutboxSummary, SEND_ALLOWANCE, SEND_BYTES } from '@halley/model'
 import { GROUP } from '../disk/layout.ts'
 import {

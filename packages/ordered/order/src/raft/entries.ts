@@ -1,4 +1,4 @@
-// The entries of a Raft log, and their bytes. Every write takes this way, so the writer and the reader of an entry are written by hand.
+// The entries of a Raft log, and their encoding. Every write passes through it, so the encoder and decoder are written by hand for speed.
 import { KEY_BYTES, LARGE_RECORD_BYTES, Reader, WireError, Writer } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
 import { type Codec, checked, latin1, orUndefined, whole } from '../wire/codec.ts'

@@ -13,7 +13,7 @@ export interface EntrySize {
   readonly bytes: number
 }
 
-/** A frame of 0.3.0 has 64 KiB more than the largest record. The other messages of the packet take at most half of that. */
+/** A network frame of 0.3.0 may be 64 KiB larger than the largest record. The other messages of the packet take at most half of that. */
 export const ENTRY_LIMITS: EntrySize = { changes: 10_000, bytes: LARGE_RECORD_BYTES + 32 * 1024 }
 
 /** Kept free for clocks and counters, and for the changes that drop indexes and snapshots. */
@@ -33,7 +33,7 @@ export function eventRoom(members: Members): EntrySize {
   return allVoters(members).length === 1 ? SOLE_ROOM : ENTRY_ROOM
 }
 
-/** Leaders of 0.3.0 did not keep to the limits. They have made fewer than 25,000 changes, and saved each for up to four snapshots. */
+/** The most changes in an entry that can be read. Leaders of 0.3.0 made fewer than 25,000, and saved each for up to four snapshots. */
 export const READ_CHANGES = 125_000
 
 /** At most what the lengths of a key and a value take. */

@@ -1,5 +1,5 @@
-// A member's part while it leads, which lasts for one term: it replicates the log, commits, confirms reads, changes the members and hands
-// over. Section numbers are those of Ongaro's dissertation.
+// The Raft leader: a member's role for one term. It replicates the log, commits, confirms reads, changes the members and hands over.
+// Section numbers are those of Ongaro's dissertation. A round is a numbered wave of heartbeats, whose answers confirm the leadership.
 //
 // Each follower is in one of three modes:
 //
@@ -8,9 +8,9 @@
 //    │  └── a mismatch, or silence ◄┘
 //    └── it needs entries that were dropped ──► installing a snapshot ──► streaming
 //
-// While entries follow each other closely, they go at once only to the followers that made the last majority. The others are spares, and
-// get them every SPARE_MS, which saves them most messages and syncs. All race for the next majority then, so a follower that has become
-// slow or has died delays one commit, by at most SPARE_DEADLINE_MS.
+// Under load, entries go at once only to the followers that formed the last majority. The others are spares, and get them every SPARE_MS, which saves
+// them most messages and syncs. At that moment all followers compete for the next majority. So a follower that has become slow or has died delays one
+// commit, by at most SPARE_DEADLINE_MS.
 //
 // A group in which nothing has happened for `restMs` quiesces: its heartbeats are that far apart, and its followers wait that much longer
 // (as in CockroachDB). It quiesces once all followers have answered a heartbeat that says so. Any request unquiesces it.
@@ -70,7 +70,7 @@ export interface Follower {
   isLost: boolean
   /** The follower is installing a snapshot, or has not caught up since. */
   isCopying: boolean
-  /** The last commit did not need it. */
+  /** The last commit did not need this follower, so new entries for it are deferred (see the header). */
   isSpare?: boolean
   /** The latest round in which it said that its disk is full. */
   fullRound?: number
@@ -194,7 +194,7 @@ export class Leader {
     return this.#reached(this.#needsLog)
   }
 
-  /** A full follower cannot get past the entries that grow the data. A snapshot brings it the deletions that followed them. */
+  /** A follower with a full disk cannot take the entries that grow the data. It needs a snapshot, which includes the later deletions. */
   readonly #needsLog = (follower: Follower): boolean => {
     if (follower.isLost) return false
     if (follower.match >= this.#log.checkpoint.index) return true
@@ -360,7 +360,7 @@ export class Leader {
     if (this.#init.isCurrent()) this.#advance()
   }
 
-  /** @param mayRest nothing else in the group needs frequent heartbeats */
+  /** Sends the heartbeats, and steps down if no majority answers. @param mayQuiesce nothing else in the group needs frequent heartbeats */
   beat(mayQuiesce: boolean): void {
     const { now, times, member: own, stepDown } = this.#init
     if (this.#isQuiescent) this.#resume()
@@ -422,7 +422,7 @@ export class Leader {
 
   readonly #hasAnswered = ({ round }: Follower): boolean => round === this.#round
 
-  /** The followers have owed no answer while the group was quiescent, so their silence counts from now. */
+  /** Ends quiescence. The followers owed no answer meanwhile, so their silence counts from now. */
   #resume(): void {
     this.#isQuiescent = false
     this.#wakeRound = this.#round + 1
@@ -547,6 +547,7 @@ export class Leader {
 
   // ── commitment ──
 
+  /** Advances the commit index to what a majority has, and releases the answers that waited for it. */
   #advance(): void {
     const { committed, touched } = this.#init
     const index = reachedByMajority(this.members, this.#matchOf)
@@ -599,6 +600,7 @@ export class Leader {
     this.#init.stepDown()
   }
 
+  /** Tells the successor in a handover to start its election, once it has the whole log and no answer is held. */
   #urge(): void {
     const to = this.#transfer?.to
     const { index } = this.#log.last

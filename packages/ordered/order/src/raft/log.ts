@@ -223,7 +223,7 @@ export class Log {
       this.#adopt(checkpoint, base)
       done()
     })
-    // Until then, entries are still read from the disk.
+    // The dropped entries are deleted only after the checkpoint is durable, because until then they are still read from the disk.
     this.#journal.after(this.#stateTicket, this.#dropper(this.#base.index, base.index))
   }
 

@@ -24,7 +24,7 @@ const bytesOf = memoize(REMEMBERED, (member: MemberId) => {
   return memberWriter.copied()
 })
 
-/** The member that was last read with each nonce. The same string for each message is quick to compare and to look up. */
+/** Cache of the member id last read with each nonce. The very same string for each message is faster to compare and to look up. */
 const lastRead = memoize(REMEMBERED, (_nonce: string) => ({ node: '', member: '' }))
 
 /** nonce (8 bytes) · node */

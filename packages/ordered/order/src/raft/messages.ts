@@ -59,7 +59,7 @@ export interface Append {
   readonly pace: Pace
 }
 
-/** Every write and every heartbeat is an append, so it and its answer are written by hand. */
+/** Every write and every heartbeat is an append, so its codec and that of its answer are written by hand for speed. */
 const APPEND: Codec<Append> = {
   write(to, { term, round, previous, entries, commit, shared, pace }) {
     to.varint(term)
@@ -129,13 +129,13 @@ export const RAFT_MESSAGE = union('type', {
 
 export type RaftMessage = TypeOf<typeof RAFT_MESSAGE>
 
-/** A follower says that its disk is full. No snapshot has the index 0. */
+/** A follower's report that its disk is full. It reuses the message `installed`, with the index 0 that no snapshot has. */
 export const FULL = { type: 'installed', index: 0, upTo: '' } as const
 
 export type MessageOf<Type extends RaftMessage['type']> = RaftMessage & { readonly type: Type }
 
 /**
- * Highest term or index that a member takes over from another. It counts on from there, and a single number that cannot be read would cost
- * the whole packet, with the messages of other groups.
+ * The highest term or index that a member accepts from another. It leaves room to count on from there, because a single number above HIGHEST would
+ * make a whole packet unreadable, with the messages of other groups.
  */
 export const HIGHEST_ADOPTED = HIGHEST - 2 ** 40

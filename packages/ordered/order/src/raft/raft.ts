@@ -1,5 +1,5 @@
-// One member of a Raft group: its term, its votes, and its part as a follower or candidate. leader.ts has its part as the leader. Section
-// numbers are those of Ongaro's dissertation.
+// One member of a Raft group: its term, its votes, and its role as a follower or candidate. leader.ts has its role as the leader.
+// Section numbers are those of Ongaro's dissertation. A quiescent group is an idle one, whose heartbeats are far apart.
 //
 //   follower ──timeout──► pre-candidate ──majority──► candidate ──majority──► leader
 //      ▲                                                  ▲ │                    │
@@ -73,6 +73,7 @@ export class Raft {
   #leader: Leader | undefined
   #election: { readonly ballot: Ballot; readonly granted: Set<MemberId> } | undefined
   #electionAt: Millis = 0
+  /** All members have the log up to here, according to the leader. */
   #shared = 0
   /** The snapshot that is being received. */
   #incoming: { readonly term: number; readonly index: number; upTo: string; isPartial?: boolean } | undefined
@@ -143,7 +144,7 @@ export class Raft {
     this.#endQuiescence()
   }
 
-  /** The connection to the leader's node broke. It has probably ended, so there is no point in waiting for the whole timeout. */
+  /** The connection to the leader's node broke. The node has probably stopped, so an election starts without waiting for the whole timeout. */
   leaderLost(): void {
     if (this.#leader !== undefined) return
     this.#heardAt = Number.NEGATIVE_INFINITY
@@ -228,7 +229,7 @@ export class Raft {
     return false
   }
 
-  /** A unquiesced leader answers at once, so a follower counts as having missed one heartbeat already. */
+  /** A leader that is woken answers at once, so a follower counts as having missed one heartbeat already. */
   #endQuiescence(): void {
     const { now, times, touched } = this.#init
     if (this.#leader !== undefined) return this.#leader.unquiesce()
@@ -383,6 +384,7 @@ export class Raft {
     return index <= this.#commit || this.log.termAt(index) === term
   }
 
+  /** Writes the next piece of a snapshot into the state. After the last piece, the log restarts at the snapshot's index. */
   #install(from: MemberId, { term, checkpoint, after, pairs, isLast, round }: MessageOf<'snapshot'>): void {
     const { log } = this
     const { index } = checkpoint
@@ -431,7 +433,7 @@ export class Raft {
       this.#apply()
   }
 
-  // Not during a snapshot: old entries would overwrite its newer values, and nothing would replay what lies between.
+  // Nothing is applied while a snapshot arrives: old entries would overwrite its newer values, and nothing would replay what lies between.
   #apply(): void {
     if (this.#incoming === undefined)
       this.log.apply(

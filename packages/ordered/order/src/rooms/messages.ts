@@ -31,7 +31,7 @@ export const LISTEN_MS = 1_000
 /** A gateway that is silent for this long loses its connections. */
 export const LEASE_MS = 15_000
 
-/** The most values, and the most leaves, in one announcement. */
+/** An announcement is a gateway's report of its clients' presence values and leaves. It has at most this many of each. */
 export const ANNOUNCED = 1_000
 
 /** The most entries, and the most changes of peers, on a page. */
@@ -67,7 +67,7 @@ export type Cursor = TypeOf<typeof CURSOR>
 const GATEWAY_REASON = oneOf<LeaveReason | 'refused'>(['left', 'lost', 'expired', 'refused'])
 
 export const ANNOUNCEMENT = struct({
-  /** The values count only in this stream, and only if the number is higher than the last. The leaves always count. */
+  /** The presence values count only in this stream, and only if `number` is higher than the last. The leaves always count. */
   stream: STREAM,
   number: whole(),
   values: list(struct({ ...CONNECTION, presence: SMALL_VALUE }), ANNOUNCED),

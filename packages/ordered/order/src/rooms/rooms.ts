@@ -7,7 +7,8 @@
 //   a lease ends ─────┴──► the event of onLeave, which also removes the connection
 //                            └──► or the class marks it as away ──► its grace period ends ──► the event of onLeave
 //
-// Only the connections are stored. A new leader reads them, and each gateway announces its values again.
+// Only the connections are stored. A new leader reads them, and each gateway announces its clients' presence again.
+// `listen` and `announce` are the gateways' queries (messages.ts). A gateway that stops listening loses its lease, and so its connections.
 
 import {
   decodeConnection,
@@ -71,7 +72,7 @@ export interface RoomChanges {
 
 interface Room {
   readonly key: Key
-  /** The life of the instance. */
+  /** The id of the instance's life, which tells it from a later instance with the same key. */
   readonly born: string
   readonly connections: Map<string, Connection>
   readonly bySession: Map<string, Connection>
@@ -84,7 +85,7 @@ interface Connection {
   readonly room: Room
   readonly gateway: Gateway
   stored: StoredConnection
-  /** Set while the others see it. */
+  /** The client's presence value. Set only while the room's other clients see the connection. */
   presence?: EncodedValue | undefined
   /** Set once it is to leave. */
   reason?: LeaveReason
@@ -97,7 +98,7 @@ interface Connection {
 interface Gateway {
   readonly id: NodeId
   readonly connections: Set<Connection>
-  /** Undefined while it has missed something. Its next poll begins a stream. */
+  /** Undefined if the gateway has missed something. Its next poll begins a new stream. */
   stream: Stream | undefined
   /** Counted in heartbeats, so that a pause of this node ends no lease. */
   silentMs: Millis
@@ -116,7 +117,7 @@ export class Rooms {
   readonly #init: RoomsInit
   readonly #rooms = new Map<Key, Room>()
   readonly #gateways = new Map<NodeId, Gateway>()
-  /** Rooms that may have lost their last connection, and still have their mark. */
+  /** Rooms that may have lost their last connection, but still have their mark in the group's state (`roomKey`). */
   readonly #emptied = new Set<Key>()
   /** Connections whose onLeave is to run now, and those for which it is tried again at the next heartbeat. */
   readonly #leaving = new Set<Connection>()
@@ -321,7 +322,7 @@ export class Rooms {
     this.#changed()
   }
 
-  /** A join that is not committed yet counts, too. */
+  /** Removes the marks of rooms without connections. A join that is not committed yet counts as a connection. */
   #removeMarks(): void {
     const { store } = this.#init
     const isEmpty = (key: Key): boolean => !hasConnections(store.attachmentsOf(store.peek(key)))
@@ -365,7 +366,7 @@ export class Rooms {
     })
   }
 
-  /** `onLeave` has failed, which the instance's log shows. It has had its one run. */
+  /** Removes a connection without running `onLeave`, because that has had its one run and failed, or the object is no instance. */
   #removeWithoutHook(connection: Connection): void {
     const { store, leader } = this.#init
     const { key, born } = connection.room

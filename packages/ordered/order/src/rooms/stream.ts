@@ -1,5 +1,5 @@
-// What one gateway is yet to hear about the rooms of a group. Events wait in a queue. Of the peers only the latest value waits, so a slow
-// gateway skips values and costs no memory.
+// The stream from a group's leader to one gateway: what the gateway has yet to hear about the group's rooms. It fetches pages by long polls.
+// Events wait in a queue. Of each peer's presence only the latest value waits, so a slow gateway skips values and costs no memory.
 import type { Key, Millis, NodeId } from '@halley/model'
 import {
   type Cursor,
@@ -85,7 +85,7 @@ export class Stream {
     poll.reply(this.#last)
   }
 
-  /** Answers the poll with a page that the gateway has had, and so ignores. */
+  /** Ends the waiting poll with an empty page numbered 0, which the gateway ignores. */
   release(): void {
     this.#poll?.reply({ stream: this.id, page: 0, entries: [], peers: [] })
     this.#poll = undefined

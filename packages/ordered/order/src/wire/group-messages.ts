@@ -95,7 +95,7 @@ export function whyUnreadable(message: GroupMessage): string | undefined {
   }
 }
 
-/** A small call or its result, in which the node has made or checked every part. Most queries and answers are such. */
+/** Whether the message is a small call or its result, in which the node has made or checked every part. Most are, and need no trial decoding. */
 function isPlainCall(message: GroupMessage): boolean {
   if (message.type === 'ask' && message.query.kind === 'request') {
     const { request, caller } = message.query
@@ -122,7 +122,7 @@ function readGroupMessage(from: Reader): GroupMessage {
   const type = from.oneOf('type', TYPES)
   const group = GROUP.read(from, 'group')
   const epoch = COUNTER.read(from, 'epoch')
-  // The usual messages are built in one piece, and in the shape that their senders give them.
+  // The usual messages are built as one literal, with the fields in their senders' order, so that V8 gives them the same shape.
   if (type === 'raft') {
     const { from: sender, to, rpc } = GROUP_MESSAGES.raft.fields
     return {

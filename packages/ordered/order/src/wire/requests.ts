@@ -1,4 +1,4 @@
-// A client's request on its way to a leader, and the response, as bytes. Every call takes this way, so both are written by hand.
+// The wire format of a client's request to a leader, and of the response. Every call uses both, so they are written by hand for speed.
 import {
   bareKey,
   type Caller,

@@ -1,4 +1,4 @@
-// The rows of an object, and a span of them, as operators ask for them (../questions.ts).
+// The wire formats of an object's rows and of a range of rows, for listings, exports and imports (../questions.ts).
 import { isConnectionId, isConnectionName, ROW_BYTES, type RowPosition } from '@halley/class-model'
 import { justBefore, KEY_BYTES, ROWS_TABLE, WireError } from '@halley/model'
 import { bytes, type Codec, checked, DEFAULT_FALSE, latin1, list, merged, struct } from './codec.ts'
