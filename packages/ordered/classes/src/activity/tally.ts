@@ -1,7 +1,8 @@
 // Counts the calls and failures of classes at one node, and adds up the counts of several nodes. A call counts at the node of its client,
 // which sees its whole latency. A failure counts where the code ran, so those of timers, messages and upgrades count too.
 //
-// Memory is bounded whatever the code throws: texts are cut, a line of code has a few groups, and a class forgets its least recent one.
+// Memory is bounded whatever the code throws: texts are truncated, one line of code has only a few groups of failures, and a class drops its least
+// recent group.
 
 import { bucketOf, TIMING_BOUNDS } from '@halley/local-client'
 import { type Failure, LruMap } from '@halley/model'
@@ -101,7 +102,7 @@ function cut(text: unknown): string {
   return Buffer.from(String(text).slice(0, TALLY_LIMITS.characters)).toString()
 }
 
-/** Words with a digit in them are usually data: amounts, dates and ids. */
+/** The key by which failures are grouped. Words with a digit are ignored, because they are usually data: amounts, dates and ids. */
 function keyOf({ code, message, file, line, isMixed }: FailureGroup): string {
   const pattern = () => message.replace(/[\w.:-]+/g, (word) => (/\d/.test(word) ? '0' : word))
   return JSON.stringify(isMixed ? [file, line ?? code] : [file, line, code, pattern()])

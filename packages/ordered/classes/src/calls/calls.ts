@@ -72,7 +72,7 @@ export class Calls {
     this.reads = new InstanceReads(parts, catalog, (key) => receiverOf(catalog, key))
   }
 
-  /** @param room only ../rooms passes it */
+  /** Calls a method of an instance. @param room the connection that makes the call. Only ../rooms passes it */
   readonly call = async (
     name: string,
     id: string,
@@ -93,7 +93,7 @@ export class Calls {
       const key = instanceKey(name, id)
       const found = this.#catalog.find(name)
       record = usable(name, found instanceof Promise ? await found : found, this.#catalog.records)
-      // An emit writes nothing, and the check of a connection's access is one.
+      // While an undo holds the class, calls wait. An emit (a room's call that writes nothing) need not, nor the access check, which is an emit.
       if (record.heldUntil !== undefined && room?.connection?.event !== 'emit')
         record = await this.#afterHold(name, record)
       const { version, hash } = targetOf(record, key)
@@ -133,7 +133,10 @@ export class Calls {
     return record
   }
 
-  /** Only the instance knows whether a visitor's call would create it. So the call is first made without the right to. */
+  /**
+   * Makes a visitor's call, with a rate limit on new instances. Only the instance's node knows whether the call would create it. So the call is
+   * first made without the right to create, and repeated with that right once the visitor is charged.
+   */
   async #visit(
     record: ClassRecord,
     key: string,
@@ -145,7 +148,7 @@ export class Calls {
       return await client.call(key, call, options)
     } catch (error) {
       if (!(error instanceof HalleyError) || error.code !== 'TOO_MANY_INSTANCES') throw error
-      // A user with a key of its own counts as its address, because keys cost nothing.
+      // A user with an own key is charged by address, because anybody can make any number of keys.
       const { jwt, address } = options
       this.#chargeCreation(error, jwt === undefined ? sourceOf(address) : `user ${await client.userOf(jwt)}`)
       const mode = record.isWorkflow ? 'visit' : 'call'
@@ -163,6 +166,7 @@ export class Calls {
     )
   }
 
+  /** The results of a watch, without repetitions. An error is yielded too, unless waiting cannot cure it. */
   async *#results(
     name: string,
     id: string,
@@ -181,10 +185,10 @@ export class Calls {
       const bytes = change.value instanceof Uint8Array ? change.value : NO_RESULT
       if (change.error !== undefined) {
         const error = afterReads(methodError(change.error, method), change.reads?.length ?? 0)
-        // The error of a read may have any code, and passes when the other instance or its class changes.
+        // The error of a read from another instance never ends the watch: it may have any code, and can go away when that instance changes.
         if (withdrawsValue(error)) lastResult = undefined
         else if (PERMANENT_ERRORS.test(error.code)) throw error
-        // A repetition would tell a watcher who is refused when the instance changes.
+        // The same refusal is not yielded twice. That would tell a watcher without access whenever the instance changes.
         const isKnown =
           lastError &&
           withdrawsValue(lastError) &&
@@ -212,7 +216,7 @@ export class Calls {
     const reader = { object: key, ...(options.address !== undefined && { address: options.address }) }
     let outdated = new AbortController()
     const followed = new FollowedReads(this.reads, () => outdated.abort())
-    // Nobody may ask for the next result, so the reads have to be left without that.
+    // The consumer may never ask for another result, so `finally` alone would not stop following the reads.
     options.signal?.addEventListener('abort', () => followed.stop())
     try {
       do {
@@ -227,7 +231,7 @@ export class Calls {
     }
   }
 
-  /** Aborts `outdated` with a new version of the class, because an instance that does not exist yet would not notice the deploy. */
+  /** Aborts `outdated` when the class gets a new version, because an instance that does not exist yet would not notice the deploy. */
   async *#changesOfVersion(
     name: string,
     key: string,
@@ -290,7 +294,7 @@ export class Calls {
   }
 }
 
-/** A failure to read the catalog becomes CLASS_UNAVAILABLE, after which the message is delivered again. */
+/** The version that an instance should have when it gets a message. If the catalog is unreadable: CLASS_UNAVAILABLE, and the message is retried. */
 export async function receiverOf(catalog: Catalog, key: string): Promise<ReadTarget | Failure> {
   const name = key.slice(0, key.indexOf('/'))
   try {

@@ -11,7 +11,7 @@ import { takesCalls } from '../classes/record.ts'
 /** Cookies belong to the origin, not to a class. */
 const WITHHELD = /^(cookie2?|proxy-authorization|sec-websocket-.*|halley-.*)$/
 
-/** Headers of the connection, and those that give orders to a proxy, or to a browser about the whole origin. */
+/** Response headers that are removed: those of the connection, and those that instruct a proxy, or a browser about the whole origin. */
 const DROPPED = new RegExp(
   `^(${[
     'connection|keep-alive|content-length|transfer-encoding|trailer|upgrade|proxy-.*|halley-.*|x-request-id',
@@ -21,7 +21,7 @@ const DROPPED = new RegExp(
   ].join('|')})$`
 )
 
-/** A page gets an origin of its own, in which it finds neither the console's storage nor its token. */
+/** This Content-Security-Policy gives a page an origin of its own, so that it can read neither the console's storage nor its token. */
 const SANDBOX = 'sandbox allow-scripts allow-forms allow-popups allow-modals allow-downloads'
 
 export function httpCalls(catalog: Catalog, call: Classes['call']): Classes['fetch'] {
@@ -54,7 +54,7 @@ function responseOf(value: Value): Response {
   const kept = new Headers(
     headers.flatMap(([name, text]) => (DROPPED.test(name) ? [] : [[name, text] as [string, string]]))
   )
-  // A browser enforces each of several policies.
+  // The class's own policy cannot weaken the sandbox, because a browser enforces each of several policies.
   const policy = kept.get('content-security-policy')
   kept.set('content-security-policy', policy === null ? SANDBOX : `${SANDBOX}, ${policy}`)
   kept.set('x-content-type-options', 'nosniff')

@@ -25,7 +25,7 @@ export type Reader = Pick<Caller, 'address'> & { readonly object: string }
 /** The version that the instance should have, or why there is none. */
 type VersionOf = (key: string) => Promise<ReadTarget | Failure>
 
-/** A read that differs at once may do so each time, for example if the node has no room for its watch. So the reader waits this long. */
+/** The pause before the reader runs again if a read differs at once. It may do so each time, as when the node has no room for its watch. */
 const REPEAT_MS = 250
 
 export class InstanceReads {
@@ -78,7 +78,7 @@ export class InstanceReads {
           AbortSignal.any([stop, deployed.signal])
         )) {
           const { digest, revision } = seenRead(seen, response)
-          // A method that reads the clock gives another result each time.
+          // At first, the same revision is enough, because a method that reads the clock gives another result each time.
           const isSame = digest === seen.digest || (isFirst && response.ok && revision === seen.revision)
           if (!isSame && isFirst) await this.#parts.sleep(REPEAT_MS)
           if (!isSame) return response.ok || retryOf(response.failure) === 'no'
@@ -157,7 +157,7 @@ export function nameOf({ key, payload, digest }: SeenRead): string {
   return `${digest} ${Buffer.from(payload).toString('base64')} ${key}`
 }
 
-/** Marks what a method or a query function has thrown after reads. Such a refusal withdraws the last value of a watch. */
+/** Marks an error that a method or a query function has thrown after reading other instances. It withdraws the last value of a watch. */
 export function afterReads(error: HalleyError, reads: number): HalleyError {
   if (reads === 0 || error.details.method === undefined) return error
   return new HalleyError(error.code, error.message, { ...error.details, reads })

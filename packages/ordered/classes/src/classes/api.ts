@@ -12,8 +12,8 @@ export type { CallOptions, CallResult }
 
 export interface Classes extends IndexReader, RoomCommands {
   /**
-   * Creates a class, or gives it a new version. Each instance upgrades at its next call, and a sweep in the background upgrades the idle
-   * ones. Deploying the latest code again only changes its share.
+   * Creates a class, or gives it a new version. Each instance upgrades at its next call, and a sweep in the background upgrades the idle ones. Deploying
+   * the latest code again only changes its `percent`.
    * @throws HalleyError CODE_INVALID, CODE_TOO_LARGE, NO_MAJORITY, NOT_OWNER
    */
   deploy(name: string, options: ClassOptions): Promise<ClassView>
@@ -122,7 +122,7 @@ export type Ownership = {
 export interface ClassOptions extends Ownership {
   /** What `readObject` gives for a file whose default export is a class. */
   readonly code: string
-  /** The share of the instances that get this version, from 1 to 100. A larger share includes the smaller ones. Default: 100. */
+  /** The percentage of the instances that get this version, from 1 to 100: below 100, a canary. A larger share includes the smaller ones. Default: 100. */
   readonly percent?: number
   /** Stores nothing, but fails as the deploy would, and returns what it would. Default: false. */
   readonly dryRun?: boolean
@@ -146,7 +146,7 @@ export interface TriedUpgrade {
   readonly duplicates?: readonly TriedDuplicates[]
   /** The ids of instances whose migrations were tried only in part, because they take more than 2,000 batches. */
   readonly unfinished?: readonly string[]
-  /** Up to 100 kinds of each. */
+  /** Up to 100 kinds of differences, and as many of failures. */
   readonly differences: readonly Difference[]
   readonly failures: readonly UpgradeFailure[]
   /** The ids of instances that were not tried, because the upgrade uses their rows, and these take over 64 MiB. */

@@ -1,8 +1,8 @@
-// Begins the sweep of a class again (sweep.ts) when an import or a recovery may have brought back instances of earlier versions, or
-// unfinished migrations.
+// Handles imports and recoveries for classes. It checks imported entries against the classes and their owners. It also restarts a class's sweep
+// (sweep.ts) when instances of earlier versions, or unfinished migrations, may have come back.
 //
-// The sweep waits for the end of the import, because an upgrade needs the former code and may send, and both code and sends can come after
-// the instance. The importing node says in the catalog that it is at work, and renews that. If it dies, the other nodes stop waiting.
+// The sweep waits for the end of the import, because an upgrade needs the former code and may send, and both code and sends can arrive after the
+// instance. The importing node marks the class in the catalog, and keeps renewing that mark. If it dies, the other nodes stop waiting.
 
 import type { ExportedVersion, WriteResult } from '@halley/local-client'
 import { CodedError, isPlainObject, orderedKey, parseStub, type Value } from '@halley/model'
@@ -16,12 +16,12 @@ import type { Admitted, Seeds } from './seeds.ts'
 
 /** An import counts as over when nothing has come for this long. */
 const QUIET_MS = 2_000
-/** A third of the time for which sweeps wait. */
+/** How often the mark is renewed: a third of the time for which sweeps wait for it. */
 const RENEW_MS = 5_000
 const CHECK_MS = 500
-/** An always-writable object is imported without a majority too, so it does not wait longer for the catalog. */
+/** The longest that an import waits to mark the catalog, because always-writable objects must be importable without a majority. */
 const CATALOG_WAIT_MS = 1_000
-/** A hold has to outlast the import that relies on it, also by the clocks of the other nodes. */
+/** A hold (`Classes.hold`) must have this long left, so that it outlasts the import that relies on it, also by the clocks of other nodes. */
 const HOLD_MARGIN_MS = 15_000
 
 export class Arrivals {
@@ -102,7 +102,7 @@ export class Arrivals {
     }
   }
 
-  /** Instances may have come before their class, or before the version that it has now. */
+  /** Imports the catalog, and restarts the sweeps of its classes: instances may have arrived before their class, or its present version. */
   importCatalog(value: Value, ownership: Ownership = {}): Promise<WriteResult> {
     return this.importing(() =>
       this.#catalog.import(
@@ -118,7 +118,7 @@ export class Arrivals {
     )
   }
 
-  /** A recovered group may be back before an upgrade or a removal. If it has the catalog, instances may be ahead of that. */
+  /** Restarts all sweeps after a recovery. A group may have lost an upgrade or a removal, and the catalog's group may be behind the instances. */
   async recovered(): Promise<void> {
     this.#add(this.#catalog.records.keys())
     for (const [name, { ordered }] of this.#catalog.records)

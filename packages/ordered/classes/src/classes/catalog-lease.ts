@@ -1,4 +1,5 @@
-// Runs the lease on a node's copy of the catalog (ordered/class-model/src/lease.ts) with real clocks, and gives its callers promises.
+// The driver of the lease on a node's copy of the catalog: it runs ordered/class-model/src/lease.ts with real clocks and timers.
+// Calls and deploys get promises that resolve when the lease lets them continue.
 
 import {
   type FailedCheck,
@@ -86,7 +87,7 @@ export class CatalogLease {
     if (effect.type === 'spread') return this.#settle(effect.deploy)
     if (effect.type === 'check') return this.#check(effect.isForCalls)
     await this.#parts.sleep(effect.ms)
-    // A node that stops sleeps no more, so it would renew without a pause.
+    // While the node stops, `sleep` returns at once, so a repeating timer would spin.
     const isRepeated = effect.timer.of === 'renewal' || effect.timer.of === 'pulse'
     if (!isRepeated || !this.#parts.stopping.aborted) this.#lease.fired(effect.timer, this.#now())
   }
@@ -102,7 +103,7 @@ export class CatalogLease {
     }
   }
 
-  /** Peers send their announcements before their answers about the groups. */
+  /** Whether most nodes and groups are reachable. By then any deploy is known, because peers announce revisions before they answer about groups. */
   async #reachesMost(): Promise<boolean> {
     return (
       this.#lease.reachesMostNodes() && (await this.#parts.reachesMostGroups?.().catch(asFailure)) === true

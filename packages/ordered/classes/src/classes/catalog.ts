@@ -105,7 +105,7 @@ export class Catalog {
     return record === undefined || latestOf(record).version < version
   }
 
-  /** Whether an instance under this key may get the version. Among strangers, a request can name any. @throws HalleyError, in the promise */
+  /** Whether an instance under this key may get the version. On an open network, a request can name any. @throws HalleyError, in the promise */
   permits(key: Key, { version, hash }: ClassVersion): true | Promise<boolean> {
     const recordNow = () => this.#records.get(this.nameOf(key))
     const isPermitted = (record: ClassRecord | undefined): boolean =>

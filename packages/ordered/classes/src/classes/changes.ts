@@ -1,4 +1,4 @@
-// What a deploy tells its author: the methods that clients can now call, and what might surprise in the step from one version to the next.
+// Computes what a deploy tells its author: the methods that clients can now call, and warnings about the step from one version to the next.
 //
 // The node compares the versions, because only it has the former code. It runs their constructors as trials, whose effects are dropped
 // (dht/objects/src/events/class-upgrade.ts). A constructor that fails there, for example without a signed-in caller, shows nothing.
@@ -62,7 +62,7 @@ export async function changesOf(
   const warnings = bundlerWarnings(former?.code, next.code)
   if (next.code.includes('.webhook(') && !former?.code?.includes('.webhook('))
     warnings.push(...(parts.closedPaths?.(name) ?? []))
-  // A run keeps the rules that it began with, but an instance gets those of the node that runs it.
+  // A workflow's run keeps the rules (the sandbox's version of built-ins) that it began with. An instance gets those of the node that runs it.
   const hasOlderMember = declaredRules(next.code) > rulesOfLevel(parts.readByAll?.() ?? OWN_FORMS)
   if (hasOlderMember && !next.isWorkflow && USES_STANDARDS.test(next.code)) warnings.push(MIXED_STREAMS)
   if (!next.ordered && hasReads(next.code))
@@ -83,7 +83,7 @@ export async function changesOf(
   return { newMethods, warnings }
 }
 
-/** A client, or an instance in the share, may call or send to one outside it. Only reads can use an upgraded copy. */
+/** Warns of new methods in a canary: a client, or an upgraded instance, may call them on one that lacks them. Only reads use an upgraded copy. */
 export function shareWarnings(
   newMethods: readonly string[] = [],
   { percent, methods, isWorkflow }: Pick<ClassView, 'percent' | 'methods' | 'isWorkflow'>
@@ -109,7 +109,7 @@ function bundlerWarnings(former: string | undefined, code: string): string[] {
   )
 }
 
-/** Signs that code can tell the standards from the first rules: it makes streams or exceptions, or may read the code of an abort. */
+/** Signs that code would notice that streams and DOMException now follow the standards: it creates them, or may read the code of an abort. */
 const OWN_STREAMS = /\b(?:new|extends) (?:(?:Readable|Writable|Transform)Stream|DOMException)\b/
 const ABORTS = /\bAbort(?:Signal|Controller)\b/
 
@@ -126,7 +126,7 @@ function streamWarnings(former: string, code: string): string[] {
     : []
 }
 
-/** Code that an earlier release of Halley bundled has these methods without Intl. */
+/** Warns that localeCompare and toLocaleString change, if the former code was bundled by a release of Halley without Intl. */
 function localeWarnings(former: string, code: string): string[] {
   return hasIntl(code) &&
     !hasIntl(former) &&
@@ -137,7 +137,7 @@ function localeWarnings(former: string, code: string): string[] {
     : []
 }
 
-/** Undefined if the code does not tell them. */
+/** The fields of a version's class. Undefined if its code does not report them. */
 export async function fieldsOf(
   parts: Parts,
   name: string,

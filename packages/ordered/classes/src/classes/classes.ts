@@ -191,6 +191,7 @@ export class NodeClasses {
     }
   }
 
+  /** Deploys in four steps: check the code, collect warnings and try the indexes, store source and catalog, and wait until all nodes have it. */
   async #deploy(name: string, options: ClassOptions, isRollback = false): Promise<ClassView> {
     const { dryRun } = options
     const { code, aboutRules, description, before, after, change } = await this.#plan(
@@ -214,7 +215,7 @@ export class NodeClasses {
       ...shareWarnings(changes.newMethods, record),
       ...openWarnings(this.#parts, next, former === undefined, record.owner)
     ]
-    // A node that does not know a class reads the catalog at each call.
+    // A first version need not spread, because a node that does not know a class reads the catalog at each call.
     if (!dryRun && latestOf(record).version > 1) await this.catalog.spread()
     if (!dryRun) warnings.push(...(await this.indexes.untilReplaced(name)))
     return { ...viewOf(name, record), ...changes, warnings }
@@ -271,7 +272,7 @@ export class NodeClasses {
     return { code, aboutRules, description, before, after: change(before), change }
   }
 
-  /** Missing code must not block the deploy that replaces it. */
+  /** The latest version with its code, if that is available. Missing code must not block the deploy that replaces it. */
   async #latestVersion(record: ClassRecord): Promise<Version> {
     try {
       return { ...record, code: await this.sources.get(latestOf(record).hash) }

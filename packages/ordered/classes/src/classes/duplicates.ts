@@ -43,7 +43,7 @@ async function find(ask: Ask, index: Index): Promise<Duplicates> {
   for await (const { key } of sharedKeys(ask, index, spanOfKey(''))) {
     if (named.length === MAX_REPORTED_FAILURES) keys++
     else {
-      // The groups are read at different moments, so a key that is passing from one instance to another may have shown at both.
+      // The key is read again to confirm it. The groups are read at different moments, so a key that moves between instances may show at both.
       for await (const { instances, ids } of sharedKeys(ask, index, spanOfKey(key)))
         keys = named.push({ instances, ids })
     }

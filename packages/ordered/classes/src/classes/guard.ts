@@ -23,7 +23,7 @@ import { checkOwner } from './owners.ts'
 import type { ClassParts } from './parts.ts'
 import { type ClassRecord, isGuarded, latestOf, takesCalls } from './record.ts'
 
-/** A request may name a version that this node has yet to hear of. One further ahead would shut out later deploys. */
+/** A request may name a version that this node has yet to hear of, up to this far ahead. A much higher one would shut out later deploys. */
 const VERSIONS_AHEAD = 1_000
 
 export function guardOf(parts: ClassParts, catalog: Catalog): ClassGuard {
@@ -89,7 +89,7 @@ function isRoutine(before: ClassRecord, after: ClassRecord | undefined): boolean
   )
 }
 
-/** What only the owner decides. */
+/** The parts of a record that only the owner may change. */
 function decisionsOf(record: ClassRecord): object {
   const { state, failures, progress, stall, migrating, former, round, isImporting, ...rest } = record
   const { cursorSecret, versions, stable, ...decided } = rest

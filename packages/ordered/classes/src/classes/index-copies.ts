@@ -2,10 +2,10 @@
 // that renames an indexed field. The querying node lists the instances, upgrades copies of the outdated ones, and computes the index itself.
 // Nothing is stored.
 //
-// An instance whose upgrade fails is left out. If that is true of most, the query fails rather than show next to nothing.
+// An instance whose upgrade fails is left out. If that is true of most, the query fails rather than return almost nothing.
 //
-// A query must see every change that was acknowledged before it began, so each lists the class. Concurrent queries share a listing, and a
-// copy is cached until its instance changes. Of a large class, only the failures that its sweep has left are fetched.
+// A query must see every change that was acknowledged before it began, so each query lists the instances again. Concurrent queries share a listing, and
+// a copy is cached until its instance changes. In a large class, only the instances that the sweep failed to upgrade are fetched.
 import { type IndexDefinition, Indexer, isInSpan } from '@halley/class-model'
 import { errorOf } from '@halley/local-client'
 import {
@@ -59,17 +59,17 @@ export interface Reading {
   readonly reader: VersionView
 }
 
-/** How a query has to depart from the stored index. */
+/** How a query's result has to differ from the stored index. */
 export interface Correction {
   readonly missing: Readonly<Record<string, Value>>
-  /** The reasons, by the ids of the instances. */
+  /** Why each instance is left out, by its id. */
   readonly leftOut: ReadonlyMap<string, string>
   /** Whether `entries` is the whole index. Otherwise it has the stored entries of the instances that are left out. */
   readonly isWhole: boolean
   readonly entries: readonly Attachment[]
 }
 
-/** `failed`: for how many instances the upgrade fails, if these are the majority. */
+/** Why a query cannot be answered. `failed`: for how many instances the upgrade fails, if these are the majority. */
 export type Obstacle = Misfit & { readonly failed?: number }
 
 interface Computed extends Correction {
@@ -120,7 +120,7 @@ export class IndexCopies {
     }
   }
 
-  /** @param present the versions that the instances have, if the groups know them. @throws HalleyError */
+  /** Computes the correction for a query, or why there is none. @param present the instances' versions, if the groups know them. @throws HalleyError */
   async correct(
     reading: Reading,
     present: readonly ClassVersion[] | undefined,
@@ -143,7 +143,7 @@ export class IndexCopies {
     return failing === undefined ? computed.later : computed
   }
 
-  /** Undefined unless the failures of the sweep are the only instances which the reader cannot read. */
+  /** A cheaper correction, which only leaves out the instances that the sweep failed to upgrade. Undefined if the reader cannot read others too. */
   async #withoutFailures(
     { className, record, index, reader }: Reading,
     present: readonly ClassVersion[] | undefined,

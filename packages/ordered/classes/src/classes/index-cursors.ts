@@ -7,11 +7,12 @@
 // Bounds such as `gt`, lists and filters are not in the hash, because one like `{ gt: new Date() }` moves from page to page. That is safe,
 // since a cursor only ever narrows what the query selects.
 //
-// A filtered page may end at a hidden entry, hence the encryption. And with cursors of its own making, a client could find hidden entries
-// by bisection, from where pages reach the limit of a scan; hence the tag. Sealing is deterministic (the tag is the IV, as in SIV), because
-// a watch compares results.
+// The cursor of a filtered query is sealed: encrypted and authenticated. It is encrypted because the page may end at an entry that the filter hides.
+// It has a tag because a client that could forge cursors could find hidden entries by bisection, from where pages reach the limit of a scan.
+// Sealing is deterministic (the tag is the IV, as in SIV), because a watch compares results.
 //
-// A live page has both its borders, as `after.until`. Either is empty at that end of the query (interfaces/client/src/react/pages.ts).
+// A live page is one page of a list that a client keeps watching (interfaces/client/src/react/pages.ts). It names both its borders, as `after.until`. A
+// border is empty at that end of the query.
 import { createCipheriv, createHmac, timingSafeEqual } from 'node:crypto'
 import {
   declaredTypes,
@@ -87,7 +88,7 @@ function plainPosition(cursor: string, paging: Paging): string {
   return cursor.startsWith(mark) ? Buffer.from(cursor.slice(mark.length), 'base64url').toString('latin1') : ''
 }
 
-/** @param isHidden whether the filter may have hidden the entry. The cursor then has the greatest length, so that it shows not even that */
+/** Seals a position. @param isHidden whether the filter may have hidden the entry. The cursor is then padded, so that its length reveals nothing */
 export function sealedCursor(position: string, paging: Paging, secret: string, isHidden: boolean): string {
   const text = Buffer.alloc(2 + (isHidden ? POSITION_BYTES : position.length))
   text.write(position, text.writeUInt16BE(position.length), 'latin1')

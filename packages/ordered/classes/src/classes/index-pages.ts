@@ -1,5 +1,5 @@
-// Makes pages and counts from the answers of the groups (indexes.ts asks them). The groups select by position. Filters run here, at the
-// client's node, so they cost the leaders no decoding, and see the fields that instances have yet to get from an upgrade.
+// Makes the pages and counts of an index query from the answers of the Raft groups (indexes.ts asks them). The groups select by position.
+// Filters run here, at the client's node, so they cost the leaders no decoding, and see the fields that instances have yet to get from an upgrade.
 //
 // A page reads until it is full, the entries end, or it has scanned as many as one query may. Without a filter, that takes one read.
 
@@ -31,7 +31,7 @@ export interface IndexSource {
   readonly index: string
   /** Asks all groups. The first read chooses the definition, and the others keep to it. */
   read(questionFor: (variant: Variant) => IndexQuestion): Promise<Found>
-  /** What seals the cursors of the class. */
+  /** The secret that encrypts the cursors of filtered queries (index-cursors.ts). */
   secret(): Promise<string>
 }
 
@@ -61,7 +61,7 @@ export async function readPage(source: IndexSource, query: IndexQuery): Promise<
   const secret = isSealed && (after || until) ? await source.secret() : undefined
   const scan = await scanned(source, query, {
     room: { items: limit, bytes: PAGE_BYTES },
-    // The borders of a live page keep its read short.
+    // A live page (index-cursors.ts) can ask for the maximum, because its borders keep the read short.
     firstRead: filter === undefined ? limit : isLive ? INDEX_LIMITS.page : Math.max(100, 4 * limit),
     bordersIn: (definition) => bordersOf({ className, index, definition, query }, secret)
   })
@@ -127,7 +127,7 @@ interface Plan {
 
 interface Match {
   readonly item: IndexItem
-  /** In `positions`. */
+  /** The index of its entry in `Scan.positions`. */
   readonly at: number
 }
 
@@ -183,7 +183,7 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
 
   for (;;) {
     const { entries, hasMore, unindexed, versions } = found.answer
-    // Only a census knows of the instances with a value of the wrong type.
+    // If the answer includes the groups' census (`versions`), `unindexed` already counts the instances with a value of the wrong type.
     const ended = (end: Scan['end']): Scan => {
       return { definition, positions, matches, end, unindexed: unindexed + (versions ? 0 : mistyped) }
     }

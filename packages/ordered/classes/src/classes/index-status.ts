@@ -46,7 +46,7 @@ export async function indexStatus(
   }
 }
 
-/** Groups only count the instances with a value of the wrong type. Those with one in the key's first field are at an end of the index. */
+/** Finds instances with a value of the wrong type, which the groups only count. Those with one in the key's first field sort to an end of the index. */
 async function findMistyped(
   ask: Ask,
   { id, definition }: Variant,

@@ -1,5 +1,5 @@
-// Before a deploy takes effect, tries its upgrade on copies of real instances, to observe which indexed fields its onUpgrade changes. The
-// catalog keeps the result with the version. In a large class it spares queries the copies of index-copies.ts.
+// Before a deploy takes effect, tries its upgrade on copies of real instances, to observe which indexed fields its onUpgrade changes.
+// The catalog keeps the result with the version. If the fields stay as they are, queries of a large class need not upgrade copies (index-copies.ts).
 import { HalleyError } from '@halley/local-client'
 import {
   areSameBytes,
@@ -20,7 +20,7 @@ import { fitOf, has, indexedFields, LARGE_CLASS, type Shape } from './shapes.ts'
 import type { Sources } from './sources.ts'
 import { scan } from './sweep.ts'
 
-/** A trial ends after the first time if it has shown the class to be large, and otherwise after the second. */
+/** How long a trial may take: `large` once it has tried LARGE_CLASS instances, and otherwise `longest`. */
 const TRIAL_MS = { large: 3_000, longest: 10_000 }
 
 export interface Deploy {
@@ -37,7 +37,7 @@ interface Parts {
   readonly shapes: ShapeChecks
 }
 
-/** There is no trial if queries can read all instances as they are stored. */
+/** Runs the trial, and returns its result with warnings. There is no trial if queries can read all instances as they are stored. */
 export async function tryIndexes(
   all: Parts,
   deploy: Deploy

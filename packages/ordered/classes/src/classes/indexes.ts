@@ -1,8 +1,8 @@
 // The indexes of classes at one node: it tells the groups that the node leads which indexes the catalog asks for, and queries all groups
 // (docs/internals/indexes.md).
 //
-// A response is used only if all groups have built the index. It is corrected (index-copies.ts) unless the asking code knows the shapes of
-// all instances (shapes.ts).
+// The groups' answer is used only if all of them have built the index. During an upgrade, some instances may have other fields than the querying code
+// expects (shapes.ts). The answer is then corrected from upgraded copies (index-copies.ts).
 import { randomBytes } from 'node:crypto'
 import {
   declaredTypes,
@@ -57,7 +57,7 @@ const BUILD_WAIT_MS = 5_000
 const DEPLOY_WAIT_MS = 10_000
 const RETRY_MS = { first: 10, longest: 250 }
 
-/** A query that meets an outdated instance after the sweep begins that again, at most this often. */
+/** A query that meets an outdated instance after the sweep restarts the sweep, at most this often. */
 const RESWEEP_MS = 60_000
 
 /** Between the notices to watchers, and after a poll that has failed. */
@@ -191,7 +191,7 @@ export class Indexes {
   #sourceOf(asked: Asked, effort: Effort = { reads: 0, ranges: 0, entries: 0 }): IndexSource {
     const { className, index } = asked
     let { only } = asked
-    /** The further reads of a query whose index this node has computed use the same one. */
+    /** Set once this node has computed the whole index itself. The query's further reads reuse it. */
     let computed: { found: Found; correction: Correction; variant: Variant } | undefined
     return {
       className,
@@ -309,7 +309,7 @@ export class Indexes {
     if (record === undefined) return false
     const latest = latestOf(record)
     if (version !== undefined && version.hash !== latest.hash) return false
-    // A share, and an upgrade that has failed, stay as they are until the next deploy.
+    // Waiting does not help with a canary, or with an upgrade that has failed: they stay as they are until the next deploy.
     if (isBlocked(obstacle))
       return record.percent === 100 && record.failures.length === 0 && obstacle.details.failed === undefined
     // If another definition serves, the code of its version may answer instead (queries/queries.ts).
@@ -318,7 +318,7 @@ export class Indexes {
     return 'misfit' in (await this.#shapes.check(record, index, earlier.version, [latest]))
   }
 
-  /** A node that had missed a deploy can create an instance of the earlier version after the sweep, and nothing else would upgrade that. */
+  /** Restarts the sweep. A node that had missed a deploy can create an outdated instance after the sweep, and nothing else would upgrade it. */
   async #sweepAgain(className: string, record: ClassRecord): Promise<void> {
     const now = this.#parts.steady()
     if (now - (this.#resweptAt.get(className) ?? -Infinity) < RESWEEP_MS) return
@@ -438,7 +438,7 @@ export class Indexes {
     }
   }
 
-  /** The first poll returns at once, and counts as a change: a listener may have queried before the stamps were taken. */
+  /** Long-polls an index for changes. The first poll returns at once, and counts as a change, because a listener may have queried before it. */
   async #poll(id: string, listeners: Set<() => void>): Promise<void> {
     const { sleep, stopping } = this.#parts
     this.#polls.set(id, listeners)
@@ -448,7 +448,7 @@ export class Indexes {
         stamps = (await this.#ask({ op: 'watch', id, stamps })).stamps
         if (stamps.every((stamp, group) => stamp === former[group]) && stamps.length > 0) continue
       } catch (error) {
-        // The listeners' own queries tell them why.
+        // The listeners are called anyway, and their own queries report the error.
         if (!(error instanceof CodedError)) throw error
         stamps = []
       }

@@ -1,5 +1,5 @@
-// What a class or a workflow uses that release 0.3.0 lacks. A deploy refuses it beside such a member, and `halley downgrade` refuses to go
-// back while a class has it.
+// Detects the features of a class or a workflow that release 0.3.0 lacks. A deploy refuses them while a member of the cluster runs 0.3.0, and `halley
+// downgrade` refuses to go back while a class uses one.
 
 import { HalleyError } from '@halley/local-client'
 import { declaredRules, hasFilters, hasReads, isWorkflow, RULES } from '@halley/model'

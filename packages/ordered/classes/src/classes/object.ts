@@ -1,6 +1,6 @@
-// `node.object`: the typed form of `call` and `watch`. Its calls on one instance run in the order in which they were made. Merely sent in
-// that order, they could overtake each other while a JWT is verified or a leader changes. So a call names its predecessor (`after`). If
-// that is impossible, or the coordinator refuses, it begins when its predecessor has run.
+// `node.object`: the typed form of `call` and `watch`. Its calls on one instance run in the order in which they were made.
+// Sending them in that order is not enough: they could overtake each other while a JWT is verified or a leader changes. So a call names its predecessor
+// (`after`). If that is impossible, or the coordinator refuses it, the call is sent only when its predecessor has run.
 import { randomUUID } from 'node:crypto'
 import { type AnyClass, type AnyQueries, type Remote, type RemoteQueries, remote } from '@halley/aso/remote'
 import { HalleyError } from '@halley/local-client'
@@ -9,8 +9,9 @@ import type { CallOptions, Classes, QueryOptions } from './api.ts'
 
 type Callable = Pick<Classes, 'call' | 'watch'>
 
+/** One call in the queue of an instance. */
 interface Turn {
-  /** A call on an idle instance has none, because the answers to calls with a key are kept. */
+  /** A call on an idle instance gets no key, because the nodes have to store the answer of each call that has one. */
   readonly idempotencyKey: string | undefined
   readonly sent: Promise<void>
   /** Resolves when the call and all before it have run or failed. */
@@ -99,7 +100,7 @@ function isOwn(error: unknown, code: string): error is HalleyError {
   return error instanceof HalleyError && error.details.method === undefined && error.code === code
 }
 
-/** The program may change an argument while its call is queued. What is not a value stays as it is, and is refused by the call. */
+/** Deep-copies an argument, because the program may change it while its call is queued. A non-value stays as it is, and the call refuses it. */
 function copyOf(value: unknown, depth: number, copies = new Map<unknown, unknown>()): unknown {
   if (value instanceof Uint8Array) return Uint8Array.from(value)
   if (value instanceof Date) return new Date(value)

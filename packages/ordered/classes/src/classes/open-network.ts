@@ -7,7 +7,7 @@ import type { Description } from './record.ts'
 
 type Parts = Pick<ClassParts, 'self' | 'open'>
 
-/** @param isNew whether this is the first version, which alone is told what applies to every class */
+/** The warnings for a deploy on an open network. @param isNew whether this is the first version, which alone gets those that apply to every class */
 export function openWarnings(
   { open }: Parts,
   { code, ordered, indexes = {} }: Description & { readonly code: string },

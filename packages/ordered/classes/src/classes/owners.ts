@@ -44,7 +44,7 @@ export function checkOwner(parts: Parts, what: string, { owner }: Owned = {}, gi
   throw new HalleyError('NOT_OWNER', `${what} belongs to the key ${owner}, and ${why}`, { owner })
 }
 
-/** What the leader of the catalog's group is shown. */
+/** The proof that goes with a write of the catalog, for the leader of its group to check (guard.ts). */
 export function proofOf({ wall }: Parts, { ownerKey, ownerProof }: Ownership): string | undefined {
   return ownerKey === undefined ? PROOF.exec(ownerProof ?? '')?.[0] : proveOwner(ownerKey, wall())
 }
@@ -67,7 +67,7 @@ export function adopted<T extends Owned>(parts: Parts, what: string, item: T, gi
   return { ...rest, ...importer } as T
 }
 
-/** The latest release with an owner. An older node adds releases without one. */
+/** The latest release that has an owner. Nodes of an older Halley add releases without one. */
 export function ownedRelease(releases: unknown): Owned | undefined {
   return Array.isArray(releases) ? releases.findLast((one) => typeof one?.owner === 'string') : undefined
 }

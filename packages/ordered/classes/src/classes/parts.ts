@@ -78,7 +78,7 @@ export interface QueryParts {
   readonly secret: string
 }
 
-/** What rooms need besides (../rooms). */
+/** What rooms need in addition (../rooms). */
 export interface RoomServices {
   /** Asks the leader of a group. @throws HalleyError STOPPING */
   readonly ask: (group: number, query: RoomQuery) => Promise<RoomResult | Failure>
@@ -99,7 +99,7 @@ export type Scan = (prefix: string, cursor?: string, withTimers?: boolean) => Pr
 export type StoredVersion = Pick<Sibling, 'code' | 'state'> & Partial<Pick<Sibling, 'dot'>>
 
 export interface ScannedPage {
-  /** With the hash of the code of each concurrent version, and at least on request with their timers, that code and the versions. */
+  /** Each object has the code hash of each sibling. `codes`, `timers` and `versions` are present at least if `withTimers` was set. */
   readonly objects: readonly {
     readonly key: string
     readonly codeHashes: readonly string[]

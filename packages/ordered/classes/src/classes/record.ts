@@ -1,9 +1,9 @@
 // The record of one class in the catalog (catalog.ts), and the pure functions by which deploys, rollbacks and imports change it.
 //
-// A rollout gives the latest version to `percent` of the instances, chosen by the hash of their keys; the rest keep the `stable` version. A
-// "sweep" upgrades idle instances in the background (sweep.ts). While a rollout is paused, `stable` is the target of all instances. None
-// ever goes back, so those that have the latest version keep it. Instead of the class's source, an instance stores a "stub" with the
-// version's number and hash.
+// A rollout gives the latest version to `percent` of the instances (a canary, or "share"), chosen by the hash of their keys. The rest keep the `stable`
+// version. A sweep upgrades idle instances in the background (sweep.ts). While a rollout is paused, `stable` is the target of all instances. No instance
+// ever goes back, so those that have the latest version keep it.
+// Instead of the class's source, an instance stores a "stub" with the version's number and hash.
 
 import { HalleyError } from '@halley/local-client'
 import { type ClassVersion, isInShare, sha256, stubOf } from '@halley/model'
@@ -15,10 +15,10 @@ export interface ClassRecord
   readonly state: ClassView['state'] | 'removed'
   /** The instances that the last sweep failed to upgrade. */
   readonly failures: readonly FailedUpgrade[]
-  /** The progress of an unfinished sweep. Older nodes carry it into another rollout, so it names its own. */
+  /** The progress of an unfinished sweep. It names its rollout (`rolloutOf`), because older nodes copy it into the next one. */
   readonly progress?: Progress & { readonly rollout: string }
   readonly stall?: Stall
-  /** What the sweep of that rollout waits for. */
+  /** The migrations that the sweep of the named rollout waits for. */
   readonly migrating?: Migrating & { readonly rollout: string }
   /** Until a rollout to all instances has ended: the version that becomes `stable` again if it is paused. */
   readonly former?: number
@@ -26,7 +26,7 @@ export interface ClassRecord
   readonly round?: number
   /** The sweep of this round waits for an import. */
   readonly isImporting?: boolean
-  /** Seals the cursors of filtered queries (index-cursors.ts). The first node that needs it adds it. */
+  /** Encrypts the cursors of filtered queries (index-cursors.ts). The first node that needs it adds it. */
   readonly cursorSecret?: string
   /** An undo holds back the calls until this time, in milliseconds since 1970. */
   readonly heldUntil?: number
@@ -125,7 +125,7 @@ export function isSwept({ state, percent, isPaused }: ClassRecord): boolean {
   return state === 'current' && percent === 100 && !isPaused
 }
 
-/** A hold outlasts the deploys and imports of its undo, and never comes from a file. */
+/** The hold on calls (`heldUntil`), to carry over. It outlasts the deploys and imports of its undo, and is never taken from an imported file. */
 function holdOf(record: ClassRecord | undefined): Pick<ClassRecord, 'heldUntil'> {
   return record?.heldUntil === undefined ? {} : { heldUntil: record.heldUntil }
 }
@@ -210,7 +210,7 @@ export function deployed(
     throw new HalleyError('CODE_INVALID', message)
   }
   const isKnownVersion = latestOf(before).hash === given.hash
-  // No instance goes back to an earlier version, so a share cannot shrink. A paused version spreads only after a resume.
+  // Deploying the same code can only widen its canary, because no instance goes back. A paused version spreads only after a resume.
   if (isKnownVersion && (percent <= before.percent || before.isPaused)) return before
   const replaced = { ...latestOf(before), ...(before.percent < 100 && { percent: before.percent }) }
   const versions = isKnownVersion ? before.versions : [...before.versions.slice(0, -1), replaced, added]
@@ -256,13 +256,13 @@ export function resumed(record: ClassRecord): ClassRecord {
 export function rollbackTarget(record: ClassRecord): number | undefined {
   const { versions, percent, stable, isPaused } = record
   if (percent < 100 || isPaused) return stable
-  // A version that only a share had must not reach all instances this way.
+  // A version that only a canary had must not reach all instances through a rollback.
   return versions.findLast(
     (one) => one.hash !== latestOf(record).hash && !one.isRolledBack && one.percent === undefined
   )?.version
 }
 
-/** The record with the latest code marked as rolled back. A rollback to that very code asks for it, and so ends a pause. */
+/** The record with the latest code marked as rolled back. If the rollback asks for that very code, it only ends a pause. */
 export function rolledBack(record: ClassRecord, wantedHash: string): ClassRecord {
   const { hash } = latestOf(record)
   if (hash === wantedHash) return resumed(record)
@@ -320,7 +320,7 @@ export function withUnknownVersion(name: string, record: ClassRecord, version: V
   return { ...continued, versions: continued.versions.filter((one) => one !== version) }
 }
 
-/** A made-up version must not use up the numbers. */
+/** How far an unknown version may be ahead of the latest. A forged one must not use up the version numbers. */
 const MAX_LEAD = 2 ** 20
 
 /** The record with a new sweep for its rollout. */
@@ -379,11 +379,12 @@ export function isSameRollout(a: ClassRecord, b: ClassRecord | undefined): boole
   return b !== undefined && rolloutOf(a) === rolloutOf(b)
 }
 
+/** Names a rollout and its round. The name changes whenever the sweep has to begin again. */
 export function rolloutOf(record: ClassRecord): string {
   return `${record.state} ${record.percent} ${latestOf(record).version} ${record.round ?? 0}${record.isPaused ? ' paused' : ''}`
 }
 
-/** @param own what has stopped this node's sweep. It may have been unable to write that into the catalog */
+/** The public view of a record. @param own why this node's sweep is stalled, which the node may have been unable to write into the catalog */
 export function viewOf(name: string, record: ClassRecord, own?: Stall): ClassView {
   const { ordered, methods, queries, versions, percent, stable, state } = record
   const stalled = stallOf(record) ?? stallOf(record, own)

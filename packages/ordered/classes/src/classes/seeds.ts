@@ -122,7 +122,7 @@ export class Seeds {
     const fields = 'chain' in trial ? undefined : classFieldsOf(trial.reply)
     if ('chain' in trial || fields === undefined)
       throw invalid(`the class ${name} does not tell its fields; deploy it again`)
-    // An onPut may insist on a signed-in caller, which an operator is not. The constructor alone has to do then.
+    // An onPut may insist on a signed-in caller, which an operator is not. The state from the constructor alone is used then.
     const put = await run({ event: 'put' })
     const created = put.ok && !('chain' in put) && put.decision !== 'refuse' ? put : trial
     const initial = decodeValue(created.state, 'the state', PLAIN_VALUE_BYTES) as State
@@ -206,7 +206,7 @@ function stateOf(name: string, given: State, initial: State, fields: ClassFields
   throw new HalleyError('VALUE_INVALID', `the field ${missing} needs a value, because ${fields.failure}`)
 }
 
-/** Undefined for null, which says nothing about a field's type. On a value of another form, methods would throw, or add 1 to "5". */
+/** The kind of a value, in words. Undefined for null, which says nothing about the type. On another kind, methods would throw, or add 1 to "5". */
 function formOf(value: Value | undefined): string | undefined {
   if (value === undefined || value === null) return undefined
   if (typeof value !== 'object') return `a ${typeof value}`

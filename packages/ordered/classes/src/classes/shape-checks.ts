@@ -1,5 +1,5 @@
-// Applies the rule of shapes.ts to the versions that the instances of a class have. A node learns the shape of a version by running its
-// constructor. It does that once, and only when it meets two different codes.
+// Checks whether a query's code can read the index entries of all versions that a class's instances have, by the rule of shapes.ts.
+// A node learns the shape (the fields) of a version by running its constructor. It does that once, and only when it meets two different codes.
 
 import { HalleyError } from '@halley/local-client'
 import { type ClassVersion, decodeValue, FieldReader, LruMap, type Value } from '@halley/model'
@@ -11,7 +11,7 @@ import type { ClassRecord } from './record.ts'
 import { type Fit, fitOf, type Shape } from './shapes.ts'
 import type { Sources } from './sources.ts'
 
-/** A misfit is a whole clause here, and comes with the version of the instances. */
+/** Why the entries of one version cannot be read. Unlike in shapes.ts, `misfit` is a whole clause. */
 export interface Misfit {
   readonly misfit: string
   readonly version: number
@@ -25,7 +25,7 @@ const UNKNOWN: CodeShape = { fields: undefined, initial: new Map() }
 
 const CACHED_SHAPES = 256
 
-/** Between the two runs of a constructor. Every part of the date differs after it. */
+/** A constructor runs twice, this far apart, to find the initial values that do not depend on the time. Every part of the date differs. */
 const TRIALS_APART_MS = 400 * 86_400_000 + 3_661_001
 
 export class ShapeChecks {
@@ -81,7 +81,7 @@ export class ShapeChecks {
       const trial = record.versions.find((one) => one.version === version && one.hash === hash)?.trial
       return { ...shape, version, hash, origin: first.version, indexes: definitionsOf(first), trial }
     } finally {
-      // An import may still bring the code, and a trial may have failed under load.
+      // An unknown shape is not cached: an import may still bring the code, and a trial may have failed under load.
       if (shape.fields === undefined) this.#shapes.delete(hash)
     }
   }
@@ -114,7 +114,7 @@ export class ShapeChecks {
   }
 }
 
-/** For groups that do not count their instances, as beside a node of release 0.3.0. */
+/** Guesses the instances' versions from the record, for groups without a census, as while a node runs release 0.3.0. */
 function presumedVersions({
   versions,
   stable,

@@ -99,7 +99,7 @@ function mayRewrite(field: string, earlier: Shape, { fields, trial }: Shape): bo
   return trial === undefined || !trial.from.includes(earlier.hash) || trial.changes.includes(field)
 }
 
-/** The constructor does not show a field that only methods assign, but an index that names it does. */
+/** Whether a version has the field. The constructor does not show a field that only methods assign, but an index that names it does. */
 export function has({ fields, indexes }: Shape, field: string): boolean {
   if (fields?.valued.includes(field) || fields?.empty.includes(field)) return true
   return indexedFields(Object.values(indexes)).includes(field)

@@ -69,7 +69,7 @@ export class Sources {
     }
   }
 
-  /** A leader enforces only the unique indexes that its node's catalog has. So code with one waits until the node has read the catalog. */
+  /** Gets code that is newer than this node's catalog. If it has a unique index, the catalog is read first: a leader enforces only those that it knows. */
   #getAhead(hash: string): string | Promise<string> {
     const caughtUp = (source: string) =>
       mentionsUnique(source) ? this.#catalog.read().then(() => source) : source
@@ -77,7 +77,7 @@ export class Sources {
     return typeof found === 'string' ? caughtUp(found) : found.then(caughtUp)
   }
 
-  /** Gives the bundle of an earlier release of Halley today's upgrade, if it has room for that. */
+  /** The code that runs an upgrade. A bundle from an earlier release of Halley gets the current upgrade logic, if it stays within CLASS_BYTES. */
   #forUpgrade(hash: string, source: string): string {
     const known = this.#upgrading.get(hash)
     if (known !== undefined) return known

@@ -1,4 +1,4 @@
-// Upgrades the instances that a sweep (sweep.ts) could not see. Each node answers for the always-writable copies on its own disk:
+// Upgrades the instances that a sweep (sweep.ts) could not see. Each node is responsible for the always-writable copies on its own disk:
 //
 // - It looks through them when it starts, and when it learns that a sweep has ended. So a node that was away catches up.
 // - It notices an outdated copy when it stores one, as in a hand-over or a repair.
@@ -33,7 +33,7 @@ export class Stragglers {
   readonly #catalog: Catalog
   /** The keys of outdated copies, by class. */
   readonly #noticed = new Map<string, Set<Key>>()
-  /** The version to which an instance failed to upgrade. Each call stores it again, and has just tried that upgrade itself. */
+  /** The version to which an instance failed to upgrade. Its copy is stored again at each call, which has just tried the upgrade, so it is ignored. */
   readonly #failed = new LruMap<Key, number>(REMEMBERED_FAILURES)
   /** The keys of the instances whose copies this node has dropped. */
   readonly #handedOver = new LruMap<Key, Key>(REMEMBERED_HANDOVERS)

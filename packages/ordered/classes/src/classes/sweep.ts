@@ -36,9 +36,9 @@ import { unlessUnmet } from './unmet.ts'
 const LEASE_MS = 15_000
 /** Instances that are upgraded at a time. The limit leaves most of a node's capacity to its clients. */
 const CONCURRENCY = 16
-/** Between two notes in the catalog of how many instances still migrate. Every node reads each. */
+/** The least time between two updates of the catalog with the number of migrating instances, because every node reads each update. */
 const NOTE_MS = 5_000
-/** Nodes or groups in a message. */
+/** How many nodes or groups an error message names. */
 const NAMED = 3
 /** Between the passes of a sweep that met a failure. A pass over always-writable objects is expensive, so the pause grows. */
 export const PAUSE_MS = { first: 2_000, longest: 300_000 }
@@ -122,6 +122,7 @@ export class Sweeps {
     return isDue && !this.#parts.stopping.aborted ? record : undefined
   }
 
+  /** Takes this node's turns at a sweep until it ends. Each turn tries for the lease and makes a pass, or waits for an import or for other nodes. */
   async #run(name: string): Promise<void> {
     const lease = new Lease(this.#parts, `${RESERVED_PREFIX}sweep/${name}`)
     let pauseMs = PAUSE_MS.first
@@ -174,7 +175,7 @@ export class Sweeps {
     }
   }
 
-  /** An instance whose version the catalog has lost or never had may be ahead of its class, and would then ignore deploys. */
+  /** Moves the class above an instance's version that the catalog has lost or never had. The instance would otherwise ignore deploys. */
   async #overtake(name: string, record: ClassRecord, codes: readonly string[]): Promise<void> {
     for (const stub of codes.flatMap((code) => parseStub(code) ?? [])) {
       const version = { ...stub, deployedAt: Math.round(this.#parts.wall()) }
@@ -183,7 +184,11 @@ export class Sweeps {
     }
   }
 
-  /** Visits all instances that this node can list, unless the class changes meanwhile. @throws HalleyError if some may have been missed */
+  /**
+   * One pass of the sweep. It visits all instances that this node can list, waits for their migrations, records the result in the catalog, and deletes
+   * unused sources. It stops if the class changes meanwhile.
+   * @throws HalleyError if some instances may have been missed
+   */
   async #pass(name: string, record: ClassRecord, lease: Lease): Promise<void> {
     const versionOf = versionReader(record)
     const scanner = scannerOf(this.#parts, record)

@@ -1,4 +1,5 @@
-// Chooses the rules of a workflow's new version. Only a node can: a file that names none keeps those of the version that it replaces.
+// Chooses the rules of a workflow's new version: the revision of the runtime's behaviour under which its runs execute (dht/model/src/rules.ts).
+// Only a node can choose, because a file that names no rules keeps those of the version that it replaces.
 // The choice is written into the stored code, so a rollback, a backup and a node of an earlier release of Halley all find it there.
 
 import { HalleyError } from '@halley/local-client'

@@ -70,7 +70,7 @@ export async function tryUpgrade(
     for (const { key, versions = [] } of objects.slice(at)) {
       const id = key.slice(name.length + 1)
       const outdated = versions.filter((version) => isUpgraded(key, version))
-      // An index is built from all instances, also from those outside a share.
+      // An index is built from all instances, also from those outside a canary.
       if (outdated.length === 0) for (const { state } of versions) report.index(id, state, state)
       else if (report.tried > 0 && isFull()) return report.page(`${at} ${cursor ?? ''}`)
       else await tryInstance(upgrade, report, { key, id, outdated })
@@ -135,7 +135,7 @@ class Report {
     this.#note(id, failure)
   }
 
-  /** An instance that an index lacks already is no fault of the deploy. */
+  /** Tries an instance against the new indexes. An index that cannot hold it already is not reported, since that is no fault of the deploy. */
   index(id: string, before: EncodedValue, after: EncodedValue): void {
     for (const [index, other] of this.#keys.add(id, after))
       count(this.#duplicates, index, { index, instances: 1, ids: [other, id] })

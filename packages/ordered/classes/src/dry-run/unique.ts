@@ -3,7 +3,7 @@
 import { type IndexDefinitions, Indexer, uniqueKeyAt } from '@halley/class-model'
 import { type EncodedValue, sha256 } from '@halley/model'
 
-/** Later instances are compared only with these many keys, which take about 30 MB. */
+/** The most keys that are remembered, which take about 30 MB. Later instances are compared only with these. */
 const REMEMBERED_KEYS = 200_000
 
 /** The keys of one dry run. It lasts from page to page. */

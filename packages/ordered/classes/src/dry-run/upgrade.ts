@@ -1,4 +1,4 @@
-// Upgrades the copy of one instance, with all batches of its migrations, under the rules that its coordinator would apply.
+// For dry runs and index queries: upgrades a copy of one instance, with its migrations, under the checks that its coordinator would apply.
 import { withCurrentUpgrade } from '@halley/aso/construction'
 import { ROW_BYTES, rowName } from '@halley/class-model'
 import type { HalleyError } from '@halley/local-client'
@@ -33,13 +33,13 @@ import {
 import type { ClassParts, StoredVersion } from '../classes/parts.ts'
 import type { Sources } from '../classes/sources.ts'
 
-/** The rows of an instance are copied into memory, if its upgrade uses them. */
+/** The most bytes of an instance's rows that are copied into memory, if its upgrade uses them. */
 const ROWS_BYTES = 64 * 1024 * 1024
 
-/** A migration that puts further rows into its own range never ends. */
+/** The most batches that are run. A migration that puts further rows into its own range would never end. */
 const MIGRATION_STEPS = 2_000
 
-/** Small handlers run on the node's main thread, which has other work too. */
+/** The upgrades yield after this time, because small handlers run on the node's main thread, which has other work too. */
 const BUSY_MS = 20
 
 /** The sum of an upgrade and the batches of its migrations. */
@@ -162,7 +162,7 @@ export class Upgrade {
     const { eventRules } = this.#parts
     if (eventRules === undefined) return outcome
     const timed = checkTimers(invocation, outcome, { ...OBJECTS_DEFAULTS, ...eventRules })
-    // Only an instance has a class, by which a destination admits it.
+    // The check needs an instance's stub as the source, because destinations admit senders by class, and only an instance has one.
     const asInstance = { ...invocation, source: stubOf({ version: 1, hash: this.hash }) }
     const event = { request: { op: 'get', key: invocation.key }, outcomes: [] } as const
     return checkSends(event, asInstance, timed, eventRules.destinations)

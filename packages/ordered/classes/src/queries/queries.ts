@@ -142,7 +142,7 @@ export class Queries {
     const ended = AbortSignal.any([signal, stopping, left.signal])
     if (ended.aborted) return
     watches.add(watcher)
-    // Nobody may ask for the next result, so the watcher has to leave without that.
+    // The consumer may never ask for another result, so the abort itself has to remove the watcher.
     const leave = (): void => {
       watches.remove(watcher)
       wake()
@@ -167,7 +167,7 @@ export class Queries {
             ? result.error.code === error?.code && result.error.message === error.message
             : error === undefined && value !== undefined && Buffer.compare(value, result.value) === 0
         if (isKnown) continue
-        // A signature expires.
+        // The proof is checked again before each result, because a signature expires.
         this.#proven(asked, claimed)
         error = 'error' in result ? result.error : undefined
         if ('value' in result) value = result.value
@@ -191,8 +191,8 @@ export class Queries {
   }
 
   /**
-   * Runs the latest version of a function. The version before it runs only while that one has not taken effect: its deploy still waits for
-   * a changed index, or it is a rollback whose upgrade fails for most instances, so that these keep the newer code.
+   * Runs the latest version of a function. An earlier version answers only while the latest has not taken effect. That is so if its deploy still
+   * waits for a changed index, or if it is a rollback whose upgrade fails for most instances, so that these keep the newer code.
    */
   readonly #run: WatchesInit['run'] = async (call, surroundings) => {
     try {

@@ -38,7 +38,7 @@ export async function readFor(
   const found = await run({ className: key, name: method, payload, caller, hidden: [], isRead: true }, host)
   if ('value' in found)
     return { result: { id, ok: true, answer: { value: found.value } }, isFleeting: found.isFleeting }
-  // Only a run from which the caller is hidden has needs.
+  // The result cannot be `needs`, because nothing about the caller was hidden from this run.
   const { error } = found as Extract<typeof found, { error: unknown }>
   return retryOf(error) === 'no' ? { ...rejected(error), isFleeting: true } : { outage: error }
 }

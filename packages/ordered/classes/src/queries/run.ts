@@ -66,7 +66,7 @@ export type Answer = ({ readonly value: EncodedValue } | { readonly error: Halle
   readonly isFleeting?: boolean
 }
 
-/** `isFleeting`: the value may change although no index does, as when the function has read the clock. */
+/** `isFleeting`: the value may change although no index does, as when the function has read the clock. `needs`: it has asked for what `hidden` withholds. */
 export type Result =
   | { readonly value: EncodedValue; readonly usage: Usage; readonly isFleeting: boolean }
   | { readonly error: HalleyError }
@@ -91,6 +91,7 @@ export function keyOf(className: string): string {
   return `${className}/`
 }
 
+/** Runs the function, resumes it with the answers to its queries and reads until it ends, charges for it, and turns the outcome into a result. */
 export async function runFunction(
   run: QueryParts['run'],
   { className, name, payload, caller, hidden }: FunctionCall,

@@ -47,7 +47,7 @@ export interface WatchesInit extends Pick<ClassParts, 'steady' | 'wall' | 'sleep
 }
 
 export interface Watcher {
-  /** With the whole caller. */
+  /** The call with the whole caller, nothing withheld. */
   readonly call: Omit<FunctionCall, 'hidden'>
   show(result: Exclude<Result, { needs: unknown }>): void
   /** Ends the watch with an unexpected error. */
@@ -264,7 +264,7 @@ export class Watches {
       this.#leave(watcher)
       joined.add(this.#join(watcher, hidden))
     }
-    // These watchers came before the round began, so its answers are new enough for them. That may not hold for those of an older watch.
+    // These watchers came before the round began, so new watches can use its answers. An existing watch may have later watchers, so it waits.
     this.#start(
       [...joined].filter(({ result, isRunning }) => result === undefined && !isRunning),
       round

@@ -46,7 +46,7 @@ export interface Release {
   readonly at: number
   /** The number of the release that was current before it. */
   readonly follows?: number
-  /** Each with the SHA-256 of its code, and of the code that only `percent` of its instances have. */
+  /** The classes, each with the SHA-256 of its code. During a canary, `share` is the SHA-256 of the code that `percent` of the instances have. */
   readonly classes: readonly {
     readonly name: string
     readonly hash: string

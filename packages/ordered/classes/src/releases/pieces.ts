@@ -42,7 +42,7 @@ export class Pieces {
     return absent
   }
 
-  /** A deploy uploads a piece again unless a release uses it, and the condition of the deletion then fails. */
+  /** Deletes the old pieces that are not in `used`. A concurrent deploy uploads such a piece again, which makes the conditional deletion fail. */
   async sweep(used: ReadonlySet<string>): Promise<void> {
     const { scanOrdered, clients, wall } = this.#parts
     let cursor: string | undefined

@@ -11,6 +11,7 @@ import { unlessUnmet } from '../classes/unmet.ts'
 import type { Release, ReleaseOptions, Releases } from './api.ts'
 import { Pieces } from './pieces.ts'
 
+/** The code of one class in a release: `hash` is its stable code, and `share` the hash of its canary, if it has one. */
 type Code = Release['classes'][number]
 
 const WHAT = 'the list of releases'
@@ -18,7 +19,7 @@ const WHAT = 'the list of releases'
 /** As many releases are kept as a class keeps versions. */
 const KEPT = 10
 
-/** Ten deploys may take only minutes, while a tab stays open. So a page outlasts its release for this long. */
+/** How long a page is kept after its release has left the list. An open tab may still need its files, and ten deploys may take only minutes. */
 const RETIRED_MS = 24 * 3_600_000
 /** Limits the storage of such pages, and the lists that a request for a missing file searches. */
 const MOST_RETIRED = 40
@@ -81,6 +82,10 @@ export function releasesOf(parts: ClassParts, classes: Classes): Releases {
     return { hash, files: all.length, bytes: all.reduce((sum, one) => sum + one.bytes, 0) }
   }
 
+  // Stores the page, and then changes the list in one conditional write:
+  //   1. With `returnTo`, that release becomes the current one.
+  //   2. If the current release has this code and page already, nothing is added.
+  //   3. Otherwise the earlier releases are corrected for a later rollback, and the new one is appended.
   async function add({
     classes: names = [],
     page: given,
@@ -133,6 +138,8 @@ export function releasesOf(parts: ClassParts, classes: Classes): Releases {
     }
   }
 
+  // Chooses the release to return to: the current one if classes were deployed since without a release, and otherwise the previous one.
+  // Then checks all classes that differ, rolls them back, and marks the current release as rolled back if it is left.
   // The list changes last, so that the same command completes a rollback that has failed halfway.
   async function rollback(ownership?: Ownership): ReturnType<Releases['rollback']> {
     const all = await list()
@@ -174,7 +181,7 @@ export function releasesOf(parts: ClassParts, classes: Classes): Releases {
     files,
     async missing(page) {
       const wanted = piecesOf(checked(() => parsePageFiles(page)))
-      // Any other piece may be swept at any moment.
+      // Only the pieces of a kept release count as present. Any other may be swept at any moment.
       const safe = wanted.intersection(await usedBy(await list()))
       return [...wanted.difference(safe), ...(await pieces.absent(safe))]
     },
@@ -197,7 +204,7 @@ function appended(releases: readonly Release[], release: Release): Release[] {
   const surplus =
     releases.length < KEPT ? undefined : (releases.find((one) => !isInForce(one)) ?? releases[0])
   const staying = releases.filter((one) => one !== surplus).map(({ retiredPages: _, ...one }) => one)
-  // The latest release has them, unless a node of 0.3.0 has added it.
+  // `retiredPages` is normally on the latest release, but not if a node of 0.3.0 has added that release.
   const retired = releases.flatMap((one) => one.retiredPages ?? [])
   const leaving = surplus?.page?.hash
   const retiredPages = [
@@ -208,8 +215,8 @@ function appended(releases: readonly Release[], release: Release): Release[] {
 }
 
 /**
- * The list without the shares that this deploy grows or replaces. A share cannot shrink, so a rollback ends it instead of returning to it.
- * A release that has only begun such a share leaves the list.
+ * The list without the canaries that this deploy widens or replaces. A canary's percentage cannot fall, so a rollback ends the canary instead of
+ * returning to it. A release that has only started such a canary is dropped.
  */
 function withoutPastShares(releases: readonly Release[], next: readonly Code[]): Release[] {
   const past = (releases.findLast(isInForce)?.classes ?? []).filter(
@@ -237,8 +244,8 @@ function hasGrown({ percent: before = 100 }: Code, { percent = 100 }: Pick<Code,
 }
 
 /**
- * The list whose current release has the code that ran just before this deploy, because a rollback returns to that. A class may have been
- * rolled back by itself since, or may be in no release yet.
+ * Corrects the current release to name the code that really ran just before this deploy, since a rollback will restore that code. A class may have
+ * been rolled back by itself since, or may be in no release yet.
  */
 function beforeDeploy(
   releases: readonly Release[],
@@ -258,7 +265,7 @@ function beforeDeploy(
   return releases.map((one) => (one === current ? { ...one, classes: next.flatMap(formerCodeOf) } : one))
 }
 
-/** The classes of a release that have got new code or a larger share without a further release, as through the library. */
+/** The classes of a release that have got new code or a wider canary without a further release, as through the library. */
 function deployedSince({ classes, at }: Release, deployed: readonly ClassView[]): string[] {
   return classes.flatMap((code) => {
     const view = deployed.find(({ name }) => name === code.name)
@@ -268,7 +275,7 @@ function deployedSince({ classes, at }: Release, deployed: readonly ClassView[])
   })
 }
 
-/** A rollback of the class is no deploy. */
+/** Whether the class's latest version was deployed at or after this time. A rollback of the class does not count. */
 function isDeployedSince({ versions }: ClassView, at: number): boolean {
   return (versions.at(-1)?.deployedAt ?? 0) >= at && !versions.at(-2)?.isRolledBack
 }

@@ -1,4 +1,5 @@
-// Makes a connection follow what `onJoin` has read of other instances, as a watch does (../calls/reads.ts).
+// Checks a room connection's access again when something changes that `onJoin` has read of other instances. It follows those reads as a watch does
+// (../calls/reads.ts).
 //
 // When a result changes, the connection is *checked*: `onLeave` and `onJoin` run as for a reconnect, and their changes are discarded. Unless
 // the client is admitted with the same info, its connection ends. It then joins again, and gets the refusal or the new info.
@@ -38,7 +39,7 @@ export class Access {
     return takesCalls(record) ? targetOf(record, this.#reader.object).hash : undefined
   }
 
-  /** Runs as long as the connection lasts. @param code that has admitted it. Undefined if the response to its join was lost */
+  /** Checks the connection after each change of a read or of the code. @param code the hash of the admitting code. Undefined if the join's response was lost */
   async follow(code: string | undefined, check: () => Promise<unknown>): Promise<void> {
     const { sources, sleep } = this.#parts
     for (let admitted = this.reads; ; await sleep(PAUSE_MS)) {
@@ -49,9 +50,9 @@ export class Access {
         if (hasChanged || (deployed !== undefined && hasReads(await sources.get(deployed)))) await check()
       } catch (error) {
         if (!(error instanceof HalleyError)) throw error
-        // The leader discards an emit that writes, as a join does. So this error means that the hooks have succeeded.
+        // The check is sent as an emit, and the leader discards an emit that writes. A successful join writes, so this error means success.
         if (error.code === 'METHOD_WRITES' && error.details.method === undefined) admitted = this.reads
-        // A refusal with the same reads, as in a game that has begun since, is meant for newcomers.
+        // A refusal without new or changed reads, as in a game that has begun since, is meant for newcomers, and does not end the connection.
         else if (hasChanged || this.#hasReadBeyond(admitted)) return this.#leaveAfter(error)
         else if (retryOf(error) !== 'no') continue
       }
@@ -89,7 +90,7 @@ export class Access {
     })
   }
 
-  /** Other info, or an outage, leaves the client its grace period. A refusal by `onJoin` does not. */
+  /** Ends the connection after a failed check. Changed info or an outage leaves the client its grace period. A refusal by `onJoin` does not. */
   #leaveAfter({ code, details }: HalleyError): void {
     const isRefused = details.method !== undefined && code !== 'NOT_JOINED'
     const isUnderstood = (this.#parts.readByAll?.() ?? OWN_FORMS) >= FORMS.locks

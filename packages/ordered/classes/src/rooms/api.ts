@@ -13,7 +13,7 @@ export interface JoinOptions
   readonly presence?: Value
   /** The id of this client's earlier connection, which leaves first. Ids are no secret, so never take this from a remote client. */
   readonly replaces?: string | undefined
-  /** Does not join, but ends as `lost` when a read changes after which `onJoin` has refused the connection `replaces`. Default: false. */
+  /** Instead of joining, waits for a change of what `onJoin` read when it refused the connection `replaces`, and then ends as `lost`. Default: false. */
   readonly waits?: boolean | undefined
   /** Runs each emit of the connection, and may drop it by not calling `send`. Default: it is sent. */
   readonly meter?: ((method: string, send: () => Promise<CallResult>) => Promise<unknown>) | undefined

@@ -20,7 +20,7 @@ import type { CallOptions, CallResult } from '../classes/api.ts'
 import type { JoinOptions, RoomConnection, RoomListener } from './api.ts'
 import type { RoomParts } from './parts.ts'
 
-/** Twice what a game sends at 60 frames a second, and the bytes that go with it. */
+/** The rate limit of emits: twice what a game sends at 60 frames a second. An emit counts once for each EMIT_BYTES. */
 const EMITS: Rate = { size: 240, gain: 120, everyMs: 1_000 }
 const EMIT_BYTES = 2_048
 
@@ -34,7 +34,7 @@ export type OwnReason = 'left' | 'lost' | 'expired' | 'refused'
 
 /** What a connection needs of its subscription. */
 export interface Upstream {
-  /** The connection has a new value, or is leaving. */
+  /** The connection has a new presence value, or is leaving. */
   announce(connection: Connection): void
   peersOf(connection: Connection): RoomUpdate & { type: 'peers' }
 }
@@ -62,7 +62,7 @@ export class Connection implements RoomConnection {
   upstream: Upstream | undefined
   state: 'joining' | 'joined' | 'leaving' | 'ended' = 'joining'
   presence: EncodedValue
-  /** When its next value may be announced. */
+  /** When its next presence value may be announced to the leader. */
   announceAt = 0
   reason: OwnReason | undefined
   /** When its join was answered. */
@@ -150,7 +150,7 @@ export class Connection implements RoomConnection {
     this.#emitsInFlight++
     const send = () =>
       parts.call(name, instance, method, args, caller, { connection: { id: this.id, event: 'emit' } })
-    // The instance's log has the failure of a method, and nobody waits for any other.
+    // Failures are ignored: the instance's log has those of the method, and nobody waits for an emit.
     ;(options.meter?.(method, send) ?? send()).then(ended, ended)
   }
 

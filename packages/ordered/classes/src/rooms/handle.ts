@@ -1,4 +1,4 @@
-// `node.room`: gives the handle of a room (ordered/aso/src/rooms/handle.ts) its connections at this node.
+// `node.room`: connects the generic handle of a room (ordered/aso/src/rooms/handle.ts) to this node, which opens its connections.
 import { type RoomHandle, type RoomTransport, roomHandle } from '@halley/aso/room'
 import { HalleyError } from '@halley/local-client'
 import type { Value } from '@halley/model'
@@ -29,7 +29,7 @@ export function roomOf<T>(
       const connection = join(name, id, options, hear)
       latest = connection.id
       const call: Classes['call'] = (_name, _id, ...rest) => connection.call(...rest)
-      // This keeps the calls in order.
+      // `objectOf` keeps the calls in order.
       const object = objectOf({ call } as Classes, name, id)
       return {
         setPresence: (next) => connection.setPresence(next as Value),

@@ -1,4 +1,4 @@
-// The peers of one room, as a gateway has heard of them. Each value is decoded once, for all connections of the gateway.
+// The peers of one room (its visible connections, with their presence), as a gateway has heard of them. Each value is decoded once, for all clients.
 import type { Peer, RoomUpdate } from '@halley/aso/room'
 import { ROOM_LIMITS } from '@halley/class-model'
 import {
@@ -13,7 +13,7 @@ import type { RoomPeers } from '@halley/request-path'
 
 type Update = RoomUpdate & { type: 'peers' }
 
-/** A new leader knows no values. The former peers stay for this long, so that none flickers before its gateway has announced it again. */
+/** A new leader knows no presence values. The former peers stay this long, so that none flickers before its gateway has announced it again. */
 const GRACE_MS = 3_000
 
 export class Peers {

@@ -40,7 +40,7 @@ const CONNECTIONS = 50_000
 /** The visitors at one address: their connections at a node, and how fast they may join. */
 const VISITORS = { connections: 1_000, joins: { size: 1_000, gain: 50, everyMs: 1_000 } satisfies Rate }
 
-/** Joins and checks of one node that are in flight for a group. Others wait here, so that the calls of those who have joined find room. */
+/** Joins and access checks that one node has in flight for a group. Others wait here, to leave room for the calls of those who have joined. */
 const JOINS_IN_FLIGHT = 64
 
 interface Group {

@@ -1,5 +1,6 @@
-// A gateway's side of the rooms of one Raft group (docs/internals/rooms.md). While it has connections there, it keeps one long poll at the
-// leader, and hands each page to them. In the other direction it gathers their values and leaves into announcements.
+// A gateway's side of the rooms of one Raft group (docs/internals/rooms.md). While the gateway has connections in these rooms, it keeps one long poll at
+// the leader, and hands each page of the leader's stream to the connections.
+// In the other direction, it batches their presence values and leaves into announcements.
 import type { RoomUpdate } from '@halley/aso/room'
 import { ROOM_LIMITS } from '@halley/class-model'
 import { errorOf, HalleyError, STOPPING } from '@halley/local-client'
@@ -17,7 +18,7 @@ import { type Connection, MISSED, type OwnReason, type Upstream } from './connec
 import type { RoomParts } from './parts.ts'
 import { Peers, readValue } from './peers.ts'
 
-/** The least time between two announcements, and between two pages with peers. A value that comes later than that leaves at once. */
+/** The least time between two announcements, and between two pages with peers. A value that comes after a longer pause is sent at once. */
 const ANNOUNCE_MS = 8
 const PEERS_MS = 16
 
@@ -124,7 +125,7 @@ export class Subscription implements Upstream {
       }
       failures = 0
       this.#take(result)
-      // The leader gathers values meanwhile.
+      // The pause lets the leader batch presence values.
       if (result.peers.length > 0) await sleep(PEERS_MS)
     }
     this.#isListening = false
@@ -189,7 +190,7 @@ export class Subscription implements Upstream {
     const rooms = [...this.#rooms.values()]
     this.#rooms.clear()
     this.#leaves.clear()
-    // The leader may still continue the stream, which would not name the connections that are to leave.
+    // The next poll asks for a new stream. The old one would not name the ended connections again, so their leaves would never be sent.
     this.#cursor = { stream: '', page: 0 }
     for (const { connections } of rooms)
       for (const connection of connections.values()) connection.end('lost', errorOf(failure))
@@ -205,7 +206,7 @@ export class Subscription implements Upstream {
   async #announce(): Promise<void> {
     const { self, sleep, stopping } = this.#parts
     this.#isAnnouncing = true
-    // What else this turn of the event loop brings leaves together with it.
+    // Yields once, so that other changes of this turn of the event loop go into the same announcement.
     await undefined
     while (this.#changed.size + this.#leaves.size > 0 && !stopping.aborted) {
       const connections = this.#nextChanged()

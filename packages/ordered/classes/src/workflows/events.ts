@@ -1,6 +1,6 @@
-// Runs one event of a workflow's run in the sandbox. No code can catch an exceeded limit, so a loop that never waits would fail the same
-// event for ever. An event that fails through the author's code therefore runs once more, with the failure in its state, and records that the
-// run has failed (sandbox/src/guest/workflows/run.js).
+// Runs one event of a workflow's run in the sandbox. No code can catch an exceeded limit, so a loop that never waits would fail the same event for ever.
+// An event that fails through the author's code therefore runs once more, with the failure in its state. That second run records that the workflow has
+// failed (sandbox/src/guest/workflows/run.js).
 import {
   decodeBoxed,
   encodeValue,
@@ -18,11 +18,14 @@ type Outcomes = (Outcome | Waiting)[]
 const OF_THE_CODE =
   /^(?:(?:INSTRUCTIONS|STEPS|MEMORY|STACK)_EXCEEDED|STATE_TOO_LARGE|VALUE_INVALID|VALUE_TOO_LARGE|SEND_INVALID|ROW_TOO_LARGE)$/
 
-/** The marks get room for their cost, but only for as long as a coordinator waits (`withRoomForMarks` in sandbox/src/limits.ts). */
+/**
+ * A hint for a run that exceeds its limits under the rules of 0.4. Those make awaits costly, which `withRoomForMarks` in sandbox/src/limits.ts
+ * offsets only for as long as a coordinator waits.
+ */
 const COST_OF_MARKS =
   ". If it awaits many calls, export rules = '0.5' or '0.3': those of 0.4 make each twelve times as dear"
 
-/** Only a downgrade leads here. The event is repeated, like any that is not its handler's fault. */
+/** For a run with rules that this node does not know, as after a downgrade. The event is retried, like any that is not its handler's fault. */
 const TOO_NEW: Failure = {
   code: 'CLASS_UNAVAILABLE',
   message: 'the run has begun under a later release of Halley, and pauses until this node is upgraded'
@@ -43,7 +46,7 @@ export function evaluateRun(
     const stopped = outcome?.ok === false ? stoppedBy(outcome.failure, rules) : undefined
     if (stopped === undefined || invocation.state === undefined) return outcomes
     const fields = decodeBoxed(invocation.state, 'the state', PLAIN_VALUE_BYTES) as object
-    // A large progress must not leave the failure without room.
+    // A large state loses its `progress`, so that the failure fits.
     const room = invocation.state.length > PLAIN_VALUE_BYTES / 2 && { progress: undefined }
     return evaluate({
       ...invocation,
