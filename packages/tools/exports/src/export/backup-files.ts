@@ -30,8 +30,8 @@ const ABANDONED_MS = 3_600_000
 const LINE_BYTES = 512
 
 /**
- * The name is part of the tag, because a cluster that was started on copies of another's data folders has that one's id. Without an id of
- * the cluster, the node can vouch only for its own files.
+ * The tag that marks a backup as this cluster's: a hash of the cluster's id and name. The name is included because a cluster that was started on
+ * copies of another's data folders has that one's id. If the cluster has no id, the node's id is used.
  */
 export function tagOf(node: HalleyNode): string {
   const { id = 'none', name = '' } = node.status().cluster ?? {}

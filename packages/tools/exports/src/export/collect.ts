@@ -4,7 +4,8 @@
 // 2. The check: /v1/keys lists the node's own records, without an index and in another order. Objects that the pages lacked, and those that
 //    they could not read, are fetched one by one.
 //
-// Ordered and always-writable objects have separate key spaces, so the same key can name one of each. This file marks the ordered keys.
+// Ordered and always-writable objects have separate key spaces, so the same key can name one of each. This file tells them apart by giving the ordered
+// keys a prefix (`orderedKey`), and calls such keys marked.
 
 import type { Retries } from '@halley/cli-kit'
 import { CliError, keyPages } from '@halley/cli-kit'
@@ -36,7 +37,7 @@ export interface Checkpoint extends Omit<ExportTotals, 'objects'> {
   readonly ordered?: boolean | undefined
 }
 
-/** Some objects, for a save (../undo/saves.ts). Keys are marked if they are ordered. */
+/** The objects to export for a save (../undo/saves.ts). Keys are marked if they are ordered. */
 export interface Part {
   readonly has: (key: string) => boolean
   /** All its keys, if they are few. */
@@ -74,7 +75,7 @@ export class Collector {
   readonly #retries: Retries
   readonly #ordered: boolean | undefined
   readonly #part: Part | undefined
-  /** Undefined if the node has to list all objects. */
+  /** The part's classes, as a parameter for the node. Undefined if the node has to list all objects. */
   #classes: string | undefined
   readonly #keys = new KeySet()
   #ownObjects = 0
@@ -102,7 +103,7 @@ export class Collector {
     for (const { w } of versions) this.#minW = Math.min(this.#minW, w ?? this.#minW)
   }
 
-  /** Writes the export. `doubts` lists the reasons why objects may be missing. */
+  /** Writes the export: the pages, the check, and the last line. `doubts` lists the reasons why objects may be missing. */
   async collect(
     output: Pick<Output, 'write'>,
     from?: Checkpoint
@@ -165,7 +166,7 @@ export class Collector {
     const hasNewer = programs?.others.some(({ forms = 0 }) => forms >= FORMS.ordered)
     const doubts = [
       ...(isOlder && hasNewer && checkpoint.ordered !== false && !part?.keys ? [BLIND] : []),
-      // A save with a flaw is better than none, and an object that cannot be read cannot be lost.
+      // A save for an undo tolerates both: one with a flaw is better than none, and an undo cannot lose an object that is unreadable already.
       ...(checkpoint.flaw === undefined || part ? [] : [checkpoint.flaw]),
       ...(silent.length < w ? [] : [`no answer from ${silent.join(', ')} (down, or without --allow-export)`]),
       ...(unread.length === 0 || part ? [] : [`no readable copy of ${unread.join(', ')}`]),
@@ -196,7 +197,7 @@ export class Collector {
     return { halley: 'export', at, ...(found && { cluster: found.cluster, revision: found.highest }) }
   }
 
-  /** An older node refuses the parameter `classes`. */
+  /** Fetches a page of the listing. If the node is too old for the parameter `classes`, it is asked again without. */
   async #listed(parameters: { next: string | undefined; ordered: boolean | undefined }): Promise<Page> {
     try {
       return await this.#page({ ...parameters, classes: this.#classes })

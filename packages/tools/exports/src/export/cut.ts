@@ -56,7 +56,7 @@ export class HeldCut {
     }, RENEW_MS).unref()
   }
 
-  /** Whether the snapshot is known to have lasted so far. One that is continued has not if the groups had lost it, or never had it. */
+  /** Whether the snapshot is known to have lasted so far. False for a continued one that the groups had lost, or never had. */
   get isIntact(): boolean {
     return this.#isIntact
   }
@@ -74,7 +74,7 @@ export class HeldCut {
     clearInterval(this.#timer)
   }
 
-  /** @param isRepeated a later request will tell whether the lease has run out */
+  /** Renews or ends the lease. @param isRepeated a later request will tell whether the lease has run out, so a failure now means nothing */
   async #lease(ms: number, isRepeated: boolean): Promise<void> {
     const cut = await this.#renew(ms).catch(() => ({ isIntact: isRepeated }))
     this.#isIntact &&= cut.isIntact

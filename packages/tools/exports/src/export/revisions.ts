@@ -16,7 +16,7 @@ export interface Source {
   readonly at: number
 }
 
-/** Allows for clocks that differ by twelve days, or for seven recoveries of the source that the export does not know of. */
+/** Added to a raise. It allows for clocks that differ by twelve days, or for seven recoveries of the source that the export does not know of. */
 const MARGIN = 2 ** 36
 
 /** The id of the cluster, and the range of its groups' revisions. Undefined if it has no groups, or the node cannot tell. */
@@ -38,8 +38,8 @@ export async function readRevisions(retries: Retries) {
 }
 
 /**
- * Resolves to how the revisions compare with those of the source afterwards. They stay `lower` or `unknown` only if some node is too old for
- * a raise: as a leader, it would go back to the low revisions.
+ * Raises the revisions above those of the source, if necessary, and resolves to how they compare afterwards. They stay `lower` or `unknown` only if
+ * some node is too old for a raise: as a leader, it would go back to the low revisions.
  */
 export async function raiseRevisions(
   retries: Retries,

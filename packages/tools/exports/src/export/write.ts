@@ -1,4 +1,4 @@
-// Writes the lines of an export to a file or a stream. read.ts describes the format.
+// Writes the lines of an export to a file or a stream. ../import/read.ts describes the format.
 //
 // A regular file is written as FILE.part, and gets its name only when it is complete. Until then it ends with a checkpoint, from which
 // `halley export --resume` continues. Each page of objects overwrites the previous checkpoint. An export that may lack objects never
@@ -36,7 +36,7 @@ export async function openOutput(file: string, terminal: Terminal): Promise<Outp
   const target = await resolveLinks(file)
   if (existsSync(target) && (await stat(target)).isDirectory())
     throw unwritable(file, new Error('it is a folder'))
-  // An earlier one may be a link, or readable by others.
+  // A draft of an earlier export is not reused, because it may be a link, or readable by others.
   await rm(partOf(target), { force: true })
   return draftOutput(await open(partOf(target), 'ax', PRIVATE), target, 0)
 }

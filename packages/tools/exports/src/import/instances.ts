@@ -18,7 +18,8 @@ import { isRowsPart, type ObjectToStore, withLocation } from './store-objects.ts
 export const DRY_RUN = '/v1/import?dryRun=true'
 
 /**
- * Returns a function that stores the classes which named keys need, and of which the cluster lacks a version. Nothing changes until then.
+ * Checks the instances of an import. If only some keys are imported, the cluster may lack versions of their classes. The returned function stores those
+ * from the file, and nothing changes until it is called.
  * @param readAll reads the whole file. Undefined unless keys were named
  * @throws CliError if a class cannot be added, or an object would leave an id that no call can use
  */
@@ -49,7 +50,7 @@ export async function prepareInstances(
     for await (const line of lines) {
       if (!('object' in line) || isRowsPart(line.object)) continue
       const view = deployed.get(classOf(line.key))
-      // A file with the class is the state of a cluster, and comes back as it was.
+      // If the file has the class too, it is the state of a cluster, and its objects come back unchecked, as they were.
       if (view === undefined || view.state === 'removing' || (whole ?? contents).classNamed(view.name))
         continue
       const why = await obstacleOf(line, view, retries, makesInstances)

@@ -1,13 +1,14 @@
 // Reads the file of an export, which has an object in each line. The first and the last line distinguish a complete export from a truncated
 // one:
 //
-//   {"halley":"export","at":"2026-05-01T03:00:00.000Z"}   with "cluster" and "revision" if there are groups (revisions.ts)
+//   {"halley":"export","at":"2026-05-01T03:00:00.000Z"}   with "cluster" and "revision" if there are groups (../export/revisions.ts)
 //   {"key":"colour","value":"blue"}
 //   {"key":"seat","ordered":true,"value":"Ann"}
 //   {"send":"msg_…","kind":"webhook","from":"seat",…}     a message or a webhook that waits (interfaces/library/src/backup/outbox.ts)
 //   {"end":true,"objects":2,"sends":1}                    with "incomplete":true if the export ended with EXPORT_INCOMPLETE
 //
-// People and other programs may leave both out. An object with many rows has further lines before its own (interfaces/library/src/backup/rows.ts).
+// A file written by hand or by another program may omit both. An object with many rows has further lines before its own
+// (interfaces/library/src/backup/rows.ts).
 
 import { bytesOf, CliError, inputName, isNotText, linesOf, plural } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'

@@ -1,5 +1,5 @@
-// Imports the messages and webhooks of an export or a backup. They are stored after all objects, and the groups are paused from the first
-// ordered object with code until then. Otherwise a send, or an overdue timer, could change a receiver that is replaced a moment later.
+// Imports the messages and webhooks of an export or a backup. They are stored after all objects. The groups' timers and deliveries are paused from the
+// first ordered object with code until then. Otherwise a send, or an overdue timer, could change a receiver that is replaced a moment later.
 //
 // The id of the pause comes from the export, so a resumed import finds out whether the pause has lasted. If it has not, timers may have sent
 // messages to objects that were missing. The ordered objects are then imported again, which takes back those ticks.
@@ -49,12 +49,12 @@ export class SendsImport {
   readonly #retries: Retries
   readonly #isWhole: boolean
   readonly #resumption: Resumption | undefined
-  /** The limits of outboxes bound these. */
+  /** The waiting and the failed sends, kept in memory until the end. The limits of outboxes bound their number. */
   readonly #sends: object[] = []
   readonly #failed: object[] = []
   /** Undefined for lines that were written by hand. */
   #source: Source | undefined
-  /** Undefined until they were compared with those of the source. */
+  /** How the cluster's revisions compare with those of the source. Undefined until they were compared. */
   #revisions: Awaited<ReturnType<typeof raiseRevisions>> | undefined
   #hasOrdered = false
   /** Undefined until it is needed; null if the nodes are too old. */
@@ -84,7 +84,7 @@ export class SendsImport {
       }
       if ('source' in line) {
         this.#source = line.source
-        // Even without an ordered object: a lock that was free at that moment has had revisions, too.
+        // Revisions are raised even without an ordered object: a lock that was free at the time of the export has had revisions, too.
         const isDue = line.source.revision !== undefined && (this.#isWhole || this.#hasOrdered)
         this.#revisions = isDue ? await raiseRevisions(this.#retries, line.source) : undefined
         continue
@@ -108,7 +108,7 @@ export class SendsImport {
     if (id === undefined) return HeldCut.take(retries, 'import')
     const named = await HeldCut.take(retries, 'import', id, resumption === undefined)
     if (named === undefined || named.isIntact) return named
-    // A further resume must find the gap too, so this attempt continues under another id.
+    // The pause has lapsed. A further resume must notice that too, so this attempt continues under another id.
     const pause = await HeldCut.take(retries, 'import')
     await named.end()
     if (!resumption?.hasTimers) return pause
@@ -150,7 +150,7 @@ export class SendsImport {
     this.#pause?.leave()
   }
 
-  /** Nothing is sent before an operator says so, so these are stored after a partial import, too. */
+  /** Stores the failed sends, also after a partial import, because none is sent before an operator resends it. */
   async #storeFailed(): Promise<void> {
     try {
       this.counts.failedSends = await this.#store(this.#failed)

@@ -137,7 +137,7 @@ class Upload {
   readonly #path: string
   readonly #batches: Batches
   readonly #inFlight = new Map<string, Promise<void>>()
-  /** For each object that is in flight or has failed, in the order of the input: the key before it. */
+  /** For each object that is in flight or has failed, in the order of the input: the key before it, after which an import would resume. */
   readonly #unfinished = new Map<ObjectToStore, string | undefined>()
   #onRoom = (): void => {}
   #last: string | undefined

@@ -1,14 +1,15 @@
-// Keeps the books of an undo: no message may be lost, or take effect twice. A save is a consistent snapshot, so that holds among the
-// objects that go back, if their waiting sends return with them. A message that waited between one of those and an object that stays has
-// met its fate since, and only the side that goes back has forgotten it:
+// Decides what an undo does with waiting messages (its "books"), so that none is lost or takes effect twice. An undo returns some objects to a save
+// (saves.ts): they "go back", and the others "stay". A save is a consistent snapshot, so among the objects that go back it is enough to restore their
+// waiting sends. A message that waited between one of them and an object that stays may have been delivered since:
 //
 //   goes back    the message since     so
 //   sender       still waits           it waits again
 //   sender       was answered          it returns with its answer, for onAnswer
 //   receiver     took effect           it is delivered again, and the sender is not told
 //
-// Of later messages, only the classes are known (partners.ts). None has mattered to an instance of a partner that has not changed, so this
-// compares those that stay with the save.
+// Of messages after the save, only the classes at both ends are known: the partners (partners.ts). Such a message cannot have mattered to an instance
+// that has not changed. So this file also compares the partners' instances that stay with the save, and reports those that differ.
+// Keys are "marked" if they have the prefix of ordered keys (`orderedKey`).
 import { createHash, type Hash } from 'node:crypto'
 import type { Retries } from '@halley/cli-kit'
 import { bareKey, orderedKey } from '@halley/model'
@@ -79,7 +80,7 @@ function isInFlight(send: ExportedSend | undefined): boolean {
 
 /**
  * What to store for a message of which only one end goes back.
- * @param since the same message now. Undefined if it has left the outbox, which only one that took effect does without a trace
+ * @param since the same message now. Undefined if it has left the outbox without a trace, which means that it took effect
  */
 function settled(send: ExportedSend, since: ExportedSend | undefined, isSender: boolean): ExportedSend[] {
   if (isInFlight(since)) return isSender ? [send] : []

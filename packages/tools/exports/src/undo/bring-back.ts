@@ -2,7 +2,7 @@
 //
 //   plan, and ask ──► hold calls ──► save the present ──► pause, and plan again ──► code ──► delete what is newer ──► objects ──► sends ──► page
 //
-// If objects were written while the question waited, it is asked again with the second plan.
+// If objects were written while the user was being asked, the user is asked again, with the second plan.
 // Nothing changes before the step "code". From there on each step is idempotent, so the same command finishes one that has failed.
 
 import type { Terminal } from '@halley/cli-kit'
@@ -42,7 +42,7 @@ export interface BringBackOptions extends SaveOptions {
 /** Objects that are deleted at the same time. */
 const CONCURRENCY = 64
 
-/** An object is written to a log, and to pages of the database that are only partly full. */
+/** The disk space that an object may need, as a multiple of its size: it is written to a log, and to pages that are only partly full. */
 const ROOM_FACTOR = 3
 
 export function withQuestion(command: Command, note = ''): Command {
@@ -56,7 +56,7 @@ export function withQuestion(command: Command, note = ''): Command {
     .option('--force', `${note}continue although a transfer may be lost or made twice`)
 }
 
-/** Resolves to false after a dry run. @throws CliError */
+/** Runs the steps in the header. Resolves to false after a dry run. @throws CliError */
 export async function bringBack(
   command: Command,
   wanted: Wanted,
@@ -94,7 +94,7 @@ export async function bringBack(
     const paused: string[] = []
     let plan: Plan
     try {
-      // Instances have upgraded and messages have arrived since the first plan. Both stop now, so that the second one holds.
+      // Instances may have upgraded and messages arrived since the first plan. Both are paused now, so that the second plan stays valid.
       for await (const name of pauseRollouts(wanted, first, retries)) paused.push(name)
       plan = await planOf(wanted, contents, options, retries)
       checkRisk(plan, options)
@@ -171,7 +171,7 @@ async function* linesOf({ lines }: Wanted, { goesBack }: Plan): AsyncGenerator<L
   }
 }
 
-/** Pauses the rollouts that could still reach spared instances, and yields the names of their classes. */
+/** Pauses the rollouts that could still reach spared instances (those that the undo leaves alone), and yields the names of their classes. */
 async function* pauseRollouts({ save }: Wanted, { classes, present }: Plan, retries: Retries) {
   for (const { name, isPaused } of present) {
     const hasSpared = classes.some(({ view, scope }) => view.name === name && scope.spared.length > 0)
@@ -207,7 +207,7 @@ async function bringBackObjects(
   await storeObjects(lines, { ...options, keys: [], isPartial: true }, { ...terminal, out: () => {} })
 }
 
-/** An onDelete could refuse, or send. So each object first becomes a plain value, which expires if the command is killed. */
+/** Deletes objects without running onDelete, which could refuse or send. Each first becomes a plain value, which expires if the command is killed. */
 async function erase(keys: readonly string[], whileHeld: boolean, retries: Retries): Promise<void> {
   const eraseOne = async (marked: string): Promise<void> => {
     const [key, ordered] = [bareKey(marked), isOrdered(marked)]
@@ -237,7 +237,7 @@ async function checkRoom(lines: AsyncIterable<Line>, retries: Retries): Promise<
   throw new CliError('DISK_FULL', message)
 }
 
-/** A node of an earlier version knows only its own. */
+/** The free space of all nodes. A node of an earlier release reports only its own. */
 async function disksOf(retries: Retries): Promise<Disks['disks']> {
   try {
     return ((await retries.ask({ method: 'GET', path: '/v1/disks' })).body as unknown as Disks).disks

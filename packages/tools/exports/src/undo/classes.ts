@@ -1,4 +1,4 @@
-// The classes in an export or a backup, and how their code comes back.
+// Reads the classes in an export or a backup, and deploys their earlier code again for an undo or a restore.
 //
 // A restored instance names the version that it had. Left like that, it would upgrade to the latest one again, through the very onUpgrade
 // that may have spoilt it. So the earlier code is deployed first, as a new version, and the instances are stored with that number.
@@ -31,7 +31,7 @@ export interface Exported {
   readonly versions?: readonly { readonly code?: string }[]
 }
 
-/** The keys under which the nodes keep classes (interfaces/library/src/classes). */
+/** The keys under which the nodes keep classes (ordered/classes/src/classes). */
 export const CATALOG_KEY = orderedKey(`${RESERVED_PREFIX}classes`)
 const SOURCES = `${RESERVED_PREFIX}source/`
 const ORDERED_RESERVED = orderedKey(RESERVED_PREFIX)
@@ -60,7 +60,7 @@ export function sourceHashOf(markedKey: string): string {
 
 /** What one pass over an export or a backup finds. */
 export class Contents {
-  /** Marked if ordered, and without Halley's own. */
+  /** The keys of the objects, without Halley's own. Ordered keys are marked with their prefix (`orderedKey`). */
   readonly keys = new Set<string>()
   /** For each class, the hashes of the code that its instances have. */
   readonly hashes = new Map<string, Set<string>>()
@@ -127,12 +127,12 @@ export class Contents {
   }
 }
 
-/** A file may be written by hand. The node refuses what is malformed. */
+/** The versions in a line. They may be malformed, because a file may be written by hand; the node refuses those. */
 export function versionsOf(object: Exported): readonly ({ readonly code?: string } | null)[] {
   return Array.isArray(object.versions) ? object.versions : [object]
 }
 
-/** A large source is stored in pieces, whose number stands under its key. */
+/** The source with this hash, or undefined if it is incomplete. A large one is stored in pieces, and its own key holds their number. */
 async function joined(
   hash: string,
   get: (key: string) => Promise<Exported | undefined>
@@ -178,7 +178,7 @@ export async function levelOf(retries: Retries): Promise<number> {
   return programs?.readByAll ?? 0
 }
 
-/** The versions that instances get: the stable one, and the latest if a rollout is at a part of them. */
+/** The versions that instances get: the stable one, and the latest during a canary. */
 export function targetsOf(view: ClassView): VersionView[] {
   const latest = view.versions.at(-1) as VersionView
   const stable = view.versions.findLast(({ version }) => version === view.stable)
@@ -194,7 +194,7 @@ export function hasSameCode(one: ClassView, other: ClassView | undefined): boole
   return other !== undefined && other.state !== 'removing' && codeOf(one) === codeOf(other)
 }
 
-/** Gives the classes the code that they had, and their rollouts the share. */
+/** Gives the classes the code that they had, and their canaries the percentage. */
 export async function bringBackCode(
   saved: readonly ClassView[],
   contents: Contents,

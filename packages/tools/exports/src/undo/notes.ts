@@ -1,4 +1,4 @@
-// Tells where an undo does something else than "take back my last deploy". Not every deploy makes a save, so the latest save may be older
+// The notes that warn where an undo does something other than "take back my last deploy". Not every deploy makes a save, so the latest save may be older
 // than the latest deploy. And a save may have been made when bad code had run already.
 import { latestVersion } from '@halley/cli-kit'
 import type { ClassView, VersionView } from 'halley'

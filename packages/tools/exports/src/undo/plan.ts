@@ -1,4 +1,5 @@
-// Works out what an undo or a restore of classes would do, and says it. Nothing here changes the cluster.
+// Plans an undo or a restore of classes, and describes the plan for the user. Nothing here changes the cluster.
+// What "goes back" returns to its state in the save (saves.ts) or the backup. A "marked" key has the prefix of ordered keys, if its object is ordered.
 
 import { CliError, checkOwner, grouped, plural, type Retries, type Target } from '@halley/cli-kit'
 import { bareKey, isOrdered } from '@halley/model'
@@ -33,7 +34,7 @@ export interface Wanted {
   readonly title: string
   /** Reads the save or the backup from its start. */
   readonly lines: () => AsyncIterable<Line>
-  /** Their code and instances. */
+  /** The classes whose code and instances go back. */
   readonly classes: readonly string[]
   /** Absent for a backup, which has all classes. */
   readonly save?: Save
@@ -61,7 +62,11 @@ export interface Plan {
   goesBack(key: string): boolean
 }
 
-/** @throws CliError KEY_ABSENT, FILE_INVALID, CONFLICT, NOT_OWNER */
+/**
+ * Works out, in this order: the partners (partners.ts), the classes whose code goes back, the instances that go back (scope.ts), the sends (books.ts),
+ * and the risk to messages.
+ * @throws CliError KEY_ABSENT, FILE_INVALID, CONFLICT, NOT_OWNER
+ */
 export async function planOf(
   wanted: Wanted,
   contents: Contents,
@@ -81,7 +86,7 @@ export async function planOf(
     senders.map(({ name }) => name),
     links
   )
-  // A run that went back would repeat its requests.
+  // A workflow never goes back, because its runs would repeat their requests.
   const mayGoBack = (name: string) => !now(name)?.isWorkflow && hasWhole(wanted, contents, name)
   const joining = options.all
     ? partners.filter((name) => !wanted.classes.includes(name) && mayGoBack(name))
@@ -122,7 +127,7 @@ export async function planOf(
     ...{ classes, code, present, keys, books, goesBack },
     hasOutboxes: senders.length + books.sends.length > 0,
     absent: [...keys].filter((key) => !contents.keys.has(key)),
-    // The new page would call methods that the earlier code lacks.
+    // An undo also restores the earlier page, because the new one would call methods that the earlier code lacks.
     release: wanted.action === 'undo' ? await earlierRelease(options, code) : undefined,
     notes: save === undefined ? [] : notesOf(save, wanted.later ?? [], contents, code, present),
     risk: isIdle ? undefined : riskOf(books, flaw, mayGoBack)

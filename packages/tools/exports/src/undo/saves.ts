@@ -46,9 +46,9 @@ export interface SaveOptions extends NodeOptions {
 
 /** What a command changes, and an undo therefore brings back. Keys are marked if they are ordered. */
 export interface Scope {
-  /** Their code and all their instances. */
+  /** The classes whose code and instances change. */
   readonly classes: readonly ClassView[]
-  /** Only their code. */
+  /** The classes of which only the code changes. */
   readonly code?: readonly ClassView[]
   /** `unknown` for a pipe. Everything is saved then, and the keys are noted as they arrive. */
   readonly keys?: ReadonlySet<string> | 'unknown' | undefined
@@ -213,7 +213,7 @@ export async function saveFirst(
     if (doubts.length > 0) throw new CliError('EXPORT_INCOMPLETE', doubts.join('; '))
     if (typeof scope.keys === 'object') save.noteKeys(scope.keys)
     await save.describe({ ...about, objects, partners: partners.map(({ name }) => name), traffic, flaw })
-    // Scripts read what import and restore print.
+    // Scripts parse what import and restore print, so these mention the save only at an interactive terminal.
     const isTold = terminal.confirm !== undefined || (action !== 'import' && action !== 'restore')
     // Without the name of its save, a further undo goes further back.
     const undo = action === 'undo' ? `halley undo ${save.id}` : 'halley undo'
@@ -231,7 +231,7 @@ export async function saveFirst(
     terminal.err(options.json ? JSON.stringify({ warning }) : `halley: ${printableLine(warning)}`)
     return undefined
   }
-  // An undo may be about to read the oldest one, and a deploy may still be refused.
+  // Old saves stay for now during an undo, which may be about to read the oldest, and during a deploy, which may still be refused.
   if (action !== 'undo' && action !== 'deploy') await save.discardOldest()
   return save
 }
@@ -266,7 +266,7 @@ export async function checkWritable(folder: string): Promise<void> {
 
 const NEVER_SAVED = new Set(['EXPORT_INCOMPLETE', 'NOT_A_HOME', 'ROUTE_UNKNOWN', 'ORDERED_ABSENT'])
 
-/** An undo compares these with the save, and may take them back too. */
+/** The partners of a scope's classes (partners.ts), which are saved too: an undo compares them with the save, and may take them back. */
 async function partnersIn(
   { classes, keys, coming = [] }: Scope,
   retries: Retries

@@ -1,12 +1,12 @@
-// Decides which objects an undo or a restore returns to their saved state. The undo of a deploy spares the instances that never had its
-// version: those outside the share of a rollout, those that a paused one has not reached, and those whose upgrade failed.
+// Decides which objects an undo or a restore returns to their saved state. The undo of a deploy spares (leaves alone) the instances that never had its
+// version: those outside a canary, those that a paused rollout has not reached, and those whose upgrade failed.
 
 import { checkComplete, classPath, latestVersion, type Retries } from '@halley/cli-kit'
 import { bareKey, isInShare, isOrdered } from '@halley/model'
 import type { ClassView, InstancesPage } from 'halley'
 import { type Contents, classOf, markedKeyOf, targetsOf } from './classes.ts'
 
-/** A node is silent while it reads a page of instances. */
+/** How long to wait for a page of instances. The node sends nothing while it reads one. */
 export const LISTING_MS = 600_000
 
 export interface Sparing {
@@ -21,7 +21,7 @@ export interface Sparing {
 /** What becomes of the instances of one class. Keys are marked if they are ordered. */
 export interface ClassScope {
   readonly restored: number
-  /** The instances that were created since the snapshot. */
+  /** The instances that were created since the save. */
   readonly deleted: readonly string[]
   readonly spared: readonly string[]
   has(key: string): boolean

@@ -1,4 +1,5 @@
-// Finds the classes whose onUpgrade is about to change instances: in a deploy, or because older instances arrive from a file.
+// Makes a deploy undoable, by saving the classes whose onUpgrade is about to change instances. Also finds the classes whose onUpgrade would change the
+// older instances that a file brings.
 import { withCurrentUpgrade } from '@halley/aso/construction'
 import type { Terminal } from '@halley/cli-kit'
 import { CliError, Retries } from '@halley/cli-kit'
@@ -10,7 +11,7 @@ import type { ClassView } from 'halley'
 import { type Contents, deployedClasses, deployedSource, hasSameCode, targetsOf } from './classes.ts'
 import { checkWritable, type SaveOptions, saveFirst } from './saves.ts'
 
-/** Asks the class itself, as a node does (ordered/classes/src/classes/changes.ts), because the handler may be inherited. In doubt it has one. */
+/** Whether a class has an onUpgrade; in doubt, yes. It runs the code, as ordered/classes/src/classes/changes.ts does, since the handler may be inherited. */
 async function hasOnUpgrade(code: string): Promise<boolean> {
   // A deploy changes no run. If it saved them, an undo would rewind them, and they would repeat their calls.
   if (isWorkflow(code)) return false
