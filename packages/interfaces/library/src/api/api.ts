@@ -1,4 +1,5 @@
-// The library's public API: the interface of a node, and what it reports about itself. requests.ts has the types of requests.
+// The library's public API: the interface of a node, and what it reports about itself. The options and results of requests are in
+// packages/dht/local-client/src/options.ts.
 
 import type { Storable } from '@halley/aso'
 import type { AnyClass, AnyQueries, Remote, RemoteQueries } from '@halley/aso/remote'
@@ -92,7 +93,7 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
    * @throws HalleyError REFUSED (by onPut or onUpdate), PRECONDITION_FAILED, WRITE_QUORUM_UNMET, CODE_INVALID, …
    */
   put<_T = Value>(key: string, options: PutOptions): Promise<WriteResult>
-  /** `put` for a value of your own type. A Date or a Map anywhere in it is a compile error that names the place. */
+  /** `put` for a value of your own type. A RegExp or a function anywhere in it is a compile error that names the place. */
   put<T = Value>(key: string, options: PutOptions<Sent<T>>): Promise<WriteResult>
   /**
    * Sets a value, whatever was there before: it replaces all versions without code. If the object has code, its onUpdate decides, as for a
@@ -262,7 +263,7 @@ export interface OrderedObjects extends ObjectStore {
   /**
    * Takes each entry of an export, in order: `import(entry.key, entry.versions, entry)`. The object is replaced with its last entry.
    * Revisions are first [raised](../operate/backup.md#revisions) above those of any source. `keepRevisions` skips that, for an export of this cluster.
-   * @returns with a `flaw` if they could not be raised
+   * If the revisions cannot be raised, the import fails before the object is replaced.
    * @throws HalleyError CONFLICT if an earlier part of its rows is missing
    */
   import(

@@ -1,5 +1,5 @@
-// `node.ordered.failed`: lists, resends and discards the messages and webhooks that have failed for good. Each group keeps those of its
-// objects (ordered/order/src/outbox/dead-letters.ts).
+// `node.ordered.failed`: lists, resends and discards the messages and webhooks (sends) that have failed for good. Each Raft group keeps the
+// failed sends of its objects, as "dead letters" (ordered/order/src/outbox/dead-letters.ts).
 
 import { checked, HalleyError } from '@halley/local-client'
 import { orderedKey, parseKey, type SendError, type SendSummary } from '@halley/model'
@@ -68,14 +68,14 @@ export interface FailedSends {
 
 type Letter = DeadLettersPage['letters'][number]
 
-/** A page ends as soon as it has this many. */
+/** A page of the listing ends as soon as it has this many sends. */
 const LISTED = 500
 
 export function failedSends(ask: Ask, groupCount: () => Promise<number>): FailedSends {
   const pageOf = (group: number, afterSerial: string | undefined, withContent = false) =>
     ask({ kind: 'dead', group, afterSerial, withContent })
 
-  /** The letters that match, a page of a group at a time. `all` has the others, too. */
+  /** The dead letters that match the filter, one page of one group at a time. `following` is the cursor after the page. */
   async function* pages({ key, id, to, next }: FailedListing) {
     const isValid =
       [key, to].every((text) => text === undefined || typeof text === 'string') &&
@@ -102,6 +102,7 @@ export function failedSends(ask: Ask, groupCount: () => Promise<number>): Failed
   }
 
   async function withContent(group: number, letter: Letter): Promise<FailedSend> {
+    // A page begins after a given serial number, so ask for the page after the preceding number.
     const before = (BigInt(`0x${letter.serial}`) - 1n).toString(16).padStart(letter.serial.length, '0')
     const [found] = (await pageOf(group, before, true)).letters
     if (found?.serial !== letter.serial) return summaryOf(letter)
@@ -109,7 +110,7 @@ export function failedSends(ask: Ask, groupCount: () => Promise<number>): Failed
     return { ...summaryOf(letter), ...(args !== undefined && { args }), options }
   }
 
-  /** Finds all before any is touched, so that one which fails again meanwhile is not resent twice. */
+  /** The matching letters, by group. All are found before any is changed, so that a send which fails again meanwhile is not resent twice. */
   async function selected({ key, id, to, all = false }: FailedFilter): Promise<Map<number, Letter[]>> {
     if (typeof all !== 'boolean' || (!all && [key, id, to].every((part) => part === undefined)))
       throw invalid('name a "key", an "id" or "to", or say "all": true')

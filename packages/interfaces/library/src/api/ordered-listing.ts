@@ -10,6 +10,8 @@ import type { ExportOneOptions } from './api.ts'
 import type { KeysPage } from './keys.ts'
 import { checkKeysOptions, type KeysOptions } from './keys-options.ts'
 
+// Lists and exports ordered objects, for `node.ordered` (ordered.ts). The objects are spread over the Raft groups, so a listing asks the leader
+// of each group. `keys` merges their pages by key. Exports and scans read one group after another.
 /** Objects on a page of an export, and the bytes of their rows after which it ends. */
 const EXPORTED_OBJECTS = 1_000
 const EXPORTED_ROW_BYTES = 2 * 1024 * 1024
@@ -69,7 +71,7 @@ export class OrderedListing {
     }
   }
 
-  /** One page of all groups, one after another. Its `next` is a cursor. */
+  /** Reads one page of one group. The page's `next` is a cursor, which moves on to the next group when this one is finished. */
   async #scanGroups(
     cursor: string | undefined,
     wanted: Pick<Listing, 'prefix' | 'withRecords' | 'cut'>
@@ -86,7 +88,10 @@ export class OrderedListing {
     }
   }
 
-  /** An object with rows may take several pages. The cursor then names it, and says how far its rows have got. */
+  /**
+   * One page of an export. An object with rows may take several pages. The cursor then names that object, and says how far its rows were read.
+   * @param cut the id of the consistent snapshot to read, if there is one
+   */
   async exportPage(cursor: string | undefined, cut: string | undefined, prefix: string): Promise<ExportPage> {
     const { group, after, rows: from } = checked(() => readCursor(cursor))
     if (from !== undefined) {
@@ -163,6 +168,7 @@ export class OrderedListing {
     return { objects: [...found, ...unread.map((key) => ({ key, codeHashes: [] }))], silent: [], next }
   }
 
+  /** The object with exactly this key, in the form that `scan` gives. Empty if there is none. */
   async find(key: string) {
     const group = groupOf(orderedKey(key), await this.#groupCount())
     const { objects } = await this.#list(group, { prefix: key, after: '', limit: 1, withRecords: true })

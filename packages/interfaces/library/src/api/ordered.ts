@@ -34,14 +34,14 @@ export interface OrderedParts {
   readonly ask: AskLeader
   readonly logs: Logs
   readonly importCatalog: Arrivals['importCatalog']
-  /** Runs each other step of an import, and is told of a recovery. Both may bring outdated instances of classes. */
+  /** Hooks for classes: `importing` wraps each step of an import, and `recovered` follows a recovery. Both may bring back outdated instances. */
   readonly importing?: Arrivals['importing']
   readonly recovered?: Arrivals['recovered']
-  /** The homes that `order.recover` would give up. */
+  /** The number of homes of always-writable objects that `order.recover` would stop waiting for. */
   readonly missingHomes?: () => number
   /** Checks an entry of an import against the classes. Default: it is stored as it is. */
   readonly admit?: Arrivals['admit']
-  /** Without these, an import leaves the revisions as they are. */
+  /** For raising the revisions before an import (backup/revisions.ts). If absent, an import leaves the revisions as they are. */
   readonly raising?: RaiseParts
   /** The number of groups, if the node knows that they were created. */
   readonly groups: () => number | undefined
@@ -50,7 +50,7 @@ export interface OrderedParts {
 /** How long recovered groups have to elect their leaders. */
 const RECOVERY_MS = 10_000
 
-/** The public interface, and what classes need besides. */
+/** Builds `node.ordered` (the field `api`), and the functions with which the implementation of classes scans ordered objects. */
 export function orderedApi({
   clientWith,
   survey,
@@ -177,8 +177,9 @@ function checkedOrderedKey(key: string): Key {
   return orderedKey(checked(() => parseKey(key)))
 }
 
+/** Marks a key as ordered. Refuses the keys of Halley's own objects. */
 function unreserved(key: string): Key {
-  // The BitTorrent gateway keeps its feed through this API.
+  // Not every key with the reserved prefix is refused: the BitTorrent gateway keeps its feed through this API.
   if (!isOwnKey(orderedKey(key))) return orderedKey(key)
   throw new ModelError('KEY_INVALID', `ordered keys that begin with "${RESERVED_PREFIX}" are Halley's own`)
 }

@@ -1,5 +1,5 @@
-// `orderedObjects`, as releases 0.2.0 and 0.3.0 have exported it. It takes three functions for the questions to leaders, where `orderedApi`
-// takes one. Only programs that were written for those releases call it.
+// Compatibility wrapper around `orderedApi` (ordered.ts): `orderedObjects`, as releases 0.2.0 and 0.3.0 exported it. It takes three functions for
+// asking the leaders of Raft groups, where `orderedApi` takes one. Only programs written for those releases call it.
 import type { Failure } from '@halley/model'
 import {
   groupOf,

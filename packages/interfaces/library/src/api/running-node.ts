@@ -101,7 +101,7 @@ export interface Parts {
   readonly requests: OperatorRequests
   readonly logs: Logs
   readonly health: Health
-  /** Gives the node an input. */
+  /** Gives the cores an input, through the driver. */
   readonly feed: (input: Input) => void
   readonly quorum: Quorum
   readonly limits: ObjectLimits

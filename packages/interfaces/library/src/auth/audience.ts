@@ -3,8 +3,8 @@
 //
 //   5f1c0a9be2d47733.9d2f01c4.7be0a1f3        its id · a tag of its name · a tag of its secret
 //
-// The id alone is not enough: all clusters that began with Halley's first release have the id `none`, and a cluster that was started on the
-// backups of another has that one's id. A name or a secret is rolled out node by node, so a tag may be empty.
+// The id alone is not enough. All clusters that began with Halley's first release have the id `none`, and a cluster that was started on the
+// backups of another has the same id as that one. A tag may be empty, because a name or a secret is rolled out node by node.
 import { scryptSync } from 'node:crypto'
 import { sha256 } from '@halley/model'
 import type { StoredCluster } from '@halley/network'
@@ -16,7 +16,7 @@ interface Settings {
 }
 
 export class Audience {
-  /** What the node knows of its cluster's id. */
+  /** The cluster's current id, and its former ones, as this node has stored them. */
   kept: Pick<StoredCluster, 'id' | 'former'> = { former: [] }
   readonly #name: string
   readonly #secrets: readonly string[]
@@ -36,7 +36,7 @@ export class Audience {
     return id === undefined ? [] : tags.map((tag) => `${id}.${this.#name}.${tag}`)
   }
 
-  /** Whether `audience` names this cluster. The bare id does, too. */
+  /** Whether `audience` names this cluster. The cluster's id without tags is accepted too. */
   includes(audience: string): boolean {
     const [id = '', name = '', tag = ''] = audience.split('.')
     return (

@@ -1,13 +1,13 @@
-// How the library asks the leaders of groups. packages/ordered/order/src/questions.ts declares the questions and their answers.
+// How the library asks the leaders of Raft groups. packages/ordered/order/src/questions.ts declares the questions and their answers.
 
 import { errorOf } from '@halley/local-client'
 import type { Failure } from '@halley/model'
 import type { AnswerTo, Question } from '@halley/request-path'
 
-/** Asks a leader. A failure is one of the answers. */
+/** Asks a group's leader. A failure is returned, not thrown. */
 export type AskLeader = <Asked extends Question>(question: Asked) => Promise<AnswerTo<Asked> | Failure>
 
-/** @throws HalleyError */
+/** Like `AskLeader`, but throws a failure. @throws HalleyError */
 export type Ask = <Asked extends Question>(question: Asked) => Promise<AnswerTo<Asked>>
 
 export function throwingFailures(ask: AskLeader): Ask {
@@ -21,7 +21,7 @@ export function throwingFailures(ask: AskLeader): Ask {
 /** More questions at once would only wait for each other, and then be repeated as if their leaders had failed. */
 const GROUPS_AT_ONCE = 64
 
-/** Asks each of so many groups, and resolves to their answers. After a failure no further group is asked. */
+/** Calls `ask` for the groups 0 to `groups - 1`, and resolves to their answers. After a failure no further group is asked. */
 export async function askEachGroup<T>(groups: number, ask: (group: number) => Promise<T>): Promise<T[]> {
   const answers: T[] = []
   let next = 0

@@ -1,4 +1,5 @@
-// Backups: saves the stream of `HalleyNode.copy` as a data folder, and reads or downgrades such folders without starting a node.
+// Works on data folders without starting a node. It saves a backup (the stream of `HalleyNode.copy`) as a folder, and reads the objects in
+// folders. For `halley downgrade`, it finds what an earlier release of Halley cannot read, and rewrites a folder in the old formats.
 
 import { wallMs } from '@halley/clock'
 import {
@@ -102,8 +103,8 @@ export function readSends(
 }
 
 /**
- * Yields once if the folders know of ordered objects: the id in their contexts, their highest revision, its time, and why some may be
- * missing.
+ * Yields one summary if the folders know of ordered objects: the cluster's id as their contexts have it, their highest revision, the time of that
+ * revision, and why some objects may be missing (`flaws`).
  * @throws HalleyError FOLDER_IN_USE, DAMAGED, …
  */
 export function surveyCopies(
@@ -183,7 +184,7 @@ function* recordsOf(
   }
 }
 
-/** All storages have their records in the same order, so one record of each is in memory at a time. */
+/** Each key with the merge of its copies. All storages list their keys in the same order, so only one record of each is in memory at a time. */
 function* mergedRecords(storages: readonly Storage[], damaged: Set<Key>): Generator<[Key, ObjectRecord]> {
   const onCorrupt = ({ key }: { readonly key: Uint8Array }) => damaged.add(keyFromBytes(key))
   const scans = storages.map((storage) => storage.scan('record', { onCorrupt })[Symbol.iterator]())
@@ -202,7 +203,7 @@ function* mergedRecords(storages: readonly Storage[], damaged: Set<Key>): Genera
   }
 }
 
-/** The storage's copy of the key, unless it has none or a damaged one. @param known its bytes, if they were read already */
+/** A list with the storage's copy of the key. Empty if there is none, or if it is damaged. @param known the copy's bytes, if they were read already */
 function intactCopy(storage: Storage, key: Key, damaged: Set<Key>, known?: Uint8Array): ObjectRecord[] {
   try {
     const bytes = known ?? storage.read('record', keyBytes(key))
@@ -253,7 +254,7 @@ export function findOversized(folder: string): Promise<Oversized> {
   })
 }
 
-/** Each node keeps a copy of the sources of all classes that are in use. */
+/** The names of the classes whose source passes `isWanted`. Each node keeps a copy of the sources of all classes that are in use. */
 function classesIn(storage: Storage, isWanted: (source: string) => boolean): string[] {
   const span = { after: Buffer.from('class '), before: Buffer.from('class!'), onCorrupt: () => {} }
   const names = new Set<string | undefined>()
@@ -280,7 +281,7 @@ export async function findValueTypes(folder: string): Promise<string[]> {
       )
         keys.add(key)
   })
-  // Sends are exported as JSON. Within a text, these quotes would be escaped.
+  // Sends are exported as JSON, which writes these types with the marker below. A string cannot contain the marker: its quotes would be escaped.
   for await (const { sends = [] } of readSends([folder]))
     for (const send of sends) if (JSON.stringify(send).includes('{"$object":["')) keys.add(send.from)
   return [...keys]
@@ -311,8 +312,9 @@ function needsNewerGlobals(source: string | undefined): boolean {
 }
 
 /**
- * Prepares the data folder of a stopped node for an earlier version: everything gets its old form (dht/model/src/legacy), and each copy gets its
- * code back. If this is interrupted, the folder stays usable by this version. Damaged copies stay as they are.
+ * Prepares the data folder of a stopped node for an earlier release of Halley. Everything is rewritten in its old format (dht/model/src/legacy),
+ * and each copy holds its source again instead of a hash. If this is interrupted, the folder stays usable by this release. Damaged copies stay as
+ * they are.
  * @returns how many copies were rewritten
  * @throws HalleyError FOLDER_IN_USE, DAMAGED, DISK_FULL, …
  */

@@ -1,8 +1,13 @@
-// Imports one entry of an export. Raising the revisions cannot be taken back, so everything that can refuse the entry comes before it:
+// Imports one entry of an export: an object, or a part of its rows. A large ordered object comes in several entries, and only the last has its
+// versions (rows.ts).
 //
-//   its form ──► its class ──► the condition ──► stage its rows ──► raise the revisions ──► store it
+// Before an ordered object is stored, the revisions of all Raft groups are raised above those of any source cluster, so that fencing tokens keep
+// growing (revisions.ts). That cannot be undone, so every check that can refuse the entry comes first:
 //
-// Nothing changes before the rows are staged, and a dry run ends there. Staged rows are hidden, and expire.
+//   check its form ──► check it against its class ──► check `ifAbsent` ──► stage its rows ──► raise the revisions ──► store it
+//
+// To stage rows is to store them aside, where they are hidden until the object is stored, and otherwise expire. A dry run ends after the check
+// against the class.
 import type { Arrivals } from '@halley/classes'
 import { CATALOG_KEY } from '@halley/classes'
 import type { Client, ExportedVersion, WriteResult } from '@halley/local-client'
@@ -13,6 +18,9 @@ import type { ImportOptions, OrderedObjects } from '../api/api.ts'
 import type { Ask } from './ask.ts'
 import { confirmRows, rowsPart, stageRows } from './rows.ts'
 
+/**
+ * What an import needs of the node. `admit` checks an entry against the deployed classes. `importing` wraps each write, so that sweeps wait for the import.
+ */
 export interface ImportParts extends Pick<Arrivals, 'admit' | 'importing'> {
   /** The client for the key space of the object. */
   readonly client: Client
@@ -22,7 +30,7 @@ export interface OrderedImportParts extends ImportParts {
   readonly ask: Ask
   readonly hasGroups: () => Promise<boolean>
   readonly importCatalog: Arrivals['importCatalog']
-  /** Resolves to the reason if the revisions cannot be raised. */
+  /** Raises the revisions of all groups, and rejects if that fails. If undefined, the revisions stay as they are. */
   readonly raise: (() => Promise<void>) | undefined
 }
 
@@ -46,6 +54,7 @@ export async function importOrdered(
   ...[key, given, options = {}]: Parameters<OrderedObjects['import']>
 ): ReturnType<OrderedObjects['import']> {
   const { client, ask } = parts
+  // `own` is the rows that the entry itself has. `part` is the rows to import: those, or else the rows that `admit` has added.
   const own = rowsPart(options)
   const nothing = await checkForm(client, key, given, options, own?.token)
   checkOrdered(key, given)
@@ -54,13 +63,15 @@ export async function importOrdered(
   const part = own ?? rowsPart(admitted)
   if (options.dryRun) return nothing
 
+  // Only the last entry of an object has versions.
   const isLast = versions.length > 0
   const raise = isLast && options.keepRevisions !== true ? parts.raise : undefined
+  // The catalog of classes is merged into the cluster's own, not stored as it is.
   if (key === CATALOG_KEY) {
     await raise?.()
     return parts.importCatalog(versions.at(-1)?.value ?? null, options)
   }
-  // The put checks the condition too, but only after the other steps.
+  // `restore` checks `ifAbsent` too, but by then the rows would be staged and the revisions raised.
   const hasOtherSteps = raise !== undefined || part !== undefined
   if (options.ifAbsent && hasOtherSteps && (await exists(parts, key))) {
     if (!isLast) return nothing
@@ -73,7 +84,7 @@ export async function importOrdered(
   return parts.importing(store, fullKey, versions)
 }
 
-/** Resolves to the result of an import that stores nothing. */
+/** Validates the entry by a dry run. Resolves to the result of an import that stores nothing. @param staged the token that names the entry's rows */
 async function checkForm(
   client: Client,
   key: string,
@@ -87,7 +98,7 @@ async function checkForm(
   return client.restore(key, versions, { dryRun: true }, staged)
 }
 
-/** The sources of classes and the pieces of pages. */
+/** The keys under which Halley stores a value by its SHA-256: the sources of classes, and the pieces of a page's files. */
 const UNDER_HASH = new RegExp(`^${RESERVED_PREFIX}(?:source|page)/([0-9a-f]{64})$`)
 
 /** Refuses what the leader would refuse (dht/objects/src/events/ordered.ts), and what would damage Halley's own objects. */
@@ -101,7 +112,7 @@ function checkOrdered(key: string, versions: readonly ExportedVersion[]): void {
     replicaRefusal(code === undefined ? [] : handlers, timers)
   if (failure !== undefined) throw errorOf(failure)
   const hash = UNDER_HASH.exec(key)?.[1]
-  // A large source has the number of its pieces under its key.
+  // A large source is stored in pieces. Its own key holds only their number, which cannot be checked against the hash.
   if (hash === undefined || typeof value === 'number') return
   if (!(typeof value === 'string' || value instanceof Uint8Array) || sha256(value) !== hash)
     throw new HalleyError(

@@ -1,5 +1,5 @@
-// Finds the runs of workflows that release 0.3.0 cannot be trusted to continue, for `halley downgrade`. It knows only the first rules
-// (dht/model/src/rules.ts), and would replay any journal under them.
+// Finds the runs of workflows that release 0.3.0 cannot be trusted to continue, for `halley downgrade`. The rules by which the sandbox runs code
+// have numbered revisions (dht/model/src/rules.ts). 0.3.0 knows only the first, and would replay any run's journal under it.
 import { decodeBoxed, hasRunHandlers, PLAIN_VALUE_BYTES, parseStub, RULES, type Sibling } from '@halley/model'
 import { recordsOnDisks } from '@halley/request-path'
 import type { Storage } from '@halley/storage'
@@ -7,15 +7,16 @@ import { orderDisk } from '../driver/disk/order-disk.ts'
 import { withStorage } from './folder.ts'
 
 /**
- * Code that has streams, child runs or locales, or may catch a `DOMException` or a bad progress.
- * Apart from BRANCHES and a cancellation, other code does the same under both rules.
+ * Matches code that behaves differently under the first and the second rules: it uses streams, child runs or locales, or may catch a
+ * `DOMException` or an invalid progress. Other code behaves the same under both, unless it matches BRANCHES or its run is cancelled.
  */
 const DEPENDS_ON_RULES =
   /^\/\/ halley globals: .*\bstreams\b|\b(?:DOMException|AbortSignal|AbortController|atob|btoa|structuredClone|crypto|localeCompare|toLocale\w+)\b|\b(?:workflow|progress)\(/m
 
 /**
- * Code with a promise, a callback or a second async function of the author's (ordered/aso/src/workflows/marked/marks.ts), or that may wait for several
- * signals. Random numbers count too, because their seeds depend on whether the timer of a lost race fires.
+ * Matches code that may run concurrent branches: it has a promise, a callback or a second async function of the author's
+ * (ordered/aso/src/workflows/marked/marks.ts), or may wait for several signals. Random numbers count too, because their seeds depend on whether
+ * the timer of a lost race fires.
  */
 const BRANCHES =
   /\b__halley\.(?:promise\(|callback\(|(?:call|frame)\((?![01][,)]))|\.receive\([^"]|\bMath\.random\b/
@@ -47,6 +48,7 @@ interface StoredRun {
   readonly cancellation?: string
 }
 
+/** The state of the run, if the object is an unfinished run under later rules than the first. */
 function newerRunIn({ code, state }: Sibling): StoredRun | undefined {
   if (state === undefined || !hasRunHandlers(code?.handlers)) return undefined
   const run = decodeBoxed(state, 'the state', PLAIN_VALUE_BYTES) as StoredRun

@@ -21,7 +21,7 @@ export interface ExportParts {
 }
 
 interface Cursor {
-  /** Absent if none could be taken. */
+  /** The id of the consistent snapshot. Absent if none could be taken. */
   readonly cut?: string | undefined
   readonly renewedAt: number
   readonly objects?: string | undefined
@@ -31,12 +31,16 @@ interface Cursor {
   readonly sends?: SendsCursor | undefined
 }
 
-/** The lease of the snapshot, how often it is renewed, and what is left of it after the last page, which may be asked for again. */
+/** The snapshot's lease: its length, how often it is renewed, and how long it lasts after the last page, which a client may request again. */
 const LEASE = { ms: 600_000, renewMs: 60_000, lastMs: 40_000 }
 
 export const BAD_CURSOR = 'the next page is asked for with the "next" of the page before'
 
-/** @param prefixes only the objects whose keys begin with one of these */
+/**
+ * Returns one page of the export.
+ * @param text the cursor: the `next` of the page before
+ * @param prefixes only the objects whose keys begin with one of these
+ */
 export async function exportOrdered(
   parts: ExportParts,
   text?: string,
@@ -75,6 +79,7 @@ export async function exportOrdered(
   if (found.next.group < groups) return { ...page, next: next({ sends: found.next }) }
   // A snapshot that is lost never returns. So if all groups still have it, all pages have read it.
   const flaw = flawOf(found.next, cut !== undefined && (await lease(cut, LEASE.lastMs)) !== undefined)
+  // Raising above 0 changes nothing, and only reads each group's revision.
   const revision = Math.max(...(await raiseRevisions(ask, groups, 0)))
   return { ...page, revision, ...(flaw !== undefined && { flaw }) }
 }

@@ -41,7 +41,7 @@ import {
 } from '@halley/request-path'
 import type { Ask } from './ask.ts'
 
-/** Makes earlier releases of Halley refuse the line. They would ignore its `failure`, and send it. */
+/** Prefixes the id of a failed send in an export, so that earlier releases of Halley refuse the line. They would ignore its `failure`, and send it. */
 const FAILED = 'failed:'
 
 // ── export ──
@@ -98,7 +98,8 @@ async function waitingPage(outboxes: Outboxes, from: SendsCursor): ReturnType<ty
     const recorded = records.get(to) ?? outboxes.received(orderedKey(to), group)
     records.set(to, recorded)
     const answer = answerTo(send.serial, await recorded)
-    // A message that has failed again gives its sender no second answer. It fails once more after the import.
+    // `wasTold`: the sender knows of an earlier failure, and gets no second answer. So this failure is left out, and the message fails again
+    // after the import.
     return answer === undefined || (answer.error && send.wasTold) ? send : answered(send, answer)
   })
   const sends = (await Promise.all(resolved)).filter(isNeeded).map(exportedSend)
@@ -112,11 +113,12 @@ async function waitingPage(outboxes: Outboxes, from: SendsCursor): ReturnType<ty
   return { sends, next }
 }
 
+/** Whether a send has to be exported. One that has its answer is finished, unless the sender's onAnswer has yet to get that answer. */
 function isNeeded({ answer, envelope }: SavedSend): boolean {
   return answer === undefined || envelope.wantsAnswer
 }
 
-/** Why messages may be lost or repeated when this is imported. Undefined if they cannot be. */
+/** Why sends may be lost or repeated when the export is imported, or undefined. @param isAtCut all of it was read from one consistent snapshot */
 export function flawOf({ hasMessages, damaged }: SendsCursor, isAtCut: boolean): string | undefined {
   if (damaged > 0) return `${damaged} of the messages and webhooks that wait are damaged`
   if (isAtCut || !hasMessages) return undefined
@@ -175,7 +177,7 @@ export async function importSends(
     await ask({ kind: 'resend', group, sends: part.filter((send) => !('failedAt' in send)) })
     if (letters.length > 0) await ask({ kind: 'keep', group, letters })
   }
-  // If all senders were deleted, no object has created the groups. Any query does.
+  // If all senders were deleted, no imported object has created the Raft groups. Any query creates them, even this empty one.
   if (sends.length > 0 && (await groupCount()) === 0) await resend(0, [])
   const groups = await groupCount()
   const byGroup = Map.groupBy(sends, ({ envelope }) => groupOf(orderedKey(envelope.from), groups))

@@ -10,13 +10,13 @@ export interface RaiseParts {
   readonly mayRaise: () => boolean
 }
 
-/** Half a year of the clock, or 16 of the margins that the commands add to the revisions of their sources. */
+/** Added to the new revisions. It equals half a year of the clock, or 16 times the margin that the two commands add to their source's revisions. */
 const MARGIN = 2 ** 40
 
 /** One raise serves the objects that are imported within this time. */
 const VALID_MS = 10_000
 
-/** Returns a function that raises them if that is due. */
+/** Returns a function that raises the revisions, unless it has done so within VALID_MS. That function rejects if the raise fails. */
 export function revisionRaiser(
   { wall }: RaiseParts,
   raise: (above: number) => Promise<unknown>

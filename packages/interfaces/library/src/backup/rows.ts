@@ -1,6 +1,7 @@
-// The rows of ordered objects for operators, who bypass the handlers: listing them, and exporting and importing them.
+// Lists, exports and imports the rows of ordered objects. This is for operators, so no handler runs.
 //
-// An export has rows that fit into one page in the entry of their object. More rows come before the object, in parts:
+// In an export, rows that fit into one page are in the entry of their object. Otherwise they come before the object, in numbered parts. All
+// entries of one object have the same `series`:
 //
 //   { key, series, part: 0, rows }   { key, series, part: 1, rows }   …   { key, series, part: 7, versions }
 
@@ -64,7 +65,7 @@ export interface RowsCursor {
   /** The revision of the snapshot that is read. */
   readonly revision: number
   readonly after: string
-  /** Whether `after` is the key of a connection. */
+  /** Whether `after` is the key of a room's connection. Connections are exported among the rows. */
   readonly connection?: true | undefined
   readonly part: number
   /** How often the export of this object has begun again, because its snapshot was lost. */
@@ -151,10 +152,11 @@ export function entriesOf(
 
 // ── import ──
 
-/** The rows of one entry of an export. The group stores them aside until the object itself is imported. */
+/** The rows of one entry of an export. The Raft group stages them: it stores them aside until the object itself is imported. */
 export interface RowsPart {
-  /** Names all rows of the object so far. */
+  /** Names the staged rows of the object, up to and including this part. */
   readonly token: string
+  /** The token of the previous part, which has to be staged already. */
   readonly after?: string | undefined
   /** Absent in an entry that has only the state. */
   readonly rows?: RowsPage['rows']
@@ -175,7 +177,7 @@ export function rowsPart(entry: ExportedRows): RowsPart | undefined {
   })
   const after = part === 0 ? undefined : stagingToken(series, part - 1)
   if (encoded === undefined) return after === undefined ? undefined : { token: after }
-  // Rows in the entry of their object have no series. Their content tells them from those of a concurrent import.
+  // Rows in the entry of their object have no series. They are named by their hash, which distinguishes them from those of a concurrent import.
   const name = entry.series ?? sha256(encodeValue(encoded, 'the rows', Number.POSITIVE_INFINITY))
   return { token: stagingToken(name, part), after, rows: encoded }
 }
@@ -190,7 +192,7 @@ export function confirmRows(ask: Ask, key: Key, token: string): Promise<void> {
   return stageRows(ask, key, { token, after: token })
 }
 
-/** A part becomes one entry of a log. */
+/** The size limit of a part's rows. A part becomes one entry of a Raft log. */
 const PART_BYTES = 1_048_576
 
 function encodeRows(rows: readonly ExportedRow[]): RowsPage['rows'] {
@@ -209,7 +211,7 @@ function encodeRows(rows: readonly ExportedRow[]): RowsPage['rows'] {
   )
 }
 
-/** The connection without its gateway, so that it leaves as soon as it is imported. Its client, if it still has one, joins again. */
+/** A room's connection without its gateway, so that it leaves the room as soon as it is imported. Its client, if it still has one, joins again. */
 function abandoned({ key, value, connection }: ExportedRow): Value {
   if (connection !== true || !isConnectionName(key) || !isConnectionId(key.slice(1)))
     throw invalid('a row with "connection" has to be as in an export')

@@ -1,5 +1,8 @@
-// Takes all groups through the steps of a consistent snapshot (ordered/order/src/objects/consistent-snapshots.ts), which the API calls a cut: the
-// state of all ordered objects and their outboxes as of one moment. The pause during an import uses the same steps.
+// Takes a consistent snapshot, which the API calls a cut: the state of all ordered objects and their outboxes as of one moment. All Raft groups
+// go through three steps together (ordered/order/src/objects/consistent-snapshots.ts): `paused` stops the delivery of messages, `marked` fixes
+// the moment, and `kept` resumes delivery and keeps the snapshot until its lease ends.
+//
+// The same question to the groups also pauses them for an import (the step `importing`), and raises their revisions.
 import { randomBytes } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import { HalleyError } from '@halley/local-client'
@@ -28,7 +31,7 @@ type Step = Query<'step'>['step']
 /** If this node fails while it takes a snapshot, timers and sends wait this long. A group elects a new leader in less. */
 const PAUSE_MS = 5_000
 
-/** Each step goes through all groups, so many need longer. */
+/** Each step goes through all groups, so with many groups the pause has to be longer. */
 const PAUSE_MS_PER_GROUP = 30
 
 const ATTEMPTS = 3
@@ -42,12 +45,13 @@ export function isCutId(id: unknown): id is string {
   return typeof id === 'string' && /^[0-9a-f]{16}$/.test(id)
 }
 
-/** Resolves to the revision of each group. With `above` 0, this changes nothing. */
+/** Raises the revisions of all groups above `above`, and resolves to the revision of each group. With `above` 0, it only reads them. */
 export function raiseRevisions(ask: Ask, groups: number, above: number): Promise<number[]> {
   return askEachGroup(groups, (group) => raiseRevision(ask, group, above))
 }
 
 async function raiseRevision(ask: Ask, group: number, above: number): Promise<number> {
+  // A group takes the step `paused` without a lease as a raise, and the snapshot's id as the revision in hex.
   const cut = above.toString(16).padStart(16, '0')
   return (await ask({ kind: 'step', group, cut, step: 'paused', leaseMs: 0 })).count
 }
@@ -90,6 +94,7 @@ export async function takeCut(
   if (above !== undefined) {
     if (!Number.isSafeInteger(above) || above < 0)
       throw new HalleyError('REQUEST_INVALID', '"above" is a revision')
+    // Creates the groups if there are none yet, as any query does.
     await stepAt(0, 'kept', 0)
     if (Math.min(...(await raiseRevisions(ask, await groupCount(), above))) >= above)
       return { id, isIntact: true }
@@ -109,7 +114,7 @@ export async function takeCut(
   if (isImport) return { id, isIntact: true }
   await stepAll('marked', pauseMs)
   if (await stepAll('kept', leaseMs)) return { id, isIntact: true }
-  // The pause of some group has run out while another was slow.
+  // The snapshot is lost: the pause of some group has run out while another group was slow. End it, and try again.
   await stepAll('kept', 0)
   return attempts > 1 ? takeCut(ask, groupCount, { leaseMs }, attempts - 1) : { id, isIntact: false }
 }

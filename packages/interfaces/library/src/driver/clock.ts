@@ -3,7 +3,7 @@
 import { every, steadyMs, wallMs } from '@halley/clock'
 import type { Millis } from '@halley/model'
 
-/** V8 allocates each number above 2³¹, so the cores' clock begins low. It still begins long after 0, which stands for "never". */
+/** Where the cores' clock has its zero. Its readings start low, because V8 allocates each number above 2³¹. They start well above 0, which means "never". */
 const ORIGIN_MS = Math.floor(steadyMs()) - 2 ** 27
 
 /** The monotonic clock in whole milliseconds, as the cores take it. Its readings cannot be compared with those of `steadyMs`. */
@@ -28,7 +28,7 @@ export class Alarm {
   readonly #beforeLookup: () => void
   readonly #stalled: () => void
   #lookup: NodeJS.Immediate | undefined
-  /** When the lookup was scheduled, which was in this iteration of the event loop. */
+  /** When the pending lookup of the deadline was scheduled. That was in this iteration of the event loop. */
   #lookupSince = 0
   #at: Millis | undefined
   #handle: NodeJS.Timeout | undefined
@@ -36,7 +36,7 @@ export class Alarm {
   #firesAt = 0
 
   /**
-   * @param beforeLookup is called at the end of each iteration of the event loop in which `check` was
+   * @param beforeLookup is called at the end of each iteration of the event loop in which `check` was called
    * @param stalled is called after a stall of the event loop, before the alarm fires
    */
   constructor(timed: Timed, fire: () => void, beforeLookup = (): void => {}, stalled = (): void => {}) {

@@ -1,6 +1,9 @@
-// The driver executes the node's effects in the real world, and feeds the results back as inputs. It decides nothing: all decisions are in
-// the cores, the deterministic state machines behind packages/dht/request-path, which the simulator runs as well. Effects that need more than a line
-// are in disk/, handlers/, cluster/ and webhooks/.
+// The driver connects the cores to the real world. The cores are deterministic state machines without I/O, joined in the `Node` of
+// packages/dht/request-path; the simulator runs them as well. They take an input, such as a message, and return effects, such as "store this
+// copy". The driver executes the effects, and feeds the results back as inputs. It decides nothing.
+//
+// Start reading at `feed`, `#run` and `#execute`. Effects that need more than a line are in disk/, handlers/, cluster/ and webhooks/. A "turn" is
+// one iteration of the event loop.
 import type { ClassActivity, NodeClasses } from '@halley/classes'
 import { steadyMs, wallMs } from '@halley/clock'
 import type { RequestName } from '@halley/local-client'
@@ -78,7 +81,7 @@ interface WaitingClient {
   readonly name: RequestName | undefined
   readonly isTraced: boolean
   readonly since: number
-  /** Is called when it begins to wait for a later reply. */
+  /** Called when the object has taken the request, and the wait for its later reply begins. */
   readonly onWaiting: (() => void) | undefined
   readonly stopListening: (() => void) | undefined
   readonly resolve: (response: ClientResponse) => void
@@ -189,7 +192,7 @@ export class Driver {
     this.#clients.set(id, { request, name, isTraced, since: steadyNow(), onWaiting, stopListening, resolve })
     const input: ClientInput = { type: 'client.request', id, request, caller, waitMs }
     if (isTraced) this.#feedGathered()
-    // Other requests for ordered objects take the same way as calls, and keep their place among them.
+    // All requests for ordered objects are gathered like calls, so that they stay in order with the calls.
     if ((request.op === 'call' || isOrdered(request.key)) && !isTraced) this.#gather(input)
     else this.feed(input, isTraced ? name.id : undefined)
     return promise
@@ -204,7 +207,7 @@ export class Driver {
     resolve(response)
   }
 
-  /** Tells the node if the client stops waiting. Returns a function that ends this. */
+  /** Tells the cores if the client stops waiting. Returns a function that removes the listener. */
   #followClient(id: number, signal: AbortSignal): () => void {
     const onAbort = (): void => {
       this.#feedGathered()
@@ -248,7 +251,7 @@ export class Driver {
       if (connected && !idle) this.#announceTo(id)
   }
 
-  /** Sends a message of which the cores know nothing, and which has no tagged fields. */
+  /** Sends a message that bypasses the cores. It must have no tagged fields, because it is not converted for peers of earlier releases. */
   tell(peer: NodeId, message: Message): void {
     this.#network?.send(peer, encodeMessage(message))
   }
@@ -332,13 +335,14 @@ export class Driver {
     this.#run()
   }
 
+  /** Holds an input back until the end of the turn, when all gathered inputs enter the cores as one batch. */
   readonly #gather = (input: Input): void => {
     if (this.#stopped) return
     this.#gathered.push(input)
     this.#alarm.check()
   }
 
-  /** Also for an input that must not overtake them. */
+  /** Feeds the gathered inputs now. This is called at the end of the turn, and before an input that must not overtake them. */
   #feedGathered(): void {
     const inputs = this.#gathered
     if (inputs.length === 0) return
@@ -347,8 +351,8 @@ export class Driver {
   }
 
   /**
-   * Takes all that the turn has brought as far as it can go. Only then do the Raft groups send and write, so that all of it shares a
-   * message to each node and a sync of the disk. Nothing waits for more than the turn has brought.
+   * Processes all inputs of this turn, and runs their handlers. Only then, at END_OF_TURN, do the Raft groups send and write. So all of the
+   * turn's work shares one message to each node and one sync of the disk. Nothing waits for a later turn.
    */
   #endTurn(): void {
     if (this.#network === undefined) return
@@ -359,7 +363,7 @@ export class Driver {
     } while (this.#gathered.length > 0 || (this.#isMidTurn && this.#mayStep))
   }
 
-  /** After a pause, Node.js needs a moment to read all that has arrived meanwhile. The queue then orders it, as in the simulator. */
+  /** After a pause of the process, inputs are held until Node.js has read all that arrived meanwhile. The queue then orders them, as in the simulator. */
   #resume(): void {
     this.#isHeld = true
     this.#inputs.add({ type: 'time.resumed' })
@@ -475,7 +479,8 @@ export class Driver {
     }
   }
 
-  // This node may answer a get synchronously. A client that keeps asking again at once would then starve the event loop.
+  // A get may be answered synchronously, so a client that asks again at once could starve the event loop. In a long turn the response is
+  // therefore deferred.
   #respond(id: number, response: ClientResponse): void {
     const client = this.#clients.get(id)
     this.#clients.delete(id)
@@ -553,7 +558,7 @@ const END_OF_TURN: Input = { type: 'batch', inputs: [] }
 
 /** While a peer's answers are late, the node is told at most this often. */
 const PROGRESS_MS = 200
-/** Peers for which that time is remembered. */
+/** The number of entries in `#progressAt`. */
 const PEERS = 1_024
 
 /** More RPCs than a node has pending at a time. */

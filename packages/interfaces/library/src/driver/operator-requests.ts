@@ -1,5 +1,5 @@
-// Tracks long-running operator requests: leaving the ring, repairs, counting copies, listings and exports. The node's state machines have
-// no promises: each request is fed in with a number, and the effect that later answers it resolves its promise here.
+// Tracks long-running operator requests: leaving the ring, repairs, counting copies, listings and exports. The cores have no promises. So each
+// request is fed to them with a number, and the effect that later answers it resolves its promise here.
 
 import { errorOf, HalleyError } from '@halley/local-client'
 import type { Failure } from '@halley/model'
@@ -106,7 +106,7 @@ export class OperatorRequests {
     type: 'order.survey' | 'order.recover',
     feed: (input: Input) => void
   ): Promise<readonly GroupView[]> {
-    // The core would let this survey join the running one, whose answers are older than the operator's question.
+    // Wait for a background survey to end. The core would otherwise merge this survey into it, and return answers older than the operator's question.
     await this.#backgroundSurvey
     return this.#surveys.ask((id) => feed({ type, id }))
   }

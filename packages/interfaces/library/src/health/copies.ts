@@ -42,7 +42,7 @@ export class Copies {
     const since = steadyNow()
     let count = await this.#requests.count(undefined, this.#feed)
     if (count.short.length > 0) count = await this.#recount(count)
-    // The copies of busy objects are judged by two listings, of which the recount has made the first.
+    // A busy object is judged by comparing two listings of its copies. The recount has made only the first, so one more is needed.
     if (count.cells.values().some(({ differing }) => differing !== undefined))
       count = await this.#recount(count)
     const { objects, short, unknown, lacking, lacksHomes } = count
@@ -118,7 +118,7 @@ export class CountTimes {
     this.#holdsUntil = 0
   }
 
-  /** A new node takes no copy away. Among many nodes it waits for the next count, or each join would make all of them ask all others. */
+  /** A join removes no copy. So among many nodes it starts no early count, or each join would make every node ask all others. */
   joined(now: Millis): void {
     if (this.#peers <= FEW_PEERS) this.changed(now)
     this.#holdsUntil = 0
@@ -153,13 +153,13 @@ export class CountTimes {
   }
 }
 
-/** With more peers than this, the intervals grow in proportion, up to the longest stretch. */
+/** With more peers than FEW_PEERS, the intervals grow in proportion, up to the factor MAX_STRETCH. */
 export const FEW_PEERS = 5
 const MAX_STRETCH = 4
 
 /**
- * A count asks every node, so the work of a network grows with the square of its size. Nodes that were started together would also count
- * together, and delay the requests of that moment by a second.
+ * The factor for the intervals between counts. A count asks every node, so the work of a network grows with the square of its size. The factor is
+ * randomised, because nodes that were started together would otherwise count together, and delay the requests of that moment by a second.
  */
 function stretchFor(peers: number): number {
   return peers <= FEW_PEERS ? 1 : Math.min(MAX_STRETCH, peers / FEW_PEERS) * (0.5 + Math.random())

@@ -30,7 +30,7 @@ const PROBE_BYTES = 100 * 1024
 
 const FILES = ['halley.mdb', 'halley.log']
 
-/** Ordered objects stop growing when only the reserve is left, before the storage has refused anything. */
+/** Reports a full disk when only the reserve is left. Ordered objects stop growing then, although the storage has refused nothing yet. */
 function fullness(storage: Storage): DiskRefusal | undefined {
   const room = storage.room?.()
   if (room === undefined || room.freeBytes >= room.reserveBytes) return undefined

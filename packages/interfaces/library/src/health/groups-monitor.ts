@@ -15,7 +15,7 @@ const INTERVAL_MS = 4_000
 /** A poll of many groups is costly, so the time is longer then. */
 const INTERVAL_MS_PER_GROUP = 15
 
-/** A leader takes this long to notice that its majority is gone, so an earlier status poll is not the last word. */
+/** A leader takes this long to notice that its majority is gone. So a poll that began sooner after a change of the peers is repeated. */
 const NOTICE_MS = 3_000
 
 /** A node that knows of no groups asks this often whether there are any, and less often among many peers. Otherwise it would not notice their loss. */

@@ -62,7 +62,7 @@ export class Health {
   #monitored: MonitoredNode | undefined
   readonly #countSchedule = new CountTimes()
   readonly #groups = new GroupsMonitor()
-  /** The peers that store, as of a revision of the network. Listing them was a quarter of an idle node's work among many. */
+  /** Cache of the peers that store, valid while the network's revision is the same. With many peers, listing them was a quarter of an idle node's work. */
   #homes: { readonly revision: number | undefined; readonly all: readonly PeerView[] } | undefined
   #isDraining = false
   /** When readiness was last checked. */
@@ -180,8 +180,8 @@ export class Health {
   // ── for load balancers ──
 
   /**
-   * Whether a load balancer should send requests to this node. Groups count only on demand: all nodes see a lost majority, and without
-   * any node the always-writable objects would be unavailable too.
+   * Whether a load balancer should send requests to this node. The Raft groups count only with `ordered`. All nodes see a lost majority, so all
+   * would be taken out of rotation, and the always-writable objects would become unavailable too.
    */
   readiness(ordered: boolean): Readiness {
     this.#probedAt = steadyNow()

@@ -5,7 +5,7 @@ import type { UntimedEvent } from './event-monitor.ts'
 
 type Refusal = Extract<Effect, { readonly type: 'owned.refused' }>
 
-/** Ids and addresses cost nothing, so the lines are limited as well: ten at once, and then one in ten seconds. */
+/** Anyone can create new ids and addresses, so the total of lines is limited as well: ten at once, and then one in ten seconds. */
 const LINES = { size: 10, gain: 1, everyMs: 10_000 }
 const SOURCES = 4_096
 
@@ -19,7 +19,7 @@ export function refusalLog(
   return ({ key, from = 'this program', failure: { code, message } }) => {
     if (logged.get(`${from} ${code}`) || !lines.take(now())) return
     logged.set(`${from} ${code}`, true)
-    // An honest node can be behind, and an honest client can break a rule. Neither forges.
+    // An honest node can be behind, and an honest client can break a rule. But neither sends a forged signature, so only that is a warning.
     const isLie = code === 'SIGNATURE_INVALID'
     log({
       level: isLie ? 'warn' : 'info',

@@ -134,12 +134,13 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   })
   assembled.resolve(running)
   classes.start()
-  // Closed first as well, so that they do not report the stop of the network as a failure.
+  // `stopClasses` is listed a second time, so that the classes stop before the network. Otherwise they would report its stop as a failure.
   closers.push(stopClasses)
   closers.push(async () => {
     if (standing === undefined) return
     neighbours?.check()
-    // A home with a data folder is expected back, unless it has only just come. Moving its copies would cost more than its absence.
+    // A home with a data folder is expected back, unless it has only just joined. So it hands over only if it leaves for good: moving its copies
+    // would cost more than its absence.
     const isPassing = options.data === undefined || (heldCount === 0 && standing.isNew(identity.id))
     const left = isLeaving || isPassing ? await requests.handOver(feed, isLeaving) : 0
     if (left > 0) health.log(handoverFailed(left))
@@ -335,7 +336,7 @@ async function connect(
     feed({ type: 'placement.role', node: id, stores })
     neighbours?.check()
   }
-  // A node that has restarted says "not found" again only when its former neighbours are back.
+  // Neighbours are checked at each connection, because a restarted node answers "not found" only when its former neighbours are back.
   const onConnected = (peer: string, agent: string): void => {
     driver.events.onConnected(peer, agent)
     neighbours?.check()

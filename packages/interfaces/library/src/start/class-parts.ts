@@ -1,5 +1,5 @@
-// Connects the implementation of classes (../classes) to a real node: gives it the node's disk, peers and clocks, and a way to scan the
-// always-writable objects. ../classes/parts.ts has the interface, which the test network implements too.
+// Connects the implementation of classes (packages/ordered/classes) to a real node: gives it the node's disk, log and clocks, and ways to scan
+// the always-writable objects. The interface is `ClassParts`, which the test network implements too.
 import { setTimeout } from 'node:timers/promises'
 import type { ClassParts, StoredVersion } from '@halley/classes'
 import { steadyMs, wallMs } from '@halley/clock'
@@ -43,7 +43,7 @@ export function classPartsOf({ storage, log, exportPage, stopping }: RealNode) {
         }
       }
     },
-    // Nodes place objects by the hashes of their keys, so there is no way to ask for a prefix.
+    // Scans the whole network by exporting it. Nodes place objects by the hashes of their keys, so there is no way to ask for a prefix.
     async scanPlain(prefix, cursor, withStates) {
       const { objects, silent, next } = await exportPage(cursor)
       const found = objects
@@ -57,6 +57,7 @@ export function classPartsOf({ storage, log, exportPage, stopping }: RealNode) {
         }))
       return { objects: found, silent, next }
     },
+    // Scans only this node's own copies.
     async scanOwn(prefix, after) {
       const { keys, next } = await listKeys(storage, { prefix, ...(after && { after }) }, wallMs())
       // The listing has the code of only one version, so a copy with several counts as unknown.

@@ -8,6 +8,7 @@ import type { CreateNodeOptions } from './options.ts'
 
 const warn = warnOnce((line) => console.warn(line))
 
+/** The options that have no command-line flag, and so are not in the table NODE_OPTIONS. */
 const WITHOUT_FLAG: OptionNames<Omit<CreateNodeOptions, keyof DeclaredOptions>> = {
   data: true,
   privateKey: true,
@@ -32,6 +33,7 @@ const SWITCHES = [
 /** The numbers that nothing else checks at the start. NaN would lift such a limit, because every comparison with it is false. */
 const NUMBERS = ['relay', 'relayBytes', 'workers']
 
+/** Names that a program may mistake for an option that protects the node. If one is given, the warning names the `danger`. */
 const SECRETS: Protection = {
   names: [
     ...['secret', 'secrets', 'secretFile', 'secretPath', 'secretKey', 'clusterSecret', 'sharedSecret'],
@@ -56,7 +58,7 @@ const REVOKED: Protection = {
   danger: 'the node accepts the signatures of these keys; list them in "revokedKeys"'
 }
 
-/** The options as they were meant. Each mistake goes to the log, or without one to the console. */
+/** Returns the options with values of the wrong type converted. Each mistake goes to the option `log`, or without it to the console. */
 export function withoutMistakes(given: CreateNodeOptions): CreateNodeOptions {
   const warnings = optionWarnings('createNode', given, KNOWN, missingProtections(given))
   const options = { ...given }
@@ -69,7 +71,7 @@ export function withoutMistakes(given: CreateNodeOptions): CreateNodeOptions {
     )
   }
   for (const name of SWITCHES) {
-    // Without a ring, a switch of rings is refused if it is true. Earlier releases of Halley ignored every other value.
+    // Without a ring, an option of rings is refused if it is `true`. Earlier releases of Halley ignored every other value, so those are read as false.
     const isMoot = (NODE_OPTIONS as OptionTable)[name]?.ringOnly && given.placement !== 'ring'
     correct(name, 'true or false', isMoot ? (value) => value === true : switchOf)
   }

@@ -96,7 +96,7 @@ export async function openNode(options: CreateNodeOptions, closers: Closers) {
   }
 }
 
-/** @param given by the program. A data folder keeps it too, so that the commands can open that folder */
+/** The node's identity. @param given the one that the program has passed. A data folder keeps it too, so that the commands can open that folder */
 async function identityOf(data: string | undefined, given: Identity | undefined): Promise<Identity> {
   if (data === undefined) return given ?? createIdentity()
   const stored = await loadOrCreateIdentity(join(data, 'identity.key'), given)
@@ -144,7 +144,8 @@ async function storageOf(
   { log }: Health
 ): Promise<Storage> {
   if (data === undefined) return createMemoryStorage({ actor: randomBytes(8).toString('hex') })
-  // A folder that is known to be out of date is never a moved one. A backup is taken from a running node.
+  // Drops all that a copied database may have out of date. The option `moved` skips this, unless the copy is known to be older than the node's
+  // last state (`isOlder`), as a backup of a running node is.
   const whenCopied = async (storage: Storage, isOlder: boolean): Promise<void> => {
     if (moved && !isOlder) return
     await dropLocals(storage, log)

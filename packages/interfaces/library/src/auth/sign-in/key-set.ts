@@ -14,7 +14,7 @@ const REFRESH_MS = 5 * 60_000
 /** The least time between two reads, so that JWTs with invented key ids cannot flood the provider. */
 const COOLDOWN_MS = 2_000
 
-/** With the cooldown, this is well below the 10 s that clients wait. */
+/** The timeout of a download. Together with the cooldown, it is well below the 10 s that clients wait. */
 const FETCH_MS = 5_000
 
 /** A real key set has a few kilobytes. */

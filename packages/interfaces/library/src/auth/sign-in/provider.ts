@@ -19,7 +19,7 @@ const SKEW_SECONDS = 60
 /** A client sends the same JWT with each request, so the signature is checked once. */
 const CACHED_JWTS = 2_048
 
-/** How often a watch checks its JWT, because the key may have been withdrawn, or the clock set. */
+/** How often a watch checks its JWT again, because the signing key may have been withdrawn, or the clock may have been changed. */
 const RECHECK_MS = 60_000
 
 const UNENCRYPTED = {
@@ -43,7 +43,7 @@ const SHARED_AUDIENCE = {
 interface Verified {
   readonly login: Login
   readonly expiresAt: Millis
-  /** The keys at that time. */
+  /** The key set that verified the JWT. When the set is replaced, the JWT is verified again. */
   readonly keys: Keys
 }
 
@@ -98,6 +98,7 @@ export class Provider implements SignIn {
     return verified
   }
 
+  /** Keeps checking a JWT for a watch. Rejects when the JWT is no longer valid, and resolves when the signal aborts. */
   async follow(jwt: string, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const { expiresAt } = await this.verify(jwt)
@@ -145,7 +146,7 @@ export class Provider implements SignIn {
   }
 }
 
-/** The applications that a JWT is for. If `aud` does not tell, that is the one to which it was issued. */
+/** The applications that a JWT is for. If `aud` is empty or Keycloak's shared audience, the application that it was issued to counts too. */
 function audiencesOf({ aud = [], azp, client_id }: JWTPayload): unknown[] {
   const named = [aud].flat()
   return named.length === 0 || named.includes(REALM_AUDIENCE) ? [...named, azp ?? client_id] : named
@@ -183,7 +184,7 @@ async function claimsOf(jwt: string, keys: Parameters<typeof jwtVerify>[1]): Pro
     if (error instanceof errors.JWKSNoMatchingKey || error instanceof errors.JWSSignatureVerificationFailed)
       return undefined
     if (!(error instanceof errors.JWKSMultipleMatchingKeys)) throw error
-    // A JWT need not name its key.
+    // A JWT need not name its key, so several keys may match. Each is tried.
     for await (const key of error) {
       const claims = await claimsOf(jwt, () => key)
       if (claims !== undefined) return claims

@@ -1,7 +1,8 @@
 // Cache of onGet results.
 //
-// A result is cached if the sandbox reports that the handler read neither the clock nor coordinates nor randomness, and if the object did
-// not change. An identical get is then answered from the cache in under 1 µs; running the handler takes about 20 µs.
+// A result is cached if the sandbox reports that the handler read neither the clock nor coordinates nor randomness, and if the object did not
+// change. The caller checks the first (`outcome.repeatable`, in handlers/evaluate.ts), and `isCacheable` the second. An identical get is then
+// answered from the cache in under 1 µs; running the handler takes about 20 µs.
 //
 // Gets are identical if all that the handler could read is equal, byte for byte: code, state, `local`, caller, payload, key and node. So no
 // object can be made to answer for another. A get with a capability (a token for a later reply) is never cached, because each token is
@@ -23,7 +24,7 @@ const OVERHEAD_BYTES = 1_024
 /** This node, as handlers know it. */
 type NodeAddress = Readonly<Record<'id' | 'address', string>>
 
-/** What a repeatable result depends on, besides the key. */
+/** What a repeatable result depends on, besides the key. With `withholdLocal`, the handler fails as soon as it uses `local`. */
 type Inputs = Pick<
   Invocation,
   'source' | 'hash' | 'signature' | 'caller' | 'state' | 'local' | 'withholdLocal' | 'payload'
@@ -46,7 +47,7 @@ interface CachedObject {
 /** A busy object is moved to the front of the LRU order only once in this many uses, because that costs more than finding the result. */
 const USES_PER_LRU_UPDATE = 16
 
-/** Exported as `Recollections`, with the methods `of` and `note`. */
+/** index.ts exports this class under the public name `Recollections`. */
 export class GetCache {
   readonly #byKey = new LruMap<Key, CachedObject>(Number.POSITIVE_INFINITY)
   readonly #max: number

@@ -1,8 +1,8 @@
 // Cache of this node's copies of objects that were recently read or written, in decoded form. A put, for example, needs each replica's copy
 // twice: to read it and to write it.
 //
-// The cache holds only what is durable: a write takes its copy out and puts the new one back when it is on the disk. Disk corruption is
-// found by reads that bypass the cache (`fresh`).
+// The cache holds only what is durable: a write takes its copy out, and puts the new one in when it is on the disk. Disk corruption is found by
+// reads that bypass the cache (`load` with `fresh`, in disk/disk.ts).
 import { type Key, LruMap, unshared } from '@halley/model'
 import type { Input } from '@halley/request-path'
 import type { Storage } from '@halley/storage'
@@ -28,7 +28,7 @@ export class RecentCopies {
     return this.#kept.get(key)?.copy
   }
 
-  /** @param stored its bytes, with those of its code */
+  /** @param stored the size of the copy in bytes, including its code */
   set(key: Key, copy: Copy, stored: number): void {
     this.take(key)
     const bytes = stored + OVERHEAD_BYTES
@@ -50,7 +50,7 @@ export class RecentCopies {
   }
 }
 
-/** The cache of a storage. */
+/** The cache that belongs to a storage. It is created on first use. */
 export function recentCopies(storage: Storage): RecentCopies {
   const known = all.get(storage)
   if (known !== undefined) return known

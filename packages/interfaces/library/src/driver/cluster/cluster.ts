@@ -29,7 +29,7 @@ import { hasOrder } from '../disk/order-disk.ts'
 
 const KEY = new TextEncoder().encode('cluster')
 
-/** A peer counts as a node once it has answered this read. The cores never use the id 0 for a read. */
+/** How the network tests that a peer is a Halley node: the peer has to answer this read. The cores never use the id 0 for a read. */
 const PROBE = {
   request: encodeMessage({ type: 'read', id: 0, key: 'probe' }),
   answer: encodeMessage({ type: 'record', id: 0, record: EMPTY_RECORD }),
@@ -54,9 +54,9 @@ export interface ClusterInit {
   readonly book: AddressBook
   /** The stored membership of the ring. */
   readonly known: Membership | undefined
-  /** Called with what the node knows of its cluster, at the start and after each change. */
+  /** Called with what the node knows of its cluster's id, at the start and after each change. */
   readonly onKept: (kept: StoredCluster) => void
-  /** Called if the disk refuses to store that. The node keeps running. */
+  /** Called if the disk refuses to store the cluster's id. The node keeps running. */
   readonly onFailure: () => void
 }
 
@@ -103,9 +103,10 @@ export async function clusterOptions({
 }
 
 /**
- * Determines the maker of the cluster id, which is the first candidate for creating the Raft groups of ordered objects. A
- * node that has never shared its id generated it itself, whichever version it ran then. But if it was told to join others, it did so only
- * because they were unreachable, and their cluster already has such a node.
+ * Determines the `creator`: the node that generated the cluster id, which is the first candidate for creating the Raft groups of ordered objects.
+ *
+ * If this node has never shared its id with another, it generated the id itself, whichever release of Halley it ran then. It is still not the
+ * creator if it was told to join others: it generated an id only because they were unreachable, and their cluster has a creator already.
  */
 export function creationFactsOf(
   { id, maker, isShared }: StoredCluster,
@@ -116,7 +117,10 @@ export function creationFactsOf(
   return { creator: id === undefined || isJoining ? undefined : self, isAlone: true }
 }
 
-/** A copy of a database may be older than the groups of ordered objects. So its node no longer has the maker's casting vote in their creation. */
+/**
+ * For a database that is a copy, which may be older than the Raft groups. If this node generated the cluster id, it forgets that, and so loses
+ * its casting vote in the creation of the groups.
+ */
 export async function forgetMaker(storage: Storage, self: string): Promise<void> {
   // `maker` is the node that generated the cluster id.
   const { maker, ...kept } = read(storage) ?? {}

@@ -1,14 +1,15 @@
-// Connects the node's standing in the overlay (packages/dht/membership/src/overlay/standing.ts) with the network.
+// Helpers for a node that places keys in the overlay. They tell the cores who the node's neighbours are, and word the log's lines about probation
+// and about handing over copies. packages/dht/membership/src/overlay/standing.ts makes the decisions.
 import { every } from '@halley/clock'
 import { HalleyError } from '@halley/local-client'
 import type { Network } from '@halley/network'
 import type { Input } from '@halley/request-path'
 import type { UntimedEvent } from '../../health/event-monitor.ts'
 
-/** The network does not report that it has forgotten a node, or that a node's addresses have changed. */
+/** The network is polled, because it does not report that it has forgotten a node, or that a node's addresses have changed. */
 const POLL_MS = 1_000
 
-/** Like `every`, but skips the calls while the peers of the network are the same. */
+/** Calls `act` every `ms` milliseconds, but only if the network's peers have changed since the last call. Returns a function that stops this. */
 export function everyChange(network: Network, ms: number, act: () => void): () => void {
   let seen = network.revision
   return every(ms, () => {
@@ -18,7 +19,7 @@ export function everyChange(network: Network, ms: number, act: () => void): () =
   })
 }
 
-/** Tells the node its neighbours when they have changed. They decide for which keys it is a home. */
+/** Tells the cores the node's neighbours when these have changed. The neighbours determine for which keys the node is a home. */
 export class Neighbours {
   readonly stop: () => void
   readonly #network: Network

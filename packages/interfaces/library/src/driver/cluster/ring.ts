@@ -61,7 +61,7 @@ export function ringStart(
   }
 }
 
-/** The port of a member, from its own address in the ring. Earlier versions stored it nowhere else. */
+/** This node's former port, taken from its own address in the ring. Earlier releases of Halley stored it nowhere else. */
 export function portsInRing(self: string, stored: Membership | undefined): number[] {
   const addresses = stored?.members.find(({ id }) => id === self)?.addresses ?? []
   return addresses.slice(0, 1).flatMap((address) => Number(/\/tcp\/(\d+)/.exec(address)?.[1] ?? 0))
@@ -100,7 +100,8 @@ export function ringView(node: Node, self: string, n: number): RingView | undefi
   }
 }
 
-// Addresses that are valid on other machines come first. One with a long host name fits without the node's id, which the ring has anyway.
+// The addresses that this node publishes in the ring, with loopback addresses last. An address that is too long loses the node's id, which the
+// ring has anyway.
 function advertisable(addresses: readonly string[]): string[] {
   const shortened = (address: string): string =>
     address.length > MEMBER_ADDRESS_CHARACTERS && !address.includes('/p2p-circuit')

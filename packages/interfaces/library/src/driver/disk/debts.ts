@@ -18,7 +18,7 @@ const SEPARATOR = '\u0000'
 const KEY_PREFIX = `debt${SEPARATOR}`
 const KEYS_END = 'debt\u0001'
 
-/** Executes `storage.owe`. If the disk refuses, the debts are forgiven at the next start, and `onUnwritten` is called. */
+/** Executes the effect `storage.owe`. If the disk refuses, the debts are forgiven at the next start, and `onUnwritten` is called. */
 export function storeDebts(storage: Storage, debts: readonly Debt[], onUnwritten: () => void): void {
   storage.write(debts.map(changeOf)).catch((error: unknown) => {
     if (!(error instanceof StorageError)) throw error

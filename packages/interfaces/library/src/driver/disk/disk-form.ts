@@ -1,13 +1,15 @@
-// Decides whether copies and the data of Raft groups are written with tagged fields, or in the old forms (dht/model/src/legacy).
+// Decides in which format copies and the data of Raft groups are written: the current one, with tagged fields, or the old one of release 0.3.0
+// (dht/model/src/legacy).
 //
-// While a member of the cluster runs 0.3.0, they are written in the old forms, so that this node can go back to that release as it is. The
-// first batch after that has FIELDS_MARK, which makes 0.3.0 refuse the database. From then on only `halley downgrade` writes old forms.
+// While a member of the cluster runs 0.3.0, the old format is written, so that this node can go back to that release without a conversion. The
+// first batch after that also stores FIELDS_MARK, which makes 0.3.0 refuse the database. From then on only `halley downgrade` writes the old
+// format.
 import { type Change, FIELDS_MARK, type Storage, StorageError } from '@halley/storage'
 
 const MARK: Change = { space: 'meta', key: FIELDS_MARK, value: new Uint8Array(0), usesReserve: true }
 
 class DiskForm {
-  /** Whether all members of the cluster read tagged fields. */
+  /** Whether the current format may be used, because all members of the cluster read it. The driver sets this function. */
   mayBegin = (): boolean => true
   readonly #storage: Storage
   #isMarked: boolean
@@ -22,7 +24,10 @@ class DiskForm {
     return !this.#isMarked && !this.mayBegin()
   }
 
-  /** Writes a batch that was made for `isLegacy`. A full disk may refuse one batch and accept the next, so each has the mark until one is durable. */
+  /**
+   * Writes a batch that was encoded as `isLegacy` says. A full disk may refuse one batch and accept the next, so each batch in the current format
+   * carries the mark until one is durable.
+   */
   write(changes: readonly Change[]): Promise<void> {
     if (this.#isMarked || this.isLegacy) return this.#storage.write(changes)
     return this.#storage.write([...changes, MARK]).then(() => {
@@ -31,7 +36,7 @@ class DiskForm {
   }
 }
 
-/** A damaged mark is written again. */
+/** A damaged mark counts as missing, so that it is written again. */
 function hasMark(storage: Storage): boolean {
   try {
     return storage.read('meta', FIELDS_MARK) !== undefined

@@ -18,13 +18,13 @@ import { type Entry, type Storage, StorageError } from '@halley/storage'
 type List = Extract<Effect, { type: 'storage.list' }>
 type Page = Extract<Input, { type: 'storage.listed' }>['page']
 
-/** Entries in a batch. One takes a few milliseconds, and requests are served between two batches. */
+/** Entries in a batch. A batch takes a few milliseconds, and requests are served between two batches. */
 const BATCH = 1_000
 
 /** Entries that are read for one page, at most. */
 const MAX_SCANNED = 4_096
 
-/** Feeds the node the whole index. Corrupt entries are counted and skipped. */
+/** Feeds the cores the whole index, a batch at a time. Corrupt entries are counted and skipped. */
 export function feedIndex(
   storage: Storage,
   counters: Counters,

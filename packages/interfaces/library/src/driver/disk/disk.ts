@@ -54,7 +54,7 @@ export function load(storage: Storage, key: Key, fresh = false): Input {
   }
 }
 
-// Most databases have no `local` at all. Then no load has to look for it.
+// Whether any object in the database has replica-local state (`local`). Most databases have none, and then no load has to look for it.
 function hasLocals(storage: Storage): boolean {
   const cached = hasLocalsCache.get(storage)
   if (cached !== undefined) return cached
@@ -73,7 +73,7 @@ const MISSING: Failure = {
   details: { reason: 'CORRUPT_VALUE' }
 }
 
-// The damage of a copy that can never be read again: its checksum is wrong, or its bytes are not a record.
+// Reports `damage` if the copy can never be read again: its checksum is wrong, or its bytes are not a record. `mark` is from the copy's index entry.
 function damageOf(storage: Storage, key: Key, error: unknown): { damage?: { mark?: IndexMark } } {
   const isDamage =
     error instanceof ModelError || (error instanceof StorageError && error.code === 'CORRUPT_VALUE')
@@ -134,8 +134,8 @@ function write(storage: Storage, change: Store, before: Copy | undefined): Promi
 }
 
 /**
- * The hashes of the sources that the stored copy uses. None if the copy cannot be read. Its source may then never be freed, unless the copy
- * that repairs it has the same.
+ * The hashes of the sources that the stored copy uses (sources.ts). Empty if the copy cannot be read. Its source may then never be freed, unless
+ * the copy that repairs it uses the same source.
  */
 function sourcesUsedBy(storage: Storage, key: Key): readonly string[] {
   try {
@@ -171,7 +171,7 @@ function changesOf(change: Store, isLegacy: boolean): Change[] {
   return changes
 }
 
-/** The highest epoch (generation number) of any copy that this database had (see model/record/version.ts). */
+/** The highest epoch (generation number) of any copy that this database had (dht/model/src/record/version.ts). */
 export function epochOf(storage: Storage): number {
   const bytes = storage.read('meta', EPOCH_KEY)
   return bytes === undefined ? 0 : new DataView(bytes.buffer, bytes.byteOffset).getUint32(0)
@@ -207,7 +207,7 @@ export function storeUptime(storage: Storage, uptime: UptimeRecord): void {
     .catch((error: unknown) => failureOf(error))
 }
 
-/** For a database that is a copy. Its node may begin another cluster, and must not wait for the homes of this one. */
+/** For a database that is a copy: forgets which other homes were away. Its node may begin another cluster, and must not wait for the old one's homes. */
 export async function forgetOutages(storage: Storage): Promise<void> {
   const { outages, ...uptime } = readUptime(storage) ?? {}
   if (outages !== undefined)

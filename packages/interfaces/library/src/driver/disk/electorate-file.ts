@@ -1,5 +1,5 @@
-// Stores the node's electorate (packages/ordered/order/src/groups/electorate.ts), so that a restart does not make it forget the nodes that it
-// cannot reach.
+// Stores the node's electorate: the nodes whose majority has to agree before the cluster's Raft groups are created
+// (packages/ordered/order/src/groups/electorate.ts). It is stored so that a restart does not make the node forget those that it cannot reach.
 
 import type { PeerView } from '@halley/network'
 import { type Electorate, nextElectorate } from '@halley/request-path'
@@ -42,7 +42,7 @@ export class ElectorateFile {
   }
 }
 
-/** To be called for a database that is a copy, or that replaces a lost one. */
+/** Records that the node may have forgotten a vote, or that the groups exist. For a database that is a copy, or that replaces a lost one. */
 export function markForgetful(storage: Storage): Promise<void> {
   const value = Buffer.from(JSON.stringify({ ...read(storage), mayHaveForgotten: true }))
   return storage.write([{ space: 'meta', key: KEY, value }])

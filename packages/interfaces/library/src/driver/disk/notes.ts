@@ -1,4 +1,5 @@
-// Small entries about the node itself, which it can run without.
+// Reads and writes notes: small entries in the database about the node itself, such as its address book. The node can run without them, so a disk
+// error is returned and not thrown.
 import { type Storage, StorageError } from '@halley/storage'
 
 /** Resolves to false if the disk refuses the note. */

@@ -1,6 +1,6 @@
-// The storage adapter for ordered objects (packages/ordered/order/src/disk). Their keys are stored under a prefix in the `meta` space. Earlier
-// versions keep unknown keys there, so a node can be rolled back and upgraded again without losing its memberships of Raft
-// groups.
+// The storage adapter for the Raft groups of ordered objects (packages/ordered/order/src/disk). Their keys are stored under a prefix in the
+// database's `meta` space. Earlier releases of Halley leave unknown keys there alone, so a node can be rolled back and upgraded again without
+// losing its memberships of groups.
 import {
   type Effect,
   type Input,
@@ -67,7 +67,7 @@ function written(): Input {
   return { type: 'order.written' }
 }
 
-/** health/disk-health.ts reports the cause. */
+/** The error is not passed on, because health/disk-health.ts reports the cause. */
 function unwritten(error: unknown): Input {
   if (error instanceof StorageError) return { type: 'order.unwritten' }
   throw error
@@ -94,7 +94,7 @@ export function* orderDowngrades(storage: Storage): Generator<Change> {
   }
 }
 
-/** The line for the log. */
+/** The log's line for a group whose data is damaged or unreadable, or for a peer whose groups were created separately from this node's. */
 export function orderEvent(effect: Effect & { type: 'order.damaged' | 'order.foreign' }): UntimedEvent {
   if (effect.type === 'order.damaged' && effect.unreadable !== undefined)
     return {

@@ -5,8 +5,8 @@
 //   code-use HASH KEY     the copy of this key names the source
 //   code-check HASH       a use has ended, and the source may have no other
 //
-// They change in the same batch as the copy, so no crash leaves a copy without its source. There is an entry for each use instead of a
-// counter, because a full disk may refuse one batch and accept the next. The replica stores one change of a key at a time.
+// These entries change in the same batch as the copy, so no crash leaves a copy without its source. There is an entry for each use instead of a
+// counter, because a full disk may refuse one batch and accept the next. A replica stores only one change of a key at a time.
 import {
   type Code,
   type Key,
@@ -148,7 +148,7 @@ class DiskSources implements StoredSources {
     this.#cache.delete(hash)
     const bytes = this.#storage.read('meta', keyBytes(SOURCE + hash))
     if (bytes === undefined) return undefined
-    // Copies share one string.
+    // The cached string is reused, so that all copies share one.
     const source = cached ?? Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString()
     this.#cache.set(hash, source)
     return source

@@ -1,5 +1,5 @@
-// Stores the versions of the cluster's members (packages/dht/membership/src/peers/versions.ts), so that a restarted node knows what those
-// that are down can read. Earlier releases of Halley never look these entries up.
+// Stores which release of Halley each member of the cluster runs (packages/dht/membership/src/peers/versions.ts). A restarted node then knows
+// which formats the members that are down can read. Earlier releases of Halley never read this entry.
 
 import { formatPeerVersion, parsePeerVersion } from '@halley/model'
 import type { StoredVersions } from '@halley/request-path'
@@ -9,7 +9,7 @@ import { tryWriteNote } from './notes.ts'
 const KEY = new TextEncoder().encode('versions')
 
 export class VersionsFile {
-  /** What the disk tells at the start. A damaged entry counts as empty. */
+  /** The versions that were stored when the node started. A damaged entry counts as empty. */
   readonly initial: StoredVersions
   readonly #storage: Storage
   readonly #onFailure: () => void

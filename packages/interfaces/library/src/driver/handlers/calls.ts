@@ -62,7 +62,7 @@ export function resultOf(result: CallResult, whereabouts?: () => NodeAddresses):
   return { id, ok: false, error: { code, message } }
 }
 
-// Without a value the promise is resolved with undefined.
+// An empty result resolves the handler's promise with undefined.
 function answerOf(answer: CallAnswer, whereabouts: (() => NodeAddresses) | undefined): { value?: Value } {
   if ('absent' in answer) return {}
   if ('value' in answer) return { value: decodeBoxed(answer.value, 'the answer', PLAIN_VALUE_BYTES) }

@@ -1,5 +1,11 @@
 // The sandbox adapter: runs the handlers that the node's state machines (the cores) ask for. It translates each invocation for the sandbox
 // and the outcome back (outcomes.ts), with the cache of gets in front.
+//
+//   Job             the handlers that the driver runs together, of any objects
+//   evaluateJob     one effect: an invocation with those queued behind it, or the resumption of a suspended handler
+//   evaluateBatch   several invocations of one object, in one call of the sandbox
+//
+// A handler that awaits network calls is suspended. Its outcome is a `Waiting`, whose `chain` names the handler for its resumption.
 
 import { RowTransaction } from '@halley/class-model'
 import { countRunEvent, evaluateRun, isRunBehind } from '@halley/classes'
@@ -83,15 +89,15 @@ export interface NodeFacts {
   readonly recollections?: GetCache | undefined
   /** Says whether to drop a cache of `comet.cached` now. Default: never. */
   readonly dropsCache?: (() => boolean) | undefined
-  /** See `Batch`, in the sandbox's contract. Default: only for ordered objects. */
+  /** Whether a suspended handler may resume in this thread instead of a worker (`Batch`, in the sandbox). Default: only for ordered objects. */
   readonly resumesInline?: boolean | undefined
-  /** The latest form that all members read. Default: this node's own. */
+  /** The highest protocol level that all members of the cluster read. Default: this node's own. */
   readonly readByAll?: (() => number) | undefined
   /** @deprecated Ignored: every member of a cluster decodes dates, maps and sets. */
   readonly checkTypes?: ((hasTypes: () => boolean) => Failure | undefined) | undefined
 }
 
-/** The facts for translating an outcome, whose lines a batch may hold back. */
+/** The facts for translating an outcome. In a batch, the log may be one that holds its lines back (held-log.ts). */
 type OutcomeFacts = Omit<NodeFacts, 'logs'> & { readonly logs?: Logs | HeldLog | undefined }
 
 /** The parts of a node that run handlers. */
@@ -106,7 +112,7 @@ export interface HandlerParts {
   readonly logs: Logs
   readonly getCache: GetCache
   readonly dropsCache?: NodeFacts['dropsCache']
-  /** Is told of each handler that has ended at the node. */
+  /** Called for each handler that has ended at this node. */
   readonly onRun?: (node: string, invocation: Invocation, outcome: Outcome) => void
 }
 
@@ -136,7 +142,7 @@ export class Job {
 
   /**
    * Answers `sandbox.invoke` and `sandbox.resume`, at once if the sandbox can.
-   * @param asked that of the effect. The invocation of an instance has the source of its class instead of the stub
+   * @param asked the effect's invocation or resumption. For an instance, the source of its class has already replaced the stub
    */
   run(effect: RunEffect, asked: Invocation | Resumption): FinishedInput | Promise<FinishedInput> {
     const since = steadyMs()
@@ -166,7 +172,7 @@ export class Job {
   }
 }
 
-/** Executes `sandbox.taken`. */
+/** Executes the effect `sandbox.taken`: the cores have accepted the outcome of a later call in a batch. Only now is that run logged and counted. */
 export function taken(
   parts: HandlerParts,
   { invocation, outcome }: Effect & { type: 'sandbox.taken' },
@@ -208,7 +214,7 @@ export function evaluate(
   return outcomes instanceof Promise ? outcomes.then(([only]) => only) : outcomes[0]
 }
 
-/** What the outcome of a suspended handler is made from: the invocation with the source of its class, and its rows so far. */
+/** What is kept while a handler is suspended, to build its outcome: the invocation with the source of its class, and its changes of rows so far. */
 interface Begun {
   readonly invocation: Invocation
   rows(): RowTransaction | undefined
@@ -238,11 +244,11 @@ function evaluateWorkflow(sandbox: Sandbox, invocation: Invocation, node: NodeFa
 }
 
 /**
- * Runs invocations of one object in turn, as one job of the sandbox. The first one gives the code, state, `local` and attachments. Each
- * later one sees these as the last successful one left them.
+ * Runs invocations of one object in turn, as one job of the sandbox. The first one gives the code, state, `local` and attachments (such as rows).
+ * Each later one sees these as the last successful one left them.
  *
  * Returns the outcomes of the first few, at least one; the others have not run (`Batch`, in the sandbox's contract). A `Waiting` comes alone.
- * The log gets only the lines of the first. The others are `LaterOutcome`s.
+ * Only the first invocation's lines are logged at once. Each later outcome holds its lines until the cores accept it (`taken`).
  */
 export function evaluateBatch(
   sandbox: Sandbox,
@@ -265,10 +271,10 @@ class Evaluation {
   readonly #first: Invocation
   readonly #node: NodeFacts
   readonly #outcomes: (Outcome | Waiting)[]
-  /** The lines of all but the first invocation. */
+  /** Holds back the log lines of all but the first invocation. */
   readonly #held: HeldLog | undefined
   readonly #later: OutcomeFacts
-  /** By the index of the invocation. */
+  /** The changes of rows, by the index of the invocation. */
   #transactions: RowTransaction[] | undefined
   /** The state, the local state and the attachments, as the last successful invocation has left them. */
   #state: Invocation['state']
@@ -317,6 +323,7 @@ class Evaluation {
     return this.#transactions[index]
   }
 
+  /** Translates the outcome of one event, and carries its changes over to the next. Returns whether the event has finished successfully. */
   #take(found: StoredOutcome, index: number): boolean {
     const { attachments } = this.#first
     const asked = this.#invocations[index] as Invocation
@@ -487,7 +494,7 @@ function eventOf(
   return translated
 }
 
-/** These fields are for the nodes. */
+/** The fields of a caller that only the nodes use. Handlers do not see them. */
 const HIDDEN_OF_CALLER: ReadonlySet<string> = new Set<keyof Caller>([
   'depth',
   'proof',

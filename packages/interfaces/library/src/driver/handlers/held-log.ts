@@ -23,7 +23,7 @@ export class HeldLog implements Log {
     this.#writes.push(() => this.#log.rejected(rejection))
   }
 
-  /** Gives the outcome what was logged since the one before it. */
+  /** Attaches the lines that were held since the previous outcome, as the function `writeLog`. */
   attachTo(outcome: Outcome | Waiting): LaterOutcome | Waiting {
     if (this.#writes.length === 0 || 'chain' in outcome) return outcome
     const writes = this.#writes.splice(0)

@@ -7,7 +7,7 @@ import type { Invocation, Outcome } from '@halley/objects'
 
 type OnRun = (node: string, invocation: Invocation, outcome: Outcome) => void
 
-/** Also logs a line for each run that takes a state beyond 100 KB. */
+/** Wraps `onRun`, so that a run which grows a state beyond 100 KB also gives `onLine` a warning. */
 export function withWarnings(
   onRun: OnRun,
   onLine?: (key: string, line: Omit<LogLine, 'seq'>) => void

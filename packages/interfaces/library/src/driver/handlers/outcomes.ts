@@ -44,8 +44,8 @@ export function outcomeOf(outcome: Finished | Stored | Failed, invocation: Invoc
 }
 
 /**
- * A failure has no usage, but the gateway that charges a visitor for a long run may be at another node. So it is told the steps, rounded
- * down to a power of two, as exact numbers would be a side channel.
+ * Adds the steps of a long run of deployed code to its failure. A failed response has no usage, but the gateway that charges a visitor for the
+ * run may be at another node. The steps are rounded down to a power of two, because exact numbers would be a side channel.
  */
 function longRunOf({ usage }: Failed, { isDeployed }: Invocation): { steps?: number } {
   const steps = usage.steps + (usage.loading ?? 0)
@@ -66,7 +66,7 @@ export function withRows(outcome: Outcome, transaction: RowTransaction | undefin
 }
 
 function encodeSuccess(outcome: Finished | Stored, usage: Usage, given: Invocation): Succeeded {
-  // The sandbox has checked the node's limits. The answer to a write travels in a field that does not grow with them.
+  // The sandbox has checked the node's limits. The reply to a write travels in a field with a fixed limit, which the node's limits do not raise.
   const replyBytes = given.event === 'get' ? PLAIN_VALUE_BYTES : VALUE_BYTES
   const { decision, stateChanged, localChanged, handlers, actions } = outcome
   const success: Mutable<Succeeded> = {

@@ -39,7 +39,7 @@ export class SandboxOnDemand implements Sandbox {
       const wasRunning = this.#sandbox !== undefined
       const sandbox = this.#sandbox ?? (await this.#start())
       if ('ok' in sandbox) return sandbox
-      // If the sandbox already existed, the caller has attempted the invocation already.
+      // If the sandbox was running, the caller has tried `attempt` already.
       const attempted = wasRunning ? undefined : sandbox.attempt(invocation)
       return attempted ?? (await sandbox.invoke(invocation))
     } finally {

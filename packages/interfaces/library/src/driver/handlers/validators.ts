@@ -1,13 +1,14 @@
-// Runs the validators of owned keys (packages/dht/replication/src/owned), so that slow ones delay only each other.
+// Runs the validators of owned keys: the owner's `onValidate`, which accepts or refuses each entry (packages/dht/replication/src/owned). They are
+// scheduled so that slow validators delay only each other.
 //
-// Owners and validators cost nothing, and many people may share an address, so no name tells a slow run from a quick one. Each run is
-// therefore tried within small limits first, which usual validators never reach:
+// Slow runs cannot be recognised in advance: anyone can create owners and validators, and many people may share an address. So each run is first
+// tried within small limits, which usual validators never reach. A "question" is the cores' request to validate one entry:
 //
 //   question ──► quick queue ──► trial ──► verdict
 //                                  └──► over its limits ──► slow queue ──► run with the full limits ──► verdict
 //
-// Slow runs take place one at a time, and get a quarter of the time while there are quick ones. Each queue serves its senders in turn, of a
-// sender the owners, and of an owner the keys. When too many questions wait, whoever has the most loses one.
+// Slow runs take place one at a time, and get a quarter of the time while there are quick ones. Each queue is round-robin on three levels: over
+// senders, over a sender's owners, and over an owner's keys. A full queue drops a question of the sender that has the most.
 import { setImmediate } from 'node:timers/promises'
 import {
   boxedFromJson,
@@ -39,13 +40,16 @@ const TRIAL_LIMITS = { steps: 50_000, loadSteps: 200_000 }
 /** The sandbox's limits do not cover decoding the input, so a longer body gets no trial. */
 const TRIAL_BODY_LENGTH = 8_192
 
-/** Trials that are in the sandbox at once. Several hide the round trip to a worker, and the next sender waits for all of them. */
+/** Trials that are in the sandbox at once. Several hide the round trip to a worker, but the next sender has to wait for all of them. */
 const TRIALS = 4
 
 /** After a slow run, trials have priority for this many times as long. */
 const QUICK_WEIGHT = 3
 
-/** Questions that may wait. Each holds a record or two, and often one of the node's 256 requests in flight, most of which slow ones must leave free. */
+/**
+ * The capacity of each queue. A question holds a record or two, and often one of the node's 256 requests in flight. Slow ones must leave most of
+ * those free.
+ */
 const WAITING = { quick: 256, slow: 64 }
 
 export class Validators {
@@ -119,7 +123,7 @@ export class Validators {
 }
 
 /**
- * Every node has to reach the same verdict. So the validator learns nothing about this one, and its limits are not the operator's.
+ * Runs the validator. Every node has to reach the same verdict, so the validator learns nothing about this node, and the operator's limits do not apply.
  * @returns undefined if a trial has reached a limit
  */
 async function verdictOf(
@@ -139,11 +143,11 @@ async function verdictOf(
     event: { type: 'validate', incoming, time: 0, seed: '' },
     limits: { ...sandboxLimits(OBJECT_LIMITS), ...codeLimits(source), ...(isTrial && TRIAL_LIMITS) },
     key: signedKey(key),
-    // Keys cost nothing, so all validators together get the share of two objects.
+    // Anyone can create keys, so all validators together get only the sandbox time of two objects.
     fairness: isTrial ? 'quick validators' : 'slow validators'
   })
   if (isTrial && !outcome.ok && outcome.error.code === 'STEPS_EXCEEDED') return undefined
-  // For the rules themselves, the question is only whether the validator loads.
+  // An entry of the kind `rules` brings the validator itself. It is valid if that code loads.
   if (entry.kind === 'rules')
     return !outcome.ok && outcome.error.code === 'CODE_INVALID' ? { refusal: outcome.error.message } : {}
   if (outcome.ok) return outcome.reply === true ? {} : { refusal: 'onValidate did not return true' }

@@ -1,23 +1,23 @@
 // Finds the credentials in the URL and the headers of a destination, so that masking.ts can hide them. Whatever else is there, such as a
 // media type, the version of an API or the id of an account, has to reach the handler unchanged.
 //
-// The name of a header, parameter or cookie decides if it can. Otherwise a value is a credential if it looks random.
+// The name of a header, parameter or cookie decides, if it is a known one. Otherwise a value is a credential if it looks random.
 import { unescape as percentDecoded } from 'node:querystring'
 
 export interface Header {
   readonly name: string
   readonly value: string
-  /** The operator keeps it out of the file of destinations. */
+  /** The value comes from an environment variable or a file, which suggests a secret. */
   readonly isHidden: boolean
 }
 
-/** These match a name in lower case, with hyphens between its words. */
+/** SECRET_NAME and PUBLIC_NAME match a name in lower case, with hyphens between its words. */
 const SECRET_NAME =
   /(authorization|authentication|key|token|secret|password|passwd|passphrase|signature|credentials?|cookie|sess(ion)?(-?id)?)$|(^|-)(auth|pass|pwd|pw|sig|code|sid|jwt|hmac|appid)$/
 const PUBLIC_NAME =
   /^(accept|content|cache)\b|(version|account|tenant|organi[sz]ation|project|region|user-agent|origin|referer|prefer|-id)$/
 
-/** In a path, an id follows these. */
+/** In a path, the segment after one of these words is an id, not a credential. */
 const COLLECTION =
   /^(account|app|customer|merchant|org|organi[sz]ation|project|shop|site|store|subscription|team|tenant|user|workspace)s$/i
 
@@ -28,7 +28,7 @@ export function credentialsIn(url: URL, headers: readonly Header[]): string[] {
     ...inPairs(url.search.slice(1).split('&')),
     ...headers.flatMap(inHeader)
   ]
-  // `id:key`, and the signature of a JWT. Its other parts also occur in other tokens.
+  // Parts of a credential count too: both sides of `id:key`, and the signature of a JWT. A JWT's other parts also occur in other tokens.
   const parts = found.flatMap((one) => [...one.split(':'), one.split('.').at(-1) ?? ''].filter(looksSecret))
   return [...new Set([...found, ...parts])]
 }
@@ -45,7 +45,7 @@ function inHeader({ name, value, isHidden }: Header): string[] {
   return /^bearer$/i.test(scheme) ? [rest] : rest.split(/[\s;,]+/).filter(looksSecret)
 }
 
-/** Some services take their key as the user, with an empty password or a dummy. */
+/** The credentials in the `user:password` of Basic authentication. Some services take their key as the user, with an empty password or a dummy. */
 function inBasic(pair: string): string[] {
   const [, user = '', password = ''] = /^([^:]*):?(.*)$/s.exec(pair) ?? []
   return password.length < 2 ? [user] : [pair, password, ...[user].filter(looksSecret)]

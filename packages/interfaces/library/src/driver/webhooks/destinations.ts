@@ -109,7 +109,10 @@ export function settingsOf(
   }
 }
 
-/** Warns of each destination that closes a part of one which the sender may use. Release 0.3.0 delivered webhooks to such paths. */
+/**
+ * Warnings for a sender: one for each destination that it may not use, but whose URL lies below one that it may use. Webhooks to those paths
+ * fail, whereas release 0.3.0 delivered them.
+ */
 export function closedPaths(all: Destinations, sender: string): string[] {
   const { destinations: users } = settingsOf(all)
   const urls = [...all].map(([name, { url }]) => [name, baseOf(url)] as const)

@@ -1,4 +1,5 @@
-// Replaces the credentials that a response repeats with `***`, and leaves every other byte as it is.
+// Masks the credentials of a destination if its response to a webhook or a `fetch` repeats them. Each is replaced with `***`, and every other
+// byte stays as it is.
 //
 // A service may escape what it repeats, for a URL, JSON or HTML, and may do so more than once. So the body is unescaped step by step, and
 // searched after each step. Each step remembers where its characters came from. A service may also encode an escaped credential,
@@ -7,10 +8,10 @@
 /** A shorter credential would match ordinary words. */
 export const SHORTEST_CREDENTIAL = 6
 
-/** A shorter one is masked only where it is a whole word. */
+/** A credential shorter than this is masked only where it is a whole word. */
 const UNMISTAKABLE = 12
 
-/** Enough for a URL in JSON that is quoted in a page. */
+/** Rounds of unescaping. Three are enough for a URL in JSON that is quoted in HTML. */
 const STEPS = 3
 
 const ESCAPE =
@@ -20,7 +21,7 @@ const ESCAPE =
 const OPEN_ESCAPE =
   /(?:%[0-9a-f]?|\\x[0-9a-f]?|\\ud[89ab][0-9a-f]{2}(?:\\(?:u[0-9a-f]{0,3})?)?|\\(?:u[0-9a-f]{0,3})?|&#?[a-z0-9]{0,6})$/i
 
-/** A stream that stays in what may be one credential for this long is given up. */
+/** A streamed response fails if more than this many bytes have to be held back as the possible start of a credential. */
 const HELD_BYTES = 64 * 1024
 
 const STARS = Buffer.from('***')
@@ -31,7 +32,7 @@ interface Decoded {
   readonly text: string
   /** For each character, and for the end: its position in the body. */
   readonly origins: Int32Array
-  /** The next step, once it is known. A text without escapes is its own. */
+  /** The result of the next step of unescaping, once it is known. For a text without escapes, it is this same object. */
   next?: Decoded
 }
 
@@ -58,7 +59,7 @@ export class Mask {
     return this.isEmpty ? body : hidden(body, this.#marks(decodings(undecoded(body.toString('latin1')))))
   }
 
-  /** Splits the start of a body into what no further bytes can change, which is masked, and the rest. */
+  /** For the start of a stream: masks the part that no further bytes can change, and returns the rest separately. */
   applyToStart(start: Buffer): { readonly masked: Buffer; readonly rest: Buffer } {
     const original = undecoded(start.toString('latin1'))
     const steps = decodings(original)
@@ -66,7 +67,7 @@ export class Mask {
     let end = Math.min(
       ...decodings(original, true).map((step) => step.origins[this.#openAt(step.text)] as number)
     )
-    // The rest begins neither in an escape nor in a credential.
+    // Move the split back until the rest begins neither inside an escape nor inside a credential.
     const { origins } = steps.at(-1) as Decoded
     for (let at = origins.length - 1; at >= 0; at--) {
       const origin = origins[at] as number
@@ -87,7 +88,7 @@ export class Mask {
     return isMasked
   }
 
-  /** Where a credential may begin that the text does not get past, with or without line breaks. Otherwise the length of the text. */
+  /** The earliest position from which the rest of the text may be the start of a credential, ignoring line breaks. If there is none, the text's length. */
   #openAt(text: string): number {
     const { joined: searched, positions } = unwrapped(text)
     let earliest = searched.length
@@ -229,7 +230,10 @@ function decodings(original: Decoded, isStart = false): Decoded[] {
   return all
 }
 
-/** This runs on the main thread for each byte of a response, so it allocates nothing for a character. Each escape is longer than its meaning. */
+/**
+ * One step of unescaping. It runs on the main thread for each byte of a response, so it allocates nothing for a character. The buffers suffice,
+ * because each escape is longer than its meaning.
+ */
 function unescaped(before: Decoded): Decoded {
   const { text } = before
   if (!/[%\\&]/.test(text)) return before

@@ -24,7 +24,7 @@ import type { Destination, Destinations } from './destinations.ts'
 import { exchange } from './requests.ts'
 import { headersOf, problemOf, send, type Target, targetOf } from './sending.ts'
 
-/** What Chromium accepts. Node.js stops at 16 KiB, which cookies and traces can exceed. */
+/** The limit on a response's headers, as in Chromium. Node.js stops at 16 KiB, which cookies and traces can exceed. */
 const HEADER_BYTES = 256 * 1_024
 
 /** The final status line is expected within this much of a response. Only interim responses come before it. */
@@ -32,7 +32,7 @@ const START_BYTES = 16_384
 
 export class Poster {
   readonly #targets: ReadonlyMap<string, Target>
-  /** Where the node connects to, whatever their aliases. */
+  /** The real URL of each destination, not its alias. */
   readonly #urls: DestinationUrls
   readonly #users: DestinationUsers
   readonly #open = new Map<number, AbortController>()
@@ -123,7 +123,7 @@ function successIn(start: string): number | undefined {
   return status === undefined ? undefined : Number(status)
 }
 
-/** The status stands even if the body is lost. The connection is then closed. */
+/** Reads the body, or says why it is missing. The status counts even then, and the connection is closed. */
 async function bodyOf(response: IncomingMessage): Promise<Buffer | MissingBody> {
   const chunks: Buffer[] = []
   let bytes = 0

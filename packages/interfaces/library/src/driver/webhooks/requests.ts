@@ -8,7 +8,7 @@ import type { HttpRequest, ResponseEvent } from '@halley/request-path'
 import { type Mask, StreamMask } from './masking.ts'
 import { headersOf, problemOf, send, type Target } from './sending.ts'
 
-/** The node's own headers, and those by which a server or a proxy could be led to another URL or method. The code's are dropped. */
+/** Headers that a workflow may not set: the node's own, and those that could lead a server or a proxy to another URL or method. */
 const DROPPED =
   /^(host|connection|keep-alive|content-length|transfer-encoding|te|trailer|upgrade|expect|accept-encoding|forwarded|(proxy|webhook|x-forwarded|x-original|x-rewrite)-.*|x-(http-)?method(-override)?)$/
 
@@ -46,7 +46,7 @@ export async function exchange(
   }
 }
 
-/** With `Range`, code could read a credential in pieces that no mask finds. */
+/** The workflow's headers that are sent. `Range` is dropped if there are credentials to mask, because code could read one in pieces that no mask finds. */
 function ownHeaders(headers: HeaderList, mask: Mask): Record<string, string> {
   const kept = headers.filter(
     ([name]) => !DROPPED.test(name) && (mask.isEmpty || !/^(request-)?range$/.test(name))

@@ -35,7 +35,7 @@ export function send(
   return { sent, response: promise }
 }
 
-/** @param own the sender's headers. The operator's replace them, but its Idempotency-Key stays */
+/** All headers of a request. @param own the sender's headers. The operator's headers override them, and they override the default Idempotency-Key */
 export function headersOf(
   { id, body }: { readonly id: string; readonly body?: Uint8Array | undefined },
   { headers, keys, quotesKey }: Destination,
