@@ -1,5 +1,5 @@
-// Sends the client's requests in the name of its user, signed or with a JWT, and in the order in which they were made. The methods for
-// objects (key-space.ts) and for classes (instances.ts) share this.
+// Adds the user's credentials to the client's requests: a signature (a "proof", see user.ts) or a JWT. It sends the requests for one key in the
+// order in which they were made. The methods for objects (key-space.ts) and for classes (instances.ts) share this.
 import { steadyMs } from '@halley/clock'
 import {
   type HttpRequest,
@@ -15,7 +15,7 @@ import { Queue } from './turns.ts'
 import { type Terms as Claims, prove, type Signed, type User } from './user.ts'
 import { Watch, type Watched } from './watch.ts'
 
-/** Nodes wait at most this long for a later reply, and need less than the margin to answer a request, in milliseconds. */
+/** In milliseconds: the longest that nodes wait for a later reply, and a margin in which they answer once the wait is over. */
 const LONGEST_WAIT_MS = 600_000
 const WAIT_MARGIN_MS = 10_000
 
@@ -32,6 +32,7 @@ export interface CallerInit {
   readonly timeoutMs: number
 }
 
+/** A call as an HTTP request, and the parts of it that the user signs. */
 interface Post {
   readonly http: HttpRequest
   readonly signed: Signed
@@ -50,7 +51,7 @@ export class Caller {
   #audience: { readonly names: Promise<Claims['aud']>; untilMs: number } | undefined
   /** The calls in flight, by the key of their instance. */
   readonly #queues = new Map<string, Queue>()
-  /** For each key of an object: when its last request will have its credentials. */
+  /** For each object's key: a promise that resolves when its latest request has its credentials. */
   readonly #preparing = new Map<string, Promise<unknown>>()
 
   constructor({ connection, user, jwt, closed, cluster, timeoutMs }: CallerInit) {
@@ -62,7 +63,7 @@ export class Caller {
     this.#timeoutMs = timeoutMs
   }
 
-  /** Continues at another node if its own fails, and ends when the signal is aborted or the client is closed. */
+  /** Starts a watch. It continues at another node if its node fails, and ends when the signal is aborted or the client is closed. */
   watch<State extends { readonly error?: HalleyError }>(watched: Watched<State>): States<State> {
     return new Watch(watched, {
       ask: async (http, signed, terms) => foundOrNot(await this.#askSigned(http, signed, terms)),
@@ -93,7 +94,7 @@ export class Caller {
 
   /**
    * Calls a method, in its turn among the calls on its instance.
-   * @param earlier the request for nodes that know no undefined arguments
+   * @param earlier the same call for nodes of earlier releases, which do not support `undefined` as an argument
    */
   async call({ http, signed }: Post, earlier: Post | undefined, given: RequestOptions): Promise<Reply> {
     const turn = this.#queueOf(signed.key).join(given.wait !== undefined)
@@ -114,7 +115,7 @@ export class Caller {
     return queue
   }
 
-  /** The node ends a wait. This ends it if the node does not. */
+  /** A timeout for a request with `wait`. The node normally ends the wait; this aborts the request a little later if the node does not. */
   #limitWait(http: HttpRequest, { wait, signal }: RequestOptions) {
     const [, count, unit] = /^(\d+)(ms|s|m|)$/.exec(String(wait)) ?? []
     const waitMs = Number(count ?? Infinity) * (unit === 'm' ? 60_000 : unit === 's' ? 1_000 : 1)
@@ -201,7 +202,7 @@ export class Caller {
   }
 }
 
-/** Returns a function that tells how many milliseconds the request has left. */
+/** Returns a function that tells how many milliseconds a request has left. A call's time starts again whenever a call in its queue has run. */
 function countdown({ timeoutMs, turn }: RequestOptions): () => number {
   const startMs = steadyMs()
   return () => Math.max(startMs, turn?.queue.progressMs ?? startMs) + timeoutMs - steadyMs()

@@ -96,7 +96,7 @@ export class Client extends KeySpace {
     this.ordered = new KeySpace({ ...common, connection: hedging, isOrdered: true })
     const sourceAt = (node: Transport) => gatewaySource(node, timeoutMs, closing.signal)
     const distinct = hedging.connections.filter((_, at) => addresses.indexOf(addresses[at] as string) === at)
-    // Clients spread over the nodes.
+    // Rotate the list to start at the randomly preferred node, so that clients spread over the nodes.
     distinct.push(...distinct.splice(0, hedging.preferred))
     this.owned = new OwnedKeys(sourceAt(connection), { user, memory }, undefined, distinct.map(sourceAt))
     this.#instances = new Instances({ ...common, connection: hedging })
@@ -178,8 +178,8 @@ export class Client extends KeySpace {
 }
 
 /**
- * A node serves this module as client.js, perhaps under the path prefix of a proxy. The path of an application's bundle says nothing about
- * the node.
+ * The default address of the node: where this module was loaded from. A node serves it as client.js, perhaps under the path prefix of a proxy. If
+ * the module is part of an application's bundle, only the origin is used, because that path says nothing about the node.
  */
 function ownServer(): string {
   const url = URL.parse(import.meta.url)

@@ -7,7 +7,7 @@
 // A retry is safe if the request is idempotent, or if every attempt has carried its id: the nodes then give it at most one
 // effect (packages/dht/request-path/src/request/receipts.ts). Any other request whose answer is lost ends with TIMEOUT.
 //
-// The end of a connection is never a verdict on a request. If an attempt may have run, the error has `outcome: 'unknown'`.
+// A lost connection does not tell whether a request has run. If an attempt may have run, the error has `outcome: 'unknown'`.
 
 import { steadyMs } from '@halley/clock'
 import { causeOf, effectOf, isRemembered, retryOf } from '@halley/model/retries'
@@ -38,11 +38,11 @@ export interface RequestOptions extends Pick<LinkRequestOptions, 'onPart'> {
   readonly onSent?: (channel: Channel) => void
   /** The request is idempotent. */
   readonly isRepeatable: boolean
-  /** Nodes recognize a retry by its content, so it fails like a request with an id. */
+  /** The request's content serves as its id, as a signed entry does. Its failures are handled like those of a request with an idempotency key. */
   readonly isOwnId?: boolean
   /** The caller retries, so the first failure ends the request. */
   readonly isSentOnce?: boolean
-  /** The next node is asked only after this one has failed. */
+  /** Turns hedging off (hedging.ts): the next node is asked only after this one has failed. */
   readonly isUnhedged?: boolean
   /** The id by which nodes recognize a retry. */
   readonly idempotencyKey?: string | undefined
@@ -86,7 +86,7 @@ interface Request extends RequestOptions, LinkRequestOptions {
   error: HalleyError | undefined
 }
 
-/** The node refuses the connection itself, before it reads any request. */
+/** The errors with which a node refuses the connection itself, before it reads any request. */
 const NEVER_OPENED = /^(ORIGIN|HOST)_FOREIGN$/
 
 /** Requests in flight at once, not counting those that wait for a later reply. The others wait here. */
@@ -118,7 +118,7 @@ export class Connection implements Transport {
     this.#times = times
     this.#nodes = nodes
     this.#token = token
-    // Clients spread over the nodes.
+    // A random first node spreads the clients over the nodes.
     this.#at = Math.floor(Math.random() * nodes.length)
   }
 
@@ -226,6 +226,7 @@ export class Connection implements Transport {
     this.#sendWaiting(steadyMs())
   }
 
+  /** Handles an error response: retries the request, fails it as being in doubt (it may have taken effect), or passes the response on. */
   #failed(link: Link<Request>, request: Request, reply: Reply): void {
     const error = errorOf(reply)
     const { code } = error
@@ -248,7 +249,7 @@ export class Connection implements Transport {
       // Without the id, the condition may have been broken by an earlier attempt.
       request.done(request.mayHaveRun ? lastError(request, error) : reply)
     } else {
-      // Without the id, a node judges each attempt by itself.
+      // Only the object's own answer to a request with an id settles what earlier attempts did. Without an id, a node judges each attempt by itself.
       const isOpen =
         (request.mayHaveRun || request.mayAppear) && !(hasId && isVerdict(reply)) && code !== 'NOT_FOUND'
       request.done((isOpen || isUndecided) && mayAct(request.http, request) ? inDoubt(error) : reply)
@@ -332,7 +333,7 @@ export class Connection implements Transport {
   }
 }
 
-/** Whether the node has refused the caller, without looking for earlier attempts. */
+/** Whether the node has refused the caller's credentials or budget. It does that without looking for earlier attempts of the request. */
 export function isAboutCaller(error: HalleyError): boolean {
   const cause = causeOf(error)
   return cause === 'credentials' || cause === 'budget'
@@ -354,6 +355,7 @@ function lastError(request: Request, error: HalleyError): HalleyError {
   return withOutcome(request, new HalleyError(error.code, error.message, error.details))
 }
 
+/** Marks the error with an unknown outcome if an attempt may have taken effect. */
 function withOutcome<T>(request: Request, error: T): T | HalleyError {
   return request.mayHaveRun && mayAct(request.http, request) ? inDoubt(error) : error
 }

@@ -110,7 +110,7 @@ export function decoded<T>(decode: () => T, mayHaveActed = false): T {
   }
 }
 
-/** How long a node asks the client to wait, within reason: no answer may stop a client for good. */
+/** How long a node asks the client to wait. It is capped at 30 s, so that no answer can stop a client for good. */
 export function retryAfterMs({ details }: Pick<Failed, 'details'>): number {
   const ms = details?.retryAfterMs
   return typeof ms === 'number' ? Math.min(ms, 30_000) : 0

@@ -35,10 +35,10 @@ const HEDGE_MS = 1_000
 /** Pauses stop growing after this many rounds, at about 400 ms, because an election is over within seconds. */
 const BACKOFF_ROUNDS = 3
 
-/** A call that has come back this often waits until it is the first. Nodes of earlier versions make every pipelined call come back. */
+/** A pipelined call that was refused this often waits until it is first in its queue. Nodes of earlier releases refuse every pipelined call. */
 const REFUSALS = 2
 
-/** The way to one node. */
+/** The connection to one node. */
 export interface Node extends Transport {
   readonly isOpen: boolean
 }
@@ -49,7 +49,7 @@ export class Hedging implements Transport {
   readonly retryMs: number
   /** The index of the node that is asked first. */
   preferred: number
-  /** The nodes of a version without `Halley-After`. */
+  /** The indexes of the nodes that cannot pipeline calls, because their release lacks the header `Halley-After`. */
   readonly unpipelined = new Set<number>()
   isClosed = false
   readonly #calls = new Set<Call>()
@@ -83,16 +83,16 @@ export class Hedging implements Transport {
   }
 }
 
-/** One request, with at most one attempt in flight at each node. */
+/** One request, with at most one attempt in flight at each node. Its "predecessor" is the call before it in the queue of its instance. */
 class Call {
   readonly #nodes: Hedging
   readonly #http: HttpRequest
   readonly #terms: RequestOptions
   /** When the first attempt was sent. */
   #startMs: number | undefined
-  /** No earlier call on its instance has yet to run. */
+  /** The call is first in its queue: no earlier call on its instance has yet to run. */
   #isAtFront = false
-  /** The attempt of its predecessor that it has followed last. */
+  /** The attempt of the predecessor that this call has followed last. */
   #followed: Lead | undefined
   /** The attempts in flight, by the index of their node. */
   readonly #attempts = new Map<number, AbortController>()
@@ -102,7 +102,7 @@ class Call {
   #reject = (_: unknown) => {}
   #next: number
   #failures = 0
-  /** How often it has come back because its predecessor had not run. */
+  /** How often a node has refused the call because its predecessor had not run. */
   #refusals = 0
   #firstFailureMs: number | undefined
   /** An attempt that has ended may have been executed. */
@@ -129,7 +129,7 @@ class Call {
       this.#expireIn(timeoutMs)
       if (turn === undefined) return this.#send()
       turn.proceed = () => this.#proceed(turn)
-      // By then the calls that the program makes together are all in the queue.
+      // Deferred, so that all calls which the program makes in the same task are in the queue first.
       queueMicrotask(() => {
         turn.proceed?.()
         turn.queue.advance()
@@ -161,16 +161,17 @@ class Call {
     }
   }
 
+  /** Pipelines the call: sends it to the node that has the predecessor's attempt, and names the predecessor in `Halley-After`. */
   #follow({ lead, waits }: Turn): void {
     if (lead === undefined || this.#attempts.has(lead.at) || this.#refusals >= REFUSALS) return
     const isPipelined = !this.#nodes.unpipelined.has(lead.at)
-    // An older node does not tell when a call that waits has run. Its reply may depend on this call, which therefore must not wait for it.
+    // An older node does not report when a call that waits for a later reply has run. That reply may depend on this call, so this call is sent anyway.
     if (!isPipelined && !waits) return
     this.#followed = lead
     this.#attempt(lead.at, isPipelined ? { 'halley-after': lead.idempotencyKey } : {})
   }
 
-  /** A watch or a later reply belongs to one connection. */
+  /** A watch and a wait for a later reply have no timeout here. They belong to one connection, and are never hedged. */
   get #isHedged(): boolean {
     return this.#terms.timeoutMs < Infinity && this.#nodes.connections.length > 1 && !this.#terms.isUnhedged
   }
@@ -217,10 +218,11 @@ class Call {
     this.#startMs ??= steadyMs()
     const sinceMs = Math.floor(steadyMs() - this.#startMs) + 1
     const elapsedMs = this.#isInDoubt ? sinceMs : 0
-    // The whole pipeline would share the fate of a retry or a hedge, so these go alone.
+    // No call may follow a retry or a hedge, because all pipelined calls would fail with it. `leads`: the next call may follow this attempt.
     const isAlone = this.#isAtFront && this.#failures + this.#attempts.size > 0
     const leads = turn !== undefined && (turn.waits || !isAlone)
-    // Nodes keep no answer to a call that changes nothing and is known to be the first attempt, so no other call can follow it.
+    // `Halley-Elapsed: 0` tells the node that this is the first attempt. The node then keeps no receipt if the call changes nothing, and no other
+    // call could follow it. So an attempt that others will follow is not marked as the first.
     const isFirst = elapsedMs === 0 && !(leads && (turn.waits || turn.next !== undefined))
     const elapsed = (isFirst || elapsedMs > 0) && { 'halley-elapsed': String(elapsedMs) }
     const id = idempotencyKey && { 'idempotency-key': idempotencyKey, ...elapsed }
@@ -268,8 +270,9 @@ class Call {
   }
 
   /**
+   * Handles the end of an attempt: tries again, fails the request, or resolves it with the response.
    * @param isFirst the attempt told the node that there was none before it
-   * @param hasFollowed it named its predecessor
+   * @param hasFollowed the attempt named its predecessor
    */
   #ended(at: number, outcome: Reply | HalleyError, isFirst: boolean, hasFollowed: boolean): void {
     const { turn } = this.#terms
@@ -298,9 +301,9 @@ class Call {
         this.#outdated.add(at)
         return this.#retry(at, outdated(isCall ? 'classes' : this.#isQuery ? 'indexes' : 'ordered objects'))
       }
-      // An always-writable instance has kept the change.
+      // The write has missed its quorum, but an always-writable instance keeps the change.
       if (error.code === 'WRITE_QUORUM_UNMET') return this.#fail(inDoubt(error))
-      // With its id, the request may also be tried where another node lacks the fault of this one, which 503 says.
+      // Status 503 is a fault of this node that another may not have. The request has an id, so it is safe to try there.
       const mayPass = retryOf(error) === 'now' || outcome.status === 503
       if (mayPass && !isRemembered(error)) return this.#retry(at, error)
       // Nodes do not record these failures, so another attempt may still succeed.
@@ -309,8 +312,8 @@ class Call {
       const isOpen = effectOf(error) === 'unknown' || (this.#mayHaveArrived && !isVerdict(outcome))
       if (isOpen && mayAct(this.#http, this.#terms)) return this.#fail(inDoubt(error))
     }
-    // Nor do they record a first get that changes nothing. A later attempt might take something that nobody would receive, so its answer
-    // is the one that counts.
+    // Nodes keep no receipt for a first attempt of a call or a get that changes nothing. Another attempt may then have changed something, and its
+    // result would reach nobody. So the request is sent again as a retry, whose answer counts.
     if (isFirst && (isCall || this.#http.method === 'GET') && this.#isInDoubt) {
       this.#mayHaveRun = true
       this.#next = at
@@ -378,7 +381,7 @@ function ownError(reply: Reply): HalleyError | undefined {
   return error?.details.method === undefined ? error : undefined
 }
 
-/** @param failure of an earlier call on the same instance */
+/** The error of a request that reached no node. @param failure why an earlier call on the same instance has failed, if one has */
 function unsent(failure: HalleyError | undefined): HalleyError {
   if (failure === undefined) return new HalleyError('NODE_UNREACHABLE', 'no node answers')
   return new HalleyError(

@@ -17,9 +17,9 @@ export class Instances {
   readonly #timeoutMs: number
   /** Classes whose last answer had no revision. Only ordered instances recognize an attempt at any node, so these are not hedged. */
   readonly #alwaysWritable = new Set<string>()
-  /** Classes whose last answer said that calls may be numbered. Nodes then keep an answer only until the client has it. */
+  /** Classes whose last answer allowed numbered calls (`#session`). Nodes keep the answer to such a call only until the client has received it. */
   readonly #numbered = new Set<string>()
-  /** Nodes keep the answers to signed calls in any case, because anybody could replay them. */
+  /** Numbers the calls. A client that signs has no session: nodes keep the answers to signed calls in any case, because anybody could replay them. */
   readonly #session: Numbering | undefined
 
   constructor(init: CallerInit) {
@@ -81,7 +81,7 @@ export class Instances {
       const target = withQuery(path, { ...query, wait: typeof wait === 'number' ? `${wait}ms` : wait })
       return { http: { method: 'POST', path: target, body }, signed } as const
     }
-    // A call that waits would hold back the session's mark for minutes.
+    // A call with `wait` is not numbered. It may be open for minutes, and would keep the client from telling nodes to drop the answers to later calls.
     const numbered = wait === undefined && this.#numbered.has(name) ? this.#session?.begin() : undefined
     const terms = {
       isRepeatable: false,

@@ -12,18 +12,18 @@ export type JwtSource =
   | string
   | ((options: { refresh: boolean }) => string | null | undefined | Promise<string | null | undefined>)
 
-/** A result of the function. */
+/** A result of the application's function `jwt`. */
 export interface Login {
   readonly jwt?: string | undefined
-  /** Equal for the renewals of a JWT, unless they change its claims. Undefined if the function has failed. */
+  /** The JWT's claims without those that change at each renewal, so it tells whether the user has changed. Undefined if the function has failed. */
   readonly identity: string | undefined
   readonly error?: unknown
 }
 
-/** An application that signs out need not make a call afterwards, so watches have to ask. */
+/** The function is polled at this interval, because an application need not make a request after a sign-out, and watches have to notice it. */
 const POLL_MS = 1_000
 
-/** Under this key a client shows its Jwts to React's hooks. Those are in another bundle, so they share no variable with it. */
+/** The property under which a client exposes its `Jwts` to React's hooks. The hooks are in another bundle, so they cannot share a variable with it. */
 export const JWTS = Symbol.for('halley.jwts')
 
 const shared = new WeakMap<Exclude<JwtSource, string>, Jwts>()
@@ -38,7 +38,7 @@ export class Jwts {
   #latestCall = 0
   #poll: ReturnType<typeof setInterval> | undefined
 
-  /** All callers with one function share an instance, so that a request of any tells all watches who the user is. */
+  /** All callers with the same function share one instance, so that any request tells all watches who the user is. */
   static of(source: JwtSource | undefined): Jwts | undefined {
     if (typeof source !== 'function') return source == null ? undefined : new Jwts(source)
     if (!shared.has(source)) shared.set(source, new Jwts(source))
@@ -55,7 +55,7 @@ export class Jwts {
     return inTime(this.#call(refresh), ms, signal)
   }
 
-  /** The listeners are told of a failure. */
+  /** Calls the application's function, and records its result or its failure in `latest`. */
   #call(refresh: boolean): Promise<string | undefined> {
     const call = ++this.#calls
     const jwt = (async () => (await this.#source({ refresh })) ?? undefined)()
@@ -109,18 +109,18 @@ function subjectOf(jwt: string | undefined): string | undefined {
   return /"sub"\s*:\s*("(?:[^"\\]|\\.)*")/.exec(identityOf(jwt))?.[1]
 }
 
-/** The claims stay text, because parsing would round large ids. */
+/** The JWT's claims without those that change at each renewal. They stay text, because parsing would round large ids. */
 export function identityOf(jwt: string | undefined): string {
   if (jwt === undefined) return ''
   try {
     return new TextDecoder().decode(fromBase64Url(jwt.split('.')[1] ?? '?')).replace(VOLATILE_CLAIMS, '')
   } catch {
-    // The node says what is wrong with it.
+    // The JWT is malformed. The node will say what is wrong with it.
     return String(jwt)
   }
 }
 
-/** The application's function may wait for a provider that is down. */
+/** Limits the wait for the application's function, which may be waiting for a provider that is down. */
 function inTime<T>(result: Promise<T>, ms: number, signal: AbortSignal | undefined): Promise<T> {
   const { promise, resolve, reject } = Promise.withResolvers<T>()
   const abort = () => reject(signal?.reason)

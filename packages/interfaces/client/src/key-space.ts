@@ -1,5 +1,7 @@
-// The client's methods for objects: get, put, set, delete, watch and so on. They turn a call into a request, and decode its answer. A
-// client has two instances, one for each key space: always-writable objects, and ordered ones (`client.ordered`).
+// The client's methods for objects: get, put, set, delete, watch and so on. They turn a call into a request, and decode its answer. A client has
+// two `KeySpace`s: one for always-writable objects, and one for ordered objects (`client.ordered`).
+//
+// Each request is built twice: as `http`, which is sent, and as `signed`, the parts that a user's signature covers (user.ts).
 import { steadyMs } from '@halley/clock'
 import { Caller, type CallerInit } from './caller.ts'
 import type { HttpRequest, Reply, RequestOptions, Transport } from './connection.ts'
@@ -23,7 +25,7 @@ import { type Inspected, type KeyOperations, update } from './update.ts'
 import { type Terms as Claims, newId, type Signed } from './user.ts'
 import { fromJson, toJson, type Value } from './values.ts'
 
-/** A proof names an ordered key with this in front, so that it is not valid for the always-writable object of the same name. */
+/** Prefixes an ordered key in what a user signs, so that the signature is not valid for the always-writable object of the same name. */
 const ORDERED_MARK = '\u0001'
 
 interface KeySpaceInit extends CallerInit {
@@ -69,8 +71,8 @@ export class KeySpace {
     try {
       reply = await ask((ownCopy ?? repeatable) && !this.#isOrdered)
     } catch (error) {
-      // The nodes cannot rule out a second effect, perhaps because they run an earlier version. A get of an object without `onGet` has no
-      // effect, so it can be repeated.
+      // The get may have run, and the nodes cannot recognise a retry, for example because they run an earlier release of Halley. It is repeated
+      // only if the object has no `onGet`, because it then has no effect.
       const isInDoubt = error instanceof HalleyError && error.details.outcome !== undefined
       if (!isInDoubt || this.#isOrdered || steadyMs() >= endMs) throw error
       // If the inspection fails too, the get is still in doubt.
@@ -155,6 +157,7 @@ export class KeySpace {
     checkGuards(options, 'delete')
     const { context, ifMatch, ifNoneMatch } = options
     const payload = payloadOf(options)
+    // The conditions of the write. They go into the headers, and the signature covers them too.
     const bound = { context, ifMatch, ifNoneMatch }
     const http = {
       method: 'DELETE',
@@ -167,8 +170,13 @@ export class KeySpace {
       : { ...resultOf(reply), found: true }
   }
 
+  /**
+   * Sends a put, a set or a deploy.
+   * @param over the kind of write: `set`, `deploy`, or `rehearse` for the dry run of a deploy. Default: a put
+   */
   async #store(key: string, options: PutOptions<unknown>, over?: Signed['over']): Promise<WriteResult> {
     const { signal: _, repeatable: __, ifAbsent, context, pin, update, ifMatch, ...rest } = options
+    // `claims` are the remaining options (`ttl`, `n`, `r`, `w`). They go into the body, and a signature has them as claims of its JWT.
     const { ifNoneMatch, code, signature, value: given, ...claims } = rest
     const [method, path] = {
       put: ['PUT', this.#pathOf(key)],
@@ -178,6 +186,7 @@ export class KeySpace {
     }[over ?? 'put'] as [HttpRequest['method'], string]
     if (typeof code === 'string') checkText(code, 'code', 'CODE_TOO_LARGE')
     const value = given === undefined ? undefined : toJson(given, 'the value')
+    // The conditions of the write, as in `delete`.
     const bound = { context, pin, update, ifMatch, ifNoneMatch: ifAbsent ? '*' : ifNoneMatch }
     const http = { method, path, headers: headersOf(bound), body: { value, code, signature, ...claims } }
     const terms = this.#termsOf(over === 'rehearse' ? { ...options, repeatable: true } : options)
@@ -185,6 +194,7 @@ export class KeySpace {
     return resultOf(checked(await this.#ask(http, signed, terms, claims)))
   }
 
+  /** How a write is sent: whether it may be retried, under which id, and with which timeout. */
   #termsOf({ signal, repeatable = false, ifMatch = '*' }: PutOptions<unknown>): RequestOptions {
     // A write that names the version it replaces is safe to repeat, because it fails the second time. No other condition, and no context,
     // keeps a handler from running again.

@@ -60,7 +60,7 @@ const GUARDS = {
   }
 }
 
-/** Refuses such an option if it would be ignored. Other unknown options are harmless. */
+/** Refuses an option that would restrict the request (a guard) if this operation would ignore it. Other unknown options are harmless. */
 export function checkGuards(options: object, op: keyof typeof GUARDS): void {
   const { like, own } = GUARDS[op]
   for (const [name, value] of Object.entries(options)) {

@@ -20,7 +20,7 @@ export interface LinkRequestOptions {
   readonly onPart?: (reply: Reply) => void
 }
 
-/** Carries further messages that belong to a request in flight. */
+/** Sends further messages that belong to a request in flight, such as the presence in a room. */
 export interface Channel {
   /** The headers of the request. */
   readonly headers: Readonly<Record<string, string>> | undefined
@@ -50,12 +50,12 @@ export const TIMEOUTS = {
 }
 
 /**
- * The first subprotocol asks the node for pieces and progress reports, and the second for the forms of dates, maps and sets. Nodes of
- * earlier versions accept both, and send what they know.
+ * The first subprotocol asks the node for long answers in pieces and for progress reports. The second asks for dates, maps and sets in their own
+ * JSON forms. Nodes of earlier releases accept both, and send what they support.
  */
 const PROTOCOLS = ['halley.pieces', 'halley.types']
 
-/** For such nodes, a request is expected to arrive at this rate at least: 128 kbit/s. */
+/** For nodes that report no progress: a request is expected to arrive at least at this rate, 128 kbit/s. */
 const CHARACTERS_PER_MS = 16
 
 /** While a long answer arrives, the node's pings wait behind it. So the client sends a keep-alive at this interval. */
@@ -64,7 +64,7 @@ const KEEP_ALIVE_MS = 10_000
 /** The longest answer, in characters. A node disconnects a client that has more than this to read. */
 const ANSWER_CHARACTERS = 64 * 1024 * 1024
 
-/** With more than this waiting in the socket, messages that may be dropped are. */
+/** With more bytes than this waiting in the socket, the link counts as congested, and rooms stop sending presence and emits. */
 const CONGESTED_BYTES = 256 * 1024
 
 export class Link<Request extends LinkRequestOptions> {
@@ -73,7 +73,7 @@ export class Link<Request extends LinkRequestOptions> {
   takesIds = true
   /** Requests without an answer, by their ids. */
   readonly sent = new Map<number, Request>()
-  /** How many of them do not wait for a later reply. */
+  /** How many of the requests in `sent` have a timeout: all but watches and those that wait for a later reply. */
   load = 0
   readonly #socket: WebSocket
   readonly #node: string
@@ -170,6 +170,7 @@ export class Link<Request extends LinkRequestOptions> {
     this.#lastReceivedMs = steadyMs()
     this.#pingedMs = undefined
     if ((this.#pieces?.length ?? 0) + text.length > ANSWER_CHARACTERS) this.#giveUp()
+    // A piece of a long answer begins with `+`, and the last piece with `=`.
     else if (text[0] === '+') this.#pieces = (this.#pieces ?? '') + text.slice(1)
     else if (text[0] !== '=') this.#take(text)
     else {
@@ -247,7 +248,7 @@ export function parseForeign(text: string): ReturnType<typeof JSON.parse> {
   return JSON.parse(text, MAY_NAME_PROTOTYPE.test(text) ? refusePrototype : undefined)
 }
 
-/** Nodes escape no letters. Other answers are parsed without the check, which is slow. */
+/** Whether a text may contain the name `__proto__`, also with escaped letters, which nodes never write. Other texts skip the slow check. */
 const MAY_NAME_PROTOTYPE = /__proto__|\\u00[5-7]/
 
 /** No value has this name. It would change the prototype of any object that the application copies the value into. */

@@ -1,4 +1,4 @@
-// The pause between two attempts of a room, a watch or a hook that was refused. A sign-in or a renewed JWT cuts it short.
+// The pause after a node has refused a room, a watch or a React hook, before the next attempt. A sign-in or a renewed JWT cuts it short.
 import { type Failed, recoveryPauseMs } from '@halley/model/recovery'
 import { sleep } from './connection.ts'
 import { retryAfterMs } from './errors.ts'

@@ -38,7 +38,10 @@ export class RoomCalls implements Node {
     for (const wake of this.#waiting.splice(0)) wake()
   }
 
-  /** No connection follows. A node may still answer the calls that it has, such as the one that has ended the connection. */
+  /**
+   * Ends the calls that wait for a connection, since none will follow. A node may still answer those that it has, such as the one that ended the
+   * connection.
+   */
   close(): void {
     this.isClosed = true
     this.use(undefined)

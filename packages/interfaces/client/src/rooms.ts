@@ -1,5 +1,10 @@
-// Implements `client.room(…)`. The handle, which the library shares, keeps the peers and joins again. This file gives it connections: each
-// is one request at one node (packages/interfaces/gateway/src/adapters/socket-rooms.ts), on the WebSocket that also carries the client's calls.
+// Implements `client.room(…)`. The room's handle (`roomHandle`, which the library uses too) keeps the peers and decides when to join again. This
+// file gives the handle its connections. Each is one long request at one node (packages/interfaces/gateway/src/adapters/socket-rooms.ts), on the
+// WebSocket that also carries the client's calls.
+//
+//   Rooms    all rooms of a client
+//   Joins    the successive joins of one handle: at which node, and after which pause
+//   Joined   one connection
 
 import {
   type Peer,
@@ -40,7 +45,7 @@ const BACKOFF_ROUNDS = 5
 /** The most that a client waits beyond what a node has asked for. */
 const JITTER_MS = 2_000
 
-/** The instances whose last departure a client remembers. */
+/** For how many instances a client remembers its last departure. */
 const DEPARTURES = 100
 
 type Left = RoomUpdate & { readonly type: 'left' }
@@ -83,8 +88,8 @@ export class Rooms {
   }
 
   /**
-   * A join must not compete with the client's own earlier connection, for a seat or a name. So it waits for that to leave. It also
-   * continues its session, which has the room end that connection first if the leave was lost.
+   * Joins a room. The join must not compete with the client's own earlier connection, such as for a seat or a name, so it waits until that has
+   * left. It also reuses that connection's session, so that the room ends the old connection first if the leave was lost.
    */
   join<T>(name: string, id: string, options: RoomOptions<T>): RoomHandle<T> {
     checkGuards(options, 'call')
@@ -182,6 +187,7 @@ class Joins implements RoomTransport {
     })
   }
 
+  /** Whether the handle should keep trying after this refusal, because the user may sign in or the JWT may be renewed. */
   awaitsLogin(error: RoomError): boolean {
     if (!this.#jwts?.isRenewable) return false
     const isOfJwt = recoveryOf(error) === 'login'
@@ -216,7 +222,7 @@ class Joins implements RoomTransport {
     return !closed.aborted
   }
 
-  /** A node may ask for half a minute, for example if the client has used up its share there. That must not keep it from the others. */
+  /** The node that is available soonest. One node may ask for a pause of half a minute, which must not keep the client from the others. */
   #nextNode(): number {
     const { length } = this.#gateways
     const inTurn = this.#gateways.map((_, step) => (this.#at + 1 + step) % length)
@@ -381,7 +387,7 @@ class Joined implements RoomLink {
     if (this.#hasJoined && steadyMs() - this.#sentMs >= QUIET_MS) this.#send()
   }
 
-  /** A renewed JWT continues the connection. Another user, or other claims, need the class's consent, so they join anew. */
+  /** Sends a renewed JWT over the connection. For another user, or other claims, the connection ends instead, because `onJoin` has to accept them. */
   #followUser(): void {
     if (this.#ending.signal.aborted) return
     const { jwt, identity } = this.#jwts?.latest ?? {}
@@ -420,7 +426,7 @@ function updatesOf({ body }: Reply): RoomUpdate[] {
   )
 }
 
-/** A type of a later version passes, and the handle ignores it. */
+/** An update of a type from a later release passes, and the handle ignores it. */
 function isWellFormed(update: RoomUpdate): boolean {
   const isText = (value: unknown) => typeof value === 'string'
   const arePeers = (peers: readonly Peer[]) => Array.isArray(peers) && peers.every(({ id }) => isText(id))

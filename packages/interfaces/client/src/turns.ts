@@ -1,9 +1,10 @@
 // Keeps a client's calls on one instance in the order in which they were made. Each call has a place (a `Turn`) in the queue of its instance, from the
 // moment it is made until it has run or failed. That includes the time for signing it, for getting a JWT, and for all retries.
 //
-// The first call of a queue is sent like any request. A later one is pipelined: it follows an attempt of its predecessor to the same node,
-// and names it in the header `Halley-After`. The instance's coordinator runs it only if it has kept the predecessor's answer, so that no
-// retry can run the predecessor again. Otherwise the call is refused, and waits here to be sent again. So no failure can make a call overtake another.
+// The first call of a queue is sent like any request. A later one is pipelined: it follows an attempt of its predecessor to the same node, and
+// names the predecessor in the header `Halley-After`. The instance's coordinator runs the call only if it has kept the predecessor's answer, so
+// that no retry can run the predecessor again. Otherwise the call is refused, and waits here to be sent again. So no failure can make a call
+// overtake another. hedging.ts does the sending.
 import { steadyMs } from '@halley/clock'
 import type { HalleyError } from './errors.ts'
 
@@ -39,7 +40,7 @@ export class Queue {
     return turn
   }
 
-  /** The call has run, and therefore all in front of it. */
+  /** Records that the call has run. All calls in front of it have then run too, and leave the queue. */
   ran(turn: Turn): void {
     for (let earlier = turn.previous; earlier !== undefined; earlier = turn.previous) {
       this.leave(earlier)

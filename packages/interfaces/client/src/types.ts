@@ -4,7 +4,7 @@ import type { Storable } from '@halley/aso'
 import type { HalleyError } from './errors.ts'
 import type { Value } from './values.ts'
 
-/** A value of the application's own type. The compiler names what cannot be stored, such as a Date. */
+/** A value of the application's own type. The compiler names what cannot be stored, such as a RegExp. */
 export type Sent<T> = (Storable<T> & {}) | null
 
 interface Cancelled {

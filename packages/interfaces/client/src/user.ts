@@ -1,10 +1,10 @@
-// The user of a client: an Ed25519 key, which signs each request. packages/dht/request-path/src/request/proofs.ts describes the proofs, and checks
-// them.
+// The user of a client: an Ed25519 key, which signs each request. The signature travels as a "proof": a JWT with the hash of the request.
+// packages/dht/request-path/src/request/proofs.ts describes the proofs, and checks them.
 import { wallMs } from '@halley/clock'
 import { HalleyError } from './errors.ts'
 import { toBase64Url } from './values.ts'
 
-/** The signed parts of a request, besides its terms. */
+/** The parts of a request whose hash the proof contains. */
 export interface Signed {
   readonly op: 'get' | 'put' | 'delete'
   readonly key: string
@@ -18,11 +18,11 @@ export interface Signed {
   readonly ifNoneMatch?: string | readonly string[] | undefined
   readonly pin?: string | undefined
   readonly update?: boolean | undefined
-  /** How the write treats existing versions. Default: as for a put. */
+  /** The kind of write. `rehearse` is the dry run of a deploy. Default: a put. */
   readonly over?: 'set' | 'deploy' | 'rehearse' | undefined
 }
 
-/** Claims that are signed as they are given: the cluster, and terms that nodes complete. */
+/** Claims that the proof contains as they are, not hashed: the cluster's names (`aud`), and the options that a node completes with its defaults. */
 export interface Terms {
   readonly aud?: readonly string[] | undefined
   readonly ttl?: number | string | undefined

@@ -35,7 +35,7 @@ export function toJson(
 }
 
 /**
- * A node that refuses a presence can only end the connection, so its size is checked here as it is there.
+ * Converts a room's presence. A node that refuses a presence can only end the connection, so the size is checked here as the node checks it.
  * @throws HalleyError VALUE_INVALID, VALUE_TOO_LARGE
  */
 export function presenceToJson(presence: unknown): unknown {
@@ -44,7 +44,7 @@ export function presenceToJson(presence: unknown): unknown {
   return json
 }
 
-/** At least the size of the value as a node encodes it. Short fractions, and what JSON lacks, count a few bytes too many. */
+/** An upper bound of the value's size as a node encodes it, in CBOR. Short fractions, and types that JSON lacks, count a few bytes too many. */
 function cborBytes(value: unknown): number {
   const head = (count: number) =>
     count < 24 ? 1 : count < 256 ? 2 : count < 2 ** 16 ? 3 : count < 2 ** 32 ? 5 : 9
@@ -89,7 +89,7 @@ function convert(value: unknown, place: string, depth: number, take: (bytes: num
   return entries.length === 1 && SPECIAL.test(entries[0]?.[0] ?? '') ? { $object: json } : json
 }
 
-/** The tag also tells the type of an object from another frame of the page, or behind a framework's Proxy. */
+/** Converts a Date, a Map or a Set. The `toString` tag also recognises one from another frame of the page, or behind a framework's Proxy. */
 function builtIn(value: object, place: string, inner: (part: unknown, step: string) => unknown): unknown {
   switch (Object.prototype.toString.call(value)) {
     case '[object Date]': {
@@ -131,10 +131,10 @@ function fromBuiltIn([type, content]: readonly unknown[]): Value {
   throw new TypeError('unknown type of value')
 }
 
-/** More than nodes accept. */
+/** The limit on nesting, which also stops at a cycle. It is more than nodes accept. */
 const DEPTH = 100
 
-/** The names with a meaning in JSON. */
+/** The property names that mark a type which JSON lacks. */
 const SPECIAL = /^\$(?:bytes|bigint|number|object)$/
 
 function properties(json: object): Value {
@@ -174,7 +174,7 @@ function fromBase64(text: string): Uint8Array<ArrayBuffer> {
   return bytes
 }
 
-/** The path into a cycle repeats its steps. One round is enough to find it. */
+/** Shortens the path into a cycle, which repeats its steps, to one round. */
 function withoutRounds(path: string): string {
   return path.slice(0, 200).replace(/((?:[.[][^.[]*)+?)\1{3}.*/s, '$1…')
 }

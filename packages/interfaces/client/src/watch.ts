@@ -18,7 +18,7 @@ const SIGNED_MS = 240_000
 type WatchRequest = Pick<HttpRequest, 'path' | 'headers'> & { readonly signed: Signed }
 
 export interface Watched<State> {
-  /** What it throws ends the loop. `earlier` is for nodes that know no undefined arguments. */
+  /** Builds the request; if it throws, the watch ends. `earlier` is the request for older nodes, which do not support `undefined` as an argument. */
   request(): WatchRequest & { readonly earlier?: WatchRequest | undefined }
   /** Accompanies an error that comes before the first state. */
   readonly initial: State
@@ -49,15 +49,15 @@ export class Watch<State extends { readonly error?: HalleyError }> {
   /** The user has changed during this round. */
   #hasNewLogin = false
   #takesPatches = true
-  /** A node has accepted the watch. From then on, no error that may pass ends it. */
+  /** A node has accepted the watch. From then on, a temporary error does not end it. */
   #hasBegun = false
-  /** Rounds in a row that the JWT has ended. */
+  /** Consecutive rounds that ended because a node refused the JWT. */
   #refusals = 0
   /** Rounds in a row that ended with an error which was shown. */
   #failures = 0
   /** The consumer has seen an error since the last state. */
   #isInterrupted = false
-  /** The method has refused after it read other instances, so errors come without the last state. */
+  /** The method has thrown after it read other instances, so the last state is no longer shown with errors. */
   #isWithdrawn = false
   #silence: ReturnType<typeof setTimeout> | undefined
 
@@ -147,7 +147,7 @@ export class Watch<State extends { readonly error?: HalleyError }> {
     }
   }
 
-  /** A function that fails may mean a sign-out as well, so the watch stops until it is known who the user is. */
+  /** Ends the round when the user changes. A failure of the function `jwt` may mean a sign-out too, so the watch then waits until the user is known. */
   #loginChanged(): void {
     if (this.#identity === undefined) return
     const { identity } = (this.#client.jwts as Jwts).latest

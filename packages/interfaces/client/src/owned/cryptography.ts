@@ -21,7 +21,7 @@ export async function sign(user: User, key: string, entry: UnsignedEntry): Promi
   return { ...entry, signature: await signText(user, signedText(key, entry)) }
 }
 
-/** Checks signatures, each once: most entries of an answer were in the one before. */
+/** Verifies the signatures of entries, with a cache, because most entries of an answer were in the answer before. */
 export class Signatures {
   readonly #valid = new Set<string>()
   #characters = 0
@@ -46,7 +46,10 @@ export class Signatures {
   }
 }
 
-/** AES-256-GCM. The key, the author and the name are associated data, so nobody can copy a ciphertext and sign it as their own. */
+/**
+ * Encrypts private values with AES-256-GCM. The owned key, the author and the entry's name are associated data, so nobody can copy a ciphertext
+ * and sign it as their own.
+ */
 export class Cipher {
   readonly #secret: Parameters<typeof crypto.subtle.encrypt>[1]
 

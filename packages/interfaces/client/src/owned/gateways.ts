@@ -8,6 +8,7 @@ import { States } from '../states.ts'
 export interface Verified {
   readonly entries: readonly SignedEntry[]
   readonly rules: SignedRules
+  /** How many invalid entries of guests, or whole forged answers, were left out. */
   readonly forged: number
 }
 
@@ -86,7 +87,7 @@ export function watchAt<Gateway>(
 }
 
 /**
- * Undefined while the gateways that have not answered could still make enough.
+ * Merges what the gateways have shown. Undefined while it has to wait for those that have not answered.
  *
  * The reader assumes that one of any `needed` gateways is honest. So a gateway that is caught forging counts as having answered, but one
  * that fails does not: it may be the honest one.
@@ -109,11 +110,11 @@ function merged(key: string, shown: readonly Shown[], needed: number, total: num
   )
 }
 
-/** The latest entries that the latest rules permit. */
+/** Merges verified answers into the latest entries that the latest rules permit. */
 function union(key: string, answers: readonly Verified[], forgeries: number): Verified {
   const rules = rulesOf(answers.flatMap(({ entries }) => entries))
   const permitted = answers.flatMap((answer) => {
-    // Only homes run the validator. An entry that they judged under an earlier one, or while its author was a writer, may be gone by now.
+    // Only homes run the validator. A guest's entry that they accepted under an earlier validator, or while its author was a writer, may be gone by now.
     const rulesSeq = answer.entries.find(({ kind }) => kind === 'rules')?.seq ?? 0
     const hasValidator = rulesSeq >= (rules.history?.validator ?? 0)
     return answer.entries.filter((entry) => {

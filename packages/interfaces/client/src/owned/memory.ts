@@ -37,7 +37,7 @@ export class History {
   /** @param entries verified, and one for each slot */
   add(key: string, entries: readonly SignedEntry[]): void {
     const [before, shown] = [this.of(key), seenIn(entries)]
-    // Answers arrive in any order. What one with earlier rules shows may be revoked by now.
+    // Answers arrive in any order. One with earlier rules is ignored, because what it shows may be revoked by now.
     if ((shown.rules ?? 0) < (before.rules ?? 0)) return
     const seen = { ...shown }
     const gaps = gapsIn(key, entries, before)
@@ -54,7 +54,7 @@ export class History {
   }
 }
 
-/** The entries that were seen before and have to be among these, but are absent or older. */
+/** The entries that were seen before, and that this answer wrongly lacks or has in an older version. */
 export function missingIn(key: string, entries: readonly SignedEntry[], seen: Seen): Gap[] {
   return gapsIn(key, entries, seen).filter(({ isRequired, isOlder }) => isRequired || isOlder)
 }

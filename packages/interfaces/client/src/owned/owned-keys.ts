@@ -97,6 +97,7 @@ export interface OwnedChange<T = Value, E = Value> extends OwnedResult<T, E> {
 
 export type OwnedWrite = Pick<OwnedEntry, 'name' | 'seq'>
 
+/** An answer that has passed the check for rollbacks. `entries` leaves out those that are older than what was seen, and `stored` has all. */
 type Accepted = Verified & Pick<OwnedResult, 'missing'> & { readonly stored: Verified['entries'] }
 
 /** What to write. `seq` is set only for rules, which depend on the entries that were just read, and so are not retried with a higher one. */
@@ -104,10 +105,10 @@ type Content = Pick<SignedEntry, 'kind' | 'body'> & { readonly seq?: number }
 
 type ContentOf = (place: Pick<SignedEntry, 'author' | 'name'>, cipher?: Cipher) => Promise<Content>
 
-/** A write has to outbid the other writers' sequence numbers, but not beyond this one, so that no writer can use up the owner's. */
+/** A write has to exceed the other writers' sequence numbers, but only up to this one, so that no writer can use up the owner's. */
 const HIGHEST_FOLLOWED = 2 ** 52
 
-/** Twice what a key can hold. Anybody can sign any number of entries as a guest, and each costs a reader a check and memory. */
+/** The limit on an answer: twice what a key can hold. Anybody can sign any number of entries as a guest, and each costs a reader time and memory. */
 const ANSWER_BYTES = 2 * 1024 * 1024
 
 /** Owned keys through a node of the library. That node runs in the same program and has verified the signatures, so they are not checked again. */
@@ -262,8 +263,9 @@ export class OwnedKeys {
     return { name, seq: await this.#store(key, this.#user, entry, options) }
   }
 
-  // Another device or writer may have a clock that is ahead. The first attempt shows every write that was complete when this one began, so
-  // the second supersedes them all. Whatever supersedes the second is concurrent with it.
+  // Signs and writes an entry, in at most two attempts. The first may lose, because another device or writer may have a clock that is ahead. But
+  // its answer shows every write that was complete when this one began, so the second attempt supersedes them all. Whatever supersedes the second
+  // is concurrent with it.
   async #store(
     key: string,
     user: User,
@@ -303,7 +305,7 @@ export class OwnedKeys {
 
   async #read(key: string, options: OwnedGetOptions): Promise<Accepted> {
     const { everyHome, signal } = options
-    // What is seen while the request is in flight may well be later than its answer.
+    // Taken before the request: what the client sees while the request is in flight may be later than its answer, which is no rollback.
     const seen = this.#history.of(key)
     const needed = this.#needed(options)
     const read = async (source: EntrySource, signal: AbortSignal | undefined) =>
@@ -326,7 +328,8 @@ export class OwnedKeys {
     throw new HalleyError('REQUEST_INVALID', message)
   }
 
-  // Anybody can be a guest, also a gateway that shows an entry which no home has. So a missing entry of a guest does not fail the get.
+  // Checks an answer against what the client has seen before (memory.ts). A missing entry of a member fails the get, but one of a guest does not:
+  // anybody can be a guest, also a gateway that shows an entry which no home has.
   async #accept(key: string, verified: Verified, seen: Seen, options: OwnedGetOptions): Promise<Accepted> {
     const gaps = missingIn(key, verified.entries, seen)
     if (gaps.length > 0 && !options.everyHome) return this.#read(key, { ...options, everyHome: true })
@@ -341,7 +344,8 @@ export class OwnedKeys {
     }
   }
 
-  // Implementations of Ed25519 differ about weak keys. A guest must not make a key unreadable with one, so its entry is left out.
+  // Checks an answer's form, signatures and rules. A guest's entry with a weak public key is left out. Implementations of Ed25519 disagree about
+  // such keys, and a guest must not be able to make the owned key unreadable.
   async #verify(key: string, answer: unknown): Promise<Verified> {
     const sent = parseEntries(key, answer)
     if (sent === undefined) throw forgery('the node has not sent a list of signed entries')
@@ -362,7 +366,7 @@ export class OwnedKeys {
   }
 }
 
-/** Checks the key and the options. An option of other keys, such as `ttl` or `ifMatch`, must not be ignored. */
+/** Checks the key and the options, and returns the cipher if there is a `secret`. An option for objects, such as `ttl` or `ifMatch`, is refused. */
 async function prepare(
   key: string,
   options: OwnedWatchOptions,
@@ -398,7 +402,7 @@ function nextSeq(entry: Omit<UnsignedEntry, 'seq'>, seen: Seen): number {
   return next
 }
 
-/** An entry that cannot be opened is skipped, so that no writer can make the key unreadable. */
+/** Decrypts and decodes the entries into the result. An entry that cannot be opened is skipped, so that no writer can make the key unreadable. */
 async function resultOf<T, E>(
   key: string,
   { entries, stored, rules: signed, forged, missing }: Accepted,
@@ -411,7 +415,7 @@ async function resultOf<T, E>(
     const { author, name, seq, kind } = entry
     const isGuest = name !== '' && standingOf(key, signed, entry) === 'guest'
     try {
-      // In a private key, a guest without the secret has nothing to say.
+      // If the reader has a secret, the unencrypted entries of guests are skipped.
       if (!isGuest || cipher === undefined || kind === 'encrypted')
         return { author, name, seq, value: (await decode(key, entry, cipher, isGuest)) as V }
     } catch (error) {

@@ -1,5 +1,5 @@
-// Keeps the value of a hook current. A loop over a watch ends at an error such as CLASS_UNKNOWN, but a component stays on the screen until
-// the deploy that cures it. So the work is repeated after every error, and the value is dropped when its user signs out.
+// Keeps the value of a React hook current. A loop over a watch ends at an error such as CLASS_UNKNOWN, but a component stays on the screen until
+// a deploy fixes that. So the hook's source is run again after every error. The value is dropped when its user signs out.
 import { hasSignedOut, JWTS, type Jwts } from '../jwt.ts'
 import { pauseAfter } from '../recovery.ts'
 import type { Subscription } from './shared.ts'
@@ -29,11 +29,11 @@ export interface Source<T> {
   readonly followsUser: boolean
 }
 
-/** @param client may have the JWTs of its user */
+/** Returns the `start` function of a subscription (shared.ts) that keeps running `source`. @param client its JWTs, if any, tell when the user changes */
 export function keepLive<T>(client: object, source: Source<T>): Subscription<Live<T>>['start'] {
   const jwts: Jwts | undefined = Reflect.get(client, JWTS)
   return (show) => {
-    /** What an error is shown with. */
+    /** The last value, which is shown together with an error. */
     let last: Pick<Live<T>, 'value'> = {}
     let known = jwts?.latest
     let running = new AbortController()

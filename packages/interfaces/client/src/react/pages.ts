@@ -1,10 +1,11 @@
 // A list that consists of live pages of a query function, for `usePaginatedQuery`. Each page is a watch.
 //
-// 1. No gaps and no overlaps. After its first result, a page is watched with both its borders, as the cursor `after.until`, and the next
-//    page begins at that `until` (ordered/classes/src/classes/index-cursors.ts). A page that outgrows the function's limit returns an earlier `next`,
-//    and is split there. A page that loses its last item is joined with its neighbour.
-// 2. Moves. The watches report one by one, so an item that moves to another page is for a moment on both, or on neither. Therefore an id
-//    whose number of items changes stays as it was, until the watches agree again or a fresh read of all pages confirms the change.
+// 1. No gaps and no overlaps. After its first result, a page is watched with both its borders, as the cursor `after.until`. The next page
+//    begins at that `until` (ordered/classes/src/classes/index-cursors.ts). A page that outgrows the function's limit returns an earlier
+//    `next`, and is split there. A page that loses its last item is joined with its neighbour.
+// 2. Moves. The watches report one by one, so an item that moves to another page is for a moment on both, or on neither. So if the number
+//    of items with some id changes, that id is "doubted": it is shown as it was, until the watches agree again or a fresh read of all
+//    pages confirms the change.
 import { HalleyError } from '../errors.ts'
 import type { Live, LiveError } from './live.ts'
 
@@ -45,11 +46,12 @@ interface Watch {
 /** The border at either end of the query. */
 const END = ''
 
+/** One page of the list: the items between the cursors `after` and `until`. */
 interface Part<Item> {
   readonly after: string
   /** Undefined until the first result. */
   readonly until: string | undefined
-  /** Until its watch reports: those of the parts that it has replaced. */
+  /** Until the part's watch reports, these are the items of the parts that it has replaced. */
   items: readonly Item[]
   /** How many splits in a row have led to it. */
   splits: number
@@ -66,10 +68,10 @@ interface Watched<Item> extends Part<Item> {
 /** If a page is still too full after this many splits, the list ends there, so that a flood of new items is not loaded unasked. */
 const MAX_SPLITS = 20
 
-/** How long the watches have to agree by themselves. */
+/** How long to wait for the watches to agree, before all pages are read afresh. */
 const CONFIRM_MS = 100
 
-/** Between two new starts, if the cursors are refused again. */
+/** The pause between two restarts of the list, if the cursors are refused again. */
 const RESTART_MS = 1_000
 
 export class PagedList<Item extends Identified> {
@@ -77,7 +79,7 @@ export class PagedList<Item extends Identified> {
   readonly #show: (state: LivePages<Item>) => void
   #parts: Watched<Item>[] = []
   #shown: readonly Item[] = []
-  /** The ids that are shown as they were. */
+  /** The ids whose items may be moving between pages, and are shown as they were. */
   #doubted = new Set<string>()
   #isConfirming = false
   readonly #reads = new Set<Watch>()
@@ -153,7 +155,7 @@ export class PagedList<Item extends Identified> {
     }
 
     Object.assign(part, { items, splits: 0, isJoined: false, hasNext: Boolean(page.next) })
-    // A page that has always been empty may be so because its filter has scanned all that it may.
+    // Only a page that has become empty is joined. One that has always been empty may have reached the scan limit of its filter.
     if (items.length > 0 || before.length === 0) return
     const from = Math.max(0, at - 1)
     const [first, second] = this.#parts.slice(from)
@@ -162,7 +164,7 @@ export class PagedList<Item extends Identified> {
     this.#replace(from, 2, { ...joined, splits: 0, isJoined: true })
   }
 
-  /** The cursors belong to another query by now: the user has changed, or a deploy has changed the index. */
+  /** Restarts the list from its first page. Its cursors belong to another query by now: the user has changed, or a deploy has changed the index. */
   #beginAgain(): void {
     if (this.#restart !== undefined) return
     this.#restart = setTimeout(() => {
@@ -174,7 +176,7 @@ export class PagedList<Item extends Identified> {
 
   // ── moves ──
 
-  /** @param isConfirmed whether an id really has this many items */
+  /** Shows the current list. @param isConfirmed whether a fresh read has confirmed that an id has this many items */
   #publish(isConfirmed: (id: string, count: number) => boolean = () => false): void {
     const parts = this.#parts
     const errors = parts.flatMap(({ error }) => error ?? [])
@@ -229,7 +231,7 @@ export class PagedList<Item extends Identified> {
     return [...page.items, ...(await this.#read({ after: cut, until }, splits + 1))]
   }
 
-  /** The first result of a new watch is as fresh as that of a call, but all who watch the page at a node share its cost. */
+  /** Reads a page through a new watch. Its first result is as fresh as that of a call, but all who watch the page at a node share its cost. */
   #fresh(cursor: string): Promise<Page<Item>> {
     return new Promise((resolve, reject) => {
       const read = this.#source(cursor, ({ value, error }) => {
@@ -254,7 +256,7 @@ function countsOf(items: readonly Identified[]): Map<string, number> {
   return counts
 }
 
-/** The items, in which those with these ids are as they were, each behind its former predecessor. */
+/** `items`, with those that have one of `ids` taken from `former` instead, each behind its former predecessor. */
 function withFormer<Item extends Identified>(
   items: readonly Item[],
   former: readonly Item[],

@@ -1,12 +1,12 @@
-// Subscriptions that components share. Equal hooks use one watch or connection, which outlives its last component for a moment. Strict mode
-// mounts each component twice, and a page that is replaced by another may need the same room: neither must look like leaving it.
+// Lets React components share subscriptions. Equal hooks use one watch or room connection, which outlives its last component for a moment. Strict
+// mode mounts each component twice, and a page that replaces another may need the same room. Neither should look like leaving the room.
 import { useCallback, useSyncExternalStore } from 'react'
 
 export interface Subscription<State, Handle = unknown> {
   /** Equal subscriptions have the same client and key. */
   readonly client: object
   readonly key: string
-  /** Subscriptions with the same seat compete, so one that lingers is stopped before another starts. */
+  /** Subscriptions with the same seat, such as one room with other arguments, compete. One that has no components left is stopped before another starts. */
   readonly seat?: string
   /** @param show is given each new state */
   start(show: (state: State) => void): Started<Handle>
@@ -14,7 +14,7 @@ export interface Subscription<State, Handle = unknown> {
 
 interface Started<Handle> {
   readonly handle: Handle
-  /** The handle's components were mounted afresh, which is how a page says "try again". */
+  /** Called when components mount and there were none, which is how a page says "try again". */
   retry(): void
   stop(): void
 }
@@ -60,7 +60,10 @@ function open<State>({ client, key, seat, start }: Subscription<State>): Running
   return opened
 }
 
-/** For an effect or an event handler, which may run before the component has subscribed. */
+/**
+ * The subscription's handle, such as its room. It starts the subscription if need be: an effect or an event handler may run before the component
+ * subscribes.
+ */
 export function handleOf<State, Handle>(subscription: Subscription<State, Handle>): Handle {
   return open(subscription).handle as Handle
 }

@@ -26,7 +26,7 @@ interface Server extends Required<StepsOptions> {
   readonly url: string
 }
 
-/** The engine in sandbox/src/guest/workflows/main.js. Runs under the rules of release 0.3.0 lack the function. */
+/** The workflow engine (sandbox/src/guest/workflows/main.js). Runs under the rules of release 0.3.0 lack `uninterrupted`. */
 interface Engine {
   uninterrupted?<T>(key: string, task: () => Promise<T>): Promise<T>
 }
@@ -81,7 +81,7 @@ async function attemptUntilDone(server: Server, call: StepCall): Promise<unknown
     const { outcome, code, message } = answer
     if (outcome !== 'threw' || attempt === server.attempts)
       throw Object.assign(new (outcome === 'refused' ? Refusal : StepError)(code, message), { stack })
-    // Runs that have failed together spread out.
+    // Jitter keeps runs that have failed together from retrying together.
     const pauseMs =
       Math.min(BACKOFF.firstMs * 2 ** (attempt - 1), BACKOFF.longestMs) * (1 + Math.random() / 5)
     await new Promise((resolve) => setTimeout(resolve, pauseMs))

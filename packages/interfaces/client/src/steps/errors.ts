@@ -1,4 +1,4 @@
-// The errors of steps in the author's own process, apart from the refusals of their functions.
+// The errors of steps that a workflow runs in the author's own process (caller.ts). An error that a step throws as a `Refusal` is not among them.
 
 /** docs/reference/errors.md is generated from this table. */
 export const STEP_ERRORS = {

@@ -186,7 +186,7 @@ function failureOf(error: unknown): { readonly status: number; readonly answer: 
       .toWellFormed()
   }
   if (error instanceof Rejection) return { status: error.status, answer: { outcome: 'rejected', ...told } }
-  // By its name, because importing the class would load the compiler of objects.
+  // A `Refusal` is recognised by its name, because importing the class would load the compiler of objects.
   const isRefusal = name === 'Refusal' && /^[A-Z][A-Z0-9_]{0,63}$/.test(told.code)
   return isRefusal
     ? { status: 422, answer: { outcome: 'refused', ...told } }

@@ -1,4 +1,5 @@
-// Carries the awareness of Yjs as the presence of a room. The room knows who is there, so a cursor goes when its connection does.
+// Carries Yjs's awareness (the cursors and names of a document's users) as the presence of a room. The room knows who is there, so a cursor
+// disappears when its connection does.
 import type { Peer } from '@halley/aso/room'
 import {
   type Awareness,
@@ -8,7 +9,7 @@ import {
 } from 'y-protocols/awareness'
 import type { AwarenessPresence } from './protocol.ts'
 
-/** The state is JSON, as in the protocol of y-protocols. Editors put instances of classes into it. */
+/** This client's awareness as a presence. The state goes through JSON, as in y-protocols, because editors put instances of classes into it. */
 export function presenceOf(awareness: Awareness): AwarenessPresence {
   const { clientID: client, meta } = awareness
   const state = JSON.parse(JSON.stringify(awareness.getLocalState()))
@@ -45,7 +46,7 @@ export class RemoteStates {
 }
 
 function updateOf(presences: readonly AwarenessPresence[]): Uint8Array {
-  // The clock of a new awareness is 0, which others do not take for news.
+  // The clock is raised by one, because that of a new awareness is 0, and Yjs ignores a state with that clock.
   const meta = new Map(presences.map(({ client, clock }) => [client, { clock: clock + 1, lastUpdated: 0 }]))
   const states = new Map(presences.map(({ client, state }) => [client, state as object]))
   return encodeAwarenessUpdate({ meta } as Awareness, [...states.keys()], states)

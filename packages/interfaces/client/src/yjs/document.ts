@@ -36,7 +36,8 @@ export class YDocument<Events extends object = Record<never, never>> extends Roo
   /** Builds a copy of the document, which takes time in proportion to its size. @throws Refusal DOCUMENT_TOO_LARGE */
   protected loadDocument(): Y.Doc {
     const doc = new Log(this.#yjs).document()
-    // A subclass may cache the document, and apply to it what `onEdit` gets. Those updates build on the copies that snapshots make.
+    // A subclass may cache the document, and apply to it what `onEdit` gets. Those updates may build on values that a later snapshot has copied
+    // (overwritten.ts), so the cached document gets each such snapshot too.
     let { copied } = this.#yjs
     doc.on('beforeAllTransactions', () => {
       if (copied === this.#yjs.copied) return
@@ -116,7 +117,7 @@ export class YDocument<Events extends object = Record<never, never>> extends Roo
     return connection
   }
 
-  /** A `canWrite` that throws must not keep anybody from reading. Its error reaches the client with an update. */
+  /** Calls `canWrite` for a read. An error counts as false, so that it keeps nobody from reading. The client gets that error when it sends an update. */
   #mayWrite(connection: Connection): boolean | Promise<boolean> {
     try {
       const result = this.canWrite(connection)
@@ -135,12 +136,15 @@ export class YDocument<Events extends object = Record<never, never>> extends Roo
   }
 }
 
-/** Unlike `await`, it keeps a method synchronous if it can, for subclasses that call it. The node awaits a promise that a method returns. */
+/**
+ * Continues with a result that may be a promise. Unlike `await`, it keeps a method synchronous if it can, for subclasses that call the method.
+ * The node awaits a promise that a method returns.
+ */
 function whenSettled<T>(result: boolean | Promise<boolean>, next: (result: boolean) => T): T {
   return result instanceof Promise ? (result.then(next) as T) : next(result)
 }
 
-/** The installed package is JavaScript, so a deploy does not check the arguments of its methods. */
+/** Checks an argument. The installed package is JavaScript, so a deploy generates no checks from the types of its methods. */
 function bytesIn(argument: unknown): Uint8Array {
   if (argument instanceof Uint8Array) return argument
   throw new Refusal('UPDATE_INVALID', 'an update is a Uint8Array')

@@ -7,8 +7,8 @@
 //              ticks (rebuild.ts). Further ticks remove the replaced entries.
 //   merge      replaces the newest entries with one. That costs in proportion to these entries.
 //
-// The result has the key of the last entry that it replaces. So the entries after any position still have all that came after it. Only a
-// snapshot that has copied values (overwritten.ts) is news to the clients, and gets a new key.
+// The result has the key of the last entry that it replaces, so a client that reads on from any position misses nothing. The exception is a
+// snapshot that has copied the values of often-written map keys (overwritten.ts). Clients have to receive it, so it gets a new key.
 import { comet, Refusal } from '@halley/aso'
 import * as Y from 'yjs'
 import { copyValues } from './overwritten.ts'
@@ -39,7 +39,7 @@ import {
 export interface LogState {
   /** The key of the last entry. */
   head: string
-  /** The bytes and the structs of all entries. Each struct becomes an object when the document is built. */
+  /** The bytes and the structs (Yjs's units of content) of all entries. Each struct becomes an object when the document is built. */
   bytes: number
   structs: number
   rows: number
@@ -50,11 +50,14 @@ export interface LogState {
   compacted: string
   fresh: number
   isDue: boolean
-  /** The key of a snapshot, while the entries that it has replaced are yet to be removed. They count for nothing above. */
+  /** The key of a snapshot, while the entries that it has replaced are yet to be removed. The counts above leave those entries out. */
   start?: string
-  /** The key that the last snapshot with copies got. */
+  /** The key of the last snapshot that has copied values. */
   copied?: string
-  /** Absent once an earlier release of Halley may have had the document. Its providers take only a client id beyond 32 bits for a copy. */
+  /**
+   * Copies may have client ids of 32 bits. Absent once an earlier release of Halley may have had the document, because its providers recognise a
+   * copy only by a longer id.
+   */
   hasShortIds?: true
   /** A snapshot that takes several ticks, and the value of `compacted` for which its positions hold. */
   rebuild?: RebuildState & { readonly compacted: string }
@@ -70,13 +73,13 @@ const PAGE_ROWS = 100
 /** The log is compacted after this many updates. */
 const FRESH = 200
 
-/** With more rows, their keys take too much of what an event may read. */
+/** A log with more rows takes several ticks for a snapshot, because their keys would use too much of what an event may read. */
 const SNAPSHOT_ROWS = 2_000
 
 /** A snapshot is due when the log has this many times the bytes of the last one. A deleted character counts as an added one. */
 const GROWTH = 1.25
 
-/** A deleted value may have been a picture, so any deletion leads to a snapshot in the end. The more that costs, the later it comes. */
+/** The delay of the snapshot that follows a deletion, which may have freed something as large as a picture. It grows with the snapshot's cost. */
 const DELETIONS_MS = { least: 10_000, perStruct: 20, perByte: 0.1 }
 
 /** An upload without a new part for this long has been abandoned. */
@@ -124,7 +127,7 @@ export class Log {
 
   /**
    * Appends an upload. One that is too large for an event to read is stored unchecked.
-   * @param check has to see the update
+   * @param check is called with the whole update. If it is given, an upload that is too large to read is refused
    * @throws Refusal UPDATE_INVALID, UPDATE_TOO_LARGE, UPLOAD_UNKNOWN
    */
   finish(id: string, check: ((update: Uint8Array) => void) | undefined): Entry {
@@ -144,6 +147,7 @@ export class Log {
   }
 
   page(after: string): Page {
+    // Only the providers of 0.4.0 and before read from the empty key (protocol.ts).
     if (after === '') delete this.#state.hasShortIds
     const page: Entry[] = []
     let bytes = 0
@@ -188,7 +192,7 @@ export class Log {
     return entry
   }
 
-  /** A tick that exceeds a limit or fails `checkContent` would be repeated forever. So the snapshot is put off until the log has changed again. */
+  /** Gives up a snapshot until the log has changed again. A tick that exceeds a limit or fails `checkContent` would otherwise be repeated forever. */
   skipSnapshot(): void {
     comet.clearTimer(COMPACT_TIMER)
     this.#endSnapshot()
@@ -205,7 +209,10 @@ export class Log {
     if (this.#state.deleted === undefined) this.requestSnapshot()
   }
 
-  /** Marks the uploads, and later removes those that still have the mark. One may have most of the rows that an event can delete. */
+  /**
+   * Removes abandoned uploads: one tick marks all uploads as idle, and later ticks remove those that still have the mark. A tick removes only
+   * one, because it may have most of the rows that an event can delete.
+   */
   sweepUploads(): void {
     const pending = uploads().list({ limit: EVENT_ROWS })
     const abandoned = pending.find(({ value }) => value.isIdle)
@@ -290,7 +297,7 @@ export class Log {
     return hasCopies ? entryOf(head, stored, snapshot) : undefined
   }
 
-  /** The next one waits for further changes, whether this one has succeeded or not. */
+  /** Ends a snapshot. The next one waits for further changes, whether this one has succeeded or not. */
   #endSnapshot(): void {
     const state = this.#state
     this.#dropRebuild()
@@ -367,7 +374,9 @@ function entryOf(key: string, stored: Stored, update: Uint8Array): Entry {
   return { key, update: isSmall ? update : { id: stored.id, count: stored.count } }
 }
 
-/** Stored garbage would fail in every client, and in each compaction. @throws Refusal UPDATE_INVALID */
+/**
+ * Validates an update, and counts its structs and deletions. Stored garbage would fail in every client and each compaction. @throws Refusal UPDATE_INVALID
+ */
 function measure(update: Uint8Array): Measure {
   try {
     const { structs, ds } = Y.decodeUpdate(update)

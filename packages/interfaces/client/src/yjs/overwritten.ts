@@ -1,4 +1,5 @@
-// Drops the history of map keys that are overwritten again and again, as the position of a shape is.
+// Drops the history of `Y.Map` keys that are overwritten again and again, as the position of a shape is. The document's class does that in a
+// snapshot (log.ts). The provider in a web page (provider.ts) uses the other half of this file, to keep the page's edits.
 //
 // Yjs keeps a tombstone for each value that a key has had, because a late edit may name any of them as its origin. They form a tree, whose
 // rightmost item is the current value. Of two siblings, the one with the higher client id stands on the right.
@@ -9,9 +10,10 @@
 //   before    a ← b ← c ← d
 //   after     d (a tombstone, now a root)    bridge    copy of d
 //
-// That holds for any client, so all replicas agree. But an edit that was on its way loses against the copy. The tombstone tells a provider
-// which item was copied, and the provider makes such an edit again (`applyStored`, `displacedIn` and `reinstate`).
-// The bridge is an empty root that leads an UndoManager to the copy (`linkForUndo`).
+// This holds for the edits of any client, so all replicas agree. But an edit that was in flight loses against the copy: it is "displaced". The
+// tombstone tells a provider which item was copied, and the provider makes such an edit again (`applyStored`, `displacedIn` and `reinstate`). The
+// bridge is an empty root that leads an UndoManager to the copy (`linkForUndo`). A snapshot writes bridges under one new client id (the
+// "bridger"), and copies under the next id (the "copier").
 //
 // A value that is itself a shared type is never copied, because edits inside it name it as their parent.
 import * as Y from 'yjs'
@@ -19,10 +21,10 @@ import * as Y from 'yjs'
 /** The ids of Yjs's own clients are random, and below this. Yrs reads no larger one. */
 const SHORT_IDS = 2 ** 32
 
-/** No copier has a lower id, so that ids which an application has numbered are not taken for a bridger and its copier. */
+/** The lowest client id of a bridger or a copier. So consecutive ids that an application has chosen itself are not mistaken for such a pair. */
 const FIRST_COPIER = 2 ** 31
 
-/** A map whose keys are the ids of deleted values. All its entries are deleted too. */
+/** The name of a map whose keys are the ids of deleted values (`markDeletions`). All its entries are deleted too. */
 const MARKS = 'halley:deleted'
 
 /** Values are copied once the keys with at least `items` items have `total` of them together. Most documents never get there. */
@@ -41,7 +43,7 @@ interface History {
 /**
  * Copies the values of keys with a long history. The document can only be encoded afterwards.
  * @param shortened keys that have to be copied, because `shortenHistories` has changed them
- * @param now makes the client id differ from those of a future that a restore has taken back
+ * @param now the time. It varies the client id, so that a document that was restored from a backup does not reuse the id of a lost snapshot
  * @param isShort whether all providers recognize a copy whose client id has 32 bits
  * @returns whether it has copied any
  */
@@ -79,7 +81,8 @@ export function uncopyable(doc: Y.Doc, names: ReadonlySet<string>): string[] {
 }
 
 /**
- * Drops what a given rest of the log does not need to arrive at the same values. No client may see the result before `copyValues`.
+ * Shortens long histories in the middle of a rebuild (rebuild.ts): drops the items that the rest of the log does not need to arrive at the same
+ * values. No client may see the result before `copyValues`.
  *
  * A branch that has lost never wins again, so only the path from a root to the current item matters. On it, an item stays if a later one
  * names it, and so does its child, with which that later one competes. The document can only be encoded afterwards.
@@ -166,8 +169,8 @@ function linkForUndo(doc: Y.Doc, { item, copy, edit }: Displaced): void {
 }
 
 /**
- * A copy deletes the item before it, so a database that holds both would not show that the user has deleted that item too. A mark shows it.
- * To be called after a local transaction.
+ * Records the user's deletions in the map MARKS. A copy deletes the item before it, so a browser's database that holds both could not otherwise
+ * show that the user has deleted that item too. To be called after a local transaction.
  */
 export function markDeletions({ doc, changed }: Y.Transaction): void {
   const items = [...changed].flatMap(([map, keys]) =>
@@ -220,7 +223,7 @@ export function isMissing(stored: Y.Doc, { item, copy, edit }: Displaced): boole
   return known instanceof Y.Item && (edit === 'deleted' || (edit !== 'lost' && known.origin !== null))
 }
 
-/** To be called in a local transaction, after the update. It leaves a key alone that somebody has written since the copy. */
+/** Makes a displaced edit again, unless somebody has written the key since the copy. To be called in a local transaction, after the update. */
 export function reinstate({ item, copy, edit }: Displaced, onLost: (key: string) => void): void {
   const current = currentOf(item)
   if (edit === undefined || !Y.compareIDs(current.id, copy)) return

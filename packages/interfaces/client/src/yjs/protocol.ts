@@ -1,4 +1,4 @@
-// What a provider (provider.ts) and its document (document.ts) exchange.
+// The data that the Yjs provider in a web page (provider.ts) and the document's class in the cluster (document.ts) exchange, and its limits.
 //
 // The document is a log of Yjs updates. Each entry has a key, which sorts after all earlier ones and ends with random digits. So a client
 // can name its position, and the document can tell whether that position is part of its history, even after a restore from a backup.
@@ -12,7 +12,7 @@ export const UPLOAD_PARTS = 800
 /** Parts that are in flight at once. */
 const WINDOW = 4
 
-/** A key that sorts before all keys. The providers of 0.4.0 and before read from the empty key instead, by which the class knows them. */
+/** A key that sorts before all keys. The providers of 0.4.0 and before read from the empty key instead, which is how the class recognises them. */
 export const START = '0'
 
 /** A key that sorts after all keys, so a read from here gets no entries. */

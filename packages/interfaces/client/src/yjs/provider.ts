@@ -77,11 +77,17 @@ export class HalleyProvider {
   #isSaved = true
   /** The document has all entries of the log up to this key. */
   #position = ''
-  /** The key of the last copies before this page's last update. They may have displaced its edits, so they are saved only from this position on. */
+  /**
+   * The key of the last snapshot with copied values (overwritten.ts) before this page's last update. The copies may have displaced the page's
+   * edits, so these count as saved only when `#position` has reached this key.
+   */
   #written = ''
   #isBehind = true
   #inbox: Appended[] = []
-  /** Loaded edits that have lost against a copy, the latest first. Nothing is sent until the whole log has shown which of them the cluster lacks. */
+  /**
+   * Edits that were loaded from elsewhere, such as y-indexeddb, and have lost against a copied value, the latest first. Nothing is sent until the
+   * whole log has shown which of them the cluster lacks.
+   */
   readonly #loaded: Displaced[]
   #canWrite: boolean | undefined
   #rightsTimer: ReturnType<typeof setTimeout> | undefined
@@ -259,7 +265,7 @@ export class HalleyProvider {
     this.#retry()
   }
 
-  /** The cause of a refusal may have gone. */
+  /** Ends the pause after a refused update, because the cause of the refusal may have gone. */
   #retry(): void {
     this.#refusal?.abort()
     this.#refusal = undefined
@@ -284,7 +290,7 @@ export class HalleyProvider {
   async #run(loop: Loop): Promise<void> {
     if (this.#running.has(loop)) return
     this.#running.add(loop)
-    // What happens in one task goes together.
+    // Yield first, so that all updates of the current task are handled together.
     await undefined
     let reported: string | undefined
     for (let failures = 0; this.#hasWork(loop); ) {
@@ -335,7 +341,7 @@ export class HalleyProvider {
     this.#refusal = undefined
   }
 
-  /** The class tells nobody when its answer changes, so the provider asks. */
+  /** Polls whether this client may write, because the class tells nobody when its `canWrite` changes. */
   #followRights(room: Room, { canWrite }: Page): void {
     const ask = async (): Promise<void> => {
       // The next answer comes soon, and a failure that lasts shows in the status or in the next edit.
@@ -368,7 +374,9 @@ export class HalleyProvider {
     this.#position = position
   }
 
-  /** If the log does not have the provider's position, it was compacted, restored or deleted. Then all of it is read and compared. */
+  /**
+   * Reads the log from the provider's position. If the log lacks that position, it was compacted, restored or deleted; then all of it is read and compared.
+   */
   async #catchUp(room: Room): Promise<void> {
     this.#isBehind = false
     this.#written = ''
@@ -402,7 +410,7 @@ export class HalleyProvider {
     this.#run('push')
   }
 
-  /** Makes what the document has beyond the whole log unsent. Returns the loaded edits that have to be made again. */
+  /** Compares the document with the whole log, and queues what the log lacks for sending. Returns the loaded edits that have to be made again. */
   #compare(updates: readonly Uint8Array[]): Displaced[] {
     if (this.doc.store.clients.size === 0) return []
     const [stored, lacked] = [new Y.Doc(), [] as Uint8Array[]]
@@ -416,7 +424,7 @@ export class HalleyProvider {
     return displaced
   }
 
-  /** An update or an observer that throws must not hold back the updates after it. */
+  /** Applies updates, and makes displaced edits again. An update or an observer that throws does not hold back the updates after it. */
   #apply(doc: Y.Doc, updates: readonly Uint8Array[], displaced: Displaced[] = []): void {
     const guarded = (act: () => void): void => {
       try {
@@ -489,7 +497,7 @@ function isPassing(error: Failed): boolean {
   return recoveryOf(error) === 'now' || error.code === 'NOT_JOINED' || error.code === 'UPLOAD_UNKNOWN'
 }
 
-/** Repeats one read of many. If all began again after each timeout, a long document would never arrive from a busy cluster. */
+/** Retries one read of a long catch-up. If the catch-up began again after each timeout, a long document would never arrive from a busy cluster. */
 async function persistently<T>(room: Room, read: () => Promise<T>): Promise<T> {
   for (let failures = 0; ; failures++) {
     try {

@@ -1,5 +1,6 @@
-// Builds the document of a log that is too large for one event, in steps. It succeeds if the content is small enough, however long its
-// history is. It runs in the sandbox.
+// Builds the Y.Doc of a log (log.ts) that is too large for one event, in steps of one tick each. It succeeds if the content is small enough,
+// however long its history is. It runs in the sandbox. A "struct" is Yjs's unit of content, and its "origin" is the item after which it was
+// inserted.
 //
 // Two passes follow each other through the log, and each step stores where they are:
 //
@@ -64,7 +65,7 @@ const FOLDED_STRUCTS = EVENT_STRUCTS + 3_000
 /** Scanning this many structs costs as much as folding one. */
 const SCANS_PER_FOLD = 3
 
-/** Few items take fewer bytes. */
+/** For estimating the structs of an update from its size: few structs take fewer bytes than this. */
 const STRUCT_BYTES = 4
 
 /** Entries are listed this many at a time, and each has a key of about this many bytes. */
@@ -166,7 +167,7 @@ export class Rebuild {
     this.#keep('draft', draft)
   }
 
-  /** Only the end shows whether the value of a key can be copied. If one cannot, all begins again. */
+  /** Only the end of the log shows whether the value of a key can be copied. If one cannot, the rebuild begins again, and spares that key's history. */
   #finish(doc: Y.Doc): Built | 'unfinished' {
     const state = this.#state
     const spared = uncopyable(doc, this.#shortened)

@@ -1,4 +1,4 @@
-// The rows of a Yjs document. It runs in the sandbox.
+// How the log of a Yjs document (log.ts) is stored in the rows of its instance, and helpers that build and check the document. It runs in the sandbox.
 //
 //   yjs/log/KEY          an entry of the log: a small update, or the description of its parts
 //   yjs/part/ID/INDEX    a part
@@ -57,7 +57,7 @@ export function rowsOf(stored: Stored): number {
   return stored instanceof Uint8Array ? 1 : 1 + stored.count
 }
 
-/** One transaction, because Yjs would otherwise tidy the formats of rich text, which is an edit. */
+/** Builds a document from updates. They share one transaction, because Yjs would otherwise tidy the formats of rich text, which is an edit. */
 export function documentOf(updates: readonly Uint8Array[]): Y.Doc {
   const doc = new Y.Doc()
   doc.transact(() => {
@@ -67,8 +67,8 @@ export function documentOf(updates: readonly Uint8Array[]): Y.Doc {
 }
 
 /**
- * Dropping a history rewrites the internal structures of Yjs, and leaves the shared types as they were. So these show what the encoded
- * document has to contain. @throws Error if it does not
+ * Checks that the encoded document has the same content as `doc`. Dropping a history (overwritten.ts) rewrites the internal structures of Yjs,
+ * but leaves the shared types of `doc` as they were, so they serve as the reference. @throws Error if the content differs
  */
 export function checkContent(doc: Y.Doc, encoded: Uint8Array): void {
   if (contentOf(documentOf([encoded]).share) !== contentOf(doc.share))
@@ -79,7 +79,7 @@ export function checkContent(doc: Y.Doc, encoded: Uint8Array): void {
 
 /** A text that is the same for the same content, however Yjs has split or joined the items. */
 function contentOf(roots: Y.Doc['share']): string {
-  // Unlike JSON, it takes bigints, and spends no time on a picture.
+  // A replacer for JSON, which accepts bigints, and writes only the length of binary data such as a picture.
   const plain = (_: string, value: unknown) =>
     typeof value === 'bigint' ? `${value}` : value instanceof Uint8Array ? value.length : value
   const ofItem = ({ content }: Y.Item): string => {

@@ -1,5 +1,6 @@
-// Reads a Yjs update a few structs at a time, and writes these as an update of their own. Yjs itself reads only whole updates, and an
-// event of the sandbox cannot read one of more than a megabyte. This is the layout (version 1 of Yjs's encoding), in unsigned varints:
+// Reads a Yjs update a few structs (Yjs's units of content) at a time, and writes these as an update of their own. rebuild.ts needs that: Yjs
+// itself reads only whole updates, and an event of the sandbox cannot read one of more than a megabyte. This is the layout (version 1 of Yjs's
+// encoding), in unsigned varints:
 //
 //   update   CLIENTS, then for each: STRUCTS, CLIENT, CLOCK, and that many structs. The delete set follows
 //   struct   a byte of flags and its kind; the ids of its origins, or else its parent and its key; its content

@@ -1,4 +1,5 @@
-// The edits of a page that the cluster has yet to store. They go in one update, which is uploaded in parts if it is large.
+// The queue of the Yjs provider (provider.ts): the edits of a page that the cluster has yet to store. They are sent as one update, which is
+// uploaded in parts if it is large.
 //
 // Yjs applies no edit of a client before its earlier ones, so a refused update holds back all later edits. Two things limit the harm:
 //
@@ -22,7 +23,7 @@ interface Upload {
   sent: number
 }
 
-/** More updates are merged, because merging many at once takes quadratic time. */
+/** When more updates than this wait, they are merged into one, because merging many at once takes quadratic time. */
 const UPDATES = 100
 
 /** A refused update is sent again at once if it has shrunk to this share, or if it has no more than these bytes. */
@@ -50,7 +51,7 @@ export class Unsent {
     return this.#upload === undefined && this.#updates.length === 0
   }
 
-  /** Another attempt costs about as much as a keystroke. */
+  /** Whether the edits are so small that another attempt costs about as much as a keystroke. */
   get isSmall(): boolean {
     return this.#all.reduce((sum, { length }) => sum + length, 0) <= SOON.bytes
   }
@@ -80,7 +81,7 @@ export class Unsent {
     this.#updates = updates
   }
 
-  /** Sends the edits so far, or continues an upload. If it fails, they stay. Returns the key of the last copies, if the class names one. */
+  /** Sends the edits so far, or continues an upload. If that fails, they stay queued. Returns the key of the last snapshot with copied values, if any. */
   async send(call: Calls): Promise<unknown> {
     if (this.#upload !== undefined) return this.#continue(call, this.#upload)
     const update = Y.mergeUpdates(this.#updates.splice(0))
