@@ -1,5 +1,5 @@
-// The path of a request through the gateway, and the types along it. A route is a function from a Call (the request) to an Answer (the
-// response), and knows nothing about the transport.
+// The path of a request through the gateway, and the types along it. A route is a function from a Call (any request, not only the call of a
+// method) to an Answer (the response), and knows nothing about the transport. A token's "right" is what the manual calls its scope.
 //
 //   connections/    accept sockets, and enforce the limits on connections and memory
 //   adapters/       turn a request into a Call:    fastify.ts        any HTTP request
@@ -52,9 +52,9 @@ export interface Call {
   readonly original?: { readonly url: string; readonly path: string; readonly headers: [string, string][] }
   /** The client's IP address, if it is known. */
   readonly address: string | undefined
-  /** Is the same for all requests on one connection. */
+  /** Identifies the connection: the same object for all its requests. */
   readonly connection: object
-  /** On a WebSocket: stops reading further requests, until the result is called. */
+  /** On a WebSocket: stops reading further requests, until the returned function is called. */
   readonly pauseReading?: () => () => void
   /** On a WebSocket: the id of the request there, and the rooms of the client. */
   readonly socket?: { readonly request: number; readonly rooms: JoinedRooms }
@@ -66,7 +66,7 @@ export interface Call {
   readonly requireRight: (right: Right) => void
   /** Creates a signal that aborts if the client stops waiting. It is a function because gets need none, and signals are expensive. */
   readonly signal: () => AbortSignal
-  /** Tells the client that a method has run, and will reply later. Absent unless the client takes such news. */
+  /** Tells the client that a method has run, and will reply later. Absent unless the client has asked for such messages (adapters/socket-frames.ts). */
   readonly onWaiting?: (() => void) | undefined
 }
 
@@ -87,7 +87,7 @@ export interface Joining {
 }
 
 export interface Body {
-  /** The text of `bytes` has one character for each. */
+  /** For `bytes`, `text` has one character for each byte (Latin-1). */
   readonly type: 'code' | 'json' | 'bytes'
   readonly text: string
   /** How many values the text has as JSON. */
@@ -105,7 +105,7 @@ export interface Answer {
   readonly content?: string | Buffer | Readable
   /** The states of a watched object. Each adapter streams them in its own format. */
   readonly changes?: AsyncGenerator<State, void, void>
-  /** The last answer to a join. The room sends those before it. */
+  /** For a join: resolves with its last answer, when the client has left the room. adapters/socket-rooms.ts sends the earlier ones. */
   readonly rest?: Promise<Answer>
 }
 

@@ -3,7 +3,7 @@
 import { randomUUID } from 'node:crypto'
 import type { WrittenJson } from '@halley/model'
 
-/** Stands in for a text while its body is written. No client ever sees it, so no value can contain it. */
+/** Stands in for a text while the body is serialized. It is random and no client ever sees it, so no value can contain it. */
 const PLACEHOLDER = randomUUID()
 
 /** The texts of the body that is being written, in order. */

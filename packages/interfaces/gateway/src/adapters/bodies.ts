@@ -6,6 +6,7 @@ import type { Body } from '../call.ts'
 import { GatewayError } from '../errors/errors.ts'
 import { outlineOf } from '../parsing/outline.ts'
 
+/** The accepted media types, each with the kind of body that it is. */
 const TYPES = {
   'application/json': 'json',
   'text/javascript': 'code',
@@ -41,7 +42,7 @@ export function bodyOf(headers: IncomingHttpHeaders, bytes: Buffer | null): Body
     const message = 'the body is not UTF-8; PowerShell sends UTF-8 if Content-Type says charset=utf-8'
     throw new GatewayError('MEDIA_TYPE_UNSUPPORTED', message)
   }
-  // A route that expects JSON parses the text whatever its type.
+  // A route that expects JSON parses the text whatever its type. So the values of "code" are counted too, if it begins like JSON.
   return { type: kind, text, values: kind === 'code' && !/^\s*[[{]/.test(text) ? 0 : outlineOf(text).values }
 }
 

@@ -74,7 +74,7 @@ async function* withHeartbeats(
   ms: number
 ): AsyncGenerator<State | undefined, void, void> {
   for (;;) {
-    // Promise.race would leak a little memory for each timer until the next change.
+    // The wait for the next change or the next heartbeat is built by hand, because Promise.race would leak memory for each timer until the next change.
     const waiting: { take?: () => IteratorResult<State, void>; wake(): void } = { wake: () => {} }
     const arrived = (take: () => IteratorResult<State, void>): void => {
       waiting.take = take

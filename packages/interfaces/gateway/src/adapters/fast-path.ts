@@ -1,8 +1,8 @@
 // The adapter for simple requests: gets, small puts and calls of methods. It takes them from Node's HTTP server and bypasses fastify,
 // which saves about a tenth of the CPU time of a call (`npm run bench -- compare`).
 //
-// The first request for a route on a connection goes through fastify. A later one takes the fast path if its path is simple and it has the
-// same headers, so that they need not be checked again. It runs the same route, and sends the same answer.
+// The first request for a route on a connection goes through fastify, and is remembered as a template. A later one takes the fast path if its
+// path is simple and it has the template's headers, so that they need not be checked again. It runs the same route, and sends the same answer.
 import type { IncomingHttpHeaders, IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { steadyMs } from '@halley/clock'
@@ -42,10 +42,10 @@ interface Template extends Pick<Call, 'isVisitor' | 'requireRight'> {
 /** A parameter that needs no decoding. */
 const SIMPLE_PARAM = '([\\w.~-]{1,500})'
 
-/** These change how the body arrives, or the form of the answer. */
+/** A request with one of these headers never takes the fast path: they change how the body arrives, or the form of the answer. */
 const SPECIAL_HEADERS = [REQUEST_ID_HEADER, 'if-none-match', 'transfer-encoding', 'expect']
 
-/** Their values may differ from the template's, because they do not decide whether a request is admitted. */
+/** The headers whose values may differ from the template's, because they do not decide whether a request is admitted. */
 const VARYING_HEADER = /^(?:content-length|idempotency-key|halley-(?:after|elapsed|context|proof)|if-match)$/i
 
 /** The headers that every answer has before its route runs. The fast path does not write others, such as those of CORS. */
@@ -71,7 +71,7 @@ export function serveFastPath(app: FastifyInstance, endpoint: Endpoint): Request
     try {
       const isWrite = request.method !== 'GET'
       if (isWrite && isGone(request.socket)) return void request.socket.destroy()
-      // Fastify waits for the rest of the body, and applies the limits meanwhile.
+      // An incomplete request goes to fastify, which waits for the rest of the body, and applies the limits meanwhile.
       const isWhole = !isWrite || request.complete
       if (!isWhole || !connections.isTrusted(connection) || !isAdmitted(endpoint, template, params))
         return app.routing(request, response)
@@ -108,7 +108,7 @@ function toTemplate(
   if (SPECIAL_HEADERS.some((name) => headers[name] !== undefined)) return undefined
   // An idle connection must not keep large headers in memory.
   if (raw.rawHeaders.join('').length >= GATEWAY_LIMITS.unchargedBytes) return undefined
-  // Only a body shows that fastify accepts its type.
+  // Fastify checks the Content-Type only if there is a body, so a request with an empty body proves nothing about its type.
   if (body === undefined && headers['content-length'] !== undefined) return undefined
   const [credential, address] = [Credential.from(headers), clientAddress(request.ip)]
   const isVisitor = () => credential.isVisitor(tokens?.())

@@ -57,6 +57,7 @@ function admitRequests(app: FastifyInstance, endpoint: Endpoint): void {
   })
 }
 
+/** Drops a write whose client has already disconnected. ../event-loop.ts says why. */
 function dropAbandonedWrites(app: FastifyInstance): void {
   app.addHook('preHandler', ({ method, raw: { socket } }, reply, done) => {
     if (method === 'GET' || method === 'HEAD') return done()

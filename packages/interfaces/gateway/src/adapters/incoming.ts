@@ -1,5 +1,5 @@
-// The part of the HTTP adapter for the route whose requests go to a class as they came (routes/incoming.ts): with any method, below any
-// path, and with a body of any type, which is not decoded.
+// The part of the HTTP adapter for classes that answer HTTP themselves (routes/incoming.ts). Their requests are passed on as they came: with any
+// method, below any path, and with a body of any type, which is not decoded.
 import { HTTP_METHOD, REQUEST_METHODS } from '@halley/model'
 import type { FastifyInstance, FastifyRequest, RouteOptions } from 'fastify'
 import { Credential, type Tokens } from '../admission/tokens.ts'
@@ -7,7 +7,7 @@ import type { Body, Call } from '../call.ts'
 
 export function serveIncoming(app: FastifyInstance, options: RouteOptions): void {
   void app.register(async (scope) => {
-    // Fastify refuses some types. The class gets the header from `rawHeaders`.
+    // Fastify refuses some content types, so it is shown a neutral one. The class gets the real header from `rawHeaders`.
     scope.addHook('onRequest', ({ headers }, _, done) => {
       headers['content-type'] = 'application/octet-stream'
       done()
@@ -37,10 +37,11 @@ export function withOriginal(call: Call, request: FastifyRequest, tokens: Tokens
     const value = raw.rawHeaders[at + 1] as string
     return at % 2 === 0 && !isOurs(name.toLowerCase(), value) ? [[name, value]] : []
   })
+  // The instance's part of the path: /v1/http/CLASS/ID.
   const own = /^(?:\/[^/?]*){4}/.exec(url)?.[0] ?? url
   return {
     ...call,
-    // The shares of visitors know a call by its class, its id and its method.
+    // admission/visits.ts identifies a call by its class, its id and its method.
     params: [...call.params.slice(0, 2), HTTP_METHOD],
     original: {
       url: `${protocol}://${host || 'localhost'}${url}`,

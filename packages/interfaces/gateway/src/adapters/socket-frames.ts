@@ -29,6 +29,7 @@ const HEAD_BYTES = 10
 /** The first byte of an unfragmented text frame. */
 const FINAL_TEXT_FRAME = 0x81
 
+/** The answers that wait to be written to one WebSocket. It has nothing to do with the outbox of an ordered object. */
 export class Outbox {
   readonly #socket: WebSocket
   /** The TCP or TLS socket under the WebSocket. */
@@ -84,7 +85,7 @@ export class Outbox {
 
   /** Shows the client that its bytes are arriving. */
   showProgress(): void {
-    // Buffered bytes will show that just as well.
+    // If bytes are still buffered for the client, their arrival shows the same.
     if (!this.sendsPieces || !this.isOpen || this.#socket.bufferedAmount > 0) return
     if (steadyMs() - this.#progressMs < PROGRESS_MS) return
     this.#progressMs = steadyMs()
@@ -112,7 +113,7 @@ export class Outbox {
       this.#connections.hold(this.#connection, -frames.length)
       for (const resolve of waiting) resolve()
     }
-    // A character takes up to three bytes.
+    // So far the characters were charged. The charge now becomes that of the bytes, of which a character takes up to three.
     this.#connections.hold(this.#connection, frames.length - characters)
     if (this.isOpen) this.#transport.write(frames, done)
     else done()

@@ -9,7 +9,7 @@ import type { RouteDescription } from '../routes/description.ts'
 export interface Message {
   readonly token?: string
   readonly cancel?: number
-  /** The request that has joined the room which the body is for. */
+  /** For a message to a room: the id of the request that has joined the room. */
   readonly to?: number
   readonly id?: number
   readonly method?: string
@@ -17,7 +17,7 @@ export interface Message {
   readonly headers?: Readonly<Record<string, unknown>>
   /** The body is not parsed before its route has accepted its size. */
   readonly body?: Body
-  /** With a body: the text of all else. */
+  /** If there is a body: the text of the message with that body cut out. */
   readonly envelope?: string
 }
 
@@ -41,7 +41,7 @@ export function readMessage(text: string): Message {
   const start = startOfProperty(text, 'body', PROPERTIES)
   if (start === undefined) {
     const message = readEnvelope(text)
-    // The name was written with escapes.
+    // `startOfProperty` misses the name "body" if it is written with escapes.
     return 'body' in message ? withBody(message, text, JSON.stringify(message.body)) : message
   }
   const { end, values } = outlineOf(text, start)
@@ -55,7 +55,7 @@ function withBody(
   text: string,
   values = outlineOf(text).values
 ): Message {
-  // The message is freshly parsed, and a copy would cost as much as parsing it.
+  // The parsed message is changed in place, because a copy would cost as much as parsing it.
   return Object.assign(message, { envelope, body: { type: 'json', text, values } as const })
 }
 

@@ -21,13 +21,13 @@ import { parseStrictJson } from '../parsing/read-request.ts'
 import { checkCallable } from '../routes/methods.ts'
 import type { Outbox } from './socket-frames.ts'
 
-/** What the sockets of one address of the gateway share. */
+/** What all WebSockets of one listening address share: the rate limits of client addresses, and the timer that flushes updates. */
 export class Rooms {
   readonly addresses = new AddressLimits()
   readonly #due = new Set<Member>()
   #flushedMs = Number.NEGATIVE_INFINITY
 
-  /** An update after a quiet time leaves at once. */
+  /** Schedules the write of a connection's updates. After a quiet time they leave at once, and otherwise with the next flush. */
   flushSoon(member: Member): void {
     if (this.#due.add(member).size > 1) return
     const waitMs = this.#flushedMs + GATEWAY_LIMITS.roomFlushMs - steadyMs()
@@ -97,7 +97,7 @@ export class SocketRooms implements JoinedRooms {
     })
   }
 
-  /** A message may cross the end of its connection, so one for an unknown request is no error. */
+  /** Passes a message to the connection that `request` has opened. The message may cross the end of that connection, so an unknown request is no error. */
   receive(request: number, body: Body | undefined): void {
     this.#slow(request, body?.text.length ?? 0)
     if (body !== undefined) this.#members.get(request)?.receive(body)
@@ -112,13 +112,14 @@ export class SocketRooms implements JoinedRooms {
     for (const member of this.#members.values()) member.leave('lost')
   }
 
+  /** Charges a message to the rate limits, and stops reading the socket for a while if they are exceeded. */
   #slow(request: number | undefined, characters: number): void {
     const pauseMs = this.#socket.limits.charge(request, characters)
     if (pauseMs === 0 || this.#isPaused) return
     this.#isPaused = true
     const resume = this.#socket.pauseReading()
     const end = (): void => {
-      // The rest of the last read has been charged since.
+      // The other messages of the last read have been charged since, so the pause is computed again.
       const leftMs = this.#socket.limits.charge(request, 0)
       setTimeout(() => {
         this.#isPaused = false
@@ -131,12 +132,12 @@ export class SocketRooms implements JoinedRooms {
 
 type Left = RoomUpdate & { readonly type: 'left' }
 
-/** One connection of a room. */
+/** One client's connection to one room. */
 class Member {
   readonly key: string
   readonly connection: RoomConnection
   readonly joined = Promise.withResolvers<void>()
-  /** The last answer. */
+  /** Resolves with the last answer to the join request. */
   readonly ended = Promise.withResolvers<Answer>()
   readonly #request: number
   readonly #socket: RoomSocket
@@ -159,11 +160,11 @@ class Member {
     else signal.addEventListener('abort', () => this.leave(this.connection.hasGrace ? 'lost' : 'left'))
   }
 
-  /** The events of a call arrive before its answer, if the node has them by then. */
+  /** Calls a method, and flushes the room's events first, so that those of the call arrive before its answer if the node has them by then. */
   readonly call: RoomConnection['call'] = (...args) =>
     this.connection.call(...args).finally(() => this.flush())
 
-  /** Without a majority the node cannot commit the departure, and the client need not wait for that. */
+  /** Leaves the room. The client waits only `roomLeaveMs` for that, because without a majority the node cannot commit the departure. */
   leave(reason: 'left' | 'lost' | 'expired'): void {
     if (this.#isLeaving || this.#hasEnded) return
     this.#isLeaving = true
@@ -172,7 +173,7 @@ class Member {
     void this.ended.promise.then(() => clearTimeout(timer))
   }
 
-  /** There is no answer that could refuse a message, so a wrong one ends the connection. */
+  /** Handles a message of the client. Messages get no answer that could refuse them, so an invalid one ends the connection. */
   receive({ text, values }: Body): void {
     if (this.#isLeaving || this.#hasEnded) return
     try {
@@ -216,7 +217,10 @@ class Member {
     this.connection.emit(method, values)
   }
 
-  /** A JWT that the node refuses leaves the earlier one in place, whose end the client is told. Each check verifies a signature. */
+  /**
+   * Replaces the connection's JWT. If the node refuses the new one, the old one stays, and the client is told when it expires. Renewals are
+   * rate-limited, because each verifies a signature.
+   */
   #renew(jwt: string): void {
     if (this.#isRenewing) return
     this.#isRenewing = true
@@ -253,7 +257,7 @@ class Member {
   }
 }
 
-/** A method can throw any code, so only the reason tells the client whether to join again. */
+/** The error of a failed join. It has the `reason` in its details: a method can throw any code, so only that tells the client whether to join again. */
 function refusalOf(error: Error | undefined, reason: Left['reason']): Error {
   if (error === undefined) return new HalleyError('NOT_JOINED', 'the join was abandoned', { reason })
   if (!(error instanceof HalleyError)) return error
@@ -264,7 +268,7 @@ function wrongMessage(): ModelError {
   return new ModelError('REQUEST_INVALID', 'a message to a room has one of: presence, emit, jwt, leave')
 }
 
-/** The JSON of updates, with and without the forms of dates, maps and sets. */
+/** Cache of each update's JSON, for clients that take dates, maps and sets in their typed forms (routes/json-forms.ts) and for the others. */
 const TEXTS = { typed: new WeakMap<RoomUpdate, string>(), plain: new WeakMap<RoomUpdate, string>() }
 
 function textOf(update: RoomUpdate, takesTypes: boolean): string {

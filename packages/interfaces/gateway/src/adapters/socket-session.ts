@@ -11,7 +11,7 @@
 //
 // socket-rooms.ts shows the messages of rooms.
 //
-// An answer without an id carries the error that ends the connection. It is no verdict on the requests in flight.
+// An answer without an id carries the error that ends the connection. It does not say whether the requests in flight have taken effect.
 //
 // If tokens are required, a connection lasts only while it has a valid one. It has a few seconds and kilobytes to send the first.
 import type { Socket } from 'node:net'
@@ -47,7 +47,7 @@ class Pending {
   readonly needs: Need
   isCancelled = false
   isPing = false
-  /** The request's route has begun, and may have run a handler. A watch changes nothing. */
+  /** The request's route has begun, and may have run a handler. It stays false for a watch or a join. */
   mayHaveActed = false
   #aborter: AbortController | undefined
 
@@ -70,7 +70,7 @@ class Pending {
 
 /** The HTTP request that opened the WebSocket. */
 interface Opening extends Pick<Call, 'id' | 'address'> {
-  /** All its requests count as having the header `Halley-Types`. */
+  /** All requests on the WebSocket count as having the header `Halley-Types` (routes/json-forms.ts). */
   readonly takesTypes: boolean
 }
 
@@ -93,9 +93,9 @@ export class Session {
   #revoked: GatewayError | undefined
   /** Whether anything arrived since the last check. */
   #isAlive = true
-  /** Checks of the rooms since anything arrived. */
+  /** Calls of `checkRooms`, one each second, since anything arrived. */
   #silentSeconds = 0
-  /** Requests that keep the socket from being read. */
+  /** How many pauses currently keep the socket from being read. */
   #pauses = 0
 
   /** @param transport the TCP or TLS socket under the WebSocket */
@@ -355,7 +355,7 @@ export class Session {
     connections.hold(this.#connection, change)
     if (!isTrusted && this.#arrivingBytes > GATEWAY_LIMITS.strangerBytes)
       this.#fail(this.#credential.invalid())
-    // Merely receiving a long message takes milliseconds.
+    // A message that is too long for the token is refused before it is complete, because merely receiving it takes milliseconds.
     else if (this.#arrivingBytes > this.#bodyBytes + GATEWAY_LIMITS.headerBytes)
       this.#fail(bodyTooLarge(this.#bodyBytes))
   }
@@ -371,8 +371,8 @@ export class Session {
   }
 
   /**
-   * The other clients in a room notice a client that is gone, so a silent client has only seconds. Checks are counted, because this node may
-   * have been paused.
+   * Called every second. Other clients in a room should soon learn that a client is gone, so a silent one is cut off within seconds. Calls are
+   * counted instead of time, because this node may have been paused.
    */
   checkRooms(): void {
     if (this.#rooms.isEmpty) return

@@ -54,7 +54,7 @@ export function admit(
     const refusal = credential.refusal(need, tokens())
     if (refusal !== undefined) throw refusal
   }
-  // This comes after the token, so that a client without one cannot take another client's slot.
+  // The slot is checked after the token, so that a client without a token cannot take another client's slot.
   if (http) requireSlot(connections, http, need.isForClass ? 'write' : need.right)
   checkPublic(gate, need.right)
   return undefined
@@ -77,7 +77,7 @@ function bindToToken(
   const before = tokens()
   const connection = connections.of(request.socket)
   if (credential.grant(before) === undefined) setHeader('connection', 'close')
-  // A class may take longer to answer than a client has to show a token.
+  // A class that answers HTTP needs no token, and may take longer than a connection without one may stay. So its client counts as trusted.
   if (credential.grant(before) !== undefined || need.isForClass) connections.trust(connection)
   connection.recheck = () => {
     // A write that has started cannot be undone, so its client is told the outcome.

@@ -75,6 +75,7 @@ export function pageChecker({ names, origins, pagePort, hasTokens, isProxy }: Tr
     if (isProxied)
       for (const forwarded of String(request.headers['x-forwarded-host'] ?? '').match(/[^,\s]+/g) ?? [])
         checkHost(forwarded)
+    // A class that answers HTTP decides itself which origins it serves.
     if (about.isForClass) return undefined
     if (
       origin !== undefined &&

@@ -1,4 +1,5 @@
-// Puts the limits that depend on a request's content in front of a route. All three adapters run the routes that this returns.
+// Wraps a route with the limits that depend on a request's content: its number of JSON values (sizes.ts), and a visitor's share of the CPU
+// (visits.ts). All three adapters run the wrapped routes.
 import type { Answer, Call, Route, State } from '../call.ts'
 import { type ParsedValues, valuesOf } from './sizes.ts'
 import type { Visits } from './visits.ts'
@@ -13,7 +14,7 @@ export function limited(route: Route, parsed: ParsedValues, visits: Visits): Rou
   return { ...route, answer }
 }
 
-/** @param ended is called at least once when the request is answered, or its watch has ended */
+/** Runs the route. @param ended is called at least once when the request is answered, or its watch has ended */
 async function answerThen(route: Route, call: Call, ended: () => void): Promise<Answer> {
   let answer: Answer | undefined
   try {
@@ -22,7 +23,7 @@ async function answerThen(route: Route, call: Call, ended: () => void): Promise<
     if (answer?.changes === undefined) ended()
   }
   if (answer.changes === undefined) return answer
-  // Nobody asks for the next state of a client that is gone.
+  // The `finally` in `statesThen` may never run if the client is gone, because nobody then asks for the next state.
   call.signal().addEventListener('abort', ended)
   return { ...answer, changes: statesThen(answer.changes, ended) }
 }

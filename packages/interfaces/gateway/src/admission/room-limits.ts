@@ -1,7 +1,8 @@
-// Limits what clients do in rooms. A presence or an emit is not a request: it has no answer that could refuse it. So a client that sends
-// too many is slowed, because its socket is not read for a while. visits.ts charges the methods that a visitor emits.
+// Limits the joins and the messages of clients in rooms. A presence or an emit (a call without a response) is not a request, so no answer could
+// refuse it. A client that sends too many is slowed instead: its socket is not read for a while. visits.ts charges the methods that a visitor
+// emits.
 //
-// Each connection has its own rate. Visitors also share one for each address, which is much higher, so that one of them cannot use it up.
+// Each connection has its own rate. The visitors at one address also share a rate, which is much higher, so that one of them cannot use it up.
 import { steadyMs } from '@halley/clock'
 import { LruMap, type Rate, type Source, TokenBucket } from '@halley/model'
 import { HalleyError } from 'halley'
@@ -16,10 +17,10 @@ const ROOM_RATES = {
   joins: { size: 100, gain: 10, everyMs: 1_000 }
 } as const satisfies Record<string, Rate>
 
-/** Open connections. The limit of a socket leaves room for calls among its requests in flight. */
+/** The limits on open room connections of one WebSocket. They leave room for calls among its requests in flight. */
 const CONNECTIONS = { socket: 1_000, visitorSocket: 100 }
 
-/** A message counts once more for each time that it has this many characters. */
+/** A message is charged as one more message for each this many characters. */
 const MESSAGE_CHARACTERS = 2_000
 
 /** No pause is longer, because a client leaves a node that is silent for a few seconds. A flood then gets one read of 64 KiB a second. */

@@ -1,13 +1,14 @@
 // Decides when a visitor's request may begin, so that one visitor cannot take the CPU from the others. visits.ts applies the decisions.
 //
-// Each request has a price in milliseconds (prices.ts). Handlers and parsers cannot be interrupted, so what others feel is not only how much
-// a visitor takes, but in how large pieces. Hence two kinds of requests:
+// A visitor is a client whose token has only the scope `call` or `owned`. Each of its requests has a price in milliseconds of CPU (prices.ts),
+// which is charged to token buckets. Handlers and parsers cannot be interrupted, so others suffer not only from how much a visitor takes, but
+// from the size of the pieces. Hence two kinds of requests:
 //
 //   light   delayed, so that the visitor takes at most a third of the time, and less while the node is busy
 //   heavy   refused once the visitor has taken a tenth of the time. It then gets 0.4 %, which is too little to show in the p99 of others
 //
-// Both rules hold only while others use the node. People who share an address are one visitor here, so a visitor's light requests never
-// wait for its heavy ones, and those on connections of their own count as others.
+// Both rules hold only while others use the node. People who share an address are one visitor here. So a visitor's light requests never wait for
+// its heavy ones, and its connections with only light requests count as other users.
 //
 // One rule holds even on an idle node: heavy requests that fail may take 2 % of the time. They help nobody.
 import { LruMap, type Millis, type Rate, TokenBucket, type Visitor } from '@halley/model'
@@ -19,17 +20,17 @@ const RATES = {
   light: { size: 30, gain: 1, everyMs: 3 },
   heavy: { size: 150, gain: 1, everyMs: 10 },
   failed: { size: 300, gain: 1, everyMs: 50 },
-  /** The runs and states of open watches. One write sets off all of them, so the burst is large. */
+  /** The runs and states of open watches. One write sets off all of them, so the allowed burst is large. */
   watching: { size: 1_000, gain: 1, everyMs: 3 }
 } as const satisfies Record<string, Rate>
 
-/** After a visitor has used up `heavy`, that bucket fills this many times more slowly, until it has not been refused for PENALTY_MS. */
+/** The penalty: once a visitor has used up `heavy`, that bucket fills this many times more slowly, until it has not been refused for PENALTY_MS. */
 const SLOWDOWN = 25
 const PENALTY_MS = 30_000
 
 /**
- * While the node's thread is more utilized than this, the strain grows by STRAIN.step with each sample. Otherwise it falls back to 1.
- * Queues form long before a thread is saturated: with 0.8, a flood made the p99 of others 18 times as long.
+ * While the utilization of the node's thread is above this, the factor `#strain` is multiplied by STRAIN.step with each sample. Otherwise it
+ * falls back towards 1. Queues form long before a thread is saturated: with 0.8, a flood made the p99 of others 18 times as long.
  */
 const BUSY = 0.5
 const STRAIN = { step: 1.5, most: 24 }
@@ -37,13 +38,16 @@ const STRAIN = { step: 1.5, most: 24 }
 /** A client counts as a user of the node for this long after its request. */
 const PRESENT_MS = 2_000
 
-/** A visitor under a penalty counts for this long. Its requests may have stalled the node, and kept other requests from being read. */
+/**
+ * A visitor under a penalty is taken to hurt others for this long after their last request. It may have stalled the node, and kept their later
+ * requests from being read.
+ */
 const PRESENT_IN_PENALTY_MS = 10_000
 
 /** No request waits for longer. */
 export const MAX_WAIT_MS = 2_000
 
-/** The visitors that have an account, and the kinds of heavy requests that an account remembers. */
+/** How many visitors have an account, and how many kinds of heavy requests an account remembers. */
 const ACCOUNTS = 10_000
 const KINDS = 64
 
@@ -78,7 +82,7 @@ class Account {
   readonly heavy: TokenBucket
   readonly failed: TokenBucket
   readonly watching: TokenBucket
-  /** What requests have cost beyond their input, for the kinds where that was much. */
+  /** For each kind of request that has been costly: what it has cost beyond its input. That is the expected price of the next one. */
   readonly kinds = new LruMap<string, number>(KINDS)
   penaltyUntil = Number.NEGATIVE_INFINITY
 
@@ -101,6 +105,7 @@ export class Shares {
   readonly counts = { delayed: 0, refused: 0 }
   readonly #accounts = new LruMap<Visitor, Account>(ACCOUNTS)
   readonly #heavyConnections = new WeakSet<object>()
+  /** The client that made the latest request. */
   #latest = TRUSTED
   /** When the latest client made its last request, and when any other did. */
   #latestAt = Number.NEGATIVE_INFINITY
@@ -117,14 +122,14 @@ export class Shares {
     this.#strain = Math.min(STRAIN.most, Math.max(1, this.#strain * factor))
   }
 
-  /** A client uses the node. @param visitor undefined if it is none */
+  /** Notes that a client uses the node. @param visitor undefined for a client that is not a visitor */
   seen(visitor: Visitor = TRUSTED, now: Millis): void {
     if (visitor !== this.#latest) this.#otherAt = this.#latestAt
     this.#latest = visitor
     this.#latestAt = now
   }
 
-  /** Charges the expected price in advance, or requests that arrive together would all pass. */
+  /** Decides whether and when a request may begin. The expected price is charged in advance, or requests that arrive together would all pass. */
   decide({ visitor, connection, kind, inputMs }: Visit, now: Millis): Decision {
     const account = this.#accountOf(visitor, now)
     const price = inputMs + (account.kinds.get(kind) ?? 0)
@@ -145,7 +150,7 @@ export class Shares {
   }
 
   /**
-   * The request has ended.
+   * Charges the difference between a request's real price and what was paid in advance, once the request has ended.
    * @param workMs its price beyond its input
    * @param hasFailed for a reason that the visitor could have avoided
    */
@@ -168,7 +173,10 @@ export class Shares {
     account.failed.charge(price)
   }
 
-  /** An open watch has caused work. Returns 0, or else the watch has to end, and may begin again after so many milliseconds. */
+  /**
+   * Charges work that an open watch has caused. Returns 0 if the watch may continue. Otherwise it has to end, and the result is the milliseconds
+   * until it may begin again.
+   */
   watched(visit: Visit, price: number, now: Millis): Millis {
     const { visitor } = visit
     const account = this.#accountOf(visitor, now)
@@ -190,7 +198,7 @@ export class Shares {
     else kinds.delete(kind)
   }
 
-  /** What a visitor takes of an otherwise idle node leaves it no debt. */
+  /** Charges the bucket `heavy`. On an otherwise idle node it is at most emptied, so that the visitor is left without a debt. */
   #chargeHeavy(account: Account, visitor: Visitor, ms: number, now: Millis): void {
     account.heavyWaitMs(now)
     const { heavy } = account

@@ -1,4 +1,4 @@
-// Refuses requests by their size, before anything in them is parsed.
+// Refuses requests by their size, before anything in them is parsed. There are three limits:
 //
 //   bytes of the body       the route's limit, which the adapters apply       BODY_TOO_LARGE
 //   values in the body      the route's limit                                 VALUE_TOO_LARGE

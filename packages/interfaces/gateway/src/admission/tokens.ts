@@ -7,8 +7,9 @@
 //   call:seats,chat  b5bb9d8014a0f9b1d61e21e7      # a web page
 //   owned    7d865e959b2466918c9863af      # another one
 //
-// Each of the first four rights includes those above it. `call` is separate: its holders, called visitors, can only call and watch the
-// methods of the named classes. `owned` is separate too, and allows nothing but owned keys, which their signatures protect.
+// A right is what the manual calls a scope. Each of the first four includes those above it. `call` is separate: it only allows calling and
+// watching the methods of the named classes. `owned` is separate too, and allows nothing but owned keys, which their signatures protect. The
+// holders of these two are called visitors.
 //
 // A client sends its token as `Authorization: Bearer TOKEN`. Error messages do not quote the file.
 import { createHmac, randomBytes } from 'node:crypto'
@@ -98,7 +99,7 @@ export class Credential {
     return this.#grant
   }
 
-  /** A token that has just been removed counts as a visitor's. @param tokens undefined if clients need none */
+  /** Whether the token has only the right `call` or `owned`. One that has just been removed counts as such. @param tokens undefined if clients need none */
   isVisitor(tokens: Tokens | undefined): boolean {
     return tokens !== undefined && /^(?:call|owned)$/.test(this.grant(tokens)?.right ?? 'call')
   }

@@ -1,4 +1,8 @@
-// Runs the requests of visitors within their shares of the CPU (shares.ts): delays or refuses them, and charges what they have caused.
+// Runs the requests of visitors (clients with only the scope `call` or `owned`) within their shares of the CPU. shares.ts decides; this file
+// delays or refuses the requests, and charges the work that they have caused.
+//
+// The node publishes the price of each run of a method on the diagnostics channel METHOD_RUNS. A "meter" is the callback by which a request in
+// flight receives the prices of its own runs.
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { setTimeout } from 'node:timers/promises'
 import { activeMs, steadyMs } from '@halley/clock'
@@ -18,19 +22,22 @@ import { JWT_HEADER } from '../parsing/read-request.ts'
 import { isWrongRequest, priceOfFailure, priceOfInput, priceOfOutput, priceOfUsage } from './prices.ts'
 import { MAX_WAIT_MS, SHARE_COUNTS, Shares, type Visit } from './shares.ts'
 
-/** A refusal is held back this long for each one that the visitor has waiting. Otherwise it would send its next request at once. */
+/** A refusal is delayed by this much for each refusal that the visitor has waiting. Otherwise the visitor would send its next request at once. */
 const HOLD_MS = 100
 
-/** A WebSocket is not read during a longer wait, because its client can send without waiting for answers. */
+/** During a longer wait than this, a WebSocket is not read, because its client can send without waiting for answers. */
 const PAUSE_MS = 50
 
 /** While visitors send requests, the utilization of the thread is sampled this often. */
 const SAMPLE_MS = 100
 
-/** This much of an emitted method's price is not charged. The rates of room-limits.ts allow for it, so that a game at one address can use them. */
+/**
+ * This much of an emitted method's price is free. The rates of room-limits.ts already limit emits, and a game at one address must be able to use
+ * them in full.
+ */
 const FREE_EMIT_MS = 0.25
 
-/** The verified JWTs whose users are remembered. */
+/** For how many verified JWTs the user is remembered. */
 const JWTS = 8_192
 
 type Run = (call: Call) => Answer | Promise<Answer>
@@ -42,9 +49,10 @@ export class Visits {
   readonly #node: string
   readonly #now: () => Millis
   readonly #shares = new Shares()
-  /** The calls and watches in flight, by what a MethodRun shows of them. */
+  /** The meters of the calls and watches in flight, by the fields that a MethodRun has too: whether it is a watch, the address and the path. */
   readonly #meters = new Map<string, Set<Meter>>()
   readonly #users = new LruMap<string, Visitor>(JWTS)
+  /** How many delayed refusals each visitor has waiting. */
   readonly #held = new Map<Visitor, number>()
   #sample = { at: 0, active: 0 }
 
@@ -63,14 +71,14 @@ export class Visits {
     }))
   }
 
-  /** Begins to listen to the node. Returns a function that ends it. */
+  /** Subscribes to the prices that the node publishes. Returns a function that unsubscribes. */
   begin(): () => void {
     const onRun = (run: unknown): void => this.#meter(run as MethodRun)
     subscribe(METHOD_RUNS, onRun)
     return () => void unsubscribe(METHOD_RUNS, onRun)
   }
 
-  /** @param values in the request's body and query */
+  /** Runs a request, within its share if it is a visitor's. @param values the number of JSON values in its body and query */
   serve(call: Call, values: number, run: Run): Answer | Promise<Answer> {
     const { right, isForClass } = call.about
     if (right !== 'read' && right !== 'write' && !isForClass) return run(call)
@@ -88,7 +96,7 @@ export class Visits {
     }
   }
 
-  /** Notes that the visitor uses the node. `jwt` is a JWT whose user is not known yet. */
+  /** Identifies the visitor by the user of its JWT, or else by its address, and notes that it uses the node. Returns `jwt` if its user is not known yet. */
   #arrive(call: Call, inputMs: number): Pick<Ticket, 'visit' | 'jwt'> {
     const { about, params, connection, address, method } = call
     const jwt = about.isForOwnedKeys || about.isForClass ? undefined : call.headers[JWT_HEADER]?.toString()
@@ -117,7 +125,7 @@ export class Visits {
     this.#sample = { at, active }
   }
 
-  /** Returns what was paid. @throws HalleyError BUSY */
+  /** Waits out a delay. After a refusal it waits too, and then decides once more. Returns what was paid. @throws HalleyError BUSY */
   async #wait(call: Call, visit: Visit, first: ReturnType<Shares['decide']>): Promise<number> {
     const [gone, { visitor }] = [call.signal(), visit]
     let decision = first
@@ -160,7 +168,7 @@ export class Visits {
     }
   }
 
-  /** An emit keeps its place among those of its connection, so it never waits. It is dropped where a request would be refused. */
+  /** Runs an emit. It must keep its place among those of its connection, so it is never delayed. It is dropped where a request would be refused. */
   async #emit(call: Call, send: () => Promise<CallResult>): Promise<void> {
     const { visit } = this.#arrive(call, 0)
     const decision = this.#shares.decide(visit, this.#now())
@@ -206,7 +214,7 @@ export class Visits {
       }
     }
     const unmeter = this.#addMeter(call, charge)
-    // Nobody asks for the next state of a client that is gone.
+    // The `finally` below may never run if the client is gone, because nobody then asks for the next state.
     call.signal().addEventListener('abort', unmeter)
     try {
       for await (const state of states) {
@@ -236,7 +244,7 @@ export class Visits {
     }
   }
 
-  /** Requests that look the same take turns, as they do at the instance. */
+  /** Passes the price of a run to its request. If several requests match, they are charged in turn, as the instance runs them in turn. */
   #meter({ node, address, path, isWatch, ms }: MethodRun): void {
     const meters = node === this.#node ? this.#meters.get(`${isWatch} ${address} ${path}`) : undefined
     const [meter] = meters ?? []

@@ -78,8 +78,8 @@ export class Connections {
     server.on(isSecure ? 'secureConnection' : 'connection', (socket: Socket) =>
       this.#strangers.listen(this.of(socket), socket)
     )
-    // A server that stops closes its idle connections. Node.js also takes a connection for idle while its answer is still being sent.
-    // So closing them waits until no request is in flight.
+    // A server that stops closes its idle connections. But Node.js also takes a connection for idle while its answer is still being sent. So the
+    // closing is put off until no request is in flight.
     const closeIdle = server.closeIdleConnections.bind(server)
     server.closeIdleConnections = () => {
       if (this.#all.values().every(({ requests }) => requests === 0)) closeIdle()
@@ -87,7 +87,7 @@ export class Connections {
     }
   }
 
-  /** @param socket of a request */
+  /** The connection of a request's socket. */
   of(socket: Socket): Connection {
     return this.#bySocket.get(socket) as Connection
   }
@@ -162,7 +162,7 @@ export class Connections {
     return !this.#strangers.has(connection)
   }
 
-  /** Gives the connection a slot, if necessary one of the source that has the most. @throws GatewayError CONNECTIONS_FULL */
+  /** Gives the connection a slot, if necessary by taking one from the source that has the most. @throws GatewayError CONNECTIONS_FULL */
   takeSlot(connection: Connection): void {
     if (this.takeSlotIfFree(connection)) return
     const { counts, notice } = this.#options
@@ -270,7 +270,7 @@ export class Connections {
     socket.once('close', () => this.close(connection))
   }
 
-  // Node.js does not expose the TCP socket under a TLS socket, but both have the same endpoints.
+  // Links each TLS socket to its connection. Node.js does not expose the TCP socket under a TLS socket, but both have the same endpoints.
   #followHandshakes(server: TlsServer): void {
     const handshakes = new Map<string, Connection>()
     const endpointsOf = (socket: Socket) =>

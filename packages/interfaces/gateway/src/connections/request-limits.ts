@@ -26,7 +26,7 @@ export function chargeMemory(app: FastifyInstance, connections: Connections): vo
     done()
   })
   app.addHook('onSend', ({ routeOptions }, reply, payload, done) => {
-    // Other bytes are files, which all responses share.
+    // Only a text, or the bytes from a class that answers HTTP, is charged. Other buffers are files, which all responses share.
     const isOwn =
       typeof payload === 'string' || (Buffer.isBuffer(payload) && routeOptions.config.about?.isForClass)
     done(null, isOwn ? connections.holdFor(reply.raw, payload) : payload)

@@ -103,7 +103,7 @@ export function answerClientErrors(
       connections.report(connection, error)
       connection.isDraining = true
       const draining = drained(socket, socket)
-      // The client would take the error for the answer to an earlier request, which may have taken effect.
+      // The error waits for the earlier answers. The client would otherwise take it for the answer to an earlier request, which may have taken effect.
       afterAnswers(connection, () => {
         socket.end(answerTo(error, onFault))
         void draining.then(() => socket.destroySoon())

@@ -1,7 +1,7 @@
 // Limits unauthenticated connections ("strangers"): those that have not yet presented a token to a gateway that requires one. Each gets a
 // few seconds and a few kilobytes for the TLS handshake and the headers together.
 //
-// In a get, the token's header comes after the URL, which may hold a payload of 64 KiB, so strangers share a small reserve beyond their
+// In a get, the token's header comes after the URL, which may hold a payload of 64 KiB. So strangers share a small reserve of bytes beyond their
 // allowance. Node.js does not report reads during a TLS handshake, so the sockets of strangers are also polled.
 import type { Socket } from 'node:net'
 import { Quota, type Source } from '@halley/model'

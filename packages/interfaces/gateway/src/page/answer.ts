@@ -11,7 +11,7 @@ export interface PageRequest {
   readonly headers: IncomingHttpHeaders
 }
 
-/** The options of the page's client: those that the operator has given, and those for a page that has none of its own. */
+/** The JSON of `halley.json`, the options of the page's client: `given` by the operator, or `assumed` for a page that has no such file of its own. */
 export interface ClientOptions {
   readonly given: string | undefined
   readonly assumed: string
@@ -25,13 +25,14 @@ const COMPRESSED_BYTES = 1_024
 /** A browser may keep the file, but has to ask whether it has changed. */
 const REVALIDATE = 'no-cache'
 
+/** Answers with the first that applies: the client's options, a file of the current page, a redirect to a folder, a file of an earlier page, the fallback. */
 export async function answerPage(site: Site, request: PageRequest, options: ClientOptions): Promise<Answer> {
   const { path: encoded, query } = splitUrl(request.url)
   const path = decoded(encoded)
   if (path === undefined) return plain(400, 'The path is not valid.')
   if (path === OPTIONS_FILE && options.given !== undefined) return json(options.given)
   const { headers } = request
-  // A file that is named after its contents is the same in a newer release, so the node need not ask for one.
+  // A file with the hash of its contents in its name is the same in a newer release, so the node need not check whether there is one.
   const known = site.known?.find(path, headers.host)
   if (known?.isHashed) return fileAnswer(site, known, headers)
   const page = await site.current()
@@ -49,7 +50,10 @@ export async function answerPage(site: Site, request: PageRequest, options: Clie
   return earlier === undefined ? fallback(site, page, path, headers) : fileAnswer(site, earlier, headers)
 }
 
-/** An open tab may load any file of its release. But a route, a document, or a file for crawlers and other servers ends with its page. */
+/**
+ * Whether the path may be served from an earlier release's page. An open tab may load any file of its release. But routes, HTML documents, and
+ * files for crawlers and other servers are served only from the current page.
+ */
 function isKeptForTabs(path: string): boolean {
   return (
     /\.\w+$/.test(path) &&
@@ -58,7 +62,10 @@ function isKeptForTabs(path: string): boolean {
   )
 }
 
-/** A page with a `404.html` has a file for each of its addresses. Any other has routes of its own, which one HTML file shows. */
+/**
+ * The answer for a path without a file. A page with a `404.html` has a file for each of its addresses, so it gets that. Any other page is taken
+ * to route in the browser, and gets `200.html` or `index.html`.
+ */
 async function fallback(site: Site, page: Page, path: string, headers: IncomingHttpHeaders): Promise<Answer> {
   const standIn = (name: string) => page.standIn(name, path, headers.host)
   const [notFound, shell] = [standIn('404.html'), standIn('200.html') ?? standIn('index.html')]
@@ -79,7 +86,7 @@ async function fileAnswer(
   const type = own['content-type'] ?? mediaTypeOf(file.path)
   const mayCompress = isCompressible(type) && file.bytes >= COMPRESSED_BYTES
   const encoding = mayCompress && headers.range === undefined ? encodingFor(headers) : 'identity'
-  // After a 304, a browser keeps the headers that it has. So other headers need another tag.
+  // After a 304, a browser keeps the headers that it has. So the ETag covers the author's headers too.
   const tag = tagOf(file, ...Object.entries(own).flat())
   const etag = `"${tag}${encoding === 'identity' ? '' : `-${encoding}`}"`
   const cached = {

@@ -46,7 +46,10 @@ export class Page {
     return { file, headers: { ...(isHashed && { 'cache-control': FOR_A_YEAR }), ...own }, isHashed }
   }
 
-  /** The file `name` as the answer for a path that has none. A rule for `/assets/*` must not make browsers keep that answer for a year. */
+  /**
+   * The file `name`, such as `404.html`, as the answer for a path that has no file. It gets the path's headers, except type and caching: a rule
+   * for `/assets/*` must not make browsers keep that answer for a year.
+   */
   standIn(name: string, path: string, host?: string): Resource | undefined {
     const file = this.#file(name)
     const own = this.#rules.headersFor([path], this.base, host)
@@ -60,7 +63,7 @@ export class Page {
   }
 }
 
-/** A program may have stored anything under that name, and the page's other files are served all the same. */
+/** Invalid settings count as empty: a program may have stored anything under the name of that file, and the page's other files are still served. */
 function parseSettings(text: string): PageSettings {
   let parsed: unknown
   try {

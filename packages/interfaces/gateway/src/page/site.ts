@@ -1,5 +1,5 @@
-// What a node knows of the application's pages: the current one, the earlier ones, and the contents of their files, also compressed.
-// Everything is kept in memory, so a node goes on serving what it has served while the cluster has no majority.
+// A node's cache of the application's pages: the current one, the earlier ones, and the contents of their files, also compressed. Everything is
+// kept in memory, so a node goes on serving what it has served while the cluster has no majority.
 import { hash } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import { promisify } from 'node:util'
@@ -12,7 +12,7 @@ import { type Page, type Resource, readPage } from './page.ts'
 
 export type Encoding = 'br' | 'gzip' | 'identity'
 
-/** A node that knows a release, and has last failed to read the list, waits this long to hear whether there is a newer one. */
+/** After a failed read of the list of releases, a request waits only this long for the next read, and then gets the page that the node knows. */
 const RETRY_MS = 500
 
 const COMPRESS: Record<Exclude<Encoding, 'identity'>, (bytes: Uint8Array) => Promise<Buffer>> = {
@@ -53,15 +53,15 @@ export class Site {
     return this.#pages?.current
   }
 
-  /** Undefined if there is none. @throws HalleyError if this node has never read it, and cannot now */
+  /** The current page, or undefined if there is none. @throws HalleyError if this node has never read the list of releases, and cannot now */
   async current(): Promise<Page | undefined> {
     const reading = this.#refresh()
     if (this.#pages === undefined) await reading
     else {
-      // A reading that is only slow, as after a pause, may bring a deploy that was answered long ago.
+      // A read that is merely slow, as after a pause, is awaited: it may bring a deploy that was acknowledged long ago.
       if (!this.#hasFailed) await this.#reading?.catch(() => {})
       const patience = this.#hasFailed ? [setTimeout(RETRY_MS, undefined, { ref: false })] : []
-      // The failure is not this visitor's: health and metrics report the lost majority.
+      // A failed read does not fail this request. Health and metrics report the lost majority.
       await Promise.race([reading.catch(() => {}), ...patience])
     }
     return this.known
@@ -85,7 +85,10 @@ export class Site {
     return this.#contents.forceFetch(`${tagOf(file)} ${encoding}`, { context: { file, encoding } })
   }
 
-  /** A reading that began before the request could miss a deploy that has been answered. So all who arrive during one share the next. */
+  /**
+   * Reads the list of releases. A read that began before the request could miss an acknowledged deploy, so all requests that arrive during a read
+   * share the next one.
+   */
   #refresh(): Promise<void> {
     if (this.#reading === undefined) {
       this.#reading = this.#readReleases().then(
@@ -121,7 +124,7 @@ export class Site {
   }
 }
 
-/** Names the contents of a file, and whatever else is given, at every node alike. */
+/** A hash of a file's contents and of the texts in `more`. It is the same at every node. */
 export function tagOf({ pieces }: PageFile, ...more: string[]): string {
   return hash('sha256', [...pieces, ...more].join()).slice(0, 32)
 }

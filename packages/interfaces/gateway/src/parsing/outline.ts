@@ -33,7 +33,7 @@ export function outlineOf(text: string, from = 0): Outline {
   return { end: text.length, values }
 }
 
-/** Where the value of an object's property begins. Undefined if it has none among its first `most`. */
+/** Where the value of the object's property `name` begins. Undefined if that is not among the first `most` properties. */
 export function startOfProperty(text: string, name: string, most: number): number | undefined {
   for (let [at, left] = [0, most]; left > 0; left--) {
     const start = text.indexOf('"', at)

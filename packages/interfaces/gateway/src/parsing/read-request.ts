@@ -343,7 +343,7 @@ export function invalid(message: string): ModelError {
   return new ModelError('REQUEST_INVALID', message)
 }
 
-/** The node verifies the proof, if the request needs one. */
+/** The proof in the header `Halley-Owner`, that the client holds the key of a class's owner. The node verifies it, if the request needs one. */
 export function readOwner({ headers }: Call): { readonly ownerProof?: string } {
   const proof = headers['halley-owner']
   return typeof proof === 'string' ? { ownerProof: proof } : {}

@@ -22,7 +22,7 @@ export function parseTags(text: string): '*' | readonly Tag[] {
   return tags.some((tag) => tag.text === '*') ? '*' : tags
 }
 
-/** @param versions number of versions in the answer; 0 if a get would answer something else */
+/** The ETag of an answer, without quotes. @param versions number of versions in the answer; 0 for a tag that must not match that of any get */
 export function tagOf(context: string, versions = 1): string {
   return versions === 1 ? context : `${context}-${versions}`
 }

@@ -5,13 +5,13 @@ import { GatewayError } from '../errors/errors.ts'
 import { readQuery } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
 
-/** packages/tools/cli/bin/bundle.js puts the file there, and replaces this URL. */
+/** In a build, packages/tools/cli/bin/bundle.js bundles the client, and replaces this URL with that of the bundle. */
 const FILE = new URL('../../../client/src/index.ts', import.meta.url)
 
 const CLIENT: RouteDescription = {
   does: 'Serves the [client](../build/client.md) as a JavaScript module for web pages.',
   right: 'none',
-  // This lets the client tell a page that its origin is not allowed. A browser would only report that the module failed to load.
+  // Any page may load the client, so that the client can tell it that its origin is not allowed. A browser would only report a module that failed to load.
   isForAllPages: true,
   statuses: { 200: 'the client', 404: 'the node runs from its sources, where the client is not one file' },
   example: 'http://127.0.0.1:7070/client.js'

@@ -71,7 +71,8 @@ export function needOf(
   if (about === undefined) return { right: 'none' }
   if (about.isForClass) return about
   const isWaiting = hasParameter(about, query, 'wait')
-  // The trackers' keys and policy are objects, which a program's token must neither read nor change.
+  // Acting as a user needs `operate`. So do the objects that hold the BitTorrent trackers' keys and policy, which a program's token must not read
+  // or change.
   if (hasParameter(about, query, 'user') || isTrackers(params[0])) return { right: 'operate', isWaiting }
   const { right, isForVisitors } = about
   return isForVisitors ? { right, isForVisitors, className: params[0], isWaiting } : about
@@ -81,7 +82,7 @@ function hasParameter(about: RouteDescription, query: string, name: string): boo
   return query !== '' && about.query?.[name] !== undefined && new URLSearchParams(query).has(name)
 }
 
-/** @param key decoded or not */
+/** Whether the key is one of the BitTorrent trackers' own. @param key percent-decoded or not */
 function isTrackers(key = ''): boolean {
   return (key.includes('%') ? percentDecoded(key) : key).startsWith(TRACKER_PREFIX)
 }

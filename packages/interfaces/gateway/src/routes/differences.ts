@@ -11,7 +11,11 @@ export type Operation =
   | { readonly op: 'remove'; readonly path: string }
   | { readonly op: 'move'; readonly from: string; readonly path: string }
 
-/** @param tags what a tag identifies. A client that reconnects with the tag of a version may have another answer of its `onGet`. */
+/**
+ * Replaces the values of a watch's states with patches, if the client has asked for that.
+ * @param tags what a state's tag identifies. With `version`, a client that reconnects with the current tag may still have another result of
+ * `onGet`, so no patch builds on that state
+ */
 export function withPatches(
   { headers }: Call,
   tags: 'value' | 'version',
@@ -22,6 +26,7 @@ export function withPatches(
     : states
 }
 
+/** @param doubtful the tag of a state whose value the client may have in another form */
 async function* patched(states: AsyncIterable<State>, doubtful: unknown): AsyncGenerator<State, void, void> {
   let last: unknown
   for await (const state of states) {
@@ -45,8 +50,8 @@ function comparable({ text, values }: JsonText): unknown {
 }
 
 /**
- * What one comparison may still write, in characters of JSON. Each level of a value is written again, and each operation repeats its path,
- * so the size of the values is no bound.
+ * How many characters of JSON one comparison may still serialize. The size of the values is no bound on that work, because each level of a value
+ * is serialized again, and each operation repeats its path.
  */
 interface Budget {
   left: number
@@ -97,7 +102,7 @@ function inObject(
   const patch = Object.keys(before)
     .filter((name) => !Object.hasOwn(after, name))
     .map((name): Operation => ({ op: 'remove', path: pathOf(name) }))
-  // A new property comes last, so those that have to follow it are moved there too. JavaScript keeps integer names sorted by itself.
+  // A patch adds a new property at the end, so the properties that have to follow it are moved there too. JavaScript sorts integer names by itself.
   let [at, isInPlace] = [0, true]
   for (const name of Object.keys(after)) {
     const path = pathOf(name)
@@ -150,7 +155,7 @@ function inArray(
   return patch
 }
 
-/** Items with different ids are not compared, because one has come and the other has gone. */
+/** The `key` or `id` of an item. Items with different ids are not compared, because one has come and the other has gone. */
 function idOf(item: unknown): unknown {
   return isPlainObject(item) ? (item.key ?? item.id) : undefined
 }

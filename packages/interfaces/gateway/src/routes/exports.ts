@@ -57,7 +57,7 @@ const EXPORT: RouteDescription = {
   example: 'http://127.0.0.1:7070/v1/export'
 }
 
-/** Fewer than a node admits at a time when it starts. */
+/** The limit on objects in one import request. It is fewer than a node that has just started admits at a time. */
 const BATCH_OBJECTS = 128
 
 const IMPORT: RouteDescription = {

@@ -40,7 +40,7 @@ async function answer(classes: Classes, call: Call): Promise<Answer> {
   const [name = '', id = ''] = params
   if (original === undefined) throw new GatewayError('ROUTE_UNKNOWN', 'a WebSocket does not carry this route')
   const url = URL.parse(original.url)
-  // The class must not see a path outside its own, nor a Host that is none.
+  // The class must not see a path outside its instance's, nor a malformed Host.
   if (url === null || url.username + url.password !== '' || !url.pathname.startsWith(original.path))
     throw new GatewayError('URL_INVALID', 'the Host is malformed, or the path leaves the instance')
   const content = body === undefined ? null : Buffer.from(body.text, 'latin1')

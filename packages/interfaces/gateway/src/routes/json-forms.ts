@@ -1,5 +1,6 @@
-// Chooses the JSON in which a client gets dates, maps and sets. Released clients would misread their forms, and other programs expect plain
-// JSON. So only a client that asks gets the forms, with a header, or for a whole WebSocket with a subprotocol.
+// Chooses the JSON in which a client gets dates, maps and sets: typed forms such as {"$object": ["Set", [1, 2]]}, or plain text, objects and
+// arrays. Earlier clients would misread the typed forms, and other programs expect plain JSON. So a client gets them only if it asks: with a
+// header, or for a whole WebSocket with a subprotocol.
 import {
   DECODER,
   decodeResult,
@@ -18,7 +19,7 @@ export const TYPES_HEADER = {
     '`true`: the answer has [the forms of dates, maps and sets](../build/objects/values.md#in-json). Otherwise they are plain text, objects and arrays'
 }
 
-/** A client offers it after `halley.pieces`, which is the one that nodes of all versions select. */
+/** A client offers this subprotocol after `halley.pieces`, which is the one that nodes of all releases select. */
 const TYPES_PROTOCOL = 'halley.types'
 
 export type JsonWriter = (value: Value) => unknown
@@ -33,7 +34,7 @@ const writePlain: JsonWriter = (value) => (value instanceof JsonText ? value : t
 /** A result of up to this many bytes is decoded within a millisecond, whatever its shape. */
 const SMALL_RESULT_BYTES = 2_048
 
-/** Has the node give a large result as JSON text. Only the writer of `jsonWriterFor` may look at such a result. */
+/** Makes the node return a large result as JSON text (`JsonText`) instead of decoding it. Only the writer of `jsonWriterFor` may look at such a result. */
 export function resultsAsJson<Options extends object>(call: Call, options: Options): Options {
   const decoding: Options & { [DECODER]?: ResultDecoder } = options
   decoding[DECODER] = takesTypes(call) ? decodeTyped : decodePlain

@@ -125,7 +125,7 @@ export function methodRoutes(classes: Classes, stopping: AbortSignal): Route[] {
 }
 
 /**
- * Only incoming.ts leads to `onRequest`. A client that called its generated method could give it any URL, any cookie, and a user.
+ * Refuses the generated method behind `onRequest`, which only incoming.ts may call. A client could otherwise give it any URL, any cookie, and a user.
  * @throws HalleyError METHOD_UNKNOWN
  */
 export function checkCallable(method: string): void {
@@ -137,8 +137,8 @@ export function checkCallable(method: string): void {
 }
 
 /**
- * What a watch of this method needs if its class is a workflow. The right `read` may only follow a run. A run itself decides about a
- * visitor, but only if the watch has begun as a visitor's, so any other ends when its token is lowered to `call`.
+ * The check of rights for a watch of this method, in case its class is a workflow. The right `read` allows only watching a run's status. For a
+ * visitor, the run itself decides, but only if the watch began as a visitor's. Any other watch ends when its token is lowered to `call`.
  */
 export function runRights(call: Call, method: string): { readonly authorizeRun?: () => void } {
   return call.isVisitor()

@@ -1,9 +1,11 @@
 // Reads an object for a HEAD request, without running its onGet.
 //
-// Running onGet and keeping its effects would consume whatever the object hands out, although nobody receives it. Running it and discarding
-// the effects would leak the answer for free: its length and status reveal whether a guessed password is right. So HEAD shows no more of
-// such an object than `inspect` does. Every get here is pinned to the hash of code without an onGet, so it fails if the object is replaced
-// meanwhile.
+// Running onGet and keeping its effects would consume whatever the object hands out, although nobody receives it. Running it and discarding the
+// effects would leak the answer for free: its length and status reveal whether a guessed password is right. So HEAD shows no more of such an
+// object than `inspect` does.
+//
+// Every get here has a pin: the hash of the code that the object must have, which is code without an onGet. So the get fails if the object is
+// replaced meanwhile. The first get tries the pin for an object without code. If that fails, `inspect` tells which code the object has.
 import { wallMs } from '@halley/clock'
 import { NO_CODE_PIN } from '@halley/model'
 import { type GetOptions, type GetResult, HalleyError, type HalleyNode } from 'halley'

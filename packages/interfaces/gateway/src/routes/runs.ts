@@ -173,6 +173,7 @@ const RESUME: RouteDescription = {
   example: `-X POST ${EXAMPLE}/invoice-7/resume`
 }
 
+/** What the two routes that read a run's journal have in common. */
 const LOOK = {
   right: 'write',
   path: PATH,
@@ -294,7 +295,7 @@ export function runRoutes(classes: Classes, stopping: AbortSignal): Route[] {
   ]
 }
 
-/** A method starts a run by a message, which may arrive after the method's caller has its answer. */
+/** How long a request with `wait` waits for an unknown run. A method starts a run by a message, which may arrive after the method's caller has its answer. */
 const UNKNOWN_RUN_MS = 10_000
 
 /** One request for one run. */
@@ -427,7 +428,7 @@ function wholeNumber(name: string, text = '0'): number {
   throw invalid(`"${name}" has to be a whole number`)
 }
 
-/** @throws any other error */
+/** Turns one of a run's own refusals into an answer with its HTTP status. @throws any other error */
 function refusalOf(error: unknown): Answer {
   if (!(error instanceof HalleyError) || !Object.hasOwn(REFUSALS, error.code)) throw error
   const { code, message, details } = error

@@ -96,7 +96,7 @@ export class Timeline {
   }
 }
 
-/** For a step that has ended without an outcome of its own. */
+/** The state of a step that has ended without an outcome of its own, judged by the entry that ended it. */
 function stateAfter(
   { kind, until = Infinity }: TimelineItem,
   { type, at }: JournalEntry
