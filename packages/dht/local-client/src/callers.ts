@@ -1,4 +1,5 @@
-// Makes the caller of a request from its options, for requests to objects (client.ts) and for query functions (queries/queries.ts).
+// Builds the `Caller` of a request from its options: the node, address and user that handlers see. It serves requests to objects (client.ts) and
+// query functions (packages/ordered/classes/src/queries).
 import { type Caller, type Login, loginOf, type Mutable, PROOF_CHARACTERS } from '@halley/model'
 import { checked, HalleyError } from './errors.ts'
 import type { WatchOptions } from './options.ts'
@@ -10,7 +11,7 @@ export function callerOf(id: string, { address, proof, jwt, actAs }: WatchOption
       'REQUEST_INVALID',
       'a request has one user: give a proof, a JWT, or a user to act as'
     )
-  // An empty literal has room for four properties.
+  // Built from `{}` for speed: V8 gives an empty literal room for four properties.
   const caller = {} as Mutable<Caller>
   caller.id = id
   if (address !== undefined) caller.address = address
@@ -19,6 +20,7 @@ export function callerOf(id: string, { address, proof, jwt, actAs }: WatchOption
   return caller
 }
 
+/** Stands in for the identity provider at a node that has none. It refuses every JWT. */
 export const NO_PROVIDER = { verify: refuseJwt, follow: refuseJwt }
 
 async function refuseJwt(): Promise<never> {

@@ -1,5 +1,5 @@
-// Implements call, get, put, delete, watch and the other requests of the library (api.ts): validates and encodes each request, hands it to the
-// local node, and decodes the response into a result or a HalleyError.
+// Implements call, get, put, delete, watch and the other requests of the library (packages/interfaces/library/src/api/api.ts). It validates and
+// encodes each request, hands it to the local node, and decodes the response into a result or a HalleyError.
 import { randomBytes } from 'node:crypto'
 import {
   type Attempt,
@@ -120,7 +120,7 @@ export interface Asked {
   now(): Millis
 }
 
-/** The identity provider of a node (sign-in/provider.ts). */
+/** The identity provider of a node (packages/interfaces/library/src/auth/sign-in/provider.ts). */
 export interface SignIn {
   /** @throws HalleyError JWT_INVALID, JWT_EXPIRED, JWT_KEYS_UNAVAILABLE */
   verify(jwt: string): Promise<{ readonly login: Login }>
@@ -128,15 +128,18 @@ export interface SignIn {
   follow(jwt: string, signal: AbortSignal): Promise<void>
 }
 
-/** A state of a watch. That of a method names the other instances that the method has read, if any. */
+/** A state that a watch yields. If a method is watched, `reads` names the other instances that the method has read. */
 export type MethodChange = Change & { readonly reads?: readonly SeenRead[] }
 
 type SendOptions = PutOptions & Pick<CallOptions, 'after' | 'onWaiting'>
 
-/** A node's own reads of instances (dht/model/src/reads.ts). They are no methods of `Client`, which programs also get. */
+/**
+ * The reads of instances that the node makes on behalf of other code (dht/model/src/reads.ts). They are not methods of `Client`, because that
+ * class is exported to programs.
+ */
 interface InstanceReads {
   read(request: GetRequest, object: string): Promise<ClientResponse>
-  /** The response to a read, and again after each change of the instance. @param reader its address only pays for the watch */
+  /** Yields the response to a read, and again after each change of the instance. @param reader its address serves only to charge for the watch */
   follow(
     request: GetRequest,
     reader: Pick<Caller, 'object' | 'address'>,
@@ -144,6 +147,7 @@ interface InstanceReads {
   ): AsyncGenerator<ClientResponse, void, void>
 }
 
+/** Gives the internal reads of a client. The static block of `Client` assigns this function and the next, because they use private fields. */
 export let readsThrough: (client: Client) => InstanceReads
 
 /** Counts a call that has failed before it reached `Client.call`. */
@@ -185,7 +189,7 @@ export class Client {
     this.#counters = counters
   }
 
-  /** @param ownerProof for a write of the catalog of classes. It is not among the options, so that only classes/ can pass it */
+  /** @param ownerProof for a write of the catalog of classes. It is not among the options, so that only @halley/classes can pass it */
   async put(key: string, options: PutOptions, ownerProof?: string): Promise<WriteResult> {
     this.#counters.add('puts')
     const request = checked(() =>
@@ -204,7 +208,8 @@ export class Client {
         this.#node.now()
       )
       return {
-        // A put with `over` always has conditions, even if they are empty, because 0.3.0 reads `over` only with them (dht/model/src/legacy/conditions.ts).
+        // `over` is the kind of write: `set`, `deploy`, or `rehearse` for the dry run of a deploy. A put with `over` always has conditions, even
+        // empty ones, because 0.3.0 reads `over` only with them (dht/model/src/legacy/conditions.ts).
         conditions: {},
         ...put,
         ...(ttl === 'keep' ? { keeps: 'lifetime' as const } : {}),
@@ -224,7 +229,7 @@ export class Client {
     return toWriteResult(request.key, await this.#send(request, options))
   }
 
-  /** Calls a method of an instance. calls/calls.ts finds the class for it. */
+  /** Calls a method of an instance. The caller has already looked up its class (packages/ordered/classes/src/calls/calls.ts). */
   async call(
     key: string,
     { payload, instance, connection, onReads }: MethodCall,
@@ -245,7 +250,7 @@ export class Client {
     return resultOf(response, isOrdered(request.key), decoderOf(options))
   }
 
-  /** @param instance has the get upgrade or remove an instance of a class. It is not among the options, so that only classes/ can pass it */
+  /** @param instance makes the get upgrade or remove an instance of a class. It is not among the options, so that only @halley/classes can pass it */
   async get(
     key: string,
     { payload, wait, pin, ownCopy, ...options }: GetOptions = {},
@@ -373,7 +378,7 @@ export class Client {
     return { ...result, found: result.versions.length > 0 }
   }
 
-  /** Stores versions from an export. @param staged the token of the object's rows, if they were uploaded beforehand (rows.ts) */
+  /** Stores versions from an export. @param staged the token of the object's rows, if they were uploaded beforehand (the library's backup/rows.ts) */
   async restore(
     key: string,
     versions: readonly ExportedVersion[],
@@ -475,7 +480,7 @@ export class Client {
     const { requestId, traced = false, signal, idempotencyKey } = options
     if (idempotencyKey !== undefined) caller.attempt = attemptOf(idempotencyKey, options)
     if (waitMs !== undefined) caller.capability = this.#capability(waitMs)
-    // The driver notices only later aborts.
+    // The driver notices only aborts that happen after it has got the request.
     if (signal?.aborted) throw new HalleyError('TIMEOUT', 'the client has stopped waiting; nothing was done')
     const name = requestId === undefined ? undefined : { id: checkedId(requestId), isTraced: traced }
     return this.#node.request(request, caller, waitMs, name, signal, options.onWaiting)
@@ -486,17 +491,19 @@ export class Client {
     { after, idempotencyKey }: SendOptions,
     { failure }: FailedResponse
   ): HalleyError {
-    // The node reads its own objects, such as the catalog of classes, for many requests at once or for none.
+    // A failed read of Halley's own objects, such as the catalog of classes, is not a client's failure: it serves many requests at once, or none.
     const isOwnRead = isOwnKey(request.key) && (request.op === 'get' || request.op === 'inspect')
     if (!isOwnRead) this.#counters.add('failures')
     if (request.op === 'call' && !isOutOfTurn(failure, after)) this.#counters.add('failedMethodCalls')
-    // Clients retry a TIMEOUT unless it has an `outcome`: with the request's id, or without one for a get that they know to be harmless.
+    // Clients retry a TIMEOUT unless it has an `outcome`. That is safe with an idempotency key, or for a harmless get. Any other change of an
+    // ordered object is therefore marked with an unknown outcome.
     const isChange = request.op === 'get' ? request.instance !== undefined : mayTakeEffect(request)
     if (failure.code === 'TIMEOUT' && isOrdered(request.key) && isChange && idempotencyKey === undefined)
       return errorOf(withUnknownOutcome(failure))
     return errorOf(failure)
   }
 
+  /** A new capability: the token with which the object can reply to this caller later, valid for `waitMs`. */
   #capability(waitMs: Millis): string {
     return capabilityOf(this.#self, randomBytes(16).toString('hex'), this.#node.now() + waitMs)
   }
@@ -543,7 +550,7 @@ function checkOwnCopy({ key, payload }: GetRequest, wait: GetOptions['wait']): v
       'REQUEST_INVALID',
       'an ordered object is never read stale: its get has no "ownCopy"'
     )
-  // An object that counts wrong passwords could not count them here, so a client could guess without limit.
+  // The object could not record such a get. So one that counts wrong passwords would let a client guess without limit.
   if (payload !== undefined || wait !== undefined)
     throw new HalleyError(
       'REQUEST_INVALID',
@@ -692,7 +699,7 @@ function toWriteResult(key: Key, response: Exclude<ClientResponse, FailedRespons
   }
 }
 
-// A peer's response belongs to another kind of request.
+// The error for a peer's response that belongs to another kind of request.
 function wrongResponse({ op, coordinator }: { op: string; coordinator: string }): HalleyError {
   return new HalleyError('TIMEOUT', `the coordinator ${coordinator} answered another kind of request (${op})`)
 }

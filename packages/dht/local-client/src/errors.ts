@@ -1,4 +1,4 @@
-// The library's error class, which carries the stable error codes.
+// The library's error class, `HalleyError`, with the library's own error codes and the conversion of other packages' errors.
 import { type ClientResponse, CodedError, type Failure } from '@halley/model'
 
 /** Codes that the library adds to those of the packages below. docs/reference/errors.md is generated from this table. */

@@ -1,5 +1,6 @@
-// The export format of objects: everything that belongs to an object, without the metadata of its copies. Its versions are plain values, so
-// that other programs can read and write them, too.
+// The export format of objects, with the conversions in both directions and the paging of an export over many nodes. An exported object has
+// everything that belongs to it, but not the metadata of its copies. Its versions are plain values, so that other programs can read and write
+// them.
 import {
   type Actor,
   CONTENT_FIELDS,
@@ -125,7 +126,7 @@ export function exportLine({ versions, rows, ...name }: ExportedObject): object 
 
 // ── pages ──
 
-/** The nodes that one lookup finds: Kademlia's k. A node that knows fewer has no full bucket, and so knows all. */
+/** The number of nodes that one lookup finds: Kademlia's k. A node that knows fewer has no full bucket, and so knows all nodes. */
 const NEAREST = 20
 
 /** Lookups in flight. */
@@ -235,7 +236,7 @@ const ACTOR: Actor = '0000000000000001'
 
 /**
  * The versions as a record, without those that have expired.
- * @param staged the token under which the object's rows were uploaded beforehand (rows.ts). It is passed in place of the incarnation id.
+ * @param staged the token under which the object's rows were uploaded beforehand (the library's backup/rows.ts). It travels in the field `born`.
  * @throws ModelError if a part of them is wrong
  */
 export function recordOf(

@@ -18,7 +18,7 @@ const GUARDS = [
   'actAs'
 ]
 
-/** The gateway gives these with most requests, so they skip the check. */
+/** The gateway passes these options with most requests, so they skip the check. */
 const HARMLESS = new Set([
   'address',
   'requestId',
@@ -32,7 +32,7 @@ const HARMLESS = new Set([
 const BY_LOWER_CASE = new Map(GUARDS.map((guard) => [guard.toLowerCase(), guard]))
 
 /**
- * @param lacking the guards that this method does not have. None has `user`: only `halley-dht/client` signs requests.
+ * @param lacking the guards that the calling method does not support. `user` is always refused: only `halley-dht/client` signs requests.
  * @throws HalleyError REQUEST_INVALID
  */
 export function checkGuards(options: object, ...lacking: string[]): void {

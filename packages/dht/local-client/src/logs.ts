@@ -1,5 +1,5 @@
-// Logs of handlers that ran at this node: the lines of `comet.log`, and the reasons of failures. They are kept in memory. An object may
-// log private data, so other nodes can read only those of classes, and only if they may export (../activity).
+// Logs of handlers that ran at this node: the lines of `comet.log`, and the reasons of failures. They are kept in memory. An object may log
+// private data, so other nodes can read only the logs of classes, and only if they may export (packages/ordered/classes/src/activity).
 //
 //   const logs = new Logs(now)
 //   logs.heard('greeting', 'get', outcome)
@@ -29,7 +29,7 @@ const LINE_OVERHEAD = 512
 /** Classes for which the node remembers that it has dropped lines. */
 const CLASSES = 256
 
-/** A method that is called all the time would fill the log with its warning. So each is logged once in this time. */
+/** Each warning is logged at most once in this time. Otherwise a method that is called constantly would fill the log with it. */
 const WARNING_MS = 600_000
 
 /** Warnings for which the node remembers when it has logged them. */
@@ -51,10 +51,10 @@ export class Logs {
   readonly #onLine: Listener | undefined
   /** The object that logged least recently comes first. */
   readonly #byKey = new Map<string, ObjectLog>()
-  /** The number of the last dropped line, by the start of the keys up to their first slash. */
+  /** The number of the last dropped line of each class. The map's keys are `CLASS/`: an object's key up to its first slash. */
   readonly #lostUpTo = new LruMap<string, number>(CLASSES)
   readonly #warnedAt = new LruMap<string, number>(WARNINGS)
-  /** Is told of each failure, with its method or event. */
+  /** Called for each failure. `source` is the method, or else the kind of event. */
   onFailure?: (key: string, source: string, failure: Failure, at: number) => void
   #characters = 0
   #lastSeq = 0
@@ -179,7 +179,10 @@ function sourceOf(event: string, invocation: Invocation | undefined): Source {
   return method === undefined ? { event } : { event: invocation?.isCall ? 'call' : event, method }
 }
 
-/** A page may follow a run before it has started. A message to such a run is lost, though, and so stays a failure. */
+/**
+ * Whether the failure only says that a workflow's run does not exist. That is not logged, because a page may follow a run before it has started.
+ * A message to such a run is lost, though, so its failure is logged.
+ */
 function isUnknownRun({ event }: Source, failure: Failure): boolean {
   const { thrown, line } = { ...failure, ...failure.details } as Record<string, unknown>
   return thrown === 'RUN_UNKNOWN' && line === undefined && event !== 'message'

@@ -5,7 +5,7 @@
 // revoked or unknown key does not count.
 //
 //   signature     <public key>.<signature>, both base64url: 43 and 86 characters
-//   what is signed   "halley code 1\n" and the SHA-256 of the source in hex: the code, with whatever state, under whatever key
+//   what is signed   "halley code 1\n" and the SHA-256 of the source in hex. So it holds for any state and any key.
 import {
   createHash,
   createPrivateKey,

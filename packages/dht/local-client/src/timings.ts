@@ -1,8 +1,7 @@
 // Latency histograms for the parts of a request at this node: commits to the disk, answers of other nodes, runs of handlers. They tell
 // which part makes a node slow.
 //
-// The Prometheus client library takes half a microsecond for each value, which is too much for parts that take a few. This code takes a
-// tenth.
+// The Prometheus client library takes half a microsecond for each value, which is too much for parts that take a few microseconds. This code takes a tenth.
 
 /** Upper bounds of the buckets, in seconds: from a cached get to the request timeout of a node. */
 export const TIMING_BOUNDS: readonly number[] = [
@@ -34,7 +33,7 @@ interface Histogram extends Timing {
 export class Timings {
   readonly #histograms: Histogram[] = []
 
-  /** @param ms how long it took, each of these `times` */
+  /** Records `times` operations, each of which took `ms`. */
   add(part: Timing['part'], operation: string, ms: number, times = 1): void {
     let histogram = this.#histograms.find((one) => one.operation === operation && one.part === part)
     if (histogram === undefined) {

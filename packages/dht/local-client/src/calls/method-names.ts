@@ -1,5 +1,5 @@
-// The sandbox runs every method of a class as `onGet`, or as `onMessage`, which the author never wrote. So errors and log lines get the name
-// of the method here.
+// Puts the name of the called method into errors and log lines. The sandbox runs every method of a class as a generated `onGet` or `onMessage`,
+// and these names would mean nothing to the author.
 import {
   classNameOf,
   decodeBoxed,
@@ -14,7 +14,7 @@ import {
 } from '@halley/model'
 import type { Invocation } from '@halley/objects'
 
-/** The name comes from the caller, who may have made it up. */
+/** A method's name is cut to this length, because it comes from the caller, who may have made it up. */
 const NAME_CHARACTERS = 64
 
 /** The method that an invocation calls, if it is a call or a message for an instance. */
@@ -60,4 +60,5 @@ const HANDLER = /(?<=^|^what |^reading the input of )on(?:Get|Message)\b/
 /** The sandbox gets a call as the payload `[method, ...arguments]`. */
 const PAYLOAD = /^the caller\.payload\[(\d+)\]/
 
+/** Matches the stack frames of the generated code around the author's class. */
 const ADAPTER_FRAMES = /^.*\(generated code\)$\n?/gm

@@ -1,4 +1,4 @@
-// A call of a method as the cores take it, and its result and errors as the caller gets them.
+// Encodes a call of a method for the cores, and converts the response into the result or the error that the caller gets.
 import {
   type ClientResponse,
   type ConnectionTerms,
@@ -21,7 +21,7 @@ export interface MethodCall {
   /** The version of the class that the instance should have, and whether the call may create it. */
   readonly instance: InstanceTerms
   readonly connection?: ConnectionTerms | undefined
-  /** Is told what a join or an emit has read of other instances. */
+  /** Called with what a room's join or emit has read of other instances. */
   readonly onReads?: (reads: readonly SeenRead[]) => void
 }
 
@@ -34,7 +34,7 @@ export function encodeCall(method: string, args: readonly Value[], limit = PAYLO
   }
 }
 
-/** Names a wrong argument by its own index. */
+/** Encodes the arguments without the method's name, so that the error names a wrong argument by its own index. */
 function argumentError(args: readonly Value[]): unknown {
   try {
     return void encodeValue(args, 'the arguments', Infinity)
@@ -56,7 +56,7 @@ export function resultOf(
   return { value, usage, coordinator }
 }
 
-/** Whether a call was refused because it was ahead of its predecessor. The client sends it again, so the call has not failed. */
+/** Whether a call was refused because it arrived before the call that it has to follow (`after`). The client sends it again, so it has not failed. */
 export function isOutOfTurn({ code }: { readonly code: string }, after: string | undefined): boolean {
   return code === OUT_OF_TURN.code && after !== undefined
 }
