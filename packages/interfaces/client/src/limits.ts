@@ -13,7 +13,7 @@ const LIMITS = {
   value: 1024 * KiB + 5,
   payload: 64 * KiB,
   presence: 4 * KiB,
-  code: 256 * KiB,
+  code: 1024 * KiB,
   /** The size of a request as JSON. */
   request: 6 * 1024 * KiB + 64 * KiB
 }

@@ -3,7 +3,7 @@ import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { after, before, type TestContext, test } from 'node:test'
 import { type Gateway, startGateway } from '@halley/gateway'
-import { KEY_BYTES, PAYLOAD_BYTES, PLAIN_VALUE_BYTES } from '@halley/model'
+import { CLASS_BYTES, KEY_BYTES, PAYLOAD_BYTES, PLAIN_VALUE_BYTES } from '@halley/model'
 import { createNode, type HalleyNode } from 'halley'
 import { type Client, createClient, createUser, type Value } from '../src/index.ts'
 
@@ -182,6 +182,8 @@ test('keys and sizes are checked before anything is sent', async (t) => {
   const open = connected(t)
   await open.set(key, value)
   assert.ok((await open.get(key)).value === value)
+  await open.put('long code', { code: 'export default { onGet: () => 1 }'.padEnd(CLASS_BYTES) })
+  assert.equal((await open.get('long code')).value, 1)
 })
 
 test('a condition that is misspelt, or that the method lacks, is refused and not ignored', async (t) => {
