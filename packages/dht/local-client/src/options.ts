@@ -197,7 +197,7 @@ export interface WriteResult extends Answer {
   readonly codeKept?: true
   /** For a put: all current versions, if there are several concurrent ones. */
   readonly concurrent?: readonly string[]
-  /** From the import of an ordered object: why the revisions could not be raised first. */
+  /** Never set: an import fails if it cannot raise the revisions. */
   readonly flaw?: string
 }
 

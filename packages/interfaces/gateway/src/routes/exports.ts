@@ -87,7 +87,7 @@ const IMPORT: RouteDescription = {
   answer: {
     versions: 'names of the new versions; empty if the object had expired, and for a part of its rows',
     revision: 'of an ordered object',
-    flaw: 'present if the revisions could not be raised: why',
+    flaw: 'absent: an import fails if it cannot raise the revisions',
     results: 'for `objects`: the answer to each, or its `error`'
   },
   errors: [
