@@ -3,8 +3,9 @@
 //   next event ──► attempt in this thread (pool/attempts.ts) ──► outcome ──► the caller takes it ──► next event
 //        └───────► one job on a worker for all that are left (machine/in-turn.ts) ──► outcomes ──┘
 //
-// The state is never built as a value. It passes from event to event in QuickJS's format, and the machine adds its CBOR (translation/).
-// Only an unusual state, or one that is too large, goes through the general codecs, which also explain what is wrong with it.
+// The state is never decoded into a JavaScript value. It passes from event to event as a "message", which is an array in QuickJS's binary format
+// (values/format.ts). The machine (machine/machine.ts) also translates it to CBOR (translation/). Only a state that the translation does not support, or
+// that is too large, goes through the general codecs, which also explain what is wrong with it.
 import { decodeBoxed, decodeValue, encodeValue, PLAIN_VALUE_BYTES } from '@halley/model'
 import type {
   Action,
@@ -38,9 +39,9 @@ export interface SuspendedHandler {
   readonly invocation: Invocation
   readonly request: MachineRequest
   readonly fairness: string
-  /** Undefined while it waits in the caller's thread. */
+  /** The worker that holds the handler. Undefined while the handler waits in the caller's thread. */
   workerId: WorkerId | undefined
-  /** With `resumesInline`: its object, and the results that it has been given in the caller's thread, for a worker that has to repeat it. */
+  /** With `Batch.resumesInline`: the handler's object, and the results of its calls so far. A worker needs them to repeat the handler. */
   readonly inline?: { readonly object: string; readonly results: Uint8Array[] }
 }
 
@@ -49,6 +50,7 @@ export interface BatchParts {
   readonly executor: Executor
   readonly attempts: Attempts | undefined
   readonly translations: TranslationCache
+  /** A new id, under which a handler is stored if it is suspended. */
   nextChain(): number
   /** Registers a handler that waits. */
   suspend(reply: MachineReply, handler: SuspendedHandler): Waiting | Failed
@@ -62,10 +64,10 @@ export class BatchRun implements PlannedJob {
   readonly limits: RunLimits
   readonly object: string
   #state: Uint8Array | undefined
-  /** The state as the message `[state]`. Undefined if there is none, or if it is unusual or not translated yet. */
+  /** The state as the message `[state]`. Undefined if there is no state, or if it is not translated yet or cannot be. */
   #message: Uint8Array | undefined
   #local: Value | undefined
-  /** The next event, and the steps of those before it. */
+  /** The index of the next event, and the steps that the earlier events have taken. */
   #index = 0
   #work = 0
   #isOver = false
@@ -108,6 +110,7 @@ export class BatchRun implements PlannedJob {
     return !this.#isOver && this.#index < this.#batch.events.length && this.#work < BATCH.steps
   }
 
+  /** Tries the next event in this thread. Returns false if a worker has to run it. */
   #attempt(attempts: Attempts): boolean {
     const bounds = attempts.boundsOf(this.limits)
     if ((this.#state?.length ?? 0) > bounds.limits.stateBytes) return false
@@ -145,8 +148,9 @@ export class BatchRun implements PlannedJob {
     })
   }
 
+  /** Passes a job's replies to the caller. If the caller rejects a change of state, the later replies are ignored, and their events run again. */
   #takeAll(answer: MachineReply, requests: readonly EventRequest[], workerId: WorkerId): void {
-    // Any of the events may have cost the job its worker, so each runs alone.
+    // The worker was lost, and any of the events may be the cause. From now on each event gets a job of its own.
     if (
       requests.length > 1 &&
       !answer.ok &&
@@ -167,12 +171,12 @@ export class BatchRun implements PlannedJob {
         isInStep = stands || !reply.ok || !reply.stateChanged
       }
     }
-    // The reply's memory is reused.
+    // The message points into the reply's buffer, which is reused, so it is copied.
     if (this.#message !== before) this.#message = this.#message?.slice()
     if (this.#window > 1) this.#window = 2 * (this.#index - start)
   }
 
-  /** @param isInStep whether the event has run on the right state */
+  /** Handles an event that awaits a host call. Only a batch's first event may. @param isInStep whether the event has run on the right state */
   #waits(
     reply: MachineReply,
     request: EventRequest,
@@ -241,7 +245,7 @@ export class BatchRun implements PlannedJob {
     return this.#next
   }
 
-  /** The request of the next event, with the state. @param bounds if it is an attempt */
+  /** The request of the next event, with the state. @param bounds the lower limits, if the request is for an attempt */
   #first(bounds?: Bounds): EventRequest | Failed {
     const state = this.#state
     if (state !== undefined && state.length <= MAXIMAL_LIMITS.stateBytes)
@@ -264,12 +268,12 @@ export class BatchRun implements PlannedJob {
           new StoredInvocation(this.#batch, index, undefined, this.#local),
           NO_STATE
         )
-        // A job has rows, or has none.
+        // Either all events of a job have rows, or none has.
         if ((request.rows === undefined) !== (first.rows === undefined)) break
         requests.push(request)
         work += BATCH.stepsPerByte * (this.#message.length + request.frame.length)
       } catch (error) {
-        // The event fails when its turn has come.
+        // An invalid event is reported later, when it is the next one. This call only rethrows unexpected errors.
         rejected(error)
         break
       }
@@ -303,6 +307,7 @@ function isDeletion({ type }: Action): boolean {
   return type === 'deleteSelf'
 }
 
+/** The errors that a job gets when its worker is lost. */
 const LOSSES: ReadonlySet<string> = new Set(['WALL_CLOCK_EXCEEDED', 'SANDBOX_FAULT'])
 
 /** One event of a batch. Its state is decoded only if it is read. */

@@ -35,7 +35,7 @@ export interface Caller {
 export interface SandboxEvent {
   readonly type: EventType
   readonly caller?: Caller
-  /** For an update: the value that was put. For an upgrade: the object's state under its previous code. For a message, an answer or a validation: that. */
+  /** For an update: the value that was put. For an upgrade: the state under the previous code. Otherwise the message, answer or value to validate. */
   readonly incoming?: Value
   /** For a merge: the concurrent versions. */
   readonly siblings?: Value
@@ -62,8 +62,8 @@ export interface Invocation {
   /** Makes the handler fail with LOCAL_WITHHELD as soon as it uses `local`. Default: false. */
   readonly withholdLocal?: boolean | undefined
   /**
-   * Opens what `comet.rows` works on; without it, that throws. It is called when a run first uses rows. An invocation may be run again
-   * from its start, so only the last result counts, and it has all writes when the outcome is `ok`.
+   * Opens the store behind `comet.rows`, which throws if this is absent. It is called when a run first uses rows. An invocation may run again from its
+   * start, so only the store that was opened last counts. That store has all writes when the outcome is `ok`.
    */
   readonly rows?: (() => Rows) | undefined
   readonly limits?: Partial<Limits> | undefined
@@ -111,7 +111,7 @@ export type Action =
     }
   /** An HTTP request to the destination `to`. The caller checks its options. */
   | { readonly type: 'webhook'; readonly to: string; readonly options?: Value }
-  /** The request of a workflow's `fetch`, and its end: the options of `abort` are the context of the request. The body is in pieces. */
+  /** `request` starts a workflow's `fetch`, with its body in pieces. `abort` cancels it, and its `options` are the context of that request. */
   | { readonly type: 'request' | 'abort'; readonly options?: Value; readonly body?: readonly Value[] }
   /** Answers a caller of this or an earlier event, identified by its capability. */
   | { readonly type: 'reply'; readonly capability: string; readonly data: Value }
@@ -207,7 +207,7 @@ export interface Failed {
 
 export type Outcome = Finished | Waiting | Failed
 
-/** A finished handler of a batch. */
+/** The outcome of a handler that has finished in a batch. Unlike `Finished`, it has the state in CBOR. */
 export interface Stored extends Omit<Finished, 'state'> {
   /** The state after the event, in CBOR. If it has not changed, these are the very bytes that the event was given. */
   readonly stored: Uint8Array

@@ -1,5 +1,5 @@
 // Every limit of the sandbox, with its unit, default and derivation. An invocation is one run of a handler. An image is a snapshot of the
-// interpreter's heap (machine/image.ts), and a chain is a suspended handler.
+// interpreter's heap (machine/image.ts), and a chain is a suspended handler. A stranger's code is any that an operator has not deployed.
 //
 // A limit either belongs to an invocation (`Limits`: a caller may set it for the whole sandbox or for one call) or to the sandbox as a
 // whole (`SANDBOX_LIMITS`). Exceeding a limit ends the invocation with a typed error and leaves nothing behind.
@@ -189,11 +189,12 @@ export function withRoomForStreams(limits: RunLimits): RunLimits {
 }
 
 /**
- * The limits of a workflow with the marks of the rules of 0.4.0. They are higher, so that code which has fitted without marks still does. An
- * awaited call of an async function takes up to fifty times the instructions, twelve times the steps and four times the memory.
+ * The limits of a workflow whose code has marks: calls that the bundler inserts under the rules of 0.4.0 (packages/ordered/aso/src/workflows/marked). They
+ * are higher, so that code which has fitted without marks still does. With marks, an awaited call of an async function takes up to fifty times the
+ * instructions, twelve times the steps and four times the memory.
  *
- * The first two end at three times the default of deployed code, which is as long as a coordinator waits. A plain loop still
- * runs out of instructions first.
+ * Instructions and steps are capped at three times the default of deployed code, which is as long as a coordinator waits. A plain loop still runs out of
+ * instructions first.
  */
 export function withRoomForMarks(limits: RunLimits): RunLimits {
   // A stranger's code could pose as a workflow.
@@ -211,12 +212,13 @@ export function withRoomForMarks(limits: RunLimits): RunLimits {
 
 /** An event of a workflow may replay many entries of a journal, each of which has fitted the limits by itself. */
 export const REPLAY = {
-  /** The event begins no further entry after this many steps or instructions, or when its heap has grown by these bytes. */
+  /** An event's part of the replay is a slice. It begins no further entry after this many steps or instructions, or this many bytes of new heap. */
   sliceSteps: 30_000_000,
   sliceBytes: 4_000_000,
   /**
-   * What replayed entries get besides the limits. Garbage is collected at other moments than the first time, when the heap has grown by half.
-   * The constant, in each limit's unit, covers the entries before in the slice. The event may also have reached the function by more calls.
+   * What replayed entries get besides the limits: `share` of each limit, plus `constant` in the limit's unit. The share is needed because garbage is
+   * collected when the heap has grown by half, so at other moments than in the first run. The constant covers the earlier entries of the slice. The stack
+   * gets extra bytes because the event may have reached the workflow's function through more calls.
    */
   share: 0.5,
   constant: 32_000_000,
@@ -362,7 +364,7 @@ export const CACHES = {
   roomFactor: 1.25,
   /** Garbage is collected when the heap has grown to this many times its size after the last collection. */
   garbageFactor: 1.5,
-  /** A heap that reaches further is mostly gaps, and is not kept. */
+  /** A heap that extends beyond this address is mostly gaps, and is not kept. */
   highestAddress: 200 * 2 ** 20
 } as const
 

@@ -4,6 +4,7 @@ import { steadyMs } from '@halley/clock'
 import type { Call } from './contract.ts'
 
 interface Open<T> {
+  /** The caller's own data about the handler. */
   readonly begun: T
   /** The ids of pending calls. */
   readonly outstanding: Set<number>

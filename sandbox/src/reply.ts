@@ -52,7 +52,7 @@ export function stateOf({ frame, stateChanged }: Done, invocation: Asked, limits
 }
 
 /**
- * The rest of its outcome.
+ * The outcome of a finished handler, apart from its state.
  * @param isStored whether the caller takes a large reply in CBOR, as `storedReply`
  * @throws ValueError, SizeError
  */
@@ -90,10 +90,10 @@ const NO_LOCAL = Object.freeze({})
 
 const NOT_SCALAR = Symbol('not scalar')
 
-/** How the second message begins if `local` is empty, and nothing has properties. */
+/** The first bytes of the frame's second message (machine/frame.ts) if `local` is empty, and no value in the message has properties. */
 const WITHOUT_LOCAL = [VERSION, 0, TAG.array, 3, TAG.object, 0]
 
-/** Most handlers leave nothing but a short reply that is no object. Reading that needs no `ValueReader`. */
+/** A fast path: most handlers return only a short primitive, without `local` or actions. Reading that needs no `ValueReader`. */
 function scalarReplyIn(frame: Uint8Array, { stateBytes }: Limits): Value | undefined | typeof NOT_SCALAR {
   const secondAt = endOfMessage(frame, 0)
   const isShort = 10 * (frame.length - secondAt) <= stateBytes
@@ -173,7 +173,7 @@ const ACTION_BYTES = 1_000_000
 /** Up to this length, building a reply and encoding it is as fast as translating it. */
 const SMALL_MESSAGE_BYTES = 256
 
-/** Reads the next item without building its parts, of which there may be a million. Undefined leaves it to the reader. */
+/** Translates the next item to CBOR without building its parts, of which there may be a million. If it returns undefined, the reader must decode it. */
 function nextInCbor(reader: ValueReader, message: Uint8Array, maxBytes: number): Uint8Array | undefined {
   const [cbor, position] = itemToCbor(message, reader.position, maxBytes) ?? []
   if (position !== undefined) reader.position = position
@@ -211,16 +211,17 @@ function formerSize({ event: { type, incoming, siblings }, state }: Invocation):
   return Math.max(...states.map((former) => encodedSize(former ?? null)))
 }
 
+/** The size of `local` before the event, which it may keep. */
 function localSize({ local = {} }: Invocation): number {
   return encodedSize(local)
 }
 
-/** A get may return a full state with something around it, such as `{ items: this.items, count }`. */
+/** The size that a reply may have even above the limit. A get may return a full state with something around it, such as `{ items: this.items, count }`. */
 function replySize({ event, state = null }: Invocation): number {
   return event.type === 'get' ? 2 * encodedSize(state) : 0
 }
 
-/** The copies that the machine has made of a handler's data (machine/journal.ts). */
+/** The copies that the machine took of the data of a handler's actions and calls, at the moment when the handler passed it (machine/journal.ts). */
 class Copies {
   readonly warnings: string[] = []
   readonly #messages: Uint8Array[] = []
@@ -253,7 +254,7 @@ type RawAction =
   | (Omit<Action & { type: 'send' }, 'args'> & { args: readonly { value?: Value }[] })
   | (Omit<Action & { type: 'reply' }, 'capability'> & { capability: string | readonly string[] })
 
-/** @param room the bytes that all their data may take @throws ValueError, SizeError */
+/** Replaces the references to copies in the actions by their data. @param room the bytes that all the data may take @throws ValueError, SizeError */
 function withData(actions: readonly RawAction[], copies: Copies, room: number): Action[] {
   let left = room
   const resolve = (data: Value | undefined, name: string) =>
@@ -282,7 +283,7 @@ function withData(actions: readonly RawAction[], copies: Copies, room: number): 
         return { ...action, ...optionsOf(action, `the webhook ${action.to}`) }
       case 'request':
       case 'abort': {
-        // The journal of the machine limits the bodies of an event, and the caller limits each.
+        // machine/journal.ts limits the total size of an event's bodies, and the sandbox's caller limits each body.
         const read = (reader: ValueReader) => reader.next('the body', MAXIMAL_LIMITS.stateBytes)
         const body =
           action.body && [action.body].flat().map((piece) => copies.resolve(piece as Value, read) ?? null)
@@ -382,7 +383,7 @@ function withOrigins(action: Action, { code }: Invocation): Action {
   return action.type === 'log' ? { ...action, text: translated(action.text, code) } : action
 }
 
-/** A handler may log the stack of an error that it has caught. */
+/** Translates the positions in a log line by the source map, because a handler may log the stack of an error that it has caught. */
 function translated(line: string, code: string): string {
   if (!line.includes(MODULE_NAME)) return line
   return SourceMap.of(code)?.translate(line).slice(0, MAX_TEXT).toWellFormed() ?? line

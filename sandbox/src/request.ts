@@ -68,7 +68,7 @@ function seedOf(seed: string): bigint {
 
 const HALVES = new DataView(new ArrayBuffer(8))
 
-/** A batch completes its requests afterwards. */
+/** A request that can still be changed: batch.ts sets `isStored` and `boxesKeys` afterwards. */
 type Draft = { -readonly [Field in keyof Running['request']]: Running['request'][Field] }
 
 /**
@@ -116,7 +116,7 @@ export function requestOf(
 interface Input {
   readonly invocation: Invocation
   readonly stateMessage: Uint8Array | undefined
-  /** The most that a part may take, and one that the object has stored. */
+  /** The size limit of a part of the input, and the higher one of a part that the object has stored. */
   readonly maxBytes: number
   readonly storedBytes: number
 }

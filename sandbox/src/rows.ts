@@ -32,7 +32,7 @@ export interface Rows {
   count(range: RowRange): RowResult<number>
   /** Without a value it deletes the row. */
   set(key: string, value: Value | undefined): void
-  /** A second collection, by which a compiled class reaches its room. It shares the limits of what a run may write. */
+  /** A second collection, in which a compiled class keeps its room's connections. Writes to both count against the same limits. */
   readonly room?: Rows
 }
 
@@ -43,8 +43,9 @@ export type RowRead =
   | { readonly type: 'list'; readonly range: RowRange; readonly limit: number }
   | { readonly type: 'count'; readonly range: RowRange }
 
+/** One message from a handler to the caller's thread: the writes since the previous one, and optionally a read. */
 export interface RowExchange {
-  /** The first one of a run. An invocation may be run again from its start, in another thread. */
+  /** Whether this is the first exchange of a run. An invocation may run again from its start, in another thread, and then gets fresh `Rows`. */
   readonly isFirst: boolean
   readonly writes: readonly RowWrite[]
   readonly read?: RowRead & { readonly isOfRoom?: true }

@@ -1,4 +1,5 @@
-// The sandbox as callers see it. It takes and returns values; worker threads, or the caller's own thread, run the handlers.
+// The sandbox's entry point. It runs the handlers of objects under exact limits, in worker threads or in the caller's own thread. This file encodes
+// requests, tracks suspended handlers ("chains"), and decodes replies into outcomes.
 import { availableParallelism } from 'node:os'
 import { type BatchParts, BatchRun, type SuspendedHandler } from './batch.ts'
 import { Caches } from './cache/caches.ts'
@@ -91,7 +92,7 @@ export async function createSandbox(options: SandboxOptions = {}): Promise<Sandb
 
 type EventRequest = Running['request']
 
-/** All sandboxes of a thread count together, so that the chain of a closed one is not mistaken for one of its successor. */
+/** The last id of a chain. All sandboxes of a thread share it, so that the chain of a closed sandbox is not mistaken for one of its successor. */
 let lastChain = 0
 
 class MeteredSandbox implements Sandbox, BatchParts {
@@ -165,7 +166,7 @@ class MeteredSandbox implements Sandbox, BatchParts {
       for (const { id } of results) outstanding.delete(id)
       const request: MachineRequest = { ...begun.request, type: 'resume', frame }
       const answer = (reply: MachineReply) => {
-        // The work of the whole run chooses the thread of the next one.
+        // The work of the whole handler decides which thread runs the object's next event.
         if (inline !== undefined && !(reply.ok && reply.decision === 'wait'))
           this.attempts?.measured(inline.object, workOf(reply.usage, frame.length))
         try {
@@ -183,7 +184,8 @@ class MeteredSandbox implements Sandbox, BatchParts {
     })
   }
 
-  // A run depends only on its request and the results that it gets, so the worker arrives where the attempt has stopped.
+  // Replays a handler that has outgrown the caller's thread. A run depends only on its request and its calls' results, so the worker reaches the same
+  // point.
   #repeatOnWorker(begun: SuspendedHandler, answer: (reply: MachineReply) => void): void {
     const { request, fairness, inline } = begun
     const next = (reply: MachineReply, workerId?: WorkerId): void => {

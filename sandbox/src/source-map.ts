@@ -65,7 +65,7 @@ export class SourceMap {
     return found?.file.startsWith(PACKAGES) ? undefined : found
   }
 
-  /** The first place in the author's files that a stack mentions. That of a workflow is translated already. */
+  /** The first place in the author's files that a stack mentions. A workflow's stacks are already translated (machine/turns.ts). */
   firstIn(stack: string): Origin | undefined {
     const [, file = '', ownLine, ownColumn] = FRAME.exec(stack) ?? []
     if (ownLine !== undefined && this.#sources.includes(file))

@@ -1,5 +1,6 @@
-// The heaps that objects keep between their events (kept-heap.ts), in the caller's thread. The least recently used go beyond a bound, which
-// also counts the heaps of events that wait for a worker. A dropped heap is freed at once, without waiting for the garbage collector.
+// Stores the interpreter heaps that objects keep between their events for `comet.cached` (kept-heap.ts). It runs in the caller's thread. Above a total
+// size, which includes the heaps of events that wait for a worker, the least recently used heaps are evicted. An evicted heap is freed at once, without
+// waiting for the garbage collector.
 //
 // The sandbox does not know which events are committed. So each successful event gives its heap a new stamp, and the caller names the
 // stamp that belongs to the state on which the next event runs:
@@ -30,19 +31,19 @@ export class Caches {
   /** Most recently used last. A heap is not here while an event has it. */
   readonly #entries = new Map<string, Entry>()
   #bytes = 0
-  /** Bytes of the heaps that events have. */
+  /** Bytes of the heaps that are lent to queued or running events. */
   #lent = 0
 
   constructor(max: number = CACHES.bytes) {
     this.#max = max
   }
 
-  /** The size of all heaps, whether they are kept here or an event has them. */
+  /** The size of all heaps, stored or lent. */
   get bytes(): number {
     return this.#bytes + this.#lent
   }
 
-  /** The batch and the parts with which its first event runs on the object's heap. The caller decides on each event before the next. */
+  /** Wraps a batch so that it runs on the object's kept heap. Only its first event runs, because the caller must commit or discard each in turn. */
   prepare(batch: Batch, parts: BatchParts): [Batch, BatchParts] {
     const { name, stamp: wanted } = batch.cache!
     let cacheStamp: number | undefined
@@ -58,7 +59,7 @@ export class Caches {
           ? { hash: request.hash, heap: cache.heap }
           : changed(request.hash, entry, reply)
         if (after !== undefined) this.#keep(name, after, entry === undefined)
-        // A handler that waits for its host cannot keep its heap.
+        // A handler that awaits a host call cannot use a kept heap. The machine says so with CHAIN_LOST, and the event runs again without one.
         if (!reply.ok && reply.error.code === 'CHAIN_LOST')
           return parts.executor.run(request, fairness, answer)
         cacheStamp = after?.heap.stamp
@@ -96,8 +97,8 @@ export class Caches {
 
   #keep(name: string, entry: Entry, isNew: boolean): void {
     this.#drop(name)
-    // More objects are busy than fit. If each newcomer evicted a heap that is needed again in a moment, none would ever find its own, and a
-    // replay that takes several events would never end.
+    // More objects are busy than fit, so the new heap is not kept. Otherwise each new heap would evict one that is needed again in a moment. No object
+    // would ever find its heap, and a workflow's replay that takes several events would never end.
     if (isNew && this.#lent > this.#max / 2) return freeBuffer(entry.heap)
     this.#entries.set(name, entry)
     this.#bytes += bytesOf(entry)

@@ -1,5 +1,6 @@
-// Tracks what the host holds in the interpreter's heap during an event. A machine need not release anything, because it restores its heap
-// after each event. In a heap that is kept, each event would leave its state and its result behind.
+// Tracks the references and memory blocks that the host acquires in the interpreter's heap during an event, so that they can be released. Only heaps that
+// are kept for `comet.cached` need this (keeper.ts): each event would leave its state and its result behind in them. Any other heap is restored from a
+// snapshot before the next event.
 import type { Instance } from '../machine/instance.ts'
 import type { Interpreter, Pointer } from '../machine/interpreter.ts'
 import type { ExportName } from '../wasm/layout.ts'

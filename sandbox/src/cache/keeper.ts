@@ -1,4 +1,4 @@
-// Moves kept heaps (kept-heap.ts) into and out of a machine's memory.
+// Copies the heap that an object keeps for `comet.cached` (kept-heap.ts) into the interpreter's memory before an event, and the changes back.
 //
 //   buffer ──all of it, unless the machine still has it──► memory ──► the event ──► it has used its cache: written blocks ──► buffer
 //                                                                           ├─────► it has not: buffer ──► written blocks
@@ -28,7 +28,7 @@ export class Keeper {
   readonly #interpreter: Interpreter
   readonly #images: Images
   readonly #handles: Handles
-  /** The heap that the memory holds, provided that no image has been restored since. */
+  /** The kept heap that is still in the interpreter's memory, provided that no snapshot (../machine/image.ts) has been restored since. */
   #held: { readonly stamp: number; readonly restores: number } | undefined
 
   constructor(interpreter: Interpreter, images: Images) {
@@ -93,7 +93,7 @@ export class Keeper {
     this.#held = { stamp, restores: this.#images.restores }
   }
 
-  /** Frees cycles of garbage, which no event would: each begins with a threshold above the heap. Returns the bytes that are left. */
+  /** Runs the cycle collector, and returns the bytes still allocated. Events would never run it: each begins with a threshold above the heap's size. */
   #collect(): number {
     const interpreter = this.#interpreter
     const { instance, bootstrap, undefinedValue, collectAt } = interpreter
@@ -103,7 +103,7 @@ export class Keeper {
     return instance.meters.memory.value
   }
 
-  /** The meter knows only the highest address so far. A block that fits into no gap shows where the heap ends now. */
+  /** Finds where the heap ends now, by allocating a block that fits into no gap. The meter knows only the highest address so far. */
   #findTop(): number {
     const { native } = this.#interpreter.instance
     const top = native.malloc(CACHES.highestAddress + 2 ** 24)
@@ -119,6 +119,7 @@ export class Keeper {
     return buffer
   }
 
+  /** The address ranges of the static data and of the heap, as pairs of start and end. The stack between them is left out. */
   #whole(top: number): number[] {
     const { dataEnd, resting } = this.#images
     return [0, dataEnd, resting, top + MARGIN]

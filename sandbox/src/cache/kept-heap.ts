@@ -5,7 +5,7 @@
 //   the buffer        | static data | heap             | room to grow
 
 export interface KeptHeap {
-  /** Names the content. Each event that changes it gives a new stamp. */
+  /** Identifies the heap's content. Each event that changes the heap gives it a new stamp. */
   readonly stamp: number
   readonly buffer: ArrayBuffer
   /** The address at which the heap ends. */
@@ -50,7 +50,7 @@ export function createBuffer(bytes: number): ArrayBuffer {
   return new ArrayBuffer(bytes, { maxByteLength: bytes })
 }
 
-/** Frees the memory at once. Before the garbage collector would, a busy node drops hundreds of heaps. */
+/** Frees the memory at once. A busy node would drop hundreds of heaps before the garbage collector freed any. */
 export function freeBuffer({ buffer }: KeptHeap): void {
   buffer.transferToFixedLength(0)
 }

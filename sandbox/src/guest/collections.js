@@ -1,5 +1,5 @@
-// Builds the maps and sets of a message, which the interpreter has read as arrays. A plan says where they are
-// (../values/collections.ts). Like the bootstrap, this runs before the object's code, and looks up no method later.
+// Builds the maps and sets of a message from the host, which the interpreter has decoded as arrays. A plan says where they are (../values/collections.ts).
+// Like the bootstrap, this script loads before the object's code, and saves the built-ins that it needs, so that code cannot replace them.
 //
 // It returns the function that builds them, and the prototypes of the built-in objects that are values.
 

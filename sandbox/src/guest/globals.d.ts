@@ -71,7 +71,7 @@ interface Caller {
   claims?: object
   object?: string
   payload?: unknown
-  /** Only a workflow is told. */
+  /** Set only for workflows. */
   isVisitor?: boolean
 }
 

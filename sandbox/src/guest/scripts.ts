@@ -1,4 +1,4 @@
-// The scripts that run inside the interpreter. Each is a module of this folder with its imports, as one function
+// Builds the scripts that run inside the interpreter. Each script is a module of this folder, linked with its imports into the source of one function
 // (packages/dht/model/src/link.ts).
 import { linkScript } from '@halley/model'
 import { readGuestFile } from './files.ts'

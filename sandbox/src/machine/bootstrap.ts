@@ -1,4 +1,5 @@
-// What the host and the bootstrap (../guest/bootstrap/) agree on: the functions that each offers the other, and two limits.
+// The interface between the host and the bootstrap, which is the sandbox's own JavaScript inside the interpreter (../guest/bootstrap/). It lists the
+// functions that each side offers the other, and two limits.
 
 /** Indices of the bootstrap's functions in the array that the script returns. */
 export const BOOTSTRAP = {

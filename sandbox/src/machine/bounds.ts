@@ -1,4 +1,4 @@
-// The bounds of an attempt: a run in the caller's own thread, which must not hold that for long (../pool/attempts.ts).
+// The lowered limits of an attempt: a trial run of a handler in the caller's own thread, which it must not block for long (../pool/attempts.ts).
 import { ATTEMPT, DEPLOYED_ATTEMPT, type Limits, type RunLimits } from '../limits.ts'
 import { ATTEMPT_OVERHEADS, DEPLOYED_ATTEMPT_OVERHEADS, type Overheads } from './meter.ts'
 
@@ -8,7 +8,7 @@ export class Bounds {
   readonly limits: AttemptLimits
   readonly frameBytes: number
   readonly overheads: Overheads
-  // Callers usually pass the same limits each time.
+  // Caches the results of `lower`, because callers usually pass the same limits each time.
   readonly #lowered = new WeakMap<RunLimits, RunLimits>()
 
   constructor({ limits, frameBytes }: { limits: AttemptLimits; frameBytes: number }, overheads: Overheads) {
@@ -29,5 +29,6 @@ export class Bounds {
   }
 }
 
+/** For code that no operator has deployed. */
 export const STRANGERS_BOUNDS = new Bounds(ATTEMPT, ATTEMPT_OVERHEADS)
 export const DEPLOYED_BOUNDS = new Bounds(DEPLOYED_ATTEMPT, DEPLOYED_ATTEMPT_OVERHEADS)

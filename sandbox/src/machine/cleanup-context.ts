@@ -2,7 +2,7 @@
 //
 // QuickJS has no hooks for that. But each `await` and `then` makes native functions, which the promise job gets as arguments, and whose
 // prototype comes from a field of the interpreter's context. While cleanup runs, that field holds another object, which inherits from
-// `Function.prototype`. So a job shows where it was asked for, whichever code has settled its promise, and no promise job is added.
+// `Function.prototype`. So a job's arguments show whether cleanup code registered it, whichever code has settled its promise. No job is added.
 import { type Interpreter, release } from './interpreter.ts'
 
 /** The offset in this build of the runtime's circular list of jobs. */
@@ -12,11 +12,11 @@ const JOBS = 168
 const JOB = { previous: 0, next: 4, count: 16, resolve: 24, handler: 40 } as const
 const REACTION_ARGUMENTS = 5
 
-/** An object of this class serves one turn, which ends with no job left. */
+/** One instance serves one turn of a workflow (turns.ts), which ends with no job left. */
 export class CleanupContext {
   readonly #interpreter: Interpreter
   readonly #jobs: number
-  /** The other jobs call the `then` of a thenable, and belong to the code that has queued them. The newest are added when that code ends. */
+  /** For each queued job: whether cleanup code queued it. This decides for jobs that are not reactions, which call the `then` of a thenable. */
   readonly #queuedByCleanup = new Map<number, boolean>()
   #isCleanup = false
 
@@ -41,7 +41,7 @@ export class CleanupContext {
     this.#set(false)
   }
 
-  /** Returns whether the running code was cleanup before. */
+  /** Enters or leaves cleanup, or only asks if there is no argument. Returns whether the running code was cleanup before. */
   change(isCleanup = this.#isCleanup): boolean {
     const before = this.#isCleanup
     this.#noteQueued()
@@ -49,6 +49,7 @@ export class CleanupContext {
     return before
   }
 
+  /** Attributes the jobs that were queued since the last call to the code that is running. */
   #noteQueued(): void {
     let job = this.#word(this.#jobs + JOB.previous)
     for (; job !== this.#jobs && !this.#queuedByCleanup.has(job); job = this.#word(job + JOB.previous))
@@ -62,7 +63,7 @@ export class CleanupContext {
     return made !== 0 && heap.prototypeOf(made) === functionPrototype.ofCleanup
   }
 
-  /** The context owns a reference, which the cycle collector counts. An object's first word is the number of its references. */
+  /** Swaps the context's function prototype, and moves the context's reference, which the cycle collector counts. An object's first word is its count. */
   #set(isCleanup: boolean): void {
     if (isCleanup === this.#isCleanup) return
     this.#isCleanup = isCleanup

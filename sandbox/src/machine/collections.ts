@@ -48,7 +48,7 @@ export function serialiseCollections(
   }
 }
 
-/** The objects that are written as text, by their addresses. */
+/** The objects that are written as strings, by their addresses: URLs and URLSearchParams (losses.ts). */
 type Texts = ReadonlyMap<number, string>
 
 class Unsupported extends Error {}
@@ -67,7 +67,7 @@ const HOLE = 0
 // One value is written at a time.
 const [HEAD, NAMES, BODY] = [new Sink(), new Sink(), new Sink()]
 
-/** A buffer that a large value has grown is given back. */
+/** Empties a sink for reuse, and shrinks its buffer if a large value has grown it. */
 function emptied(sink: Sink): Sink {
   if (sink.bytes.length > KEPT_BYTES) sink.bytes = Buffer.allocUnsafeSlow(KEPT_BYTES)
   sink.length = 0
@@ -87,7 +87,7 @@ class Writer {
   readonly #maxBytes: number
   readonly #names = emptied(NAMES)
   readonly #body = emptied(BODY)
-  /** How each name is referred to, by its atom. */
+  /** The number by which the message refers to each property name. The key is the name's atom: QuickJS's id of an interned string. */
   readonly #atoms = new Map<number, number>()
   /** The number of each object, for back references. */
   readonly #objects = new Map<number, number>()
@@ -250,7 +250,7 @@ class Writer {
     }
   }
 
-  /** The enumerable properties with names, as atoms and the addresses of their values in turns. */
+  /** The enumerable properties whose keys are not symbols, as a flat list: atom, address of the value, atom, address, …. */
   #slotsOf(object: number): number[] {
     const shape = this.#word(object + OBJECT.shape)
     const [count, values] = [this.#word(shape + SHAPE.count), this.#word(object + OBJECT.properties)]

@@ -14,7 +14,7 @@ export interface Budget {
   readonly names: Readonly<Record<'instructions' | 'steps' | 'memory', keyof Limits>>
 }
 
-/** A chunk can be this much larger than the requested size, so allocations only succeed for certain this far below a limit. */
+/** The allocator's block can be this much larger than the requested size, so allocations only succeed for certain this far below a limit. */
 export const LARGEST_REMAINDER = 24
 
 export const HANDLER_NAMES = { instructions: 'instructions', steps: 'steps', memory: 'memoryBytes' } as const

@@ -1,5 +1,4 @@
-// The errors that the sandbox's interpreter wrapper (machine.ts) raises itself, as opposed to those that a handler throws, with their
-// messages.
+// Builds the errors that the sandbox itself raises while it runs a handler (machine.ts), as opposed to those that the handler throws.
 import type { Limits } from '../limits.ts'
 import { SizeError, VALUE_DEPTH, ValueError } from '../values/value.ts'
 import { formatNumber } from './exhaustion.ts'

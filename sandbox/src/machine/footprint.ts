@@ -167,6 +167,7 @@ class Walk {
     return object
   }
 
+  /** The property name that an atom stands for. An atom is QuickJS's id of an interned string. */
   #name(atom: number): string {
     if (atom >= INTEGER_ATOM) return String(atom - INTEGER_ATOM)
     const text = this.#word(this.#atoms + 4 * atom)
@@ -186,6 +187,7 @@ class Walk {
     return items
   }
 
+  /** The addresses of the entries of a Map or a Set, which form a circular list. */
   #links(collection: number): number[] {
     const head = this.#word(collection + OBJECT.first) + TABLE.head
     const links: number[] = []

@@ -35,7 +35,7 @@ export function splitMessages(frame: Uint8Array): { first: Uint8Array; second: U
   return { first: messageAt(frame, 0), second: frame.subarray(endOfMessage(frame, 0)) }
 }
 
-/** @param at where its length is */
+/** The message whose length prefix is at the offset `at`. */
 export function messageAt(frame: Uint8Array, at: number): Uint8Array {
   return frame.subarray(at + 4, endOfMessage(frame, at))
 }

@@ -1,4 +1,5 @@
-// What the host does for one running handler, besides telling the time: it reads rows, and keeps the journal.
+// Serves the calls that one running handler makes from the interpreter to the host: rows, log lines, copies of the data that it sends, and rejected
+// promises. What they leave behind is recorded in the run's `Journal` (journal.ts).
 import { RUN_ROW_BYTES } from '@halley/model'
 import type { Running } from './chains.ts'
 import type { HandlerHost } from './instance.ts'

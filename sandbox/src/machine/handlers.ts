@@ -29,7 +29,7 @@ export const CREATING_EVENTS: ReadonlySet<string> = new Set<EventType>(['load', 
 /** Events that every replica has to decide alike. They have neither clock nor randomness, and cannot call the host. */
 export const PURE_EVENTS: ReadonlySet<string> = new Set<EventType>(['merge', 'validate'])
 
-/** The default decision when the object has no handler for the event. */
+/** The decision when the object has no handler. `accept`: the event succeeds, and in an update the incoming object is stored. `keep`: the stored one stays. */
 export const WITHOUT_HANDLER: Readonly<Record<EventType, Decision>> = {
   load: 'accept',
   put: 'accept',
@@ -75,7 +75,7 @@ export function interpretResult(
     case 'validate':
       return { decision: 'keep', state: self, reply: answer }
     case 'select':
-      // A value passed to `comet.answer` is only a reply, never a decision.
+      // Null instead of undefined: without a reply, a value that the handler passed to `comet.answer` would be taken as the selection.
       return { decision: 'keep', state: self, reply: isUndefined ? nullValue : answer }
     case 'timer':
     case 'answer':

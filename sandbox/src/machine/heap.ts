@@ -1,4 +1,6 @@
 // The layout of QuickJS's heap in the pinned build (../wasm/layout.ts), and a reader of it. Reading runs none of the object's code.
+// QuickJS's terms: an atom is the id of an interned property name, a shape lists an object's property names and flags, and a rope is a string whose pieces
+// are not joined yet.
 
 // The upper word of a value is its type tag. All other upper words belong to floats, which are shifted so that none collides with a tag.
 export const TYPE = {
@@ -13,6 +15,7 @@ export const TYPE = {
   shortBigint: 7
 } as const
 const FLOAT_SHIFT = 0x8007fff6
+/** The highest of the small type tags. */
 export const LAST_SPECIAL = 8
 
 const scratch = new DataView(new ArrayBuffer(8))
@@ -35,6 +38,7 @@ export const ROPE = { length: 4, left: 16, right: 24 } as const
 /** The entries of a Map or a Set form a circular list, whose head is in the table. An entry's offsets count from its link. */
 export const TABLE = { head: 4 } as const
 export const ENTRY = { isDeleted: -4, next: 4, key: 16, value: 24 } as const
+/** The offset of the pointer to the table of atoms, in the runtime. */
 export const ATOMS = 56
 
 export const CLASS = { object: 1, array: 2, date: 10, buffer: 19, uint8Array: 23, map: 35, set: 36 } as const
@@ -70,7 +74,7 @@ export interface Property {
   readonly value: number
 }
 
-/** An `object` is the address of an object, and `at` is the address of a value's two words. 0 stands for none. */
+/** Reads values from the heap. In parameters, `object` is the address of an object, and `at` the address of a value's two words. 0 stands for none. */
 export class Heap {
   readonly #view: DataView
   readonly #bytes: Buffer
@@ -95,7 +99,7 @@ export class Heap {
     return this.#word(object + OBJECT.flags) >>> 16
   }
 
-  /** The addresses of the members of a Set, or of the keys and values of a Map in turns. */
+  /** The addresses of the members of a Set, or of a Map's keys and values, alternating. */
   itemsOf(collection: number): number[] {
     const isMap = this.classOf(collection) === CLASS.map
     const head = this.#word(collection + OBJECT.first) + TABLE.head
@@ -145,7 +149,7 @@ export class Heap {
       : 0
   }
 
-  /** `.name` or `[3]` */
+  /** The slot as a piece of a path for error messages: `.name` or `[3]`. */
   stepTo(object: number, slot: number): string {
     if (this.#isDense(object)) return `[${slot}]`
     const name = this.nameOf(this.#atom(object, slot))?.toWellFormed()

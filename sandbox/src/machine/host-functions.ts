@@ -38,7 +38,7 @@ export function hostFunctions(interpreter: Interpreter): (id: number, operands: 
   const { host } = interpreter.instance
   let [event, services] = [host.journal, servicesOf(interpreter)]
   return (id, operands) => {
-    // Each event has a journal of its own.
+    // The services keep state for one event. A new `host.journal` shows that another event has begun.
     if (host.journal !== event) [event, services] = [host.journal, servicesOf(interpreter)]
     if (id === HOST.collate) return compare(interpreter, operands, services)
     spend(interpreter, id === HOST.verify ? VERIFY_STEPS + CALL_STEPS : CALL_STEPS)
@@ -52,6 +52,7 @@ export function hostFunctions(interpreter: Interpreter): (id: number, operands: 
   }
 }
 
+/** What the operations behind web globals, and a workflow's turns (turns.ts), need of the machine. */
 function servicesOf(interpreter: Interpreter): Services {
   const charge = (steps: number) => spend(interpreter, Math.ceil(steps))
   const { host } = interpreter.instance
@@ -122,7 +123,7 @@ export function spend({ instance: { meters } }: Interpreter, steps: number): voi
   if (left < 0) throw new WebAssembly.RuntimeError('no native steps are left')
 }
 
-/** Serialising any object takes some 1,500 steps, more in a large module. Those of a write or a send are refunded, or 1,000 writes would not fit. */
+/** The most steps that are refunded for copying a row or a send. Serialising any object takes 1,500 or more, so 1,000 writes would not fit otherwise. */
 export const FREE_COPY_STEPS = 3_000
 
 /** The operands as a message. It is made for the host, so it does not count against the object's memory. */
@@ -154,7 +155,7 @@ export function readOperands(interpreter: Interpreter, operands: Pointer): reado
   }
 }
 
-/** The serialiser's buffer grows by half each time, and the old and the new buffer exist together while it does. */
+/** Bounds a copy's memory, as a multiple of the heap. The serialiser's buffer grows by half each time, and old and new exist together meanwhile. */
 const COPIES = 4
 
 /** A malformed key or signature fails verification instead of throwing. */

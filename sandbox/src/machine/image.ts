@@ -133,7 +133,7 @@ export class Images {
     meters.memoryRefused.value = 0
   }
 
-  /** The caller is going to fill the memory itself, with a heap of this extent (../cache/keeper.ts). The next restore copies everything. */
+  /** Prepares for a caller that fills the memory itself, with a heap of this extent (../cache/keeper.ts). The next restore copies everything. */
   abandon({ top, memory }: { readonly top: number; readonly memory: number }): void {
     const { meters, stackPointer } = this.#instance
     this.clearStack()
@@ -146,7 +146,7 @@ export class Images {
     meters.memoryRefused.value = 0
   }
 
-  /** What was written below `top` since the last restore or call, as pairs of start and end. The next restore copies everything. */
+  /** The ranges below `top` that were written since the last restore or `takeWritten`, as pairs of start and end. The next restore copies everything. */
   takeWritten(top: number): number[] {
     const runs = this.#markedRuns(top, 0)
     for (const [index, address] of runs.entries())
@@ -227,7 +227,7 @@ export class Images {
     return this.#runs.slice(0, this.#findRuns(top, gap))
   }
 
-  /** Puts them into `#runs`, and returns how many numbers that takes. */
+  /** Puts the runs of dirty blocks into `#runs`, and returns how many numbers that takes. */
   #findRuns(top: number, gap: number): number {
     return this.#addRuns(this.#addRuns(0, 0, this.dataEnd, gap), this.resting, top, gap)
   }

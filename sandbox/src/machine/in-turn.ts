@@ -1,5 +1,5 @@
-// Runs the events of one job in turn, in a worker, each on the state that the last successful one left. The caller's thread (../batch.ts)
-// has the last word on each outcome, and sends the rest again if it disagrees.
+// Runs several events of one object as one job in a worker, each on the state that the last successful one left. The caller's thread (../batch.ts) may
+// still reject an outcome, and then sends the later events again.
 import { BATCH } from '../limits.ts'
 import type { RowChannel } from '../rows.ts'
 import { joinMessages, splitMessages, withState } from './frame.ts'
@@ -37,7 +37,7 @@ export function runInTurn(run: (request: MachineRequest) => MachineReply, job: M
       if (changed !== undefined) replies[changed.index] = withoutMessage(replies[changed.index]!)
       changed = { index, message: splitMessages(reply.frame!).first }
     }
-    // Only the caller's thread can pass on anything but a translated state.
+    // The job ends if the next event would need more than a translated state. Only the caller's thread can pass on `local` or written rows.
     const isStateKnown = !reply.stateChanged || reply.stored !== undefined
     hasWritten ||= (reply.rows?.writes.length ?? 0) > 0
     if (!isStateKnown || reply.localChanged || hasWritten || ENDING.has(reply.decision)) break
@@ -47,7 +47,7 @@ export function runInTurn(run: (request: MachineRequest) => MachineReply, job: M
 
 const ENDING: ReadonlySet<string> = new Set(['accept', 'wait'])
 
-/** The caller needs only the CBOR of a state that a later event has replaced. */
+/** Drops the state in QuickJS's format from a reply. The caller needs only the CBOR of a state that a later event has replaced. */
 function withoutMessage(reply: MachineReply): MachineReply {
   return reply.ok ? { ...reply, frame: joinMessages(NO_BYTES, splitMessages(reply.frame!).second) } : reply
 }

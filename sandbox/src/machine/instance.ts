@@ -53,7 +53,7 @@ export interface Host {
   compute: (id: number, operand: number) => number
   /** In a turn of a workflow (turns.ts): takes the address of an error's stack as text, and returns that of the text to use. */
   rewriteStack: ((text: number) => number) | undefined
-  /** Undefined while a module loads. */
+  /** Serves the running handler. Undefined while a module loads. */
   journal: HandlerHost | undefined
 }
 
@@ -74,7 +74,7 @@ export interface HandlerHost {
 export interface JournalMeter {
   /** The steps that are left before the event should leave further entries to the next one. */
   readonly sliceSteps: number
-  /** Makes sure that the entries before do not count against the next one. Returns false if the slice is over. */
+  /** Gives the next entry an allowance, so that earlier entries do not count against it. Returns false if the event should begin no further entry. */
   beginEntry(isReplay: boolean): boolean
 }
 
@@ -138,6 +138,7 @@ export function instantiate(module: WebAssembly.Module, memoryBytes: number = HE
   }
 }
 
+/** Looks up the binary's minified names, and keys the results by their readable names. */
 function byMeaning<K extends string, T>(
   names: Readonly<Record<K, string>>,
   of: (field: string) => T
@@ -166,6 +167,7 @@ function importsFor(
   return imports
 }
 
+/** The implementations of the imports that the sandbox provides. */
 function answers(
   setWord: Instance['setWord'],
   host: Host
@@ -209,7 +211,7 @@ export function readClock(host: Host): number {
 const UTC = 0x00_43_54_55 // "UTC\0", little endian
 
 /**
- * A table only takes WebAssembly functions. Such a module makes one of a JavaScript function, by exporting its import:
+ * A WebAssembly table takes only WebAssembly functions. This builds a module that turns a JavaScript function into one, by exporting its import:
  *
  *   (module (import "a" "f" (func (param …) (result …))) (export "f" (func 0)))
  */

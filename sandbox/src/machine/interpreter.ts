@@ -21,7 +21,7 @@ export interface Interpreter {
   readonly context: number
   /** The bootstrap's functions. */
   readonly bootstrap: Readonly<Record<keyof typeof BOOTSTRAP, Pointer>>
-  /** (message, plan) → nothing; turns the arrays that stand for maps and sets into these (collections.ts). */
+  /** (message, plan) → nothing; replaces the arrays that stand for maps and sets by real ones (collections.ts). */
   readonly buildCollections: Pointer
   readonly undefinedValue: Pointer
   readonly nullValue: Pointer
@@ -33,7 +33,7 @@ export interface Interpreter {
   /** The address of the runtime's garbage collection threshold. */
   readonly collectAt: number
   readonly heap: Heap
-  /** The addresses of the prototypes that a value's objects may have without losing anything. 0 is no prototype. */
+  /** The addresses of the prototypes that a stored object may have without losing anything (losses.ts). 0 stands for a null prototype. */
   readonly ordinaryPrototypes: readonly number[]
   /** For cleanup-context.ts: the address of the context's reference to `Function.prototype`, that object, and one that inherits from it. */
   readonly functionPrototype: { readonly at: number; readonly usual: number; readonly ofCleanup: number }
@@ -262,8 +262,8 @@ function hasThrown(interpreter: Interpreter, result: Pointer): boolean {
 }
 
 /**
- * Serialises a value; undefined when it holds what cannot be serialised. The interpreter is tried first, here and in `deserialise`. It
- * stops at the first Map or Set, so values without these pay nothing for them.
+ * Serialises a value; undefined when it holds what cannot be serialised. QuickJS's own codec is tried first, here and in `deserialise`. It fails at the
+ * first Map or Set, and only then does the slower code of collections.ts run.
  */
 export function serialise(interpreter: Interpreter, value: Pointer): Uint8Array | undefined {
   const { instance, context } = interpreter
@@ -320,5 +320,5 @@ function decode(interpreter: Interpreter, bytes: Uint8Array): Pointer | undefine
   return hasFailed ? undefined : value
 }
 
-/** By the number that the bootstrap passes. */
+/** The kinds of work that do not count against a handler (`exempt` in meter.ts), by the number that the bootstrap passes. 0 ends such work. */
 const EXEMPT_WORK = [undefined, 'check', 'load'] as const

@@ -1,4 +1,4 @@
-// What one run of a handler has given to the host so far. It is kept outside the interpreter's heap, for two reasons:
+// Records the log lines and the outgoing data of one run of a handler. (A workflow's journal is unrelated.) Both are kept outside the heap:
 //
 //   log lines   are needed when the handler fails, and after a trap the heap cannot be trusted;
 //   copies      fix the data of a message, a reply or a call at the moment when the handler gives it, and are not the handler's memory.
@@ -20,16 +20,16 @@ import { examined, problemIn } from './problems.ts'
 import type { Rejections } from './rejections.ts'
 import type { RowAccess } from './rows.ts'
 
-/** Copies whose fixed cost is refunded: those of all actions. `comet.answer` may be called more often. */
+/** How many copies have their fixed cost refunded: enough for all actions. `comet.answer` may be called more often. */
 const FREE_COPIES = 128
 
-/** The bytes of the actions (../reply.ts), at two for each character. */
+/** The size limit of an event's actions (../reply.ts), at two bytes for each character. */
 const ACTION_BYTES = 2_000_000
 
 const NOTHING = new Uint8Array()
 
 export class Journal {
-  /** What the handler has done that is often a mistake. They follow its log lines if it succeeds. */
+  /** Warnings about likely mistakes of the handler. They follow its log lines if it succeeds. */
   readonly warnings: string[] = []
   // Most handlers need none of these.
   lines: string[] | undefined

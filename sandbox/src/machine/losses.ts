@@ -1,12 +1,13 @@
-// Finds the instances of classes that would lose something when they leave the heap. The interpreter's serialiser writes an instance as a
-// plain object with its public fields, so a stored amount of money comes back without its methods. A URL would be `{}`, and so becomes its text.
+// Finds instances of JavaScript classes in a handler's output that serialising would damage. The interpreter's serialiser writes an instance as a plain
+// object with its public fields, so a stored `Money` comes back without its methods. A URL would become `{}`, so it is written as text instead.
+// In the table, "in a class" means in the code of a strict Halley class, and "copied" means returned or sent.
 //
 //   the instance                                  in an object   in a class, copied   in a class, stored
 //   has only private fields                       loses          loses                loses
 //   has a toJSON, or only accessors                              loses                loses
 //   has some private fields, or methods                                               loses
 //
-// A loss is a warning, because programs rely on the conversion. It fails the event only where no release has converted: in a workflow, and
+// A loss is a warning, because programs rely on the conversion. It fails the event only where no release of Halley has ever converted: in a workflow, and
 // for the kinds in NEVER_CONVERTED and subclasses of Date, Map and Set. The walk reads the heap directly, so it runs none of the object's code.
 import { stepToItem, VALUE_DEPTH } from '../values/value.ts'
 import { isPair, URL_STEPS } from '../web/operations.ts'
@@ -16,6 +17,7 @@ import { readOperands, spend } from './host-functions.ts'
 import type { Interpreter, Pointer } from './interpreter.ts'
 
 export interface Strictness {
+  /** Whether the code is a class that has asked for the stricter rules: the last two columns of the table above. */
   readonly isStrict: boolean
   /** Whether this is a workflow, whose replay has to see the same values as its first run. */
   readonly isRun: boolean
@@ -32,8 +34,8 @@ export interface Item {
 }
 
 /**
- * The bytes with each URL as text, or the description of the first instance that fails the event, with its place. Adds a warning of another
- * instance, if the event has none yet.
+ * Checks serialised items for losses. Returns the bytes with each URL as text, or an error message that names the first instance that fails the event. A
+ * loss that does not fail the event adds a warning, if the event has none yet.
  *
  * @param array an array in the heap
  * @param bytes what the serialiser has made of it
@@ -174,7 +176,7 @@ class Walk {
     return { path: '', why: `is ${kind}, which ${fails ? 'would lose' : 'loses'} ${lost}`, isFatal: fails }
   }
 
-  /** Reads the private fields of ../guest/web/url.js. Undefined for an author's class of the same name. */
+  /** The text of a URL or URLSearchParams, from its private fields (../guest/web/url.js). Undefined for an author's class of the same name. */
   #textOf(object: number, isNested = false): string | undefined {
     const heap = this.#heap
     const [first, params] = this.#propertiesOf(object).filter(
@@ -200,6 +202,7 @@ class Walk {
     return text
   }
 
+  /** What the instance would lose, in words for the message. Undefined if nothing. */
   #lostOf(object: number, own: readonly Property[], hasData: boolean, isStored: boolean): string | undefined {
     const { isStrict } = this.#strictness
     if (own.some(({ isPrivate }) => isPrivate) && (!hasData || (isStrict && isStored)))
@@ -227,7 +230,7 @@ class Walk {
     return members
   }
 
-  // The rest of the walk follows the serialiser, whose steps are paid. That does not read prototypes.
+  // Charges steps for reading properties. The rest of the walk reads only what the serialiser was paid for, which does not include prototypes.
   #propertiesOf(object: number): Property[] {
     const properties = this.#heap.propertiesOf(object)
     spend(

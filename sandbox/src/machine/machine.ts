@@ -47,10 +47,11 @@ import { NO_USAGE, type Part, partOf, requests, results } from './results.ts'
 import { isCausedByProgram, settle, thrownError, withPosition } from './running.ts'
 import { States } from './states.ts'
 
+/** The result of an attempt: a trial run in the caller's own thread, within low limits (../pool/attempts.ts). */
 export interface Attempted {
   readonly reply?: MachineReply
   readonly steps: number
-  /** Whether the code does not load within the bounds. */
+  /** Whether the code failed to load within the attempt's limits. */
   readonly isUnloaded?: boolean
 }
 
@@ -66,9 +67,9 @@ export class Machine {
   #mayWait = false
   /** The journal of the current run, once its handler is about to start. */
   #journal: Journal | undefined
-  /** Only a machine that has run an event on a kept heap has one, because it slows the calls into the interpreter. */
+  /** Moves the heaps that objects keep for `comet.cached`. It is created on first use, because it slows the calls into the interpreter. */
   #keeper: Keeper | undefined
-  /** What the current run has made of its kept heap. */
+  /** What the current run has done to its object's kept heap. */
   #cache: CacheReply | undefined
 
   /**
@@ -137,7 +138,7 @@ export class Machine {
     return this.#attempt(limits === request.limits ? request : { ...request, limits }, bounds, mayWait)
   }
 
-  /** Resumes an attempt that has waited. The bounds cover all its parts together. Without a reply, the chain is gone. */
+  /** Resumes an attempt that was suspended. The bounds cover the whole handler, from its start. If there is no reply, the chain is gone. */
   attemptAgain({ chain: number, frame }: MachineRequest, bounds: Bounds): Attempted {
     const chain = this.#chains.take(number)
     if (chain === undefined || frame.length > bounds.frameBytes) return { steps: 0 }
@@ -169,6 +170,7 @@ export class Machine {
     return reply === undefined ? { steps, isUnloaded: program === undefined } : { reply, steps }
   }
 
+  /** Resumes or drops a suspended handler. */
   #again({ chain: number, type, frame }: MachineRequest, started: number): MachineReply {
     const chain = this.#chains.take(number)
     if (chain === undefined || type === 'drop') return { ok: false, error: chainLost(), usage: NO_USAGE }
@@ -294,7 +296,7 @@ export class Machine {
     }
     const { asked } = this.#instance.host
     if (running.outstanding.size > 0 || asked > running.asked) return this.#suspend(running, asked, meter)
-    // Only now is it certain that nothing will handle it.
+    // Only now is it certain that nothing will handle a rejected promise.
     const { rejections, warnings, rows } = running.journal
     const unhandled = rejections?.fatalReason(interpreter, running.program.isStrict, warnings)
     if (unhandled !== undefined)
@@ -316,14 +318,14 @@ export class Machine {
     if (part.stateChanged && request.isStored) this.#states.replaced()
     if (request.cache) this.#keepHeap(running.program, request.cache)
     if (part.stateChanged || part.localChanged) this.#checkReadable(running, part, meter)
-    // Fail only if the event would otherwise have no effect: a handler may legitimately modify the initial data to build its state.
+    // A change of the initial data fails only an event that has no other effect: a handler may legitimately modify that data to build its state.
     else if (WRITING.has(type) && part.decision === 'keep' && changedInitial(interpreter, running.program))
       throw new InvocationFailure(changeLost(handlerName(type)))
     return part
   }
 
   #keepHeap(program: Program, request: CacheRequest): void {
-    // If the interpreter fails in between, the buffer cannot be trusted.
+    // An empty reply drops the kept heap. It stands if the interpreter fails during `end`, after which the buffer cannot be trusted.
     this.#cache = {}
     const { cache, error } = (this.#keeper as Keeper).end(program, request)
     this.#cache = cache
@@ -344,7 +346,7 @@ export class Machine {
     const allowedFor = ({ length }: Uint8Array) => INPUT.steps + INPUT.stepsPerByte * length
     for (const { before, after: written } of changed) {
       if (built <= allowedFor(written) / 4) continue
-      // A translated state is in that form already.
+      // A state that was translated to CBOR already has the form in which a later event gets it.
       const after = written === first && part.stored !== undefined ? written : asInput(written)
       if (after === undefined) continue
       const allowed = allowedFor(after)
@@ -368,7 +370,7 @@ export class Machine {
   #suspend(running: Running, asked: number, meter: InvocationMeter): Part {
     const { program, request, object, event, coordinates } = running
     if (this.#instance.host.attempted && !this.#mayWait) throw new AttemptEnded()
-    // The caller runs it again with a fresh heap.
+    // A handler on a kept heap cannot be suspended. On CHAIN_LOST, ../cache/caches.ts runs the event again without that heap.
     if (request.cache) throw new InvocationFailure(chainLost())
     meter.endHandler()
     const frame = requests(this.#interpreter, meter, running)

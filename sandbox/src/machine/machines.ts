@@ -1,5 +1,5 @@
-// Each thread has two machines (interpreter instances, see machine.ts): one with a small heap for most events, and one with a large heap
-// for those that might not fit.
+// Chooses the machine (an interpreter instance, see machine.ts) that runs an event. A thread has one with a small heap for most events, one with a large
+// heap for those that might not fit, and one for objects that keep their heap for `comet.cached`.
 //
 // A state of 100 KiB can take 8 MB of heap, and a merge has several of them. The large machine is created when it is first needed. The
 // operating system gives it memory only as it is used, but never takes that back. So the machine is dropped after an event that used much.
@@ -19,7 +19,7 @@ export class Machines {
   readonly #imageBytes: number
   readonly #small: Machine
   #large: Machine | undefined
-  /** For events on kept heaps (../cache/keeper.ts). Others would make it copy the whole heap each time. */
+  /** Runs only events on kept heaps (../cache/keeper.ts). If other events ran in between, it would have to copy the whole heap each time. */
   #keeping: Machine | undefined
 
   /**
@@ -50,7 +50,7 @@ export class Machines {
   #runKept(request: MachineRequest, cache: CacheRequest): MachineReply {
     const machine = this.#keeping ?? this.#createLarge()
     const reply = machine.run(request)
-    // A large heap needs its memory again for the next event.
+    // The size of the kept heap is no reason to drop the machine, because the next event needs that memory again.
     const needed = machine.kept.programs + (cache.heap?.buffer.byteLength ?? 0)
     this.#keeping = machine.touched > HEAPS.retained + needed ? undefined : machine
     if (reply.cache !== undefined && cache.heap !== undefined) {

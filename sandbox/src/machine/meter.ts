@@ -105,7 +105,7 @@ interface Exemption {
 
 type Phase = 'before' | 'input' | 'handler' | 'outcome' | 'described'
 
-/** What is added to the limits of a workflow's event. */
+/** What is added to the limits of a workflow's event, which may process several entries of the run's journal. */
 type Room = Omit<Budget, 'names'>
 
 const NO_ROOM: Room = { instructions: 0, steps: 0, memoryBytes: 0, stackBytes: 0 }
@@ -129,7 +129,7 @@ export class InvocationMeter implements JournalMeter {
   readonly #before: Spent
   readonly #overheads: Overheads
   #used: Used
-  // The handler's most memory before its floor last rose.
+  // The handler's peak memory before `#floor` last rose.
   #peak: number
   // The steps of earlier phases, and the current phase's budget.
   #steps = 0
@@ -160,7 +160,7 @@ export class InvocationMeter implements JournalMeter {
     this.#peak = before.memory
   }
 
-  /** Call once, before the handler runs. An attempt or a short run keeps its limits, because it runs again if it exceeds them. */
+  /** Raises the limits. Call once, before the handler runs. An attempt or a short run (../pool/) keeps its own, and runs again if it exceeds them. */
   makeRoom(raise: (limits: RunLimits) => RunLimits): void {
     if (!this.#instance.host.attempted && !this.#limits.isShort) this.#limits = raise(this.#limits)
   }
@@ -295,12 +295,13 @@ export class InvocationMeter implements JournalMeter {
     this.refund(taken)
   }
 
+  /** The steps left in the slice, which is the part of a workflow's journal that one event processes (REPLAY, in ../limits.ts). */
   get sliceSteps(): number {
     const { instructions, steps, memoryBytes } = this.#spentSoFar()
     return memoryBytes > REPLAY.sliceBytes ? 0 : REPLAY.sliceSteps - Math.max(instructions, steps)
   }
 
-  /** The room is bounded, however often this is called, because it does not change after the slice. */
+  /** Raises the budgets for the next entry of the journal. Repeated calls cannot raise them without bound, because they stop when the slice is over. */
   beginEntry(isReplay: boolean): boolean {
     if (this.#limits.isDeployed !== true || this.#saved !== undefined || this.sliceSteps <= 0) return false
     const { meters, host } = this.#instance
@@ -328,7 +329,7 @@ export class InvocationMeter implements JournalMeter {
     }
   }
 
-  /** A run that only tries whether the event is short must stay short. */
+  /** The allowance for exempt work. A run that only tries whether the event is short must stay short. */
   get #exemptSteps(): number {
     return this.#instance.host.attempted || this.#limits.isShort ? this.#limits.steps : EXEMPT_STEPS
   }
@@ -398,7 +399,7 @@ export class InvocationMeter implements JournalMeter {
     return this.#used.steps
   }
 
-  /** What the chain has used so far. */
+  /** What the handler has used so far, over all its resumptions. */
   get used(): Spent {
     return { ...this.#used, input: this.#input, loading: this.#loading }
   }
@@ -450,7 +451,7 @@ export class InvocationMeter implements JournalMeter {
     return { code: 'STEPS_EXCEEDED', message, handler, used: this.#inputSteps, allowed: this.#inputSteps }
   }
 
-  // The default limits keep their bound on an event's time: a module adds an allowance only where the caller has made room for libraries.
+  // A large module adds an allowance only if the caller has raised `loadMemoryBytes` for libraries. So the default limits still bound an event's time.
   get #extra(): number {
     const hasRoom = this.#limits.loadMemoryBytes > DEFAULT_LIMITS.loadMemoryBytes
     return extraFor(this.#input, hasRoom ? this.moduleBytes : 0)

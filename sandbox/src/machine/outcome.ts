@@ -160,13 +160,13 @@ export interface MachineRequest {
   /** A 64-bit hash of the event's seed, for `Math.random`. */
   readonly seed: bigint
   readonly limits: RunLimits
-  /** The address of the event's caller. It stays in the caller's thread, where long runs share their workers by it. */
+  /** The address of the event's caller. It is not sent to workers. ../pool/lanes.ts uses it to share the workers for long runs fairly. */
   readonly address?: string | undefined
   /** Set if the event runs on a heap that its object keeps. */
   readonly cache?: CacheRequest | undefined
   /** Whether the caller wants a changed state in CBOR too. */
   readonly isStored?: boolean
-  /** See `Batch`. */
+  /** See `Batch.boxesKeys` in ../contract.ts. */
   readonly boxesKeys?: boolean
   /** Further events of the object, which a worker may run in the same job (in-turn.ts). Their frames have no state. */
   readonly following?: readonly FollowingEvent[] | undefined
@@ -182,7 +182,7 @@ export type MachineReply =
       /** Three messages (frame.ts): the state, empty if unchanged; `local`, reply and actions; and their copies. Undefined if no handler ran and nothing changed. */
       readonly frame: Uint8Array | undefined
       readonly stateChanged: boolean
-      /** The changed state in CBOR, in memory of its own, if that was asked for and the state is not unusual. */
+      /** The changed state in CBOR, in memory of its own, if the request has `isStored` and ../translation/ supports the state. */
       readonly stored?: Uint8Array | undefined
       readonly localChanged: boolean
       /** Whether the handler read neither the clock nor coordinates, drew no random number and made no host call. */

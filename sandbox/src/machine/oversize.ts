@@ -1,5 +1,5 @@
-// Refuses output that is too large in the thread that has made it. The caller's thread serves all objects, and learns the size of a value
-// only by building it (../reply.ts). That takes seconds for the millions of parts that a few shared ones can stand for.
+// Refuses a handler's output that is too large, in the thread that ran the handler. The caller's thread serves all objects, and learns the size of a value
+// only by decoding it (../reply.ts). That could take seconds: a few objects that are referenced many times ("shared parts") can expand to millions.
 import { DEFAULT_LIMITS, MAXIMAL_LIMITS, type RunLimits } from '../limits.ts'
 import { expandedSizes } from '../values/expansion.ts'
 import type { Outline } from '../values/outline.ts'
@@ -11,7 +11,7 @@ import { AttemptEnded, type Instance } from './instance.ts'
 const SMALL_BYTES = 65_536
 
 /**
- * An item may exceed a lower limit than the highest if the state did so before. That is left to the caller's thread, which has that state.
+ * Checks only against the highest possible limit. An item may exceed a lower one if the state did so before, which only the caller's thread knows.
  *
  * @param names what the items are called
  * @throws InvocationFailure STATE_TOO_LARGE, or AttemptEnded if an item is too large for an attempt

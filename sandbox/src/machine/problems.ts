@@ -1,4 +1,4 @@
-// Names the place in a handler's output that is not a value. This runs only when the event is about to fail.
+// Explains which part of a handler's output cannot be stored, such as a RegExp or NaN. This runs only when the event is about to fail.
 import { openMessage, ValueReader } from '../values/decode.ts'
 import { encodeParts } from '../values/encode.ts'
 import { SizeError, ValueError } from '../values/value.ts'
@@ -7,7 +7,7 @@ import type { InvocationMeter } from './meter.ts'
 import { readTexts } from './running.ts'
 
 /**
- * Finds objects of other kinds, such as a RegExp, with the bootstrap's traversal. Returns '' if there is none.
+ * Finds objects of unsupported kinds, such as a RegExp, with the bootstrap's traversal and a budget of its own. Returns '' if there is none.
  *
  * @param items an array in the heap
  * @param names what its items are called

@@ -47,6 +47,7 @@ export interface Program {
   /** Only the code of a workflow is kept, for the source map of its stacks. */
   readonly code: string | undefined
   readonly hasStandardStreams: boolean
+  /** Whether it is a workflow with calls that the bundler has inserted, which need higher limits (`withRoomForMarks` in ../limits.ts). */
   readonly hasMarks: boolean
   readonly handlers: readonly string[]
   readonly methods: ReadonlyMap<string, Pointer>
@@ -64,11 +65,11 @@ export function loadProgram(interpreter: Interpreter, images: Images, code: stri
   const { meters } = instance
   const globals = globalsFor(code)
   const { hasStandardStreams } = globals
-  // Compiling them takes 20 ms, for which the caller's thread must not be held.
+  // Compiling the streams library takes 20 ms, which is too long for an attempt in the caller's thread.
   if (hasStandardStreams && instance.host.attempted) throw new AttemptEnded()
   images.restore(images.base)
   instance.host.journal = undefined
-  // Each load pays for its formatters, as each event does.
+  // New host functions have paid for no Intl formatters yet, so each load pays for its own, as each event does.
   instance.host.compute = hostFunctions(interpreter)
   guardLocales(interpreter, code)
   provideGlobals(interpreter, globals)
@@ -107,7 +108,8 @@ export function loadProgram(interpreter: Interpreter, images: Images, code: stri
 
 let next = 1
 
-// A guard costs instructions on each call, and a sort makes thousands of calls. So only code that may pass a locale gets one.
+// Makes `toLocale…` and `localeCompare` refuse locales that they would ignore. Such a guard costs instructions on each call, and a sort makes thousands of
+// calls. So only code that may pass a locale gets one.
 function guardLocales(interpreter: Interpreter, code: string): void {
   const { bootstrap, undefinedValue, instance } = interpreter
   disarm(instance)
@@ -211,7 +213,7 @@ function invalid(message: string): InvocationFailure {
   return new InvocationFailure({ code: 'CODE_INVALID', message: `the code is invalid: ${message}` })
 }
 
-// Runs under the load budget, because the data may be a very long sparse array, which the interpreter iterates.
+// Serialises the head, `[data, names of handlers]`. It runs under the load budget, because the interpreter iterates even a very long sparse array.
 function serialiseHead(interpreter: Interpreter, adopted: Pointer): Uint8Array {
   const { instance, context } = interpreter
   const head = instance.native.getIndex(context, adopted, 0)

@@ -1,14 +1,14 @@
 // Tracks the rejected promises of one run of a class's handler that nothing has handled so far, through QuickJS's rejection tracker. If one is left
 // when the handler ends, the event fails with its reason. Otherwise an error behind a forgotten `await` would commit half of the work.
 //
-// There are two exceptions, which are warnings: a host call that the handler has only started, unless it is a read, and any rejection in a
-// class that is not strict. A workflow takes its rejections after each input, and only logs them.
+// Two cases are only warnings: the failure of a host call that the handler did not await, unless the call is a read, and any rejection in a class that is
+// not strict. A workflow collects its rejections after each input, and only logs them.
 import { spend } from './host-functions.ts'
 import { type Interpreter, type Pointer, release } from './interpreter.ts'
 import { PROPERTY_STEPS } from './losses.ts'
 import { position } from './running.ts'
 
-/** How many a workflow logs for one input. */
+/** How many rejections a workflow logs for one input. */
 const TAKEN = 8
 
 export class Rejections {
@@ -31,7 +31,7 @@ export class Rejections {
     this.#unhandled.set(address, instance.native.duplicate(context, argumentsAt))
   }
 
-  /** Forgets all, and returns the first messages. The errors of a cancellation are expected. */
+  /** For a workflow: forgets all rejections, and returns the first few messages. The errors of a cancellation are expected, and left out. */
   take(interpreter: Interpreter): string[] {
     const { instance, context } = interpreter
     const messages: string[] = []

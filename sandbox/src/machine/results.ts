@@ -106,7 +106,7 @@ const STATE_NAMES = ['the state']
 const REST_NAMES = ['local', 'the reply', 'the actions', 'the reply']
 const CALL_NAMES = Array.from({ length: MAX_ACTIONS }, (_, index) => `call ${index + 1}`)
 
-/** Each method takes an array in the heap. */
+/** Serialises and checks the parts of a handler's output. Each method takes an array in the heap. */
 class Writer {
   /** The changed state in CBOR, if `state` has translated it. */
   stored: Uint8Array | undefined
@@ -131,7 +131,7 @@ class Writer {
     const { isStored, limits } = this.#running.request
     const translated = isStored ? toCbor(bytes, limits.stateBytes) : undefined
     if (translated !== undefined) {
-      // Equal values have equal messages now.
+      // The translation's message is canonical: equal values have equal bytes.
       if (!created && translated.message !== bytes && hasSameFirstItem(object, translated.message))
         return NOTHING
       this.stored = translated.cbor
@@ -145,6 +145,7 @@ class Writer {
     }
   }
 
+  /** Everything but the state: `local`, the reply and the actions. */
   rest(rest: Pointer): Outline {
     const found = this.#checked(rest, this.#serialised(rest, REST_NAMES), REST_NAMES)
     const bytes = this.#withoutLosses(rest, found.bytes, REST)

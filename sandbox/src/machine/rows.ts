@@ -1,4 +1,5 @@
-// The machine's side of `comet.rows` (../rows.ts): checks a handler's arguments, charges them, and puts what it reads into its heap.
+// The interpreter's side of `comet.rows`: checks a handler's arguments, charges steps, and puts the rows that it reads into its heap. The rows themselves
+// are in the caller's thread (../rows.ts). Writes are buffered, and sent there with the next read or when the handler ends.
 import { ATTEMPT, ROW_LIMITS } from '../limits.ts'
 import type { Row, RowChannel, RowExchange, RowRange, RowRead, RowWrite } from '../rows.ts'
 import { openMessage, ValueReader } from '../values/decode.ts'
@@ -19,7 +20,7 @@ const CALL_STEPS = 250
 /** Further steps for a read. They bound how often a worker waits for the caller's thread. */
 const READ_STEPS = 1_000
 
-/** In front of the name of a method. */
+/** The prefix of a method's name if the call is for the rows of the object's room. */
 const ROOM = 'room.'
 
 const OPERANDS = ['the method', 'the prefix', 'the key', 'the row'].map((name) => ({
@@ -60,7 +61,7 @@ export class RowAccess {
     this.#boxesKeys = boxesKeys
   }
 
-  /** What the caller has to be told when the handler has finished. Undefined if it has used no rows. */
+  /** The writes that have not been sent yet, for the reply of a finished handler. Undefined if the handler has used no rows. */
   get last(): RowExchange | undefined {
     return this.isUsed && this.#channel !== undefined ? this.#exchange() : undefined
   }

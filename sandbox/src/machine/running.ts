@@ -85,7 +85,7 @@ function attempt(interpreter: Interpreter, target: Pointer, operands: readonly P
   try {
     return readTexts(interpreter, call(interpreter, target, interpreter.undefinedValue, operands)) ?? []
   } catch (stopped) {
-    // An attempt has a smaller budget, and must not give a poorer description than a worker would. So it rethrows.
+    // A trial run in the caller's thread has a smaller budget, and must not give a poorer description than a worker would. So it rethrows.
     if (isCausedByProgram(stopped) && !interpreter.instance.host.attempted) return []
     throw stopped
   }
@@ -105,6 +105,7 @@ const PROGRAM_FAULTS = [
   HeapFull
 ]
 
+/** Removes the frames of the sandbox's own scripts from a stack. */
 function ownLines(stack: string): string {
   return stack
     .split('\n')
@@ -160,7 +161,7 @@ export function thrownError(
   }
 }
 
-// Defining a `fetch` that throws would change what packages do that look for one.
+// `fetch` stays undefined, and the error gets advice instead. A `fetch` that throws would mislead packages that test whether one exists.
 const NO_FETCH = "'fetch' is not defined"
 const FETCH_ADVICE =
   'a method is a transaction, and cannot wait for a response. Fetch in a workflow (docs/build/workflows.md)'

@@ -5,8 +5,8 @@
 // no room. Images are bounded by their bytes, fingerprints by their number. An image is used only if all bytes of the state are equal.
 //
 // Taking an image costs as much as six events without one. So if a program's states are replaced before their images have paid off, as when
-// reads and writes alternate, its next states need twice as many uses. A state that comes again after it was replaced keeps its next image:
-// many instances pass through it, such as the one in which they all begin.
+// reads and writes alternate, its next states need twice as many uses. A state that comes back after it was replaced is "common", like the initial state of
+// a class's instances. Its next image is kept even when an event replaces that state.
 //
 // Decoding a small state is faster than switching images. So a small state is only looked up if the previous invocation of the same code
 // had the same state, which is always true of stateless objects.
@@ -88,7 +88,7 @@ export class States {
     return found
   }
 
-  /** The current event has replaced its state for good. */
+  /** Call when the current event has changed its stored state. Drops the image of the old state, unless that state is common. */
   replaced(): void {
     const state = this.#current
     if (state === undefined || this.#common.has(state)) return

@@ -1,5 +1,5 @@
-// Runs one turn of a workflow's function (../guest/workflows/inputs.js): its pending promise jobs, with the time and the seed of a journal's
-// entry. The function must not be able to tell which event has brought that entry, so the stacks of its errors leave out the engine.
+// Runs one turn of a workflow's function (../guest/workflows/inputs.js): all pending promise jobs, with the time and the seed of one entry of the run's
+// journal. A replay must look the same as the first run, so the stacks of errors leave out the frames of Halley's own code.
 import { hash } from 'node:crypto'
 import { SourceMap } from '../source-map.ts'
 import type { CleanupContext } from './cleanup-context.ts'
@@ -9,7 +9,7 @@ import { seedStream } from './random.ts'
 /** How many bytes of a stack are read, and how many frames are kept. */
 const STACK = { bytes: 8_192, frames: 32 }
 
-/** For each frame that is read. Finding its place takes about 0.5 µs. */
+/** Steps for each frame that is read. Finding its place in the source takes about 0.5 µs. */
 const FRAME_STEPS = 200
 
 /** @param spend charges steps */
@@ -25,7 +25,7 @@ export function runTurn(
   const { clock } = host
   const code = host.journal?.run?.code
   seedStream(interpreter, { seed: hash('sha256', seed, 'buffer').readBigUInt64LE() })
-  // The jobs may have used either, so the event is not repeatable.
+  // The jobs may use the clock or the seed, so the event counts as not repeatable.
   Object.assign(host, { clock: time, clockRead: true })
   let written = 0
   host.rewriteStack = (at) => {
@@ -37,7 +37,7 @@ export function runTurn(
       .split('\n')
       .slice(0, -1)
     spend(FRAME_STEPS * frames.length)
-    // The interpreter has copied the last one.
+    // The interpreter has copied the previous stack's text by now.
     native.free(written)
     written = writeText(instance, authorsStack(frames, code === undefined ? undefined : SourceMap.of(code)))
     return written

@@ -6,7 +6,7 @@
 //   attempt ──► reply
 //      └──────► took too much, or waits for its host ──► undefined: a worker runs it. Its code is not attempted for 1 s, then 2 s, … 64 s
 //
-// That is for strangers' code. For deployed code, measured work chooses the thread (thread-choice.ts).
+// This backoff is for strangers' code, which no operator has deployed. For deployed code, measured work chooses the thread (thread-choice.ts).
 //
 // Attempts of strangers' code may use 5 % of the thread's time, enforced by a token bucket of steps. While the bucket is empty, workers run everything.
 
@@ -100,7 +100,7 @@ export class Attempts {
     return reply && withCappedTime(reply)
   }
 
-  /** Continues deployed code that waits in this thread. Without a reply, it has outgrown the limits, and is gone. */
+  /** Resumes a handler of deployed code that is suspended in this thread. If there is no reply, it has exceeded the limits and was discarded. */
   resume(request: MachineRequest, object: string): MachineReply | undefined {
     const { reply, steps } = this.#machine.attemptAgain(request, DEPLOYED_BOUNDS)
     if (reply === undefined) this.#choice.discarded(request.hash, object, steps, false)

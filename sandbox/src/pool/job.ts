@@ -11,7 +11,7 @@ export interface Job {
   readonly request: MachineRequest
   /** The job's key in the queue. */
   readonly fairness: string
-  /** The only worker that can run the job, because it holds the chain. Undefined: any worker. */
+  /** The worker that holds the suspended handler which this job resumes or drops. Undefined: any worker can run the job. */
   readonly workerId: WorkerId | undefined
   /** Called once, with the worker that ran the job. A frame in the reply is only valid during the call. */
   readonly answer: (reply: MachineReply, workerId?: WorkerId) => void
@@ -28,7 +28,7 @@ export interface Executor {
   close(): Promise<void>
 }
 
-/** A refusal by the pool itself, not by a machine. */
+/** The reply for a job that the pool itself fails, without a result from the interpreter. */
 export function failed(code: ErrorCode, message: string): MachineReply {
   return {
     ok: false,
@@ -50,5 +50,5 @@ export interface Start {
   readonly module: WebAssembly.Module
 }
 
-/** `ready`: the worker passed its self-check and accepts jobs. `replies`: the ring has replies to read. An exchange: the running job reads rows. */
+/** `ready`: the worker passed its self-check. `replies`: its ring buffer (ring.ts) has replies to read. `RowExchange`: the running job reads rows. */
 export type FromWorker = 'ready' | 'replies' | RowExchange

@@ -24,6 +24,7 @@ export const EVENT_TYPES: readonly EventType[] = [
 
 const REQUEST_TYPES: readonly RequestType[] = [...EVENT_TYPES, 'resume', 'drop']
 
+/** The indices of a job's numbers in its record of the ring. */
 const JOB = {
   code: 0,
   type: 1,
@@ -41,6 +42,7 @@ const JOB = {
   boxesKeys: 13
 } as const
 
+/** The part of a job that is sent through the message port instead of the ring. */
 interface JobParcel {
   /** The ids of sources and sets of limits that the worker can discard. */
   readonly forgotten: readonly number[]
@@ -97,7 +99,7 @@ export class JobSender {
     return this.#codes.has(hash)
   }
 
-  /** @param round how many times the worker has returned its backlog */
+  /** Sends a job. @param round how many times the worker has returned its backlog to the queue (worker.ts) */
   send(request: MachineRequest, round: number): SentCode {
     const { seed, time, type, limits, following = [], cache } = request
     const frame = following.length === 0 ? request.frame : withFollowing(request.frame, following)
@@ -156,7 +158,7 @@ export class JobSender {
     return code
   }
 
-  // Never used twice by one worker.
+  // A new id for a source or a set of limits. No id is used twice with one worker.
   #number(): number {
     return this.#next++
   }

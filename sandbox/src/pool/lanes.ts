@@ -17,11 +17,11 @@ import { LongPool } from './long-pool.ts'
 /** A handler that waits for its host. */
 interface Suspended {
   workerId: WorkerId
-  /** In the short lane: the requests that have brought it this far, with which the long lane can repeat it. */
+  /** Set in the short lane: the handler's requests so far, with which the long lane can repeat it. */
   history: MachineRequest[] | undefined
 }
 
-/** What the last run of an object has shown, unless it was short. `endless`: it has used up the code's own limits. */
+/** How long an object's last run was; undefined if short. `endless`: it has used up even the code's own limits. */
 type Length = 'long' | 'endless' | undefined
 
 export class Lanes implements Executor {
@@ -73,7 +73,7 @@ export class Lanes implements Executor {
     this.#short.run({ ...request, limits: shortLimitsOf(request.limits) }, fairness, onReply, job.workerId)
   }
 
-  // Runs the requests of a handler again in the long lane. The replies to all but the last have been given already.
+  // Runs a handler's requests again in the long lane. Only the last reply is passed on: the caller already has the earlier ones.
   #repeat(job: Job, [request, ...later]: readonly MachineRequest[], workerId?: WorkerId): void {
     const next: Job['answer'] = (reply, id) =>
       isWaiting(reply) ? this.#repeat(job, later, id) : job.answer(reply, id)
@@ -83,7 +83,7 @@ export class Lanes implements Executor {
   #runLong(job: Job): void {
     const { request, fairness } = job
     const answer: Job['answer'] = (reply, workerId) => {
-      // A job that was refused has shown nothing.
+      // A job that was refused has not run, and so says nothing about its length.
       if (reply.usage.steps > 0) this.#lengths.set(fairness, { length: lengthOf(reply) })
       if (isWaiting(reply) || reply.following?.some(isWaiting))
         this.#suspended.set(request.chain, { workerId: workerId!, history: undefined })

@@ -3,8 +3,8 @@
 //
 // Jobs belong to groups, such as the calls of one class from one address. Two rules keep the pool fair:
 //
-// 1. No group may have all workers.
-// 2. A free worker goes to the group that has the fewest, and to its oldest job.
+// 1. No group may occupy all workers.
+// 2. A free worker takes the oldest job of the group that occupies the fewest workers.
 //
 // Workers start when they are needed, and end when they have been idle for a while.
 import { LONG_RUNS } from '../limits.ts'
@@ -20,7 +20,7 @@ interface Queued {
 export class LongPool {
   readonly #module: Promise<WebAssembly.Module>
   readonly #max: number
-  /** Each slot, with the timer that ends it. */
+  /** Each slot, which supervises one worker (slot.ts), with the timer that ends it when it is idle. */
   readonly #slots = new Map<Slot, NodeJS.Timeout>()
   /** Oldest first. */
   readonly #queue = new Set<Queued>()
@@ -56,6 +56,7 @@ export class LongPool {
     await Promise.all([...this.#slots.keys()].map((slot) => this.#end(slot)))
   }
 
+  /** Runs a job on the worker that holds its suspended handler. */
   #runPinned(job: Job, group: string): void {
     const slot = [...this.#slots.keys()].find(({ workerId }) => workerId === job.workerId)
     if (slot === undefined || slot.dead)
@@ -86,7 +87,7 @@ export class LongPool {
     }
   }
 
-  /** The job that gets the next worker, by the two rules above. @param served has a group once for each of its workers */
+  /** The job that gets the next worker, by the two rules above. @param served lists each group once for each worker that it occupies */
   #fairest(jobs: ReadonlySet<Queued>, served: readonly string[]): Queued | undefined {
     let fairest: Queued | undefined
     let fewest = Number.POSITIVE_INFINITY

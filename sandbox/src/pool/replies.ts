@@ -5,7 +5,7 @@ import type { Decision, InvocationError, MachineReply, Usage } from '../machine/
 import type { RowExchange } from '../rows.ts'
 import { INLINE_BYTES, type RingEnds, RingReader, RingWriter } from './ring.ts'
 
-/** The numbers of a record. A count of 0 says that the job was handed back. */
+/** The indices of a record's numbers. `count`: the events that ran; 0 if the worker returned the job unrun. `parcel`: whether there is a ReplyParcel. */
 const RECORD = { count: 0, parcel: 1 } as const
 
 /** A record's bytes begin with these numbers for each event. The frames and states follow. */
@@ -34,6 +34,7 @@ const CHANGED = { state: 1, local: 2, repeatable: 4, clock: 8 } as const
 /** The length of a frame or a state that is not there. */
 const ABSENT = -1
 
+/** The part of a reply that is sent through the message port instead of the ring. */
 interface ReplyParcel {
   /** By the index of the event. */
   readonly errors: (InvocationError | undefined)[]
@@ -41,7 +42,7 @@ interface ReplyParcel {
   readonly handlers?: readonly string[] | undefined
   /** A job with a cache has only one event. */
   readonly cache?: MachineReply['cache']
-  /** The heap of the job, if that has left it as it was. */
+  /** The kept heap (../cache/) that came with the job, if the job has not changed it. */
   readonly unchanged: KeptHeap | undefined
   /** The record's bytes, if they are too large for the ring. */
   readonly bytes?: Uint8Array | undefined
@@ -164,7 +165,7 @@ export class ReplyReceiver {
    * Reads the next reply, which must be there; undefined for a job that was handed back. Its frame is only valid until `done`.
    *
    * @param code the job's code; its handler names are stored there when the reply includes them
-   * @param cache that of the job's request, which gets its heap back if that is unchanged
+   * @param cache the `cache` of the job's request, which gets its heap back if the job has not changed it
    */
   read(code: { handlers: readonly string[] }, cache?: CacheRequest): MachineReply | undefined {
     const ring = this.#ring

@@ -44,9 +44,9 @@ export class Slot {
   // In the order in which the worker runs them: the first is the one that is running.
   readonly #dispatched = new Fifo<DispatchedJob>()
   #ahead = 0
-  /** Replies that were read, and reads of rows that were answered. */
+  /** The progress that the watchdog sees: replies that were read, plus reads of rows that were answered. */
   #read = 0
-  /** How many times the worker has returned its backlog. */
+  /** How many times the worker has returned its backlog: the jobs that it hands back unrun after one took much longer than estimated. */
   #round = 0
   /** The part of the backlog that it has returned so far. */
   readonly #returned: Job[] = []
@@ -216,7 +216,7 @@ export class Slot {
     const { limits, frame, code } = request
     const forInput = Math.floor(frame.length / INPUT.wallClockBytes)
     const forCode = Math.floor(code.length / INPUT.wallClockCharacters)
-    // Marked code has many times the steps (`withRoomForMarks`).
+    // A workflow with the bundler's marks may take many times the steps (`withRoomForMarks` in ../limits.ts).
     const forMarks = limits.isDeployed === true && hasWorkflowMarks(code) ? 4 : 0
     return limits.wallClockMs * (1 + forInput + forCode + forMarks)
   }

@@ -1,4 +1,4 @@
-// Chooses the thread for a job of deployed code, by the steps that the object's recent events took. The job goes to a worker if
+// Chooses between the caller's thread and a worker for a job of deployed code, by the steps that the object's recent events took. A worker gets it if
 //
 //   1. its events are long, or so many that they would hold this thread for 2 ms;
 //   2. its code takes too long to load in this thread, or has had too many attempts discarded; or
@@ -44,7 +44,7 @@ const DECAY = 7 / 8
 /** The estimate after a discarded attempt, and the highest one: the next attempt comes after 16 short events. */
 const MAX_ESTIMATE = 8 * EVENT_STEPS
 
-/** The discarded attempts of one code may take 5 % of the thread. */
+/** A token bucket of steps for each code: its discarded attempts may take 5 % of the thread. */
 const WASTE = { size: 1_000 * ATTEMPT.stepsPerMs, gain: ATTEMPT.stepsPerMs, everyMs: 1 }
 
 /** The thread's load is measured over this many milliseconds, and counts as saturated from this share of a core. */
@@ -59,10 +59,10 @@ export class ThreadChoice {
   readonly #cpuMicros: () => number | undefined
   /** The estimated steps of each object's next event. */
   readonly #estimates = new LRUCache<string, { steps: number }>({ max: TRACKED_OBJECTS })
-  /** By the hash of the code. False if it does not load in this thread. */
+  /** The bucket for discarded attempts, by the hash of the code. False if the code does not load within an attempt's limits. */
   readonly #waste = new LRUCache<string, TokenBucket | false>({ max: ATTEMPT.resting })
   #window: { readonly since: number; readonly cpu: number; object?: string; isShared: boolean }
-  /** The share of jobs that workers get because of the load, and the part of a job that they are owed. */
+  /** The share of jobs that go to workers because of the load. Each job adds the share to `#owed`, and one is sent whenever that reaches 1. */
   #share = 0
   #owed = 0
 
@@ -73,6 +73,7 @@ export class ThreadChoice {
     this.#window = { since: now(), cpu: cpuMicros() ?? 0, isShared: false }
   }
 
+  /** Whether the job is attempted in this thread. */
   isHere({ hash, object, events, stateBytes }: PlannedJob): boolean {
     const now = this.#now()
     this.#measureLoad(now, object)
@@ -97,7 +98,7 @@ export class ThreadChoice {
     else if (steps >= TRACKED_STEPS) this.#estimates.set(object, { steps: Math.min(MAX_ESTIMATE, steps) })
   }
 
-  /** An attempt has ended without a reply. Steps do not show every reason for that, such as awaiting the host. */
+  /** Records an attempt that ended without a reply. The estimate becomes the highest, because steps do not show every cause, such as awaiting the host. */
   discarded(hash: string, object: string, steps: number, isUnloaded: boolean): void {
     if (isUnloaded) return void this.#waste.set(hash, false)
     this.measured(object, MAX_ESTIMATE)
@@ -106,8 +107,8 @@ export class ThreadChoice {
     this.#waste.set(hash, waste)
   }
 
-  // CPU time, unlike the time for which the event loop is busy, stays low while other processes compete for the cores. It also falls when the
-  // workers cannot keep up, because this thread then waits for them.
+  // Adjusts `#share` after each window. The load is measured as CPU time, which, unlike the time for which the event loop is busy, stays low while other
+  // processes compete for the cores. It also falls when the workers cannot keep up, because this thread then waits for them.
   #measureLoad(now: number, object: string): void {
     const window = this.#window
     window.object ??= object

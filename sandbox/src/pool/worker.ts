@@ -45,6 +45,7 @@ function lowerPriority(): void {
 
 function work(machines: Machines): never {
   let unreportedMicros = 0
+  // How often the backlog was returned. A job that was sent in an earlier round is handed back without running.
   let round = 0
   for (;;) {
     if (!jobs.ready) {

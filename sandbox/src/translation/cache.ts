@@ -1,4 +1,4 @@
-// Cache of the states of objects in QuickJS's format, so that the next job of an object need not translate its state again.
+// Caches the states of objects in QuickJS's format, so that the next job of an object need not translate its state from CBOR again (from-cbor.ts).
 //
 // Each object has one entry, which is used only if its CBOR equals the job's, byte for byte. So an entry is never stale, whatever has
 // happened to the object since.
@@ -28,7 +28,7 @@ export class TranslationCache {
     return cbor.length >= SMALL_BYTES
   }
 
-  /** The message `[state]`, or undefined for an unusual state. */
+  /** The state as the message `[state]`, or undefined if the fast translation does not support it. */
   messageOf(object: string, cbor: Uint8Array): Uint8Array | undefined {
     if (!this.keeps(cbor)) return fromCbor(cbor)
     const known = this.#states.get(object)

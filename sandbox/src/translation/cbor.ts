@@ -1,4 +1,5 @@
-// What both translators know about CBOR (RFC 8949), in the form that nodes write (packages/dht/model/src/values/value.ts).
+// Constants and helpers for CBOR (RFC 8949), as nodes write it (packages/dht/model/src/values/value.ts). The two translators between CBOR and QuickJS's
+// format share them (from-cbor.ts, to-cbor.ts).
 import { isAscii } from 'node:buffer'
 import type { Sink } from '../values/sink.ts'
 
@@ -13,10 +14,10 @@ export const CBOR_TAG = { date: 1, bigint: 2, negativeBigint: 3, set: 258, map: 
 /** A valid Date is at most this many milliseconds from 1970. */
 export const MAX_TIME = 8.64e15
 
-/** Ends a translation. The general codecs then take the value, and explain what is wrong with it, if anything. */
+/** Thrown to abandon a translation. The slower general codecs then take the value, and explain what is wrong with it, if anything. */
 export const UNUSUAL = new Error('the value is left to the general codecs')
 
-/** JavaScript lists the properties whose names are array indices first, in ascending order. */
+/** The highest array index. JavaScript lists the properties whose names are array indices first, in ascending order. */
 export const MAX_INDEX = 2 ** 32 - 2
 
 /** The encoder (../values/encode.ts) writes indices up to this as integers, and all other names as text. */
@@ -68,7 +69,7 @@ export function arrayIndex(bytes: Uint8Array, start: number, end: number): numbe
 
 const PROTO = Buffer.from('__proto__')
 
-/** Whether the bytes spell the one name that nodes refuse. */
+/** Whether the bytes spell `__proto__`, the one property name that nodes refuse. */
 export function isProto(bytes: Uint8Array, start: number, end: number): boolean {
   return end - start === PROTO.length && bytes[start] === PROTO[0] && PROTO.equals(bytes.subarray(start, end))
 }

@@ -1,5 +1,6 @@
-// Translates a state from CBOR into QuickJS's format (../values/format.ts) in one pass, without building it. The result has the same bytes
-// as decoding with the model's codec and encoding with ../values/encode.ts. What either of these would refuse or rearrange is left to them.
+// Translates a state from CBOR into QuickJS's format (../values/format.ts) in one pass, without building a JavaScript value. The result has the same bytes
+// as decoding with the model's codec and encoding with ../values/encode.ts. A state that either of these would refuse or rearrange counts as "unusual": the
+// translation gives up, and the caller uses those codecs.
 
 import { isUtf8 } from 'node:buffer'
 import { copyBytes } from '@halley/model'
@@ -59,7 +60,7 @@ interface Name {
   readonly hash: number
   /** How properties refer to it. */
   readonly reference: number
-  /** For each depth, the last object that has it. That reveals a name which one object has twice. */
+  /** For each depth, the number of the last object that has this name. That detects an object with the same name twice. */
   readonly usedBy: number[]
 }
 

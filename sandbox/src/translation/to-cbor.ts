@@ -79,7 +79,7 @@ const float = new DataView(new ArrayBuffer(4))
 const NAMED = 2 ** 31
 
 class Translation {
-  /** Whether `fromCbor` would give the message back. */
+  /** Whether `fromCbor` would reproduce exactly this message from the CBOR. */
   isCanonical = true
   readonly #message: Uint8Array
   #buffer: Buffer | undefined

@@ -1,5 +1,5 @@
-// Translates a message with maps or sets (format.ts) into two that the interpreter can read. In the first, each of them is an array. The
-// second is a plan, by which ../guest/collections.js then replaces these arrays:
+// Prepares a message with maps or sets (format.ts) for the interpreter, whose decoder knows neither. It makes two messages. The first is the original with
+// an array in place of each Map and Set. The second is a plan, by which ../guest/collections.js turns these arrays back:
 //
 //   plan := [key, 'Map' or 'Set' or null, the plan of that part, …]     for the parts that are collections, or contain some
 import { Cursor } from './cursor.ts'

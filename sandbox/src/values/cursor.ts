@@ -34,7 +34,7 @@ export class Cursor {
     }
   }
 
-  /** In zigzag form. */
+  /** A signed integer in zigzag encoding: 0, -1, 1, -2, … are written as 0, 1, 2, 3, …. */
   integer(): number {
     const zigzag = this.unsigned()
     return zigzag % 2 === 0 ? zigzag / 2 : -(zigzag + 1) / 2

@@ -11,7 +11,7 @@ import { type Path, showPath } from './path.ts'
 import { COLLECTION_TAG_BYTES } from './size.ts'
 import { BIGINT_BYTES, SizeError, setOwn, VALUE_DEPTH, type Value, ValueError } from './value.ts'
 
-/** What a message's array holds: where each item starts and ends in the bytes, and the property names. */
+/** An opened message: its bytes, its table of property names, and where its array's items begin. */
 export interface Message {
   readonly bytes: Uint8Array
   readonly names: readonly string[]
@@ -58,7 +58,7 @@ export class ValueReader {
   readonly #names: readonly string[]
   readonly #build: CollectionBuilder
   // Where each object starts, in the order in which they were written, and whether it is still open. The outer array is the first.
-  // The second is there from the start, since most messages have two, and growing an array takes room for sixteen more.
+  // The arrays begin with room for a second object, since most messages have two, and growing an array allocates sixteen more slots.
   #starts: number[]
   readonly #open = [true, true]
   #next = 1
@@ -68,7 +68,7 @@ export class ValueReader {
   #allowed: (() => number) | undefined
   readonly #path: Path = ['']
 
-  /** @param boxesKeys see `Batch` */
+  /** @param boxesKeys see `Batch.boxesKeys` in ../contract.ts */
   constructor(message: Message, boxesKeys = false) {
     this.#build = boxesKeys ? boxedCollection : plainCollection
     this.#cursor = new Cursor(message.bytes, message.body)
@@ -76,7 +76,7 @@ export class ValueReader {
     this.#starts = [message.body, message.body]
   }
 
-  /** The size (size.ts) of the item that was read last is at least this, and at most ten times this. Undefined properties count, too. */
+  /** An estimate of the last item's size (size.ts), which is at least this and at most ten times this. Undefined properties count, too. */
   get spent(): number {
     return this.#spent
   }
@@ -109,7 +109,7 @@ export class ValueReader {
     this.#max = maxBytes
     this.#limit = maxBytes
     this.#allowed = allowed
-    // Only a failure leaves further steps behind.
+    // The path has more than its first element only if the previous item failed.
     if (this.#path.length > 1) this.#path.length = 1
     this.#path[0] = path
     return this.#value(0)

@@ -47,7 +47,7 @@ function writeParts(messages: Messages, parts: readonly Part[]): void {
 
 export type Messages = typeof MESSAGES
 
-/** Writes such arrays part by part, without an object for each. Each gets its length in front, as in a frame (machine/frame.ts). */
+/** Writes messages part by part, without allocating a `Part` for each. Each message is prefixed with its length, as in a frame (machine/frame.ts). */
 const MESSAGES = {
   begin(parts: number): void {
     numbers.clear()
@@ -75,7 +75,7 @@ const MESSAGES = {
     frame.bytes.writeUInt32LE(frame.length - start - 4, start)
   },
 
-  /** Ends a message whose first part is that of another one. Its other parts must have no properties. @param first `[part]` */
+  /** Ends a message, with an already encoded first part. The other parts must have no properties. @param first the message `[part]` */
   endAfter(first: Uint8Array): void {
     // The tag and the length of the array.
     const head = 2
@@ -124,7 +124,7 @@ const body = new Sink()
 const numbers = new Map<string, number>()
 let spent = 0
 const current = { name: '', maxBytes: 0, without: undefined as string | undefined, wrapping: 0 }
-/** The step that has led to each depth. */
+/** The path to the part that is being written, for errors: a property or an index for each depth. */
 const steps: Path = []
 
 function invalid(depth: number, problem: string): ValueError {
@@ -279,7 +279,7 @@ function writeArray(value: readonly unknown[], depth: number): void {
   }
 }
 
-// Unlike a descriptor, they allocate nothing.
+// These detect accessors without allocating, unlike a property descriptor.
 const { __lookupGetter__: getterOf, __lookupSetter__: setterOf } = Object.prototype as Record<
   '__lookupGetter__' | '__lookupSetter__',
   (this: object, key: string) => unknown
@@ -316,7 +316,7 @@ function writeProperties(value: Record<string, unknown>, depth: number): void {
   if (count !== 0) throw invalid(depth, 'changed while it was read')
 }
 
-// Names that look like array indices below 2³¹ are integers to the interpreter; all others have an index in the table.
+// How a message refers to a property name. Array indices below 2³⁰ are written as integers; all other names have an index in the table.
 function nameIndex(key: string): number {
   const code = key.charCodeAt(0)
   if (code <= 0x39 && code >= 0x30 && INTEGER_NAME.test(key)) {

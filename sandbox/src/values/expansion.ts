@@ -1,5 +1,5 @@
-// Computes the sizes (size.ts) of a message's items without building them. Each shared part is measured once and counted wherever it occurs,
-// so the work is linear in the message, however large the values would be.
+// Computes the sizes (size.ts) that a message's items would have when decoded, without decoding them. An object that is referenced several times is
+// measured once and counted each time. So the work is linear in the message, however large the values would be.
 import { Cursor } from './cursor.ts'
 import { TAG } from './format.ts'
 import type { Outline } from './outline.ts'

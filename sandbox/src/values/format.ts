@@ -9,7 +9,7 @@
 // QuickJS cannot serialise a Map or a Set, so two tags are our own (../machine/collections.ts). Apart from its tag, each is written like an
 // array, in which a Map's keys and values alternate.
 //
-// The format belongs to the pinned build of the interpreter (`layout.ts`). It never leaves the process.
+// The format belongs to the pinned build of the interpreter (../wasm/layout.ts). It never leaves the process.
 
 export const VERSION = 5
 

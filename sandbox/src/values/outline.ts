@@ -13,7 +13,7 @@ export interface Item {
   readonly tag: number
   readonly start: number
   readonly end: number
-  /** Property names that it and the items before it use. */
+  /** How many property names this item and the items before it use. */
   readonly names: number
 }
 
@@ -22,6 +22,7 @@ export interface Outline {
   /** Few callers need more than the first item, so the others are found on demand. */
   readonly first: Item | undefined
   readonly items: readonly Item[]
+  /** Whether the message has back references: objects that occur in several places. */
   readonly hasSharedParts: boolean
 }
 
@@ -86,7 +87,7 @@ class Walk implements Outline {
     return items
   }
 
-  /** Walks the whole message, and returns whether it is valid. @param items gets them all */
+  /** Walks the whole message, and returns whether it is valid. @param items if given, receives every item */
   message(items?: Item[]): boolean {
     const { bytes } = this
     const count = unsignedAt(bytes, 1)

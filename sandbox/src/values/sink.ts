@@ -27,8 +27,8 @@ export class Sink {
   }
 
   /**
-   * The start of a Map or a Set. Its count is padded to five bytes, because the room for a message's values follows from its length, and an
-   * empty Map takes three times the heap of an empty array (INPUT in ../limits.ts).
+   * Writes the start of a Map or a Set. Its count is padded to five bytes on purpose. A message may use heap in proportion to its length (INPUT in
+   * ../limits.ts), and an empty Map takes three times the heap of an empty array.
    */
   collection(tag: number, count: number): void {
     this.byte(tag)

@@ -29,6 +29,7 @@ export function encodedSize(value: Value): number {
 
 export const COLLECTION_TAG_BYTES = 3
 
+/** The bytes of a CBOR item's head, which holds a length or an integer. */
 export function head(argument: number): number {
   if (argument < 24) return 1
   if (argument < 2 ** 8) return 2
@@ -47,7 +48,7 @@ function numberSize(value: number): number {
   return isHalf(Math.abs(value)) ? 3 : 5
 }
 
-/** Of the subnormal half floats, the encoder of nodes writes only powers of two. */
+/** Whether a number is written as a 16-bit float. Of the subnormal ones, the CBOR encoder of nodes writes only powers of two. */
 function isHalf(magnitude: number): boolean {
   const exponent = Math.floor(Math.log2(magnitude))
   if (exponent < -24 || exponent > 15) return false

@@ -112,7 +112,7 @@ export function isCollection(value: unknown): value is Collection {
   return value instanceof Map || value instanceof Set
 }
 
-/** The members of a Set, or the keys and values of a Map in turns. It runs no method that the collection itself defines. */
+/** The members of a Set, or a Map's keys and values, alternating. It runs no method that the collection itself defines. */
 export function itemsOf(collection: Collection): Value[] {
   if (collection instanceof Set)
     return [...Set.prototype.values.call(collection)].map((member, _, all) => unboxed(member, all.length))
@@ -122,7 +122,7 @@ export function itemsOf(collection: Collection): Value[] {
   return items
 }
 
-/** The step of a path that leads to one of these items. */
+/** The piece of a path that leads to an item of `itemsOf`, such as `.keys()[2]`. */
 export function stepToItem(isMap: boolean, index: number): string {
   return isMap ? `.${index % 2 === 0 ? 'keys' : 'values'}()[${index >> 1}]` : `.values()[${index}]`
 }

@@ -57,6 +57,7 @@ export function appendedFunctions(places: AppendedPlaces): AppendedFunction[] {
   ]
 }
 
+/** The stack guard: records a new lowest stack pointer, and traps if it is below the limit. */
 function deepen({ meter }: AppendedPlaces): number[] {
   return [
     ...[...get(0), OP.globalSet, ...u32(meter('stackLow'))],

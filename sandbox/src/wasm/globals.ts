@@ -22,7 +22,7 @@ export const METERS = [
   'heapTop',
   /** The interpreter's program counter when the instructions ran out. */
   'programCounter',
-  /** Counts nothing: the pointer to the function that gets the text of each error's stack, and returns the text to use. */
+  /** Not a counter: the pointer to the host function that rewrites the text of each error's stack (../machine/turns.ts). */
   'stackHook'
 ] as const
 

@@ -1,4 +1,4 @@
-// The rewriter: takes the WebAssembly binary of the QuickJS interpreter and returns one that meters itself.
+// The rewriter: takes the WebAssembly binary of the QuickJS interpreter and returns one that meters itself. It inserts counters ("probes") and hooks:
 //
 //   dispatch site             spends one bytecode instruction                   dispatch.ts
 //   function entries, loops   spend native steps, where a bound needs it        placement.ts, coverage.ts, bounded.ts

@@ -4,7 +4,7 @@
 // depend on what other objects have run before.
 import { LRUCache } from 'lru-cache'
 
-/** Steps for creating one, together with what its first use prepares. A DateTimeFormat takes 130 to 300 µs, and PluralRules 100 µs. */
+/** Steps for creating a formatter, including what its first use prepares. A DateTimeFormat takes 130 to 300 µs, and PluralRules 100 µs. */
 const CREATION_STEPS = {
   Collator: 20_000,
   DateTimeFormat: 80_000,
@@ -27,7 +27,7 @@ export const LOCALE_STEPS = 2_000
 const DEFAULT_LOCALE = 'en-US'
 const DEFAULT_ZONE = 'UTC'
 
-/** Characters of a locale or an option, the locales of a list, and the characters of all together. */
+/** Limits: the characters of one locale or option, the locales in a list, and the characters of all locales and options together. */
 const TEXT_CHARACTERS = 100
 const LOCALES = 32
 const KEY_CHARACTERS = 4_096
@@ -52,7 +52,7 @@ export function isKind(name: unknown): name is Kind {
 export class Formatters {
   readonly #paid = new Map<string, object>()
   readonly #spend: (steps: number) => void
-  /** A sort asks for the same one each time, and comparing its key is faster than hashing it. */
+  /** The last formatter. A sort asks for the same one each time, and comparing its key is faster than hashing it. */
   #last: { kind: Kind; key: string; formatter: object } | undefined
 
   constructor(spend: (steps: number) => void) {
@@ -100,12 +100,12 @@ export function constructorOf(kind: Kind): Constructor {
   return found
 }
 
-/** Without a last choice, an unknown locale would fall back on that of the operating system. */
+/** Appends the default locale. Otherwise an unknown locale would fall back on that of the operating system. */
 export function withDefault(locales: readonly string[]): string[] {
   return [...locales, DEFAULT_LOCALE]
 }
 
-/** @throws RangeError if it is too large for ICU to be given, and TypeError if it is no key */
+/** Parses `[locales, options]`. @throws RangeError if it is too large to pass to ICU, and TypeError if it has another shape */
 export function readKey(key: string): { locales: string[]; options: object } {
   if (key.length > KEY_CHARACTERS) throw new RangeError('the locales and options of Intl are too long')
   const [locales, options]: [unknown[], object] = JSON.parse(key)

@@ -3,7 +3,7 @@
 import type { Value } from '../values/value.ts'
 import type { Services } from './services.ts'
 
-/** Per part, and per byte of its headers. The price of reading the operands covers the search for delimiters. */
+/** Steps per part, and per byte of its headers. The price of reading the operands covers the search for delimiters. */
 const PART_STEPS = 1_000
 const HEADER_STEPS = 20
 /** Per byte of a field that is no file. */

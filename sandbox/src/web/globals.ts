@@ -30,7 +30,10 @@ const REQUEST = /^\/\/ halley globals: (.*)$/m
 /** The groups that throw a `DOMException`, or make it a global. */
 const WITH_EXCEPTIONS = ['base64', 'clone', 'random', 'subtle', 'scope', 'events']
 
-/** The names without which code cannot tell the two kinds of streams apart: it can only pass a body on, iterate it or cancel it. */
+/**
+ * There are two implementations of streams: a small one and the standard one. Code without these names cannot tell them apart:
+ * it can only pass a body on, iterate it or cancel it.
+ */
 const STREAM_NAMES = /Stream|QueuingStrategy|\b(?:getReader|pipeThrough|pipeTo|tee)\b/
 
 const LOCALE_NAMES = /toLocale|localeCompare/

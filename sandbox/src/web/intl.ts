@@ -125,7 +125,7 @@ function ofLocale(locale: Intl.Locale, method: string, name: string, spend: Serv
   return Reflect.get(asked, `get${name}`)?.call(asked) ?? Reflect.get(asked, getter)
 }
 
-/** ICU never forgets a locale for which it has looked up these lists, so made-up ones would fill the node's memory. */
+/** The nearest locale that ICU has. ICU never forgets a locale whose lists it has looked up, so made-up ones would fill the node's memory. */
 function nearestKnown({ baseName, collation, hourCycle, numberingSystem }: Intl.Locale): Intl.Locale {
   const { locale } = new Intl.NumberFormat(withDefault([baseName])).resolvedOptions()
   return new Intl.Locale(locale, { collation, hourCycle, numberingSystem } as Intl.LocaleOptions)

@@ -1,5 +1,5 @@
-// The host's side of a workflow's execution (../guest/workflows/): digests of steps, and turns of the function, in which time and chance
-// come from the journal and not from the event.
+// The host operations that the engine of workflows calls (../guest/workflows/). They hash the content of steps, and run turns: stretches of the workflow's
+// function in which the time and the random seed come from an entry of the journal, and not from the event.
 import { hash } from 'node:crypto'
 import { instanceKey, ModelError, parseDuration } from '@halley/model'
 import { encodedSize } from '../values/size.ts'

@@ -8,15 +8,15 @@ export interface Services {
   /** The event's seed. */
   seed(): string
   readonly formatters: Formatters
-  /** For a workflow: runs all pending promise jobs, with this seed and this time in place of the event's. Returns what is left of its slice. */
+  /** For a workflow: runs all pending promise jobs with this seed and time (a turn). Returns the steps left for further entries in this event. */
   takeTurn(seed: string, time: number, hasCleanups: boolean): number | null
-  /** In a turn that has cleanups: whether the running code is one. An argument changes that, and the result is what it was before. */
+  /** Whether the running code of a workflow is inside `comet.cleanup`. An argument changes that, and the result is what it was before. */
   inCleanup(isCleanup: boolean | undefined): boolean
   /** For a workflow: gives the next entry of its journal the whole of the limits. Returns false if it has to wait for another event. */
   beginEntry(isReplay: boolean): boolean
   /** For a workflow: the messages of the promises that were rejected since the last call, and that nothing has handled. */
   takeRejections(): string[]
-  /** In a turn: counts its draws of random bytes. */
+  /** In a turn: numbers the next draw of random bytes. Undefined outside a turn. */
   nextDraw(): number | undefined
 }
 

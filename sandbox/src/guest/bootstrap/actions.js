@@ -1,5 +1,5 @@
-// The actions of an event: what a handler asks the node to do if it succeeds, such as logging a line or sending a message. They collect in
-// an array, which the host reads after the handler (../../reply.ts).
+// The actions of an event: what a handler asks the node to do if it succeeds, such as logging a line or sending a message. This code runs inside the
+// interpreter. The actions collect in an array, which the host reads after the handler (../../reply.ts).
 import { apply, define, Failure, slice, toWellFormed } from './built-ins.js'
 import { loading } from './event.js'
 import { copy, MAX_ACTIONS, MAX_TEXT, note } from './host.js'
@@ -19,7 +19,7 @@ export let actions
 let spent = 0
 let lines = 0
 
-/** Counts an action, or a call of another object. */
+/** Counts an action, or a call of another object, against the event's limit. */
 export const spend = () => {
   if (spent >= MAX_ACTIONS) throw new Failure(TOO_MANY_ACTIONS, 'ACTIONS_EXCEEDED')
   spent++
@@ -33,7 +33,7 @@ export const act = (action) => {
 }
 
 /**
- * The value as it is now: a valid primitive itself, or else [the index of the host's copy].
+ * Fixes a value as it is now, so that later changes do not affect an action. Returns a valid primitive itself, or else [the index of a copy on the host].
  * @param {unknown} value @param {string} name for errors @param {boolean} [isOfCall]
  */
 export const snapshot = (value, name, isOfCall) => {
@@ -57,7 +57,7 @@ export const logLine = (line) => {
 }
 
 /**
- * Logs a line of `console`. A line that is logged while the module loads would be part of the image, and so of every event.
+ * Logs a line of `console`. Lines are dropped while the module loads, because they would be part of the heap's snapshot, and so of every event.
  * @param {string} line
  */
 export const log = (line) => {

@@ -1,4 +1,4 @@
-// The built-ins as they are before the object's code can replace them, and the helpers that all parts of the bootstrap use.
+// Saves the built-ins before the object's code can replace them, and defines the helpers that all parts of the bootstrap (main.js) use.
 
 export const world = globalThis
 export const { assign, create, defineProperty, freeze, hasOwn, isExtensible } = Object
@@ -23,7 +23,8 @@ const NativeTypeError = TypeError
 export const define = (object, name, value, enumerable, writable) =>
   defineProperty(object, name, { __proto__: null, value, enumerable, writable, configurable: writable })
 
-// A helper of QuickJS throws when it is closed, unless its source has a `return`. The iterators of arrays, maps and sets have none.
+// Works around a bug: QuickJS's iterator helpers throw when they are closed, unless their source has a `return`. The iterators of arrays, maps and sets
+// have none.
 const bindFunction = Function.prototype.bind
 for (const name of /** @type {const} */ (['drop', 'filter', 'flatMap', 'map', 'take'])) {
   const native = Iterator.prototype[name]

@@ -1,4 +1,4 @@
-// `comet.cached`. Its values outlive the event only if the host keeps the heap (../../cache/).
+// `comet.cached` and `comet.dropCached`, inside the interpreter. The cached values outlive the event only if the host keeps the heap (../../cache/).
 import { create, Failure, ownKeys } from './built-ins.js'
 import { impure, loading } from './event.js'
 import { exempt } from './host.js'
@@ -41,7 +41,7 @@ export const cacheMethods = {
   }
 }
 
-/** Returns whether the cache holds anything. */
+/** Ends the event's use of the cache. Returns whether the cache holds anything. */
 export const leaveCache = () => {
   hasUsedCache = false
   return ownKeys(cache).length > 0

@@ -1,5 +1,5 @@
-// `comet.get`, `put`, `delete`, `lookup` and reads: calls of other objects, for which a handler waits. The host takes the new calls with
-// `requested`, and later settles their promises with `answer`.
+// `comet.get`, `put`, `delete`, `lookup`, and reads of other instances: the calls that a handler awaits. Each call is queued here, inside the interpreter.
+// The host fetches the new calls with `requested`, and later settles their promises with `answer`.
 import { snapshot, spend } from './actions.js'
 import { create, define, Failure, isArray, NativeError, NativePromise } from './built-ins.js'
 import { impure, key, pure } from './event.js'
@@ -13,7 +13,7 @@ const NEEDS_NODES = ` takes nodes as an array of at most ${MAX_NODES} ids, or of
 /** @type {object[] | undefined} */
 let requests
 
-/** By the ids of the calls. @type {Record<number, { __proto__: null, resolve(value: unknown): void, reject(error: Error): void }>} */
+/** The resolvers of the pending calls, by their ids. @type {Record<number, { __proto__: null, resolve(value: unknown): void, reject(error: Error): void }>} */
 const waiting = create(null)
 
 /** @type {(type: string, key: unknown, nodes: unknown, value: unknown, payload: unknown) => Promise<unknown>} */
@@ -72,7 +72,7 @@ export const callMethods = {
   }
 }
 
-/** Only a bundle that asks for them has these (../web/reads.js). @type {Reads | undefined} */
+/** `comet.object` and `comet.queries`. Only a bundle that asks for them has them (../web/reads.js). @type {Reads | undefined} */
 export let reads
 
 /** @type {Pick<typeof import('../host.js'), 'provideReads' | 'read'>} */

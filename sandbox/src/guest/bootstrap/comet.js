@@ -1,4 +1,5 @@
 // Defines the globals `local` and `comet`, by which a handler reaches its node. The larger groups of methods have files of their own.
+// `pure` is true where the code must be deterministic, and `impure` throws the error for that (event.js).
 import { act, logLine, spend } from './actions.js'
 import {
   apply,
@@ -115,7 +116,7 @@ const api = {
   }
 }
 
-// `id` is not enumerable, because workflows replace each member that is.
+// `id` is not enumerable, because a workflow's `comet` replaces each enumerable member by a function that throws (../workflows/comet.js).
 defineProperty(api, 'id', {
   __proto__: null,
   get: () => key && apply(slice, key, [apply(indexOf, key, ['/']) + 1])

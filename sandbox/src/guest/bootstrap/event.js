@@ -1,4 +1,4 @@
-// The event that runs: its key, its caller and its `local`, and whether it may read the clock and chance.
+// Holds the current event inside the interpreter: the object's key, the caller, `local`, and whether the code may use the clock and randomness.
 import { define, Failure, nativeRandom, setPrototypeOf, world } from './built-ins.js'
 import { coordinates, withholdLocal } from './host.js'
 
@@ -37,7 +37,7 @@ define(
 )
 
 /**
- * Building coordinates takes longer than a short handler, and few handlers read them. So the host is asked for them at the first look.
+ * Decoding network coordinates takes longer than a short handler, and few handlers read them. So they are fetched from the host on first use.
  * @param {0 | 1} index 0 for the caller, 1 for the node
  */
 export const coordinatesOf = (index) => {
@@ -55,7 +55,7 @@ export const callerPrototype = {
   }
 }
 
-/** Stands for a `local` that the run must do without. Whatever is done with a proxy looks up a trap, and that ends the run. */
+/** Stands in for a withheld `local` (`Invocation.withholdLocal`). Any use of the proxy looks up a trap on its handler, and that lookup ends the run. */
 export const noLocal = new Proxy({}, new Proxy({}, { __proto__: null, get: withholdLocal }))
 
 /** @param {[local: unknown, first: unknown, second: unknown, isPure: boolean, callerAt: number, isLocalWithheld: boolean, key: string]} event */

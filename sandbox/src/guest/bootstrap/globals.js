@@ -1,4 +1,5 @@
-// Installs the globals that a script defines, such as `URL` (../../web/globals.ts), and gives that script its services (../host.d.ts).
+// Installs the web globals that a script defines, such as `URL` (../../web/globals.ts), and passes that script the services that it may import
+// (../host.d.ts). It also removes the globals that objects must not see.
 import { log, quietly } from './actions.js'
 import { define, Failure, NativeError, nativeRandom, ownKeys, world } from './built-ins.js'
 import { readServices } from './calls.js'
@@ -34,7 +35,7 @@ const host = /** @type {Services['host']} */ (
 /** @type {Services['random']} */
 const drawBytes = (what, length) => {
   if (pure) impure(what)
-  // The host sees from the state of Math.random that the event cannot be cached.
+  // Advances Math.random, because the host concludes from its state that the event's result cannot be cached.
   nativeRandom()
   return host('random', length, ++draws)
 }
@@ -44,7 +45,7 @@ const namedError = (name, message) => define(new NativeError(message), 'name', n
 
 const isPure = () => pure && !loading
 
-/** What scripts can import. Some add to it, for those that follow. */
+/** What scripts can import. A script can add services for later scripts, with `share`. */
 const services = /** @type {Services} */ ({
   host,
   log,

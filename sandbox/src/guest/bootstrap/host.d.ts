@@ -8,7 +8,7 @@ export function announce(): number
 export function time(): number
 /** The network coordinates of the caller and of the node. */
 export function coordinates(): unknown[]
-/** Ends the run, because it has touched a `local` that it must do without. */
+/** Ends the run, because it has touched a `local` that is withheld. */
 export function withholdLocal(): never
 
 export function hash(operands: unknown[]): [string] | undefined

@@ -1,5 +1,5 @@
-// Guards what depends on a locale. Without `Intl`, the interpreter's own methods ignore their locales and options, and come close to
-// English, in UTC. They are made to refuse any other locale, so that they give no wrong result.
+// Guards the methods that depend on a locale, such as `toLocaleString`. Without `Intl`, the interpreter's own methods ignore their locales and options, and
+// give roughly English, in UTC. The guards refuse any other locale, so that no result is silently wrong.
 import { apply, define, Failure, getPrototypeOf, isArray, NativeString, ownKeys, slice } from './built-ins.js'
 import { impure, loading, pure } from './event.js'
 
@@ -9,7 +9,7 @@ import { impure, loading, pure } from './event.js'
 export let hasReadLocales = false
 
 /**
- * The data of locales and time zones differs between versions of Node.js, so replicas could not agree on what `Intl` gives.
+ * Called before each use of `Intl`, and throws in merges and validations. Locale data differs between versions of Node.js, so replicas could disagree.
  * @param {boolean} isReading
  */
 export const needLocales = (isReading) => {
@@ -31,7 +31,7 @@ const checkLocale = (name, locales, options) => {
     )
 }
 
-/** Letter case is the same in all other languages. @type {Check} */
+/** Refuses the four languages with their own rules for letter case. All others convert case alike. @type {Check} */
 const checkCase = (name, locales) => {
   const language = apply(slice, NativeString(locales) + '-', [0, 3])
   if (language === 'tr-' || language === 'az-' || language === 'lt-' || language === 'el-')

@@ -1,9 +1,8 @@
 // The bootstrap: the first script in every heap. It defines `comet` and `local`, which handlers use, and returns the functions that the host
 // calls (BOOTSTRAP, in ../../machine/bootstrap.ts). Two rules hold for all files of this folder:
 //
-// 1. Nothing that the object does to JSON, Object.prototype, Array.prototype or Symbol.iterator may change them. So their functions look up no
-//    method on a value, destructure and iterate no array, and use only descriptors without a prototype. The top level runs before the
-//    object's code, and is free of this rule.
+// 1. They must keep working whatever the object's code does to JSON, Object.prototype, Array.prototype or Symbol.iterator. So their functions look up no
+//    method on a value, destructure and iterate no array, and use only descriptors without a prototype. The top level is exempt: it runs before that code.
 // 2. Handlers pay for the instructions that run here, so an equivalent rewrite can still change their counts.
 import './comet.js'
 import { actions, forgetActions } from './actions.js'

@@ -1,4 +1,4 @@
-// The object: splits the module's default export into data and handlers, and turns each event's state into `this`.
+// Inside the interpreter: splits the module's default export into data and handlers when the code loads, and turns each event's state into `this`.
 import {
   apply,
   assign,
@@ -22,22 +22,29 @@ import { hasReadLocales } from './locales.js'
 
 /** A compiled class names its prototype under this key. The state then inherits from that, and not from the default export's methods. */
 const PROTOTYPE = /** @type {PropertyKey} */ (Symbol.for('halley.prototype'))
+/** A compiled class has this key if it asks for the stricter rules (see `strict`). */
 const STRICT = /** @type {PropertyKey} */ (Symbol.for('halley.strict'))
 
-/** @type {Fields | undefined} */
+/** The prototype of a compiled class. Undefined for any other object. @type {Fields | undefined} */
 export let inherited
+/** Whether the host warns when a stored instance loses methods or private fields, and fails the event on an unhandled rejection. */
 export let strict = false
+/** The default export's functions. The state inherits from this object, unless the code is a class. */
 let methods = objectPrototype
 /** The `this` of the handlers. @type {Fields} */
 export let self
-/** An object that variables may refer to, and that therefore takes the next state. @type {Fields | undefined} */
+/** If set, each event's state is copied into this object, because variables may point at it (`bind`, `forgetState`). @type {Fields | undefined} */
 let bound
 /** @type {string | undefined} */
 export let nodeID
 /** @type {string | undefined} */
 export let nodeIP
 
-/** @param {{ default?: Fields | null }} namespace */
+/**
+ * Splits the default export. Returns `[[data, names of handlers], the default export, ...handlers]`, or `[[an error message]]`.
+ * `define(…, true, true)` adds an enumerable and writable property without running a setter (built-ins.js).
+ * @param {{ default?: Fields | null }} namespace
+ */
 export const adopt = (namespace) => {
   const object = namespace.default
   if (object === undefined) return [['the module has no default export; write: export default { … }']]
@@ -82,7 +89,7 @@ export const adopt = (namespace) => {
   return found
 }
 
-/** @param {Fields} object the default export */
+/** Empties the default export so that it can serve as `this`, unless it is a class, frozen or sealed. @param {Fields} object the default export */
 export const bind = (object) => {
   if (typeof inherited === 'object') return
   const names = ownKeys(object)
@@ -99,12 +106,12 @@ export const bind = (object) => {
 const PROGRESS = '#halley:migrations'
 export let hasProgress = false
 
-/** The field keeps its position, so a call that only reads leaves the same bytes. @param {boolean} enumerable */
+/** Shows or hides the field PROGRESS. It keeps its position, so a call that only reads leaves the same bytes. @param {boolean} enumerable */
 export const showProgress = (enumerable) => {
   if (hasOwn(self, PROGRESS)) tryToDefine(self, PROGRESS, { __proto__: null, enumerable })
 }
 
-/** @param {[state: Fields, nodeID: string, nodeIP: string]} object */
+/** Installs an event's state, and returns `this`. @param {[state: Fields, nodeID: string, nodeIP: string]} object */
 export const receive = (object) => {
   self = bound === undefined ? object[0] : assign(bound, object[0])
   setPrototypeOf(self, typeof inherited === 'object' ? inherited : methods)
@@ -115,7 +122,7 @@ export const receive = (object) => {
   return self
 }
 
-/** Cached closures may refer to `this`, so the next state goes into the same object, unless it is frozen or sealed. */
+/** Empties `this` after an event. Closures in `comet.cached` may refer to it, so it takes the next state too, unless it is frozen or sealed. */
 export const forgetState = () => {
   const names = ownKeys(self)
   let isReusable = isExtensible(self)

@@ -1,4 +1,5 @@
-// Replies other than a handler's result: `comet.answer` for the event's own caller, and `comet.reply` for callers that wait with a capability.
+// Replies other than a handler's result. `comet.answer` replies to the event's own caller. `comet.reply` replies to a caller that waits, and that is
+// identified by a token, its capability.
 import { act, snapshot } from './actions.js'
 import { apply, defineProperty, Failure, isArray, slice, startsWith } from './built-ins.js'
 import { impure, pure } from './event.js'
@@ -13,10 +14,10 @@ const DATED = 'da7e'
 /** The clock skew that is allowed between two nodes. */
 const CLOCKS_MS = 60_000
 
-/** The snapshot of what the handler has given to `comet.answer`. @type {unknown} */
+/** The value that the handler has given to `comet.answer`, as a `snapshot` (actions.js). @type {unknown} */
 export let answered
 
-/** @param {string} capability */
+/** Whether the deadline in a dated capability has passed. @param {string} capability */
 const isOver = (capability) =>
   apply(startsWith, capability, [DATED]) &&
   +('0x' + apply(slice, capability, [4, 12])) * 1000 + CLOCKS_MS < time()

@@ -1,4 +1,4 @@
-// `comet.rows`. The host checks the arguments, and has the rows (../../machine/rows.ts).
+// `comet.rows`, inside the interpreter. Each method forwards to the host, which checks the arguments and has the rows (../../machine/rows.ts).
 import { Failure, freeze } from './built-ins.js'
 import { impure, pure } from './event.js'
 import { rows } from './host.js'

@@ -1,4 +1,5 @@
-// What goes into the outbox of an ordered object: messages to other objects and to runs of workflows, webhooks, and the requests of `fetch`.
+// The methods of `comet` that add to the outbox of an ordered object: messages to other objects and to runs of workflows, webhooks, and the requests of
+// `fetch`. Each records an action (actions.js). They throw where the code must be deterministic (`pure`, in event.js).
 import { act, snapshot } from './actions.js'
 import { define, Failure, NativeProxy, objectPrototype, world } from './built-ins.js'
 import { caller, impure, pure } from './event.js'
@@ -16,10 +17,10 @@ export const messageMethods = {
         : (/** @type {unknown[]} */ ...given) => {
             /** @type {object[]} */
             const args = []
-            // Handlers may store the arguments of a message or an answer, so these do not end with undefined.
+            // Trailing undefined arguments are dropped, because handlers may store the arguments of a message or an answer, and undefined cannot be stored.
             let length = given.length
             while (length > 0 && given[length - 1] === undefined) length--
-            // An array cannot hold undefined, but a property can be absent.
+            // Each argument is wrapped as `{ value }`, because an array cannot hold undefined, but a property can be absent.
             for (let index = 0; index < length; index++)
               define(
                 args,
@@ -79,7 +80,7 @@ export const httpMethods = {
       __proto__: null,
       type: 'request',
       options: snapshot({ url, method, headers, key, context }, 'the request'),
-      // A whole body may be a few bytes too large for one copy.
+      // The body is copied in two pieces, because a whole one may be a few bytes too large for one copy.
       body: body && [snapshot(body.slice(0, 1024), 'the body'), snapshot(body.slice(1024), 'the body')]
     })
   },

@@ -1,4 +1,4 @@
-// `comet.setTimer` and `comet.clearTimer`. Only the types of their arguments are checked here; the node parses the times.
+// `comet.setTimer` and `comet.clearTimer`, which record actions (actions.js). Only the types of the arguments are checked here; the node parses the times.
 import { act, MAX_CHARACTERS } from './actions.js'
 import { apply, Failure, inherits, slice, toWellFormed, world } from './built-ins.js'
 import { impure, pure } from './event.js'

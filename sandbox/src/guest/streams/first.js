@@ -1,11 +1,12 @@
-// The streams of the first rules, which release 0.3.0 had (../../web/globals.ts says which code gets them). Sizes are counted in chunks, and
-// there are no BYOB readers. Stored journals depend on the order of their promise jobs, so not even an `await` may be added or removed.
+// The entry of Halley's own small implementation of web streams, which release 0.3.0 had ("the first rules"). ../../web/globals.ts decides which code gets
+// it instead of the standard one. Sizes are counted in chunks, and there are no BYOB readers.
+// The stored journals of workflows depend on the order of its promise jobs, so not even an `await` may be added or removed.
 import { share } from '../host.js'
 import { queueOf, ReadableStream, ReadableStreamDefaultReader } from './readable.js'
 import { TransformStream } from './transform.js'
 import { WritableStream } from './writable.js'
 
-// A package may have replaced the global by streams of its own.
+// `ofBytes` uses the global, because a package may have replaced it by streams of its own.
 share({
   streams: {
     isDisturbed: (stream) => queueOf(stream)?.isDisturbed === true,

@@ -1,4 +1,4 @@
-// What the streams of the first rules (first.js) have in common.
+// Helpers for Halley's own small implementation of web streams (first.js).
 
 export const ignore = () => undefined
 

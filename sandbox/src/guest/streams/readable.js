@@ -1,4 +1,4 @@
-// `ReadableStream` and its reader, under the first rules (first.js).
+// `ReadableStream` and its reader, in Halley's own small implementation of web streams (first.js).
 /** @import { PipeOptions, Read, Source, SourceController, Strategy } from './types.js' */
 /** @import { WritableStream } from './writable.js' */
 import { deferred, ignore, locked } from './parts.js'

@@ -1,7 +1,7 @@
-// Adapts the streams of `web-streams-polyfill`, which are globals by now (../../web/globals.ts), to the other scripts and to existing programs.
+// Adapts the standard streams of `web-streams-polyfill` to the other scripts and to existing programs. They are already globals (../../web/globals.ts).
 import { share } from '../host.js'
 
-// The library keeps its state in public fields, with cycles. A browser writes a stream as `{}`.
+// The library keeps its state in public fields, with cycles. `JSON.stringify` should give `{}` for a stream, as in a browser.
 for (const { prototype } of [ReadableStream, WritableStream, TransformStream])
   Object.defineProperty(prototype, 'toJSON', { value: () => ({}), writable: true, configurable: true })
 

@@ -1,4 +1,4 @@
-// `TextDecoderStream` and `TextEncoderStream`, on either kind of streams. They need `TextDecoder` and `TextEncoder`.
+// `TextDecoderStream` and `TextEncoderStream`, on the small streams (first.js) or the standard ones. They need `TextDecoder` and `TextEncoder`.
 /** @import { TransformController, Transformer } from './types.js' */
 import { rules } from '../host.js'
 
@@ -21,7 +21,7 @@ class TextDecoderStream extends TransformStream {
   /** @param {string} [label] @param {object} [options] */
   constructor(label, options) {
     const decoder = new TextDecoder(label, options)
-    // The decoder takes undefined for no bytes, and refuses null. Only the first rules allow such a chunk.
+    // The decoder takes undefined for no bytes, and refuses null. Only the rules of Halley 0.3.0 (revision 1) allow an undefined chunk.
     const missing = rules > 1 ? null : undefined
     super(
       converting((chunk = missing, stream) => (stream ? decoder.decode(chunk, { stream }) : decoder.decode()))

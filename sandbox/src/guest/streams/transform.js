@@ -1,4 +1,4 @@
-// `TransformStream`, under the first rules (first.js).
+// `TransformStream`, in Halley's own small implementation of web streams (first.js).
 /** @import { SinkController, Source, SourceController, Strategy, TransformController, Transformer } from './types.js' */
 import { deferred } from './parts.js'
 import { ReadableStream } from './readable.js'

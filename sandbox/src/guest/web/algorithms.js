@@ -21,7 +21,7 @@ export const HASHES = ['SHA-1', 'SHA-256', 'SHA-384', 'SHA-512']
 export const FORMATS = ['raw', 'spki', 'pkcs8', 'jwk']
 export const AES_BITS = [128, 192, 256]
 
-/** Under the first rules, which lack the standard DOMException, some errors keep the wrong classes that they had there. */
+/** False under the rules of Halley 0.3.0, which lack the standard DOMException. Some errors then keep the wrong classes that they had there. */
 export const isStandard = DOMException !== undefined
 
 /** @param {string[]} known @param {unknown} given */
@@ -51,7 +51,7 @@ export const nameOf = (algorithm, known) => {
 /** @param {Algorithm | KeyAlgorithm} algorithm */
 export const hashOf = ({ hash }) => nameOf(hash, HASHES)
 
-/** A copy, because a view would take its whole buffer to the host. @param {unknown} data */
+/** The bytes of a buffer or a view. They are copied, because a view would take its whole buffer to the host. @param {unknown} data */
 export const bytesOf = (data) => {
   if (ArrayBuffer.isView(data)) return new Uint8Array(data.buffer, data.byteOffset, data.byteLength).slice()
   if (data instanceof ArrayBuffer) return new Uint8Array(data).slice()

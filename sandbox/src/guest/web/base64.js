@@ -1,4 +1,4 @@
-// `atob` and `btoa`.
+// `atob` and `btoa` for code in the sandbox. The host converts (../../web/operations.ts).
 import { failure, host } from '../host.js'
 
 /** @param {'atob' | 'btoa'} name @param {unknown[]} data */

@@ -1,8 +1,8 @@
-// `Blob`, `File` and `FormData`. They need streams.
+// `Blob`, `File` and `FormData` for code in the sandbox. They need the scripts for streams and encodings.
 /** @import { ParsedFile, ParsedForm } from '../host.js' */
 import { streams } from '../host.js'
 
-/** Where body.js, too, finds the bytes of a blob. */
+/** The key under which a blob keeps its bytes. body.js reads it too. */
 const BYTES = Symbol.for('halley.bytes')
 const PARSED = Symbol.for('halley.parsed')
 

@@ -26,7 +26,7 @@ const extract = (body) => {
 }
 
 /**
- * Takes the content out of a request or a response. With `isCopy`, that keeps one, too.
+ * Takes the content out of a request or a response, whose body then counts as used. With `isCopy` it returns a copy instead.
  * @type {(body: Body, isCopy: boolean) => Content}
  */
 export let take

@@ -1,4 +1,4 @@
-// `structuredClone`.
+// `structuredClone` for code in the sandbox.
 import { DOMException, failure } from '../host.js'
 
 /** @typedef {object & { [Symbol.toStringTag]?: string }} Tagged */

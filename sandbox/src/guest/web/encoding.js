@@ -1,4 +1,4 @@
-// `TextEncoder` and `TextDecoder`.
+// `TextEncoder` and `TextDecoder` for code in the sandbox. The host converts (../../web/operations.ts).
 import { host } from '../host.js'
 
 export class TextEncoder {

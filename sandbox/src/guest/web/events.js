@@ -87,7 +87,7 @@ export class AbortSignal extends EventTarget {
   static abort(reason) {
     return abort(new AbortSignal(), reason)
   }
-  // The clock stands still during a call, so the time never comes.
+  // The clock stands still during a call, so this signal never aborts. Workflows replace the method (../workflows/timers.js).
   /** @type {(ms: number) => AbortSignal} */
   static timeout() {
     return new AbortSignal()

@@ -1,6 +1,6 @@
 // `fetch`, for workflows. It needs http.js, and the function `halley.fetch` of the workflow engine, which performs the request as a step.
 //
-// The node refuses a request that is past a limit by failing the whole event. So the limits are checked here first, where code can catch that.
+// The node refuses a request that exceeds a limit by failing the whole event. So the limits are checked here first, where code can catch the error.
 /** @import { SourceController } from '../streams/types.js' */
 /** @import { RequestOptions } from './http.js' */
 
@@ -38,7 +38,7 @@ const optionsOf = async (request) => {
   return { url, method, headers, ...(body.length > 0 && { body }) }
 }
 
-/** What has arrived is read before an error is thrown, however late code begins to read. @param {() => void} stop */
+/** The stream of a response's body. Bytes that have arrived are read before a later error, however late code begins to read. @param {() => void} stop */
 const streamOf = (stop) => {
   /** @type {Part[]} */
   const parts = []

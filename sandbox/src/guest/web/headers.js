@@ -1,4 +1,4 @@
-// `Headers`, a part of http.js.
+// `Headers` for code in the sandbox. http.js makes it a global.
 
 /** The form of a method, and of the name of a header. */
 export const TOKEN = /^[\w!#$%&'*+.^`|~-]+$/

@@ -1,5 +1,5 @@
-// Makes the methods of built-ins, such as `toLocaleString` and `localeCompare`, follow a locale. In a merge they stay what they are without
-// Intl, so that a merge may still sort with localeCompare.
+// Makes the methods of built-ins, such as `toLocaleString` and `localeCompare`, follow a locale. A merge cannot use Intl, so there they behave as the
+// interpreter's own, and a merge may still sort with localeCompare.
 /** @import { Options } from './intl-keys.js' */
 import { collate, isPure } from '../host.js'
 import { ask, compare, DEFAULT_KEY, decimal, hide, keyOf, localesOf, optionsOf, text } from './intl-keys.js'

@@ -1,4 +1,4 @@
-// `Intl`, with its formatters.
+// `Intl` for code in the sandbox. Its formatters hold only a key (intl-keys.js), and forward each call to a real formatter on the host (../../web/intl.ts).
 /** @import { Options } from './intl-keys.js' */
 import './intl-methods.js'
 import {

@@ -6,8 +6,8 @@ import { host, provideReads, read } from '../host.js'
 const invalidKey = (what) => Object.assign(new TypeError(what), { code: 'KEY_INVALID' })
 
 /**
- * A read is often a check, so its rejection must fail the call if nothing awaits it. That of another call to the host gives only a warning,
- * and is recognized by its stack (../../machine/rejections.ts).
+ * Clears the error's stack, so that the rejection fails the call if nothing awaits it: a read is often an access check. The rejection of any other host
+ * call gives only a warning, and is recognised by its stack (../../machine/rejections.ts).
  * @param {Error} error
  */
 const rethrow = (error) => {

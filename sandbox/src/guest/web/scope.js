@@ -1,11 +1,12 @@
-// The small things that code expects of a worker's global scope, and two functions of V8 that the interpreter lacks.
+// Small globals that code expects in a web worker (`self`, `DOMException`, `performance`, `queueMicrotask`), and two functions of V8 that the interpreter
+// lacks.
 import { DOMException, isLoading } from '../host.js'
 
 /** @param {object} object @param {string} name @param {unknown} value */
 const hide = (object, name, value) =>
   Object.defineProperty(object, name, { value, writable: true, configurable: true })
 
-/** Under the first rules, the other scripts throw ordinary errors with these names. */
+/** Under the first rules, those of Halley 0.3.0, the other scripts throw ordinary errors with these names. */
 const NAMES =
   /^(?:Abort|Data|DataClone|InvalidAccess|InvalidCharacter|NotSupported|Operation|QuotaExceeded|Syntax|TypeMismatch)Error$/
 

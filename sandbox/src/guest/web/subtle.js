@@ -1,5 +1,5 @@
-// `crypto.subtle`. The host computes at once (../../web/subtle.ts), so each promise is settled when it is returned, and awaiting it does not
-// leave the event.
+// `crypto.subtle` for code in the sandbox. The host computes synchronously (../../web/subtle.ts), so each promise is settled when it is returned, and
+// awaiting it does not suspend the handler.
 /** @import { Algorithm, Key, Subtle } from './subtle-types.js' */
 import { failure, random } from '../host.js'
 import {

@@ -1,4 +1,5 @@
-// The steps that go through the outbox: calls of instances, of query functions and of other runs, and the requests of `fetch`.
+// The steps of a workflow that go through the run's outbox: calls of instances, of query functions and of other runs, and the requests of `fetch`.
+// `real` is the `comet` of the run's own instance (values.js).
 /** @import { Step } from './formats.js' */
 /** @import { Context } from './policy.js' */
 import { host, rules } from '../host.js'
@@ -9,7 +10,7 @@ import { coded, measure, packed, real, unpacked } from './values.js'
 
 const ARGUMENTS_BYTES = 64 * 1024
 
-/** Makes the receiver of a message run a public method (packages/dht/model/src/ordered.ts). */
+/** A prefix of a message's method, which makes the receiver run it as a public method (packages/dht/model/src/ordered.ts). */
 export const CALL = 'await '
 
 /** @param {string} what @param {unknown} name @param {unknown} id */
@@ -53,7 +54,7 @@ export const remoteInstance = (name, id) => {
 }
 
 /**
- * `comet.queries`. Messages to one key wait for each other, so each query has its own (RUN_QUERY in packages/dht/model/src/ordered.ts).
+ * `comet.queries`. Messages to one key wait for each other, so each query gets a key of its own (RUN_QUERY in packages/dht/model/src/ordered.ts).
  * @param {unknown} name
  */
 export const remoteQueries = (name) => {
@@ -99,7 +100,7 @@ export const remoteRun = (name, id) => {
 }
 
 /**
- * For `fetch`. The headers are no part of the digest, so that a run can continue with another version of an SDK.
+ * Performs a request of `fetch` as a step. Its headers are not in the step's digest, so that a run can continue with another version of an SDK.
  * @param {Context} caller @returns {PerformRequest}
  */
 const requestIn = (caller) => (options, take) => {
@@ -120,5 +121,5 @@ const requestIn = (caller) => (options, take) => {
   return () => drop(step)
 }
 
-/** `fetch` calls this at once, and begins its step only when it has read the body. By then other code is running. */
+/** Captures whether the code that calls `fetch` is cleanup. `fetch` begins its step only after it has read the body, when other code is running. */
 export const prepareRequest = () => requestIn(policy.requestContext?.() ?? policy.context())

@@ -1,10 +1,11 @@
-// `comet.cleanup` under `rules = '0.5'`: when a cleanup begins, which code belongs to it, and when it is over (declared-rules.js).
+// `comet.cleanup` of workflows with `rules = '0.5'`, which runs a task that continues when the run is cancelled (declared-rules.js). This file decides when
+// a cleanup begins, which code belongs to it, and when it is over. A turn runs the function until it waits again (inputs.js).
 //
 //   deferred ──► running ──► leftovers ──► over
 //
-// A cleanup is deferred while earlier steps are in flight. Its leftovers are the steps and timers that its task has not awaited.
-// A package's queue begins its next task from the end of the one before, so that task looks like a leftover of the cleanup's last turn.
-// Such strays are therefore no cleanup. This holds only if no other cleanup runs, because the queued task may be that cleanup's.
+// A cleanup is deferred while earlier steps are in flight. Its leftovers are the steps and timers that its task has begun but not awaited.
+// A stray is a step or timer that only looks like a leftover. A package's task queue begins its next task when the one before ends, so in the cleanup's
+// last turn. Strays do not count as cleanup, unless another cleanup runs, because the queued task may belong to that one.
 /** @import { TimerContext } from './policy.js' */
 /** @import { PendingStep } from './steps.js' */
 /** @import { Timeout } from './timers.js' */
@@ -15,7 +16,7 @@ import { lastTimer, timers } from './timers.js'
 import { noteFailedCleanup } from './undone.js'
 import { coded, isOwnCancellation } from './values.js'
 
-/** `after` is the latest step of the turn in which the cleanup was asked for. @type {{ begin(): void, after?: number }[]} */
+/** The cleanups that wait to begin. `after` is the latest step of the turn in which each was asked for. @type {{ begin(): void, after?: number }[]} */
 const deferred = []
 let running = 0
 
@@ -94,7 +95,7 @@ const noteThrown = (thrown) => {
   }
 }
 
-/** The cancellation refuses this step. @param {PendingStep} step */
+/** Reports a failed cleanup if a step that the cancellation refuses is a stray. @param {PendingStep} step */
 export const noteIfStray = (step) => {
   if (!step.isStray && !turn.isOfStray) return
   execution.isCutShort = true
@@ -123,7 +124,7 @@ export const cleanup = (task) =>
     /** @param {() => void} settle */
     const end = (settle) => {
       turn.hasEnded = true
-      // The caller's next cleanup would hide the strays of this one.
+      // The promise is settled in a turn of its own. Otherwise the caller's next cleanup would hide the strays of this one.
       if (--running === 0 && !turn.hasBegun) nextTurns.push(settle)
       else settle()
     }

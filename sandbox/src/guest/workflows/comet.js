@@ -26,7 +26,7 @@ export const workflowComet = Object.freeze({
   ...Object.fromEntries(Object.keys(real).map((name) => [name, unavailable(`comet.${name}()`)])),
   ...{ rows: noRows, sleep, receive, object: remoteInstance, queries: remoteQueries, workflow: remoteRun },
   ...{ hash: real.hash, verify: real.verify, getSystemTime: real.getSystemTime, getASOKey: real.getASOKey },
-  // Earlier rules have their own idea of cleanup, so a helper that declares it still serves them.
+  // Rules before 0.5 ignore declared cleanup, so there the task is just run. A helper that calls `comet.cleanup` thus works under all rules.
   cleanup: rules < 3 ? (/** @type {() => unknown} */ task) => NativePromise.resolve(task()) : cleanup,
   get signal() {
     return rules < 3 ? undefined : currentSignal()
@@ -57,7 +57,7 @@ export const workflowComet = Object.freeze({
   }
 })
 
-// What depends on the garbage collector or on the node's own chance would differ in a replay.
+// Removes what depends on the garbage collector or on the node's own randomness, because it would differ in a replay.
 Reflect.deleteProperty(globalThis, 'WeakRef')
 Reflect.deleteProperty(globalThis, 'FinalizationRegistry')
 const subtle = globalThis.crypto?.subtle

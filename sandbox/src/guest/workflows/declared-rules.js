@@ -1,4 +1,5 @@
-// Races and cancellation under `rules = '0.5'`, where the author declares cleanup (docs/internals/workflows.md#races-and-cancellation).
+// Races and cancellation of workflows with `rules = '0.5'`, where the author declares cleanup (docs/internals/workflows.md#races-and-cancellation).
+// A wait is a sleep or a `receive`. A turn runs the function until it waits again (inputs.js).
 //
 // A cancellation has two phases, so that cleanup knows all that has been done, and cannot overtake it:
 //
@@ -56,10 +57,10 @@ const noteFailure = (thrown) => {
 
 const neverAborted = new AbortController().signal
 
-/** `comet.signal`. A helper that passes it to `fetch` has to serve a cleanup too. */
+/** `comet.signal`. Inside a cleanup it never aborts, so that a helper which passes it to `fetch` works there too. */
 export const currentSignal = () => (isInCleanup() ? neverAborted : cancellation.signal)
 
-// Code that finds the signal aborted knows of the cancellation, which then has not come too late.
+// Notes when code sees that the signal has aborted. The run then ends as cancelled, even if the function returns a result.
 let isAborted = false
 Object.defineProperty(cancellation.signal, 'aborted', {
   get() {
@@ -86,7 +87,7 @@ const admitDeclared = (step, { isCleanup }) => {
   return false
 }
 
-/** The refusal is thrown, so that `return comet.restart()` reaches a `catch` without an `await`. */
+/** Refuses a restart in a cleanup or after a cancellation. It throws, so that `return comet.restart()` reaches a `catch` without an `await`. */
 const admitRestart = () => {
   if (isInRunningCleanup())
     throw new TypeError(
@@ -98,7 +99,7 @@ const admitRestart = () => {
 /** The waits that have lost a race in this turn. @type {Set<PendingStep>} */
 const outrun = new Set()
 
-/** Gets the waits that are awaited while a race begins. @type {PendingStep[] | undefined} */
+/** While a race is set up: collects the waits that take part in it. @type {PendingStep[] | undefined} */
 let entrants
 
 /** A wait that has lost is parked: it takes no signal and has no timer, until it is awaited again. @param {PendingStep} step */
@@ -112,7 +113,7 @@ const addWaiter = (step) => {
   startTimer(step)
 }
 
-/** `await`, `then` and the combinators all read the `constructor` of a promise. @type {Policy['wait']} */
+/** Counts a wait's waiters by a getter: `await`, `then` and the combinators all read the `constructor` of a promise. @type {Policy['wait']} */
 const countedWait = (begin) => {
   const [promise, step] = begin(NativePromise)
   if (step === undefined) return promise

@@ -1,4 +1,4 @@
-// The workflow that this heap runs, as its author has written it. It is known once the author's module has loaded.
+// Holds the definition of the workflow that this heap runs: the author's function and the file's other exports. They are set when its module loads.
 import { millisOf } from './values.js'
 
 /**
@@ -18,7 +18,7 @@ export const RULE_NAMES = ['0.3', '0.4', '0.5']
 /** @type {Definition} */
 export let workflow
 
-/** An earlier program may export anything under this name, so none of its code runs here. @param {unknown} value */
+/** Describes an unknown export `rules`. An older program may export anything under that name, so this runs none of its code. @param {unknown} value */
 const shown = (value) => {
   if (typeof value === 'string') return `'${value.slice(0, 40).toWellFormed()}'`
   if (typeof value === 'number') return `the number ${value}`

@@ -17,7 +17,7 @@ const MESSAGE_BYTES = 60_000
 /** The entries below this index have been searched for outcomes. */
 let searched = 0
 
-/** A function that has thrown sees no further outcomes, but they make room for the steps that it has left. @param {Run} run */
+/** After the function has thrown, it sees no further outcomes. This still removes the answered steps, so that its unsent ones get room. @param {Run} run */
 const forgetAnswered = (run) => {
   for (searched = Math.max(searched, run.done + 1); searched < run.entries; searched++) {
     const entry = readEntry(searched)
@@ -30,7 +30,7 @@ const forgetAnswered = (run) => {
  * @param {Run} run
  */
 export const dispatch = (run) => {
-  // A replay has begun these again.
+  // Skips the steps that were sent before, and that a replay has begun again.
   for (const step of unsent) {
     if (step.id > run.sent) break
     unsent.delete(step)
@@ -62,7 +62,7 @@ export const dispatch = (run) => {
   return { count, hasMore: aborted.length > 0 }
 }
 
-/** What another run is told of one that has ended. @param {Ending} run @returns {Outcome} */
+/** The outcome that a waiting run gets when this one has ended. @param {Ending} run @returns {Outcome} */
 export const outcomeOf = ({ result, error, cleanupError }) => {
   const cleanup = cleanupError ? `; its cleanup has failed: ${cleanupError.message}` : ''
   if (error) return { error: { code: error.code, message: error.message + cleanup } }

@@ -19,7 +19,7 @@ export const execution = {
   end: undefined,
   /** The message of the cancellation. @type {string | undefined} */
   cancellation: undefined,
-  /** The steps up to this number had been sent when it came. */
+  /** The steps up to this number had been sent when the cancellation came. */
   sentBeforeCancellation: Number.POSITIVE_INFINITY,
   lastStepBeforeCancellation: 0,
   /** Whether the steps that were in flight have settled, and the cancellation has been thrown. */
@@ -32,7 +32,7 @@ export const execution = {
   hasCleanedUp: false,
   /** A failure of cleanup that the function's own end does not show. @type {End | undefined} */
   hiddenFailure: undefined,
-  /** The native steps that were left of the event's slice after the function's latest turn. */
+  /** The sandbox steps that this event has left for further entries, after the function's latest turn (REPLAY in ../../limits.ts). */
   stepsLeft: 0
 }
 
@@ -42,7 +42,7 @@ export let start
 export let effects
 /** The function's clock. */
 export let now = 0
-/** Whether the log lines of the current entry have been written before. */
+/** Whether the current entry is shown again, so that its log lines have been written before. */
 export let isSilent = false
 let isRunning = false
 

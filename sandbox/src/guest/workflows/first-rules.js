@@ -1,4 +1,5 @@
-// Races and cancellation as release 0.3.0 had them, for the runs that follow its rules. Their journals depend on every promise job here.
+// Races and cancellation for the runs of workflows that follow the rules of release 0.3.0 (policy.js). Their stored journals depend on the order and number
+// of promise jobs here.
 /** @import { Cancel } from './formats.js' */
 /** @import { Turn } from './inputs.js' */
 /** @import { Policy } from './policy.js' */

@@ -1,5 +1,5 @@
-// What a run stores: its state, and the entries of its journal. Runs outlive releases, so a field keeps its name and its meaning for ever, and
-// a new field must be optional. Times are milliseconds since 1970.
+// What a run of a workflow stores: its state, and the entries of its journal. Runs outlive releases of Halley, so a field keeps its name and its meaning
+// for ever, and a new field must be optional. Times are milliseconds since 1970. "The first rules" are those of Halley 0.3.0.
 
 /** The state of a run's instance. */
 export interface Run {
@@ -71,7 +71,7 @@ export interface Run {
   wakeAt?: number
   /** When the function's earliest sleep or timeout ends. */
   due?: number
-  /** After an outage, `due` waits until then. */
+  /** After an outage, the function's timers do not fire before this time, so that delayed outcomes and signals come first. */
   graceUntil?: number
   /** After a second cancellation: when the run ends, even if its cleanup has not. */
   abandonAt?: number

@@ -1,6 +1,7 @@
-// Shows the function one entry of its journal, and lets it run until it waits again. The function sees nothing else, so the same entries make
-// it begin the same steps. Stored journals depend on the order in which this file and those that it calls hand over outcomes, timers and
-// signals, and on the number of promise jobs between them.
+// Delivers one entry of a run's journal to the workflow's function, and lets the function run until it waits again. The function has no other input, so the
+// same entries make it begin the same steps.
+// Stored journals depend on the order in which this file and those that it calls deliver outcomes, timers and signals, and on the number of promise jobs
+// between them.
 /** @import { Cancel, Entry, OutcomeOfStep } from './formats.js' */
 import { host, log, rules } from '../host.js'
 import { workflow } from './definition.js'
@@ -48,7 +49,7 @@ const deliverCancellation = (entry, turn) => {
   policy.cancel(entry, turn)
 }
 
-/** A run does not fail for these, because its code may still await the promise. */
+/** Logs unhandled rejections. A run does not fail for them, because its code may still await the promise. */
 const logRejections = () => {
   const messages = host('rejections')
   policy.noteRejections?.(messages)
@@ -59,7 +60,7 @@ const logRejections = () => {
 const isStuck = () => pending.size + timers.size === 0
 
 /**
- * Returns what the function has done.
+ * Delivers the entry, and returns the steps that the function has begun and ended.
  * @param {Entry} entry
  * @param {boolean} isRepeated whether its log lines have been written before
  */

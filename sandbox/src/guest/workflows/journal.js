@@ -1,5 +1,5 @@
-// Stores the journal of a run in its rows. An entry is written when it arrives. What the function did when it saw the entry follows in rows of
-// their own, because that may happen in a later event.
+// Stores the journal of a workflow's run in the run's rows. An entry is written when it arrives. What the function did when it saw the entry goes into
+// separate rows, because that may happen in a later event.
 //
 //   000000012            the entry, without its large parts
 //   000000012.value      its value, if that is large

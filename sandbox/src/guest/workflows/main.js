@@ -54,7 +54,7 @@ const description = () => ({
   indexes: INDEXES
 })
 
-/** Whether the function that has begun the step is over. @param {Run} run @param {number} step */
+/** Whether the function that began the step has ended or restarted. @param {Run} run @param {number} step */
 const isOrphan = (run, step) =>
   run.state !== undefined &&
   (hasEnded(run) ||
@@ -66,7 +66,7 @@ const handlers = {
   onWorkflow() {},
   onPut() {},
   onUpdate: () => null,
-  /** A trial has a payload, and asks for fields that a run does not have. @param {Run} previous @param {Caller} [caller] */
+  /** Keeps the state. The node's dry run of a class's constructor has a payload, and gets nothing. @param {Run} previous @param {Caller} [caller] */
   onUpgrade: (previous, caller) => (caller?.payload === undefined ? previous : undefined),
   /** @this {Run | NoRun} @param {Caller} caller */
   onGet(caller) {

@@ -1,4 +1,5 @@
-// The methods of a run's instance, which clients, operators and other objects call, and who may call each (docs/build/workflows.md).
+// The methods of a workflow's run, such as `start` and `cancel`, which clients, operators and other objects call, and who may call each
+// (docs/build/workflows.md). `rules` is the run's revision of the rules: 1 for '0.3', 2 for '0.4' and 3 for '0.5' (policy.js).
 /** @import { NoRun, Outcome, Run, Starter } from './formats.js' */
 /** @import { ExportedEntry } from './replay.js' */
 import { rules } from '../host.js'
@@ -166,7 +167,7 @@ const PUBLIC = {
         `the run has not received its earlier signals; ${SIGNALS.count} may wait, with ${SIGNALS.bytes} bytes`
       )
     const sender = { user: caller.user, object: caller.object }
-    // Undefined is what a timeout gives.
+    // A missing value becomes null, because `comet.receive` returns undefined for a timeout.
     takeInput(run, { type: 'signal', name: signal, value: value ?? null, caller: sender })
   },
   status(run, caller) {
@@ -221,7 +222,10 @@ const FOR_OBJECTS = {
   __proto__: null,
   startAs: (run, caller, /** @type {string | null | undefined} */ user, ...args) =>
     startRun(run, { ...caller, user: user ?? undefined }, args),
-  /** Like `startAs`, for a run that may restart. `needsResult` says that it would take an earlier run's result for that of its arguments. */
+  /**
+   * Like `startAs`, for a parent run that may restart. With `needsResult`, it refuses a run that the parent started before its restart, whose result would
+   * be stale.
+   */
   startFor(run, caller, /** @type {Parent} */ { user, round, needsResult }, ...args) {
     const isEarlier =
       run.state !== undefined && run.caller.object === caller.object && run.callerRound !== round

@@ -1,4 +1,4 @@
-// What differs between the revisions of the rules: races, cancellation, and when a run ends. Each revision has a policy, and main.js chooses one:
+// The interface to what differs between the revisions of the workflow rules: races, cancellation, and when a run ends. main.js chooses one policy:
 //
 //   first-rules.js     rules = '0.3'
 //   marked/rules.js    rules = '0.4'

@@ -1,4 +1,4 @@
-// Brings the function up to date with its journal.
+// Brings a workflow's function up to date with its journal: replays the entries that this heap has not seen, and then delivers the new ones.
 //
 //   entries:   first ········· position ········· done ········· entries
 //                    in the heap         replayed        new
@@ -67,7 +67,7 @@ const compare = (recorded, { began, isEnd }, isComplete) => {
 }
 
 /**
- * The step that is retried may have other content than it had.
+ * Updates the record of a step that an operator retries, because the fixed code may give it other content.
  * @param {number} index @param {Effects} recorded @param {Effects} repeated @param {number} retry
  */
 const amend = (index, recorded, { began }, retry) => {

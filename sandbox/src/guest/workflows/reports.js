@@ -1,5 +1,5 @@
-// What a run reports in its status: its progress and its result. The node would fail the whole event for a bad one, which no code can catch,
-// so they are checked here. Errors, as in what `Promise.allSettled` returns, become plain objects.
+// Checks what a workflow's run reports in its status: its progress and its result. For a value that cannot be stored, the node would fail the whole event,
+// which no code can catch. Errors, as in what `Promise.allSettled` returns, become plain objects.
 import { log, rules } from '../host.js'
 import { execution } from './execution.js'
 import { coded, measure, shortened } from './values.js'
@@ -87,7 +87,7 @@ const storable = (value, name) => {
   return { copy, hasErrors }
 }
 
-/** `comet.progress`. Under the first rules it does not throw, because a later call may yet replace the value. @param {unknown} value */
+/** `comet.progress`. Under the rules of 0.3.0 it does not throw, because a later call may yet replace the value. @param {unknown} value */
 export const setProgress = (value) => {
   if (rules > 1 && value !== undefined) storable(value, 'the progress')
   execution.progress = value
@@ -116,7 +116,7 @@ export const settleResult = () => {
   }
 }
 
-/** The host is quicker than `storable`. @param {unknown} value */
+/** Whether a value can be stored as it is. Asking the host is quicker than `storable`. @param {unknown} value */
 const isValue = (value) => {
   try {
     measure(value, 'the result')

@@ -1,5 +1,5 @@
-// The life of a run. Every input is appended to its journal, and shown to the function (replay.js), whose new steps go into the outbox in the
-// same transaction (dispatch.js). The run then waits, restarts or ends.
+// The life of a workflow's run. Every input is appended to its journal, and shown to the function (replay.js), whose new steps go into the outbox in the
+// same transaction (dispatch.js). The run then waits, restarts or ends. `real` is the `comet` of the run's own instance (values.js).
 //
 // An event that fails through the author's code runs once more, with the failure in the field `stopped`, and then records it
 // (packages/ordered/classes/src/workflows/events.ts). So a run can also fail by a limit, which no code can catch.
@@ -17,11 +17,11 @@ import { failureOfCleanup, noteAbandoned, requestsInFlight, undone } from './und
 import { coded, errorOf, real, shortened } from './values.js'
 import { signals } from './waits.js'
 
-/** A run that waits keeps its heap only if a replay would be long, and only for a while. */
+/** A run that waits keeps its heap only if a replay would take more than this many entries, and only for this time. */
 const WARM = { entries: 32, ms: 60_000 }
-/** A timer that is this late has seen an outage, so the outcomes and signals that were held up get some time to go first. */
+/** A timer that is `ms` late suggests an outage. It then waits `graceMs` more, so that delayed outcomes and signals come first. */
 const LATE = { ms: 1_000, graceMs: 2_000 }
-/** No journal bounds a loop of restarts, so it must not run at full speed. */
+/** The least time between restarts. The size of the journal does not bound a loop of restarts, so it must not run at full speed. */
 const RESTART_MS = 1_000
 /** The time that cleanup has, from the first cancellation, before a second one ends it. */
 const CLEANUP_MS = 10_000
@@ -32,7 +32,7 @@ const NEVER = Number.POSITIVE_INFINITY
 export const hasEnded = ({ endedAt }) => endedAt !== undefined
 
 /**
- * All waits share one timer. It only moves forward in time when it fires, so a timeout that is cleared in time costs nothing.
+ * Sets the instance's only timer, unless it is already set to fire earlier. So a timeout that is cleared in time costs nothing.
  * @param {Run} run @param {number} time
  */
 const wake = (run, time) => {
@@ -88,8 +88,8 @@ const restart = (run, args) => {
 }
 
 /**
- * Only the event after a restart has the new code, and so knows the rules of the new journal. It also sets the clock, because an input may
- * bring that event forward.
+ * Completes a restart in the next event, which is the first with the new code, and so knows the rules of the new journal. It also sets the time of the
+ * start entry, because an input may bring that event forward.
  * @param {Run} run
  */
 const beginRound = (run) => {
@@ -99,9 +99,9 @@ const beginRound = (run) => {
 }
 
 /**
- * Moves the entry on which the run has failed to the present, or a sleep that fixed code begins there might be over at once. Not if steps
- * have to be repeated, which may have the time in them. And not if that would fire a timeout ahead of a signal that came in time. Under
- * the first rules, the entry keeps its time.
+ * For a resume: moves the entry on which the run has failed to the present. Otherwise a sleep that fixed code begins there might be over at once.
+ * The entry keeps its time if it began steps, whose content may include the time; if moving it would fire a timeout ahead of a signal that came in time;
+ * and under the rules of 0.3.0.
  * @param {Run} run
  */
 export const resumeNow = (run) => {
@@ -170,7 +170,7 @@ const rest = (run) => {
   else real.dropCached('run')
 }
 
-/** Throws what the run fails with. @param {Run} run @param {Entry} [fresh] */
+/** Catches up with the journal, sends new steps, and ends, restarts or suspends the run. Throws the run's failure. @param {Run} run @param {Entry} [fresh] */
 const execute = (run, fresh) => {
   delete run.isRestarting
   delete run.warmUntil

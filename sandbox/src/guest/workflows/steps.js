@@ -1,5 +1,5 @@
-// The steps of an execution. A step is whatever the function may await: a call, a request, a sleep or a signal. It is pending from `perform`
-// until its last outcome, or until it is dropped. This file sends nothing; dispatch.js does.
+// The steps of a workflow's run. A step is whatever the function may await: a call, a request, a sleep or a signal. It is pending from `perform` until its
+// last outcome, or until it is dropped. This file sends nothing; dispatch.js does.
 //
 // A new kind of step needs one call of `perform`, and an answer for the run's onAnswer with the context that `send` was given.
 /** @import { Outcome, Step } from './formats.js' */
@@ -56,14 +56,14 @@ export const resolved = Promise.resolve()
 export const pending = new Map()
 /** @type {Set<PendingStep>} */
 export const unsent = new Set()
-/** The node has to be told that nobody waits for these any more. @type {PendingStep[]} */
+/** Dropped requests, which the node has yet to be told to abort. @type {PendingStep[]} */
 export const aborted = []
-/** The steps that will throw once the cancellation is thrown. @type {PendingStep[]} */
+/** The steps that a cancellation holds back. They throw RUN_CANCELLED once the steps in flight have settled. @type {PendingStep[]} */
 export const held = []
 
 /**
- * The series of requests that are under way, by their Idempotency-Key, each with the number of its first step. A series is a step in the
- * author's process (packages/interfaces/client/src/steps/caller.ts). Once its first request has been sent, it counts as one call in flight.
+ * The series of requests in progress, by their Idempotency-Key, each with the number of its first step. A series runs one function in the author's own
+ * process (packages/interfaces/client/src/steps/caller.ts). Once its first request has been sent, a cancellation treats it as one call in flight.
  * @type {Map<string | undefined, number | undefined>}
  */
 export const series = new Map()
@@ -88,7 +88,7 @@ export const keepBegunSeries = () => {
     if (first === undefined || first > execution.sentBeforeCancellation) series.delete(key)
 }
 
-/** False once all who waited for the step have left. @param {PendingStep} step */
+/** False once all code that awaited the step has stopped waiting, as after a lost race. @param {PendingStep} step */
 export const isAttended = (step) => step.waiters !== 0
 
 /** @param {PendingStep} step */
@@ -167,7 +167,7 @@ export const conclude = (step, outcome) => {
 }
 
 /**
- * The key by which a destination recognises the repetition of a step. A restore keeps it.
+ * The idempotency key, by which a destination recognises the repetition of a step. It stays the same after a backup is restored.
  * @param {{ id: number, retries?: number, repeated?: PendingStep }} step @returns {string}
  */
 export const idempotencyKey = ({ id, retries, repeated }) =>

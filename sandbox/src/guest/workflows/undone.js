@@ -1,4 +1,5 @@
-// What a cancellation has left undone or uncertain, for the run's status. The function sees none of it, so it is the same under all rules.
+// Records what the cancellation of a workflow's run has left undone or uncertain, for the run's status: refused steps, unanswered requests and failed
+// cleanup. The function sees none of it, so it is the same under all revisions of the rules.
 /** @import { Outcome, Run } from './formats.js' */
 /** @import { PendingStep } from './steps.js' */
 import { cancelled, execution } from './execution.js'
@@ -46,7 +47,7 @@ export const noteAdmitted = () => {
   lateRefusal = undefined
 }
 
-/** Nobody waits for the step any more. @param {PendingStep} step */
+/** Records a step that ends after a cancellation without an outcome: as refused if it was not sent, or as an unanswered request. @param {PendingStep} step */
 export const noteInterrupted = (step) => {
   const wasSent =
     step.isCleanup ||
@@ -89,7 +90,7 @@ export const noteAbandoned = (run) => {
   run.unanswered = [...(earlier ?? []), ...run.inFlight].slice(0, LISTED)
 }
 
-/** Why a cancelled function that has ended in this way has not cleaned up, if that is so. @param {{ thrown?: unknown }} end */
+/** The `cleanupError` of a cancelled function that has ended in this way, or undefined if its cleanup has succeeded. @param {{ thrown?: unknown }} end */
 export const failureOfCleanup = (end) => {
   if ('thrown' in end && !isOwnCancellation(end.thrown)) return { thrown: end.thrown }
   if (failedCleanup) return failedCleanup

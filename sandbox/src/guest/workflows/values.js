@@ -51,7 +51,7 @@ export const unpacked = ({ value, absent }) =>
 export const shortened = (text) => text.slice(0, 2_048).toWellFormed()
 
 /**
- * An SDK says only that the connection has failed, and keeps the reason as `cause`. Stripe's calls it `detail`.
+ * The messages of an error's causes. An SDK often says only that the connection has failed, and keeps the reason as `cause`, or Stripe's as `detail`.
  * @param {{ cause?: unknown, detail?: unknown }} thrown @param {string} told the message so far @returns {string}
  */
 const causesOf = (thrown, told, depth = 3) => {
@@ -71,7 +71,7 @@ export const wraps = (thrown, test, depth = 3) => {
   return depth > 0 && inner.some((one) => wraps(one, test, depth - 1))
 }
 
-/** The error of another run has that run's key. @param {unknown} thrown */
+/** Whether the error is this run's own cancellation. That of an awaited run has the property `run`. @param {unknown} thrown */
 export const isOwnCancellation = (thrown) =>
   wraps(thrown, (error) => Object(error).code === 'RUN_CANCELLED' && !('run' in error))
 

@@ -1,4 +1,4 @@
-// `comet.sleep` and `comet.receive`: the steps that wait for a time or a signal, and send nothing.
+// `comet.sleep` and `comet.receive` of a workflow: the steps that wait for a time or a signal, and send nothing.
 /** @import { Entry, Signal } from './formats.js' */
 /** @import { Turn } from './inputs.js' */
 /** @import { Description, PendingStep } from './steps.js' */

@@ -1,4 +1,4 @@
-// Cancels the function. It happens in three phases, so that the code which cleans up knows all that has been done:
+// Cancels a workflow's function under the rules of 0.4.0 (rules.js). There are three phases, so that the code which cleans up knows all that has been done:
 //
 //   1. Settle.   New steps are held back, unless cleanup begins them. Calls and requests in flight deliver their outcomes.
 //   2. Throw.    The waits, and the steps that were held back, throw RUN_CANCELLED.

@@ -1,4 +1,5 @@
-// Judges the cleanup of a cancelled run: which of its sleeps continue, and whether it has failed. A failure becomes the run's `cleanupError`.
+// Under the rules of 0.4.0 (rules.js): decides which sleeps of a cancelled run's cleanup continue, and whether that cleanup has failed. A failure becomes
+// the run's `cleanupError`.
 /** @import { Outcome } from '../formats.js' */
 /** @import { Frame, Scope } from './frames.js' */
 import { log } from '../../host.js'
@@ -15,7 +16,7 @@ import { origins } from './frames.js'
  * @property {Error} site has the author's line
  */
 
-/** What follows a longer sleep in a `catch` block is more likely the next charge than a refund. */
+/** The longest sleep that cleanup may continue. What follows a longer one in a `catch` block is more likely a retry of a payment than its refund. */
 const LONGEST_SLEEP_MS = 3_600_000
 
 /** Whether a step of cleanup has failed: the latest step, or any since the cancellation. */
@@ -39,7 +40,7 @@ const isUnderWay = ({ scope, followsFailure }) => followsFailure || scope?.hasSt
 /** @param {CleanupWait | undefined} wait */
 export const maySleep = (wait) => wait?.isShort === true && isUnderWay(wait)
 
-/** The code gets RUN_CANCELLED, which looks like an orderly end. @param {string} what @param {Error} [site] */
+/** Records a failed cleanup. The code only gets RUN_CANCELLED, which would look like an orderly end. @param {string} what @param {Error} [site] */
 export const noteCutShort = (what, site = Object.assign(new Error(), { stack: '' })) => {
   execution.hiddenFailure ??= {
     thrown: coded('CLEANUP_ABANDONED', `the cleanup was cut short: ${what}`, site)
@@ -54,7 +55,7 @@ export const noteRefusedWait = (wait, kind) => {
   noteCutShort(`it may ${rule}`, wait.site)
 }
 
-/** A batch that goes on may be refused a thousand times. */
+/** Only this many refusals are logged, because a loop over many items may be refused a thousand times. */
 const LOGGED_REFUSALS = 10
 
 let refusals = 0

@@ -1,4 +1,5 @@
-// Tells which part of the code is running, and whether that is cleanup. After a cancellation only cleanup may begin steps.
+// Under the rules of 0.4.0 (rules.js): tracks which part of a workflow's code is running, and whether that is cleanup. After a cancellation only cleanup
+// may begin steps. The methods whose comments begin with "Marks" are called by code that the bundler inserts.
 //
 // A frame is one call of an async function, or of a callback. The bundler makes each async function report to its frame: its awaits, its
 // `catch` and `finally` blocks, and its loops (packages/ordered/aso/src/workflows/marked/marks.ts). A frame is cleanup
@@ -30,10 +31,10 @@ import { Link, linked, linkOf } from './links.js'
  * @typedef {{ hasStep: boolean, isPause: boolean }} Scope
  */
 
-/** The values of `told`. An error is ignored by a handler that leaves no trace of it. */
+/** The values of `told`, which says what a frame knows of the cancellation. `ignored`: a handler has caught the error, but left no trace of it. */
 export const TOLD = { no: 0, ignored: 1, caught: 2 }
 
-/** What an ignored error tells an `await`: whose value is used; whose value is not; whose value is not, in a `try` with a `catch`. */
+/** What an `await` is told by an ignored error, if its value is used; if its value is not used; and if it is not used inside a `try` with a `catch`. */
 const IGNORED_BY_USE = [TOLD.caught, TOLD.ignored, TOLD.no]
 
 /** A loop that swallows the cancellation this often is left by force, because it may never end. */
@@ -62,7 +63,7 @@ export class Frame extends Link {
   id = ++lastFrame
   /** How many `catch` and `finally` blocks it is in. */
   blocks = 0
-  /** How many its callers are in. A handler counts as one, and so does a caller that is cleanup for another reason. */
+  /** How many such blocks its callers are in. A `.catch` or `.finally` callback counts as one, and so does a caller that is cleanup for another reason. */
   outerBlocks = 0
   /** @type {Scope | undefined} */
   scope

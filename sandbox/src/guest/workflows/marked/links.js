@@ -1,4 +1,5 @@
-// Records which promise waits for which, so that a `receive` or a `sleep` can tell when it has lost a race, however far away that race is.
+// Under the rules of 0.4.0 (rules.js): records which promise waits for which, so that a `receive` or a `sleep` can tell when it has lost a race, even
+// through several promises. A link is one promise in this graph, and its sources are those that it waits for.
 //
 //   main ──awaits──▶ race ──▶ .then(tag) ──▶ receive('add')
 //                         └─▶ async wrapper ──▶ sleep('1d')

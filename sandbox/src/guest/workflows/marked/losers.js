@@ -1,5 +1,5 @@
-// A wait that has lost a race (links.js) is parked: it is no longer pending, takes no signal and has no timer. It returns if the code awaits
-// it again. A sleep is parked only if no code depends on it, because a branch that has lost a race still runs on.
+// Under the rules of 0.4.0 (rules.js): parks a sleep or a `receive` that has lost a race (links.js). A parked step is no longer pending, takes no signal
+// and has no timer. It returns if the code awaits it again. A sleep is parked only if no code depends on it, because a branch that has lost still runs on.
 /** @import { PendingStep } from '../steps.js' */
 import { execution } from '../execution.js'
 import { drop, pending } from '../steps.js'
@@ -49,7 +49,7 @@ export const parkLosers = () => {
   recounted.clear()
 }
 
-/** For a function that has nothing else to wait for. It must depend on a loser in some other way, such as a loop that sets a variable. */
+/** Unparks the recent losers if the function has nothing else to wait for. It must depend on one in another way, such as a loop that sets a variable. */
 export const reviveLosers = () => {
   const waiter = new Link()
   for (const link of losers.splice(0)) waiter.hold(link)

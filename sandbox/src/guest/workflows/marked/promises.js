@@ -1,4 +1,5 @@
-// Gives promises their links (links.js), and their callbacks frames (frames.js).
+// Under the rules of 0.4.0 (rules.js): patches `Promise`, so that each promise records what it waits for (links.js), and each callback runs in a frame that
+// tells whether it is cleanup (frames.js).
 import { rules } from '../../host.js'
 import { execution } from '../execution.js'
 import { then } from '../steps.js'

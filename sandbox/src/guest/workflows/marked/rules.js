@@ -1,5 +1,6 @@
-// Races and cancellation as release 0.4.0 had them. This folder infers from the bundler's marks what is cleanup, and what has lost a race.
-// It is frozen: journals depend on every promise job here, and programs on every guess. Add no further ones.
+// Races and cancellation of workflows as release 0.4.0 had them (../policy.js). This folder infers what is cleanup, and what has lost a race, from marks:
+// calls that the bundler inserts (packages/ordered/aso/src/workflows/marked/marks.ts).
+// The folder is frozen: journals depend on every promise job here, and deployed workflows on every heuristic. Add no further ones.
 /** @import { Policy } from '../policy.js' */
 import { execution, finish } from '../execution.js'
 import { inSeries, NativePromise } from '../steps.js'
