@@ -1,4 +1,4 @@
-// What objects import from 'halley-dht/object' at run time, in Node.js. A bundle gets guest/object.js instead.
+// The values that objects import from 'halley-dht/object', as Node.js sees them, for example in unit tests. A bundle gets guest/object.js instead.
 import type { Comet } from './comet.ts'
 import type { Caller } from './object.ts'
 import type { WorkflowComet } from './workflows/comet.ts'

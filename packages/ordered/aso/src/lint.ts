@@ -51,7 +51,7 @@ export function warningsOf(code: string, handlers: readonly string[]): Warning[]
 /** Methods of arrays, maps and sets that change them. */
 const MUTATORS = /^(?:push|pop|shift|unshift|splice|sort|reverse|fill|copyWithin|set|add|delete|clear)$/
 
-/** A module, the object that it exports, and what its expressions stand for and change. */
+/** A parsed module and the object that it exports, with queries about what its expressions refer to and change. */
 class ObjectModule {
   readonly nodes: readonly Node[]
   readonly scopes: Scopes
@@ -299,7 +299,7 @@ function returnsNothingAfter({ scopes }: ObjectModule, expression: Node): boolea
 const CHANGING_GET =
   'onGet changes the object without looking at caller.watching: a watcher gets the answer, but the change is discarded. If the answer uses something up, refuse watchers'
 
-/** `null` refuses in the other handlers, but lets a delete through. */
+/** Finds an onDelete that returns `null`. That refuses in the other handlers, but lets a delete through. */
 function nullFromDelete(module: ObjectModule): Finding[] {
   const member = module.members.get('onDelete')
   if (member === undefined) return []

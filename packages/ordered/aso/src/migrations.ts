@@ -1,5 +1,5 @@
-// The types of migrations of rows that are too large for one event (docs/build/migrations.md#migrating-many-rows). A bundle gets their code from
-// guest/migrations.js.
+// The types of a class's migrations, which change more rows than fit into one event (docs/build/migrations.md#migrating-many-rows). In a bundle,
+// guest/migrations.js runs them.
 import type { Row, RowRange } from './rows.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: the rows have shapes that today's types no longer describe

@@ -47,7 +47,7 @@ interface IndexedClass {
   readonly indexes: Readonly<Record<string, IndexDeclaration>>
 }
 
-/** The type of the class itself must not reach a result, or the inferred type of a query function would refer to itself. */
+/** Reduces a class to its instance type and indexes. With the whole class in a result, the inferred type of a query function would refer to itself. */
 type Essence<Class extends IndexedClass> = Class extends {
   prototype: infer State
   indexes: infer All extends Class['indexes']
@@ -93,7 +93,7 @@ type Fields<State, Index extends IndexDeclaration> = {
 
 type Carried<Index> = Index extends { readonly with: readonly (infer Path extends string)[] } ? Path : never
 
-/** A field has a value only if all before it have one, and no field follows one with bounds. */
+/** The type of `where`. A field of the key may have a value only if all fields before it have one, and no field may follow one with bounds. */
 type Where<State, Key> = Key extends readonly [infer First extends string, ...infer Rest extends string[]]
   ?
       | ({ readonly [_ in First]?: Bounds<NonNullable<KeyPart<State, First>>> & { readonly in?: never } } & {
@@ -123,10 +123,10 @@ type Bounds<T> = { readonly [_ in 'gt' | 'gte' | 'lt' | 'lte']?: T | undefined }
 
 type KeyPart<State, Path extends string> = Known<OrNull<ItemOf<At<State, Path>>>>
 
-/** Types cannot see a `#private` field. */
+/** A `#private` field is invisible to types, so it may be any comparable value. */
 type Known<T> = unknown extends T ? Comparable : T
 
-/** Unlike `keyof`, the intersection also finds `private` fields. */
+/** The type at a dotted path. Unlike `keyof`, the intersection also finds `private` fields. */
 type At<T, Path extends string> = T extends null | undefined
   ? undefined
   : Path extends `${infer Field}.${infer Rest}`

@@ -46,7 +46,7 @@ export type Watched<T> =
 /** A class whose type is not given. */
 export type AnyClass = Record<string, (...args: unknown[]) => unknown>
 
-/** Values have no `undefined`. A method that returns nothing is still typed as `void`. */
+/** A result as the client gets it: undefined becomes null. A method that returns nothing is still typed as `void`. */
 // biome-ignore lint/suspicious/noConfusingVoidType: it is what such a method declares
 type Received<Result> = [Awaited<Result>] extends [void] ? void : OrNull<Awaited<Result>>
 
@@ -70,7 +70,7 @@ export interface Transport {
   watch(method: string, args: readonly unknown[]): AsyncGenerator<Watched<unknown>, void, void>
 }
 
-/** A method is a new function each time that it is looked up. Under this key it says which one it is, so that React's hooks can tell. */
+/** Each lookup of a method returns a new function. Under this key the function names its client and method, so that React's hooks can recognise it. */
 export const ORIGIN = Symbol.for('halley.origin')
 
 export interface Origin {

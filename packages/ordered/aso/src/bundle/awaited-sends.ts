@@ -43,7 +43,7 @@ function droppedParts(node: Node, isDropped: boolean): (Node | null | undefined)
       return isDropped ? [node.right] : []
     case 'ConditionalExpression':
       return isDropped ? [node.consequent, node.alternate] : []
-    // A short callback, as in `map(async (to) => await …)`, returns the value only by its form.
+    // A short callback, as in `map(async (to) => await …)`, returns the value only because it has no braces.
     case 'ArrowFunctionExpression':
       return [node.body]
     default:

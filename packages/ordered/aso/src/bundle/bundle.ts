@@ -66,7 +66,7 @@ interface Built {
   readonly map: string
 }
 
-/** @throws SourceError */
+/** Builds once with the imports that `verbatimModuleSyntax` keeps, and, if there are any, once more without them, to compare. @throws SourceError */
 export async function bundle(file: string, text: string, onImport?: (path: string) => void): Promise<string> {
   // esbuild resolves links, and must arrive at the same path if a file imports the main one. Text from a pipe has no file.
   const main = await realpath(file).catch(() => resolve(file))
@@ -89,6 +89,7 @@ function textOf({ className, code, map }: Built, warnings: readonly BundleWarnin
   return bundleHeader(className) + code + warningLines(warnings) + inlineMap(map, ownName)
 }
 
+/** Builds the code in three steps: esbuild bundles the files, the output is checked and edited, and esbuild adds the banner and removes whitespace. */
 async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> {
   let className: string | undefined
   let classLines = ''
@@ -178,7 +179,7 @@ function withNodeDefaults(code: string): string {
     )
 }
 
-/** Workflows, and nodes of 0.3.0, have no `comet.id`. So a bundle that reads it from the imported `comet` brings its own. */
+/** Workflows, and nodes of 0.3.0, have no `comet.id`. So a bundle that reads it from the imported `comet` gets a getter of its own. */
 function withCometId(code: string): string {
   const getter = "get id() { const key = this.getASOKey(); return key?.slice(key.indexOf('/') + 1) }"
   return code.replace(/^var (comet\d*) = (globalThis[.[].*);$/m, (line, name, comet) =>
@@ -188,7 +189,7 @@ function withCometId(code: string): string {
   )
 }
 
-/** Code that runs first, if the bundle contains the text beside it. */
+/** Pairs of a text and a prelude. If the bundle contains the text, the prelude runs before it. */
 const PRELUDES = [
   CLOCK_PRELUDE,
   // zod compiles each schema when it is first used. Every event starts from a fresh heap, so every event would pay for that again.
@@ -295,7 +296,10 @@ function explain({ text, location, detail }: Message, sources: Sources | undefin
   return mistakeAt({ file, line: location.line, column }, reword(text, importerOf(file, sources)))
 }
 
-/** Also names the package that the author has imported, because that is the one to replace. */
+/**
+ * Describes the importing file for an error. For an indirect dependency it also names the package that the author has imported, which is the one to
+ * replace.
+ */
 function importerOf(file: string, sources: Sources | undefined): string {
   const name = packageOf(file)
   if (name === undefined) return 'this file'

@@ -18,8 +18,8 @@ const GROUPS: Readonly<Record<string, readonly [globals: RegExp, methods?: RegEx
 }
 
 /**
- * Packages look for these globals, and would behave differently if they appeared. So only two kinds of bundle get them, which earlier
- * releases could not make: those with the runtime of a workflow, and those with `http`. Each names a symbol.
+ * Packages test whether these globals exist, and would behave differently if they appeared. So only two kinds of bundle get them, which earlier releases of
+ * Halley could not make: workflows, and classes with `http`. They are recognised by the symbols `halley.run` and `halley.http`.
  */
 const WEB =
   /^(?:fetch|Request|Response|Headers|FormData|Blob|File|(?:Readable|Writable|Transform|Text(?:En|De)coder)Stream|(?:ByteLength|Count)QueuingStrategy)$/
@@ -35,7 +35,7 @@ export function takesReads(program: Node): boolean {
   return takes(program, READS)
 }
 
-/** Whether the code takes such a member from `comet`, or from a variable that is set to it. Packages have methods of these names too. */
+/** Whether the code reads a member with such a name from `comet`, or from an alias of it. The name alone proves nothing, because packages use it too. */
 function takes(program: Node, names: RegExp): boolean {
   const taken: [from: Node, name: Node][] = []
   const aliases = new Set<string>()
@@ -52,8 +52,8 @@ function takes(program: Node, names: RegExp): boolean {
 }
 
 /**
- * Finds the members of `comet` that work only in code which is seen to take them, if the code may take them unseen: it passes `comet` on,
- * and uses a property of that name.
+ * `comet.cached`, `comet.object` and `comet.queries` work only if the bundler sees the code read them from `comet`. This finds those that the code may use
+ * without being seen: it passes `comet` on, and uses a property of that name. `places` is where it passes `comet` on.
  */
 export function unseenMembers(program: Node): { readonly names: string[]; readonly places: Node[] } {
   const [used, places] = [new Set<string>(), [] as Node[]]
@@ -74,7 +74,7 @@ export function isRemoteMaker(node: Node): boolean {
   )
 }
 
-/** The bundler numbers names that it finds twice. */
+/** esbuild appends a number to a name that is declared twice. */
 const COMET = /^comet\d*$/
 const READS = /^(?:object|queries)$/
 

@@ -1,4 +1,4 @@
-// Decides whether a file becomes a bundle or keeps its text. It needs only the parser, so esbuild is not loaded for a file that stays.
+// Decides whether an object's file has to be bundled (bundle.ts), or can be used as it is. It needs only the parser, so esbuild is not loaded for that.
 
 import type { Node, Statement } from '@babel/types'
 import { propertyOf, walk } from '../syntax/tree.ts'
@@ -12,7 +12,7 @@ export function needsBundling(text: string, path: string): boolean {
   try {
     module = new Module(path, path, text)
   } catch {
-    // Whichever way the text then takes reports the syntax error.
+    // The syntax error is reported later, whether the file is bundled or not.
     return /^\s*(?:import\s+(?!type\b)|export\s+default\s+class\b)/m.test(text)
   }
   return (

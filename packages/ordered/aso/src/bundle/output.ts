@@ -1,5 +1,5 @@
-// Warns of the author's code in a finished bundle that cannot mean there what it means in its file. Code that the bundler has dropped as
-// unused does not count.
+// Checks a finished bundle, and warns of the author's code that will not do what it seems to: an awaited send, a read that is not awaited, `comet` that is
+// passed on, `import.meta`, and changed class names. Code that the bundler has dropped as unused does not count.
 
 import { SourceMap } from 'node:module'
 import type { Node } from '@babel/types'

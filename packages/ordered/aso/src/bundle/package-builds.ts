@@ -1,5 +1,5 @@
-// Chooses among the builds of a package. The sandbox is like a worker: it has web globals, but neither a DOM nor Node's modules. So the
-// choice is the first of these that needs neither: the build for workers, the one for browsers, and the default one.
+// Chooses which build of an npm package goes into a bundle. The sandbox is like a web worker: it has web globals, but neither a DOM nor Node's modules. So
+// the choice is the first of these that needs neither: the build for workers, the one for browsers, and the default one.
 //
 // esbuild's `conditions` cannot say this, because the order of a package's `exports` decides among them. So each build is bundled on trial.
 import { readFile } from 'node:fs/promises'
@@ -52,7 +52,7 @@ export function choosePackageBuilds(bundler: PluginBuild, sources: Sources): voi
   })
 }
 
-/** The text of the package.json above a file. One without a name may only give the kind of its folder's modules, so the next is added. */
+/** The text of the package.json above a file. One without a name may only set its folder's module type, so the next one above is appended. */
 async function manifestOf(file: string): Promise<string> {
   const path = nearest(file, 'package.json')
   if (path === undefined) return ''

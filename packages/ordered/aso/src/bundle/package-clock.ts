@@ -1,6 +1,6 @@
-// Lets packages read the clock while they start, as lodash and Yjs do. A module has no clock while it loads, because every node must arrive at
-// the same heap. So the clock shows 0 while the top level of a package runs. The author's own top level is still refused, also if it asks a
-// package for the time, because the author would take 1970 for the present.
+// Lets packages read the clock while they initialise, as lodash and Yjs do. A module has no clock while it loads, because every node must arrive at the
+// same heap. So the clock shows 0 while the top level of a package runs. The author's own top level still cannot read the clock, not even through a
+// package, because the author would take 1970 for the present.
 
 import type { Node } from '@babel/types'
 import MagicString from 'magic-string'
@@ -11,20 +11,20 @@ import type { Section } from './sections.ts'
 
 const SWITCH = '__halley_starting'
 
-/** A package may keep the `Date.now` that it finds, so that one tells the real time afterwards. */
+/** Defines the switch that turns the fake clock on and off. A package may keep the fake `Date.now`, so that tells the real time while the switch is off. */
 export const CLOCK_PRELUDE = [
   SWITCH,
   `const ${SWITCH}=((D)=>{const real=D.now,now=()=>set.isOn?0:real(),set=(on)=>{set.isOn=on;D.now=on?now:real};return set})(globalThis.Date);`
 ] as const
 
 /**
- * These packages call Math.random() while they start, but need no chance there: they test the function, or salt a hash or a symbol. They get
- * a fixed number. Any other package is refused, because it might make the same "unique" id on every node.
+ * These packages call Math.random() while they initialise, but need no real randomness: they test the function, or salt a hash or a symbol. They get a
+ * fixed number. Any other package is refused, because it might make the same "unique" id on every node.
  */
 const NEEDS_NO_CHANCE = ['bignumber.js', 'core-js', 'core-js-pure', 'immutable']
 const FIXED_NUMBER = 0.7310585786300049
 
-/** The name that a statement declares for running a module later, and the statement of an importer that runs it. */
+/** In esbuild's output: the declaration of a function that runs a module on demand, and an importer's statement that calls such a function. */
 const WRAPPER = /^var ([\w$]+) = __(?:commonJS|esm)\(/
 const IMPORT = /^(?:var [\w$]+ = )?(?:await |__toESM\(|__reExport\([\w$]+, )*([\w$]+)\(\)(?:, 1)?\)*;$/
 

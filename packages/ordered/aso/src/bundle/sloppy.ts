@@ -8,7 +8,7 @@ import type { Section } from './sections.ts'
 
 /** The nearest function that is no arrow function, and what its code does. */
 interface Frame {
-  /** Empty if a default, a rest or a pattern separates them from `arguments` in sloppy mode, too. */
+  /** The names of the parameters. Empty if there is a default, a rest or a pattern, because even sloppy mode does not link those to `arguments`. */
   readonly parameters: readonly string[]
   /** Whether the function is called on the spot, without a `this`. */
   readonly isBare: boolean
@@ -35,6 +35,7 @@ export function sloppyWarnings(
   })
 }
 
+/** Describes each reliance on sloppy mode in a CommonJS module. */
 function habitsIn(root: Node, declared: ReadonlySet<string>): string[] {
   const [habits, globals] = [new Set<string>(), new Set<string>()]
   const waiting: [Node, Node, Frame][] = [[root, root, { parameters: [], isBare: false }]]

@@ -50,7 +50,7 @@ export class Tsconfigs {
     return this.#read(path)
   }
 
-  /** @param heirs the files that extend this one, beginning with the project's */
+  /** Reads a config with all that it extends. @param heirs the files that extend this one, beginning with the project's */
   async #read(path: string, heirs: readonly string[] = []): Promise<Tsconfig> {
     const json = recordOf(await this.#json(path))
     const [project = path] = heirs

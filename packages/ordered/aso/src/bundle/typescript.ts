@@ -68,6 +68,7 @@ export async function configured(
   return withoutNeedlessNames(code, parseOutput(code))
 }
 
+/** Whether the project has the semantics of `useDefineForClassFields`. */
 async function definesFields({ path, options }: Tsconfig): Promise<boolean> {
   const { useDefineForClassFields, target, module } = options
   if (typeof useDefineForClassFields === 'boolean') return useDefineForClassFields

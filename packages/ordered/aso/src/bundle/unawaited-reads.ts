@@ -1,5 +1,5 @@
-// Finds the conditions that test the promise of a read instead of its result, as in `if (!org.isMember(user)) throw …`. A promise is always
-// truthy, so such a check admits everybody, and TypeScript accepts most of its forms.
+// Finds the conditions that test the promise of a read of another instance (`comet.object`, `comet.queries`) instead of its result, as in `if
+// (!org.isMember(user)) throw …`. A promise is always truthy, so such a check admits everybody, and TypeScript accepts most of its forms.
 //
 // It follows variables, functions and the methods of `this`. A name that is assigned to, or whose declarations differ, gives no warning.
 

@@ -86,7 +86,7 @@ export class ArgumentChecks {
     const fewest = parameters.findLastIndex(({ isRest }, index) => !mayBeOmitted[index] && !isRest) + 1
     const most = parameters.at(-1)?.isRest ? 'Infinity' : parameters.length
     const tests = checks.some(Boolean) ? `(a) => { ${checks.join(' ')} }` : ''
-    // Tests of primitives call nothing, and take fewer instructions than leaving them uncounted would.
+    // `uncounted` keeps a check's work from counting against the handler. Tests of primitives take fewer instructions than that wrapper would.
     const check = /\w\(/.test(tests) ? `uncounted(${tests})` : tests
     return `[${JSON.stringify(parameters.map(({ text }) => text))}, ${fewest}, ${most}, ${check}]`
   }
@@ -193,7 +193,7 @@ export class ArgumentChecks {
         // With a fixed set of keys, further properties may have any type.
         const isOpen = first !== undefined && first.type in PRIMITIVES
         const values = isOpen ? this.#every(`Object.values(${value})`, second, scope) : ANY
-        // The compiler takes a Map only for a record of `any`.
+        // TypeScript accepts a Map as a Record only if the values are `any`. `isTable` excludes Map, Set and Date.
         return values === ANY ? `isRecord(${value})` : `isTable(${value}) && ${values}`
       }
       case 'Readonly':
@@ -246,7 +246,7 @@ export class ArgumentChecks {
     return all(['isRecord(v)', ...tests])
   }
 
-  /** Undefined unless this is one object type, with all its bases. */
+  /** The members of an object type, including inherited ones. Undefined unless `found` is a single object type whose bases are all known. */
   #membersOf(found: readonly Scoped[], seen: readonly Node[] = []): Scoped<TSTypeElement>[] | undefined {
     const [only] = found
     if (only === undefined || found.length > 1 || seen.includes(only.node)) return undefined
@@ -306,7 +306,7 @@ function parameterOf(node: Node, module: Module) {
   }
 }
 
-/** In JavaScript a default value says nothing about other values. */
+/** Whether a default value gives the parameter a type. It does only in TypeScript. */
 function isTypeScriptLiteral(node: Node, { path }: Module): boolean {
   return node.type in PRIMITIVES && isTypeScript(path)
 }

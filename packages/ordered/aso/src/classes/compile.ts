@@ -90,7 +90,7 @@ export async function compileClass(
   }
 }
 
-/** Only the imported class has this meaning. */
+/** Whether the class directly extends the `Room` of 'halley-dht/object', as opposed to another class of that name. */
 function extendsRoom({ node, module }: Declared): boolean {
   return !!node.superClass && isOurs(module, node.superClass, 'Room')
 }

@@ -140,7 +140,7 @@ async function mappedSources({ path, text }: Module, sources: Sources): Promise<
   }
 }
 
-/** A file that cannot be read or parsed shows nothing, which leaves the methods hidden. */
+/** Ignores a file that cannot be read or parsed. The methods that it would have described then stay hidden. */
 function unlessFaulty(error: unknown): undefined {
   if (!(error instanceof SourceError || error instanceof SyntaxError)) throw error
 }

@@ -1,18 +1,19 @@
-// Gives the classes that earlier releases of Halley have compiled today's way to construct and upgrade their state (../guest/upgrade.js).
+// Patches the bundles of classes that earlier releases of Halley compiled, so that they construct and upgrade their state as new bundles do. The patch
+// appends the current `onUpgrade` (../guest/upgrade.js) to the bundle's text.
 
 import { linkScript } from '@halley/model'
 import { hasMigrations, isEarlierClass, TRIAL_PAYLOAD } from '@halley/objects'
 import { GUEST_CONSTANTS } from '../guest/constants.ts'
 import { readGuestFile } from '../guest/files.ts'
 
-/** The globals of that code. A finished bundle may hide them with names of its own, so they are taken from `globalThis`. */
+/** The globals that the appended code uses. A bundle may shadow them with names of its own, so they are taken from `globalThis`. */
 const GLOBALS = 'Array, Date, Error, Function, Map, Object, Promise, Proxy, Set, Symbol, Uint8Array'
 
 /** How the bundles of earlier releases of Halley end: with their optional fields, the name of their object, and the source map. */
 const EARLIER_END =
   /,(\[(?:"[^"]*",?)*\])\);export\{([\w$]+) as default\};\n(?=\/\/# sourceMappingURL=\S*\n$)/
 
-/** In those releases `this` and `previous` always shared their objects. That harmed only an onUpgrade which takes data out of one of them. */
+/** Matches an onUpgrade that empties a field. In those releases `this` and `previous` shared their objects, which harmed only such an onUpgrade. */
 const EMPTIES_A_FIELD =
   /this[.[][\w$."#[\]]+\.(?:length=0|splice\()|delete this(?:\.[\w$]+|\["#[\w$]+"\])[.[]/
 
@@ -33,7 +34,7 @@ export function withCurrentUpgrade(code: string): string {
   })
 }
 
-/** The trial of the constructor marks the migrations as finished, from which the node learns their names. */
+/** Makes the dry run of the constructor (`TRIAL_PAYLOAD`) mark all migrations as finished. The node learns their names from those marks. */
 function withMigrationsInTrial(code: string): string {
   return code.replace(
     EXPORT,

@@ -1,5 +1,5 @@
-// Generates the code that gives a method the dates, sets and maps that it declares, when its caller speaks plain JSON and has none of these.
-// It runs only for an argument that has failed its check (arguments.ts), and the check then runs again.
+// Generates the code that converts arguments into the Date, Set and Map that a method declares. Callers that send plain JSON cannot express these. The
+// conversion runs only for an argument that has failed its type check (arguments.ts), and the check then runs again.
 
 import type { Node } from '@babel/types'
 import { keyOf } from '../syntax/tree.ts'
@@ -50,6 +50,7 @@ export class Conversions {
     return name
   }
 
+  /** Whether the type contains a Date, a Set or a Map. */
   #hasAny({ node, scope }: Scoped, seen: Set<Node>): boolean {
     if (seen.has(node)) return false
     seen.add(node)

@@ -1,5 +1,5 @@
-// Finds out what a field of a class can hold, as far as an index cares, from its declared type or its initial value. There is no type
-// checker, so what cannot be read in the author's files is `unknown`, and is checked when a call stores it.
+// Infers what each field of a class can hold, from its declared type or its initial value, so that indexes.ts can check the class's indexes. There is no
+// type checker, so what cannot be read in the author's files is `unknown`, and is checked when a call stores it.
 
 import type { Node, ObjectExpression, TSTypeElement } from '@babel/types'
 import type { IndexType } from '@halley/class-model'
@@ -114,7 +114,7 @@ function shapesOf(node: Node | null | undefined, scope: Scope, names: TypeNames)
   })
 }
 
-/** In TypeScript, an initial value decides which properties a field has. An empty one, and any in JavaScript, may gain more. */
+/** Whether an object literal fixes the field's properties. It does in TypeScript, unless it is empty. In JavaScript the field may gain more. */
 function isFixed({ properties }: ObjectExpression, { module }: Scope): boolean {
   const isNamed = (one: (typeof properties)[number]) =>
     one.type === 'ObjectProperty' && keyOf(one) !== undefined

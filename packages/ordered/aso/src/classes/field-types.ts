@@ -11,7 +11,7 @@ import { descendantsOf, fieldOf, keyOf } from '../syntax/tree.ts'
 import { type Declared, hasMore } from './fields.ts'
 import { genericsOf, type Scope, type Scoped, type TypeNames } from './types.ts'
 
-/** Global types that are no values. */
+/** Global types that cannot be stored. */
 export const NOT_VALUES =
   /^(?:RegExp|(?:Type|Range|Syntax|Aggregate)?Error|Promise|Function|Symbol|Weak(?:Map|Set|Ref)|URL|URLSearchParams|Text(?:En|De)coder|CryptoKey|ArrayBuffer|DataView|(?:Big)?(?:Int|Uint(?!8Array)|Float)\d+(?:Clamped)?Array|Intl\.(?:\w+Format|Collator|PluralRules|Segmenter|Locale))$/
 
@@ -59,7 +59,7 @@ function constructedFor(field: string | undefined, node: Node, module: Module): 
   )
 }
 
-/** Each method describes a part of a type that cannot be stored, if there is one. */
+/** Searches a type for a part that cannot be stored. Each method returns a description of that part, such as 'a function', or undefined. */
 class Search {
   readonly #names: TypeNames
   readonly #findClass: FindClass
@@ -129,7 +129,7 @@ class Search {
     }
   }
 
-  /** The class may use only those alternatives that can be stored. */
+  /** A union counts only if none of its alternatives can be stored, because the class may use just the storable ones. */
   async #inAll(alternatives: readonly Node[], scope: Scope): Promise<string | undefined> {
     const found: (string | undefined)[] = []
     for (const one of alternatives) found.push(await this.#in(one, scope))

@@ -1,14 +1,14 @@
 // Rewrites the fields of an author's class so that they can be stored as an object's state, or refuses them.
 //
-// A stored state is not made by the constructor, so it cannot have private members. They become ordinary ones with `#` in their names:
-// `this.#count` turns into `this['#count']`. Other classes keep their private members.
+// An instance's state is loaded from storage and not made by the constructor, so it cannot have private members. They become ordinary ones with `#` in
+// their names: `this.#count` turns into `this['#count']`. Other classes keep their private members.
 
 import type { Class, ClassPrivateProperty, ClassProperty, Node } from '@babel/types'
 import MagicString from 'magic-string'
 import type { Module } from '../bundle/module.ts'
 import { childrenOf, descendantsOf, fieldOf, keyOf } from '../syntax/tree.ts'
 
-/** A class, and the file that declares it. */
+/** A class, and the file that declares it. A `chain` of these is the author's class, followed by its base classes. */
 export interface Declared {
   readonly module: Module
   readonly node: Class

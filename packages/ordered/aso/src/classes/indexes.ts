@@ -1,7 +1,7 @@
 // Reads `static indexes = indexes({ … })`, and refuses what the source shows to be wrong: in the declaration, and in the calls of `query`
 // and `count`. The definitions go into the bundle as plain data, because no code runs to keep an index (ordered/class-model/src/indexes).
 //
-// Only the imported function has this meaning. Any other `static indexes` is an ordinary field, as it was in earlier releases of Halley.
+// Only the `indexes` of 'halley-dht/object' has this meaning. Any other `static indexes` is an ordinary field, as in earlier releases of Halley.
 
 import type { CallExpression, Node } from '@babel/types'
 import {
@@ -48,7 +48,7 @@ function isCallOf(name: string, module: Module, node: Node | undefined): node is
   return node?.type === 'CallExpression' && isOurs(module, node.callee, name)
 }
 
-/** Large packages need not be searched. */
+/** A quick test that avoids searching large packages which cannot import 'halley-dht/object'. */
 function mayImportOurs({ text }: Module): boolean {
   return text.includes('halley')
 }
@@ -98,7 +98,7 @@ function read(
   return definitions
 }
 
-/** Whether the source declares the class always-writable. The deploy also asks the code. */
+/** Whether the source declares the class always-writable. The deploy checks that again by running the code. */
 function isAlwaysWritable(chain: readonly Declared[]): boolean {
   const { member } = staticMember(chain, 'ordered') ?? {}
   const value = member && 'value' in member && member.value ? withoutTypes(member.value) : undefined
@@ -143,7 +143,7 @@ function notLiteral(node: Node, module: Module): Error {
 
 type Refuse = (why: string, field?: string) => never
 
-/** The definition with the types of its key, where they are known. */
+/** Checks an index against the class's fields, and adds the types of its key where they are known. */
 function typed(definition: IndexDefinition, fields: Fields, refuse: Refuse): IndexDefinition {
   const { key, where = {}, with: carried = [] } = definition
   const lists = new Set<string>()

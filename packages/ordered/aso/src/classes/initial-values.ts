@@ -66,7 +66,7 @@ function nodesOfThis(node: Node): Node[] {
   return children.some(({ type }) => type === 'ThisExpression') ? [node] : children.flatMap(nodesOfThis)
 }
 
-/** All but an access to another field may: a call of a method, or passing `this` on. */
+/** Whether a use of `this` may change the field. Any use but an access to another field may, such as calling a method or passing `this` on. */
 function mayChange(use: Node, field: string | undefined): boolean {
   return (fieldOf(use) ?? field) === field
 }
@@ -84,7 +84,7 @@ function constantsOf({ statements }: Module): Map<string, Node> {
 
 type Problem = readonly [what: string, advice: string]
 
-/** @param constants each is removed once it has been followed */
+/** What in an initial value cannot be stored, if anything. @param constants the file's constants; each is removed once it has been followed */
 function problemIn(typed: Node, module: Module, constants: Map<string, Node>): Problem | undefined {
   const node = withoutTypes(typed)
   const text = module.textOf(node)
@@ -132,7 +132,7 @@ function isSpread({ type }: Node): boolean {
   return type === 'SpreadElement'
 }
 
-/** Engines differ in the texts that they read as dates, but none reads one without a digit. */
+/** Whether an argument of `new Date` is certainly invalid. Engines differ in the texts that they accept, but none accepts one without a digit. */
 function isNoTime(node: Node, module: Module): boolean {
   return node.type === 'StringLiteral' ? !/\d/.test(node.value) : NOT_FINITE.test(module.textOf(node))
 }

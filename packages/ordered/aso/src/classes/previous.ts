@@ -1,11 +1,12 @@
-// Finds out whether an onUpgrade migrates by changing the objects in `previous`, and not those in `this`. That works only if the two share
-// them. Any other onUpgrade gets a copy, so that it can empty a field and refill it from `previous` (../guest/upgrade.js).
+// Finds out whether a class's `onUpgrade(previous)` migrates by changing the objects inside `previous`, instead of those in `this`. That works only if
+// `this` and `previous` share their objects. Any other onUpgrade gets a copy, so that it can empty a field and refill it from `previous`
+// (../guest/upgrade.js).
 
 import type { Node } from '@babel/types'
 import { keyOf, propertyOf, targetOf, walk } from '../syntax/tree.ts'
 import type { Declared } from './fields.ts'
 
-/** `sort` and `reverse` are missing, because code often calls them only to read in another order. */
+/** Methods that change their object. `sort` and `reverse` are left out, because code often calls them only to read in another order. */
 const CHANGING = /^(?:push|pop|shift|unshift|splice|fill|set|add|delete|clear)$/
 
 export function changesPrevious(chain: readonly Declared[]): boolean {
@@ -26,7 +27,7 @@ export function changesPrevious(chain: readonly Declared[]): boolean {
       ('object' in node ? isPart(node.object) : 'expression' in node && isPart(node.expression as Node))
     )
   }
-  // `previous` itself was never shared.
+  // Only the objects inside `previous` are shared with `this`, so a change of `previous` itself does not count.
   const isInner = (node: Node | undefined): boolean =>
     isPart(node) &&
     !(node?.type === 'Identifier' && previous.type === 'Identifier' && node.name === previous.name)

@@ -30,7 +30,7 @@ export function surprisesIn(chain: readonly Declared[]): BundleWarning[] {
   return messages.map((message) => ({ kind: 'change', message }))
 }
 
-/** A default value whose type admits null, because it is any type. */
+/** The methods with a default value for a parameter of any type. An argument of null passes the check there, and so does not select the default. */
 function methodsWithUncheckedDefaults({ module, node }: Declared): string[] {
   const isUnchecked = (parameter: Node): boolean =>
     parameter.type === 'AssignmentPattern' &&

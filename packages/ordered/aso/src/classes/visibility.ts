@@ -20,9 +20,10 @@ export interface PublicMethod {
 /** `default`: the method has no modifier, in code that could have one. */
 type Visibility = 'public' | 'default' | 'hidden' | 'unknown'
 
+/** One class in the chain of inheritance. */
 interface Level {
   readonly declarer: Declared
-  /** It is JavaScript that hides none of its methods, so a compiler may have dropped their modifiers without a trace. */
+  /** The class is JavaScript that marks none of its methods as public or hidden, so a compiler may have dropped their modifiers without a trace. */
   readonly isUnmarked?: boolean
   visibilityOf(name: string): Visibility | undefined
 }
@@ -91,7 +92,7 @@ export async function publicMethods(
   return found
 }
 
-/** Whether a method without a modifier is public, although it may override a hidden one. TypeScript says so; JavaScript does not say. */
+/** Whether a method without a modifier is public. If it overrides a hidden one, it is public in TypeScript and hidden in JavaScript, with a warning. */
 function mayInherit(name: string, [level, ...bases]: readonly Level[], sources: Sources): boolean {
   const inherited = bases
     .map((base) => base.visibilityOf(name))
@@ -109,7 +110,7 @@ function mayInherit(name: string, [level, ...bases]: readonly Level[], sources: 
   return isPublic
 }
 
-/** A method that the class calls itself is the kind that its author may have declared private. */
+/** Warns of public methods that the class also calls itself, because their author may have meant them to be private. */
 function warnOfHelpers(declarer: Declared, found: readonly PublicMethod[], { warnings }: Sources): void {
   const text = declarer.module.textOf(declarer.node)
   const helpers = found.flatMap(({ name, declarer: its }) =>

@@ -1,5 +1,5 @@
-// `void this.audit()` says that the author does not care how that promise ends. So its rejection is a warning in the log, whereas that of any
-// other promise which nothing awaits fails the call.
+// Rewrites statements such as `void this.audit()` in a class, so that a rejection of the promise only logs a warning. `void` says that the author does not
+// care how the promise ends. The rejection of any other promise that nothing awaits fails the call.
 
 import MagicString from 'magic-string'
 import type { Module } from '../bundle/module.ts'
@@ -9,7 +9,7 @@ import type { Declared } from './fields.ts'
 const HANDLER = '__warnOfVoided'
 const IMPORT = `\nimport { warnOfVoided as ${HANDLER} } from 'halley:guest/voided.js'`
 
-/** Adds to the edits of the files. */
+/** Adds the rewrites to `edits`, which holds the edited text of each file. */
 export function catchVoided(chain: readonly Declared[], edits: Map<Module, MagicString>): void {
   const changed = new Set<MagicString>()
   for (const { module, node } of chain)

@@ -1,5 +1,6 @@
-// The marks of the rules of 0.4.0 turn an async function into a plain one (../workflows/marked/marks.ts). Libraries ask for the kind of a
-// function to choose between awaiting it and passing it a callback. So a marked function gets its prototype back when code first asks.
+// A script in front of workflows under the rules of 0.4.0, whose bundler turns each async function into a plain one (../workflows/marked/marks.ts).
+// Libraries test whether a function is async to choose between awaiting it and passing it a callback. So such a function gets the prototype of async
+// functions back when code first tests it.
 
 const { getPrototypeOf, setPrototypeOf, defineProperty } = Object
 const plain = Function.prototype

@@ -1,5 +1,5 @@
-// A room as its users see it: `node.room` in the library and the test network, and `client.room`. It keeps the list of peers, and joins
-// again when its connection is lost. It runs in browsers, too. Each of the three supplies a RoomTransport.
+// A client's handle on a room, which `node.room` returns in the library and the test network, and `client.room` in the client. Each of these three supplies
+// a RoomTransport. The handle keeps the list of peers, and joins again when its connection is lost. It runs in browsers, too.
 import { type Failed, recoveryOf } from '@halley/model/recovery'
 import { type AnyClass, type Remote, remote } from '../remote.ts'
 import type { EventsOf, InfoOf, JoinArgumentsOf, LeaveReason, PresenceOf } from './room.ts'
@@ -78,8 +78,8 @@ export interface RoomHandle<T = AnyClass> extends AsyncDisposable {
 }
 
 /**
- * What a connection hears, in order. `joined` comes first, unless the join fails, and `left` comes last. Lists of peers may include the
- * connection itself.
+ * What a connection receives, in order. `joined` comes first, unless the join fails, and `left` comes last. Lists of peers may include the connection
+ * itself.
  */
 export type RoomUpdate =
   | { readonly type: 'joined'; readonly id: string; readonly peers: readonly Peer[] }
@@ -93,7 +93,7 @@ export type RoomUpdate =
       readonly isComplete?: true
     }
   | { readonly type: 'missed' }
-  /** After `lost` and `expired`, joining again may succeed. `refused`: the error says whether it may. `deleted`: so was the instance. */
+  /** After `lost` and `expired`, joining again may succeed. After `refused`, the error says whether it may. `deleted`: the instance was deleted. */
   | {
       readonly type: 'left'
       readonly reason: LeaveReason | 'refused' | 'deleted'
@@ -106,7 +106,7 @@ export interface RoomLink {
   setPresence(presence: unknown): void
   call(method: string, args: readonly unknown[]): Promise<unknown>
   emit(method: string, args: readonly unknown[]): void
-  /** `left` follows. */
+  /** Leaves the room. An update `left` follows. */
   leave(): void
 }
 
@@ -126,7 +126,7 @@ export interface RoomTransport {
   /**
    * Begins a join. It must not call `hear` before it has returned.
    * @param dropCalls rejects the calls that wait for the join, because the user who has made them is gone
-   * @param waits the link does not join, but is `lost` when a read changes after which `onJoin` has refused the client
+   * @param waits if true, the link does not join. It only reports `lost` when something that the refusing `onJoin` has read changes
    * @throws if the presence is invalid
    */
   join(presence: unknown, hear: (update: RoomUpdate) => void, dropCalls: () => void, waits?: true): RoomLink
@@ -176,7 +176,7 @@ class Handle {
   readonly #waiting: ((error?: RoomError) => void)[] = []
   readonly #calls = new Set<Promise<unknown>>()
   #link: RoomLink | undefined
-  /** The latest connections. The room lists one for a moment after it was lost. */
+  /** The ids of this handle's latest connections. They are not peers, although the room lists a connection for a moment after it was lost. */
   #ownIds: readonly string[] = []
   #failures = 0
   /** The pause before the next join. */
@@ -311,6 +311,7 @@ class Handle {
     if (isAgain) this.#tell(MISSED)
   }
 
+  /** Handles the end of a connection: either stays `left`, or joins again after a backoff. */
   async #left(update: Left): Promise<void> {
     const { reason, error = this.#notJoined() } = update
     const recovery = recoveryOf(error)
@@ -321,7 +322,8 @@ class Handle {
     if (!isLost && (!isRefused || recovery === 'never')) return this.#show('left', error)
     const isPassing = isLost || this.#transport.awaitsLogin?.(error) === true
     const hasRead = (error as Failed).details?.reads !== undefined
-    // The refusal of a first join is final, so that a program with a mistake fails. Later, only a deliberate one without reads is.
+    // A refused first join is final, so that a program with a mistake fails. A later refusal is final only if it was deliberate, and read no other
+    // instance.
     const mayReturn = this.#ownIds.length > 0 && (hasRead || (recovery !== 'login' && recovery !== 'consent'))
     if (!isPassing && !mayReturn && !this.#keepsTrying) return this.#show('left', error)
     // A listener may end the pause, by `leave` or `rejoin`.
@@ -337,7 +339,7 @@ class Handle {
     else this.#show('left', error)
   }
 
-  /** Cuts a pause short. If the gateway cannot tell of a change, the pause runs out. */
+  /** Ends the backoff early when an instance that `onJoin` has read changes. If the gateway cannot report that, the backoff runs out. */
   #untilReadsChange(paused: Promise<boolean>, signal: AbortSignal): Promise<boolean> {
     return new Promise((resolve) => {
       const hear = (update: RoomUpdate) => {
@@ -355,6 +357,7 @@ class Handle {
     this.#ended.resolve()
   }
 
+  /** Sets the status and the error, and tells the listeners. */
   #show(status: 'joining' | 'left', error: RoomError | undefined): void {
     // Some messages differ with each attempt, so only a new code is news.
     if (status === this.status && error?.code === this.error?.code) return

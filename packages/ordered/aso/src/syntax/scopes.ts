@@ -1,5 +1,5 @@
-// Finds what the names in a program stand for, for the warnings about it. `@babel/traverse` would do that too, but it recurses, and
-// libraries have expressions that are too deep for that.
+// Resolves the names in a program to their declarations, for the linter and the bundler's warnings. `@babel/traverse` would do that too, but it recurses,
+// and libraries have expressions that are too deep for that.
 
 import type { Node } from '@babel/types'
 import { fieldOf, isFunction, isWithin, keyOf, walk } from './tree.ts'
@@ -16,7 +16,7 @@ const BLOCK = /^(?:Program|BlockStatement|StaticBlock|SwitchStatement|For(?:In|O
 export class Scopes {
   readonly #program: Node
   readonly #parents = new Map<Node, Node | undefined>()
-  /** By name. Members are named `.name`, so that they do not meet variables. A class may inherit them, so their scope is the program. */
+  /** By name and scope. Members are named `.name`, so that they do not collide with variables. A class may inherit them, so their scope is the program. */
   readonly #declarations = new Map<string, Map<Node, Declaration[]>>()
   readonly #assigned: Map<string, Node[]>
 

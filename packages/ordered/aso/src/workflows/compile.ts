@@ -15,7 +15,7 @@ export const RUN = 'globalThis[Symbol.for("halley.run")]'
 export const WORKFLOW_COMET = `${RUN}.comet`
 export const WORKFLOW_BANNER = `${WORKFLOW_LINE}var comet=${WORKFLOW_COMET};`
 
-/** Intl is missing, because its data differs between versions of Node.js, and a replay may run on any node. */
+/** The groups of sandbox globals that a workflow asks for. Intl is left out: its data differs between versions of Node.js, and a replay may run anywhere. */
 export function workflowGroups(groups: readonly string[]): string[] {
   return [
     ...new Set([...groups.filter((group) => group !== 'intl'), 'events', 'execution', 'journal', 'run'])
@@ -25,7 +25,7 @@ export function workflowGroups(groups: readonly string[]): string[] {
 export interface CompiledWorkflow {
   readonly name: string
   readonly entry: string
-  /** The revision that the file names. If it exports `rules` in another way than as a literal, the node finds that out at the deploy. */
+  /** The revision of the workflow rules that the file's export `rules` names. If that is not a literal, the node finds it out at the deploy. */
   readonly rules: number | undefined
 }
 

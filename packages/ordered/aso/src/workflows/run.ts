@@ -186,6 +186,7 @@ export function runOf<W extends Workflow = AnyWorkflow>(
 ): Run<W> {
   const { sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms)) } = parts
 
+  /** Retries a call with backoff while the run is unknown, for at most `patienceMs`. */
   async function known<T>(call: () => Promise<T>, patienceMs = PATIENCE.command): Promise<T> {
     for (let waited = 0, pause = 10; ; waited += pause, pause = Math.min(2 * pause, 500)) {
       try {

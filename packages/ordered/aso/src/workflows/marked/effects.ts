@@ -1,4 +1,4 @@
-// What a piece of a workflow's code can do, as far as its syntax shows. The marks depend on it (marks.ts).
+// Syntactic tests of what a piece of a workflow's code can do, such as await or write. marks.ts uses them to choose the calls that it inserts.
 
 import type { CallExpression, Function as FunctionNode, IfStatement, Node, TryStatement } from '@babel/types'
 import { childrenOf, isFunction, propertyOf, targetOf } from '../../syntax/tree.ts'

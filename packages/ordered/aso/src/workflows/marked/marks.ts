@@ -1,5 +1,6 @@
-// Adds the marks by which the rules of 0.4.0 follow a workflow's code: what waits for what, and what is cleanup. Each mark is a call, and
-// sandbox/src/guest/workflows/marked/frames.js says what it does. This folder is frozen, because programs depend on its guesses.
+// Inserts "marks" into the code of a workflow under the rules of 0.4.0. A mark is a call that tells the engine what waits for what, and which code is
+// cleanup, so that a cancellation can stop new work and let cleanup finish. sandbox/src/guest/workflows/marked/frames.js says what each mark does. This
+// folder is frozen, because deployed workflows depend on its heuristics.
 //
 //   async function pay(id) {         function pay(_) { return call(1, true, arguments, async (frame, id) => {
 //     try { await charge(id) }         try { await frame.wait(charge(id)) }
@@ -30,7 +31,7 @@ const MARKS = '__halley'
 const FRAME = '__frame'
 const THREW = `catch(__error){throw ${FRAME}.threw(__error)}`
 
-/** Under other rules, and on a node of 0.3.0, the marks do nothing, and add no promise job. */
+/** Defines the marks at the top of a bundle. Under other rules, and on a node of 0.3.0, they do nothing, and add no promise job. */
 export const MARKS_BANNER =
   `var ${MARKS}=${RUN}.marks??((same,frame={})=>{` +
   'for(const name of"wait follow each begin end pause threw caught attempt passed loop round turn branch giveUp exit".split(" "))frame[name]=same;' +
@@ -40,10 +41,11 @@ export const MARKS_BANNER =
 /** Where a node stands, within its nearest function. */
 interface Place {
   readonly parent: Node
+  /** Whether the node is in the author's files, and not in a package. */
   readonly isOwn: boolean
-  /** That function, if it has a frame. */
+  /** The nearest function, if it is marked, and so has a `__frame`. */
   readonly marked?: FunctionNode | undefined
-  /** That function, marked or not. */
+  /** The nearest function, marked or not. */
   readonly named?: Named | undefined
   readonly isInTry?: boolean
   /** In the block of a `try` whose `catch` handles errors. */

@@ -1,5 +1,5 @@
-// Tells the ways in which a workflow's code goes on after an error: it pauses, it retries, or its loop turns to compensation. A cancellation
-// ends the first two, and lets the third run (marks.ts).
+// Recognises how a workflow's code continues after an error: it pauses, it retries, or its loop switches to compensating steps. marks.ts marks these
+// places, so that a cancellation ends pauses and retries, but lets compensation run. A "handler" here is a `catch` block or callback.
 
 import type { AssignmentExpression, Function as FunctionNode, Loop, Node, TryStatement } from '@babel/types'
 import { isWithin } from '../../syntax/tree.ts'
@@ -11,7 +11,7 @@ export interface Named {
   readonly node: FunctionNode
 }
 
-/** A loop that chooses its steps by a variable. */
+/** A state machine: a loop that chooses its steps by a variable. */
 export interface Machine {
   /** The variable, such as `state` or `this.state.kind`. */
   readonly path: string
@@ -179,7 +179,7 @@ export function machineOf(loop: Loop): Machine | undefined {
       takesName(wait) ||
       [...choices, ...reducers].some((outer) => isWithin(wait, outer))
     if ((guarded.length > 0 ? guarded : waits).every(isChosen)) return { path, turns, branches: [loop.body] }
-    // Some steps are begun in every state, and those stay new work.
+    // Some steps are begun in every state. Those count as new work, and not as compensation.
     const branches = choices.filter(
       (choice) =>
         choice.type !== 'ConditionalExpression' &&
