@@ -99,6 +99,7 @@ const ALONE: readonly string[] = [
   'packages/tools/console/test/{console,runs}.test.ts',
   'packages/interfaces/library/test/{budgets-attacks,node,ring}.test.ts',
   'packages/dht/network/test/{memory,resilience}.test.ts',
+  'packages/dht/request-path/test/memory.test.ts',
   'packages/measuring/simulator/test/mutations.test.ts',
   'packages/measuring/testing/test/released/programs.test.ts',
   'sandbox/test/{caches,faithfulness,long-runs,thread-choice}.test.ts'
