@@ -242,7 +242,7 @@ const REPLICATION: readonly Mutation[] = [
   },
   {
     what: 'forgets the first answer of a read',
-    caughtBy: 7,
+    caughtBy: 5,
     file: 'dht/replication/src/coordinate/quorum-read.ts',
     find: 'merged = mergeToFit(merged, record)',
     replace: 'merged = record'
