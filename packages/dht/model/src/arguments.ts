@@ -1,5 +1,5 @@
-// The arguments of a call or a message, as a value. Values have no `undefined`, so `{ $undefined: true }` stands for such an argument. An
-// argument that happens to look like that is wrapped once more: `{ $undefined: { $undefined: true } }`.
+// Encodes the arguments of a call or a message as a storable value (values/value.ts). Values have no `undefined`, so the mark `{ $undefined: true }` stands
+// for such an argument. An argument that happens to look like the mark is wrapped once more: `{ $undefined: { $undefined: true } }`.
 //
 // The client shares this file, because users sign the marked arguments.
 
@@ -17,14 +17,14 @@ export function unmarkUndefined<T>(args: readonly T[], absent: T): T[] {
   return args.map((arg) => (!isMark(arg) ? arg : arg.$undefined === true ? absent : (arg.$undefined as T)))
 }
 
-/** The arguments for nodes that know no marks: undefined ones are omitted at the end, and null before it. */
+/** The arguments for older nodes, which know no marks: trailing undefined arguments are omitted, and the other undefined ones become null. */
 export function withoutUndefined<T>(args: readonly (T | undefined)[]): (T | null)[] {
   return Array.from(args.slice(0, args.findLastIndex((arg) => arg !== undefined) + 1), (arg) => arg ?? null)
 }
 
 type Mark = { readonly $undefined: true | Mark }
 
-/** No value is nested this deeply, and an argument may contain itself. */
+/** Bounds the recursion of `isMark`, because an argument may contain itself. No valid value is nested this deeply. */
 const LEVELS = 100
 
 export function hasMarks(args: readonly unknown[]): boolean {

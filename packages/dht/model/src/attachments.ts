@@ -43,7 +43,7 @@ export function keyText(key: string): string {
   return Buffer.from(key, 'latin1').toString()
 }
 
-/** All names that continue the prefix. */
+/** The span of all names that begin with the prefix and are longer than it. */
 export function under(prefix: string): Span {
   // The byte 255 has no successor, so the one before it is raised.
   let last = prefix.length - 1
@@ -140,7 +140,7 @@ const MAX_INSERTED = 64
 export class ChangedAttachments implements Attachments {
   readonly #base: Attachments
   readonly #changes = new SortedChanges<{ readonly value: Uint8Array | null }>()
-  /** The totals of the tables for which they were asked. Computing them reads each changed name. */
+  /** Cached totals, only of the tables whose totals were requested. Computing a table's totals reads each changed name. */
   readonly #totals = new Map<string, Totals>()
 
   constructor(base: Attachments, changes: Iterable<AttachmentChange> = []) {

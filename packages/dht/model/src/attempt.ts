@@ -24,7 +24,7 @@ export function namesOfAttempt({ user = '', request }: Caller, { scope, id }: At
   return request === undefined ? [name] : [`${user}\n${request}`, name]
 }
 
-/** The name of the attempt's predecessor, if it has one. */
+/** The name, as in `namesOfAttempt`, of the request that has to run before this one (`Attempt.after`), if there is one. */
 export function nameOfPredecessor({ user = '' }: Caller, { scope, after }: Attempt): string | undefined {
   return after === undefined ? undefined : `${user}\n${scope}\n${after}`
 }
@@ -47,8 +47,8 @@ export function fingerprintOf(caller: Caller, attempt: Attempt): number {
 }
 
 /**
- * The same for all attempts at a request. Each gateway counts the lifetime from another moment, so the digest covers the lifetime's length,
- * not its end. Groups store the digest, so it is that of the form which all releases of Halley write.
+ * A hash that is the same for all attempts at a request. Each gateway counts a put's lifetime from another moment, so the hash covers the lifetime's length,
+ * not its end. Raft groups store the hash, so it is computed from the old encoding, which all releases of Halley write.
  */
 export function digestOfRequest(request: ClientRequest, attempt: Attempt): string {
   const hasLifetime = request.op === 'put' && request.expiresAt !== undefined
@@ -58,7 +58,7 @@ export function digestOfRequest(request: ClientRequest, attempt: Attempt): strin
   )
 }
 
-/** A class may get a new version between two attempts. */
+/** The request without the version of its class, which may change between two attempts. */
 function withoutInstance(request: ClientRequest): ClientRequest {
   if (request.op === 'call') return { op: 'get', key: request.key, payload: request.payload }
   if (request.op !== 'get') return request
@@ -66,7 +66,7 @@ function withoutInstance(request: ClientRequest): ClientRequest {
   return get
 }
 
-/** The answer to another request with a known id. The id of a signed write is part of its proof. */
+/** The failure for a request whose id a different request has used. A signed write has its id in its proof, so there the proof is invalid. */
 export function idReused({ request }: Caller): ClientResponse {
   const code = request === undefined ? 'IDEMPOTENCY_KEY_REUSED' : 'PROOF_INVALID'
   return { ok: false, failure: { code, message: 'another request has used this id; nothing was done' } }

@@ -1,5 +1,5 @@
-// The header line of a bundle, which is an object's code with its imports, compiled into one module. The line says what the code is without
-// running it. `readObject` writes it, and nodes and the command line read it.
+// The header comments of a bundle, which is an object's code with its imports, compiled into one module. They say what the code is without running it.
+// `readObject` writes them, and nodes and the command line read them.
 
 const BUNDLE = '// halley bundle'
 const CLASS = /^\/\/ halley bundle of class (\S{1,256})\n/

@@ -49,8 +49,8 @@ export interface SignedRules extends Omit<Rules, 'guestBytes'> {
 }
 
 /**
- * What earlier rules have ended, as sequence numbers. Without it, new rules that permit a user again would also permit its removed entries,
- * and a reader that has missed some rules could not tell which entries those have removed.
+ * Revocations by earlier rules, as sequence numbers. Without this history, new rules that permit a user again would also bring back the user's removed
+ * entries. And a reader that has missed some rules could not tell which entries were removed.
  */
 export interface RulesHistory {
   /** Users that were revoked as writers. Their entries up to this number count as a guest's. */
@@ -63,7 +63,7 @@ export interface RulesHistory {
   readonly validator?: number
 }
 
-/** A `member` is the owner or a writer. The entry of a `guest` counts if the validator accepts it. */
+/** An author's role under the rules. A `member` is the owner or a writer. A `guest`'s entry counts if the validator accepts it, a `stranger`'s never. */
 export type Standing = 'member' | 'guest' | 'stranger'
 
 const KINDS = ['value', 'encrypted', 'deleted', 'rules'] as const
@@ -106,7 +106,7 @@ export function ownerOf(key: string): string | undefined {
   return hasName && isPublicKey(owner) ? owner : undefined
 }
 
-/** What an author signs. It names the key, so an entry is worthless under any other. No JWT begins like it, so it is no user's proof. */
+/** The text that an author signs. It names the key, so an entry is worthless under any other. No JWT begins like it, so it cannot pass for a signed request. */
 export function signedText(key: string, entry: Omit<SignedEntry, 'signature'>): string {
   return JSON.stringify(['halley-entry-1', key, entry.author, entry.name, entry.seq, entry.kind, entry.body])
 }
@@ -209,7 +209,7 @@ export function plainRules({ history: _, ...rules }: SignedRules): Rules {
 
 const userSets = new WeakMap<readonly string[], ReadonlySet<string>>()
 
-/** A key may have thousands of entries, and over a thousand bans. */
+/** Whether the user is in the list. The list is cached as a Set, because a key may have thousands of entries, and over a thousand bans. */
 function lists(users: readonly string[] | undefined, user: string): boolean {
   if (users === undefined) return false
   if (!userSets.has(users)) userSets.set(users, new Set(users))

@@ -109,7 +109,7 @@ export const NODE_ID_CHARACTERS = 128
 /** How many handlers may wait for each other, if objects call other objects. A longer chain would not answer in time. */
 export const CALL_DEPTH = 8
 
-/** Longest capability, in characters: the id of a node, and 128 bits. */
+/** Longest capability (the token for a later reply, see request.ts), in characters: the id of a node, and 128 bits. */
 export const CAPABILITY_CHARACTERS = NODE_ID_CHARACTERS + 32
 
 /** Longest id of a client's request in the logs, in characters. */
@@ -118,7 +118,7 @@ export const REQUEST_ID_CHARACTERS = 64
 /** Longest id of a request for retries, and longest scope of such an id, in characters. A UUID has 36. */
 export const IDEMPOTENCY_KEY_CHARACTERS = 255
 
-/** Longest proof of a user, in characters. Usual ones have 350. */
+/** Longest proof (the JWT with which a user signs a request), in characters. Usual ones have 350. */
 export const PROOF_CHARACTERS = 1_024
 
 /**
@@ -188,5 +188,5 @@ export const COORDINATE_DIMENSIONS = 3
 /** Largest component and height of a network coordinate, in milliseconds. No usable round trip takes longer. */
 export const COORDINATE_MS = 10_000
 
-/** A recovery or an import takes revisions to the wall clock at this rate (ordered/order/src/groups/local-groups.ts). No group is as fast. */
+/** A recovery or an import raises revisions to the wall-clock time times this rate (ordered/order/src/groups/local-groups.ts). No group counts as fast. */
 export const REVISIONS_PER_MS = 2 ** 16 / 1_000

@@ -39,11 +39,11 @@ export interface Sending {
   readonly isInstance: boolean
   /** Whether the sender has an onAnswer. */
   readonly wantsAnswers: boolean
-  /** How many further sends each of these may cause. */
+  /** How many further sends each of these sends may cause (see SEND_ALLOWANCE). */
   readonly allowance: number
 }
 
-/** Makes a get the event of a message, or of the answer to a send. It never leaves the node. */
+/** Turns a get into the event that delivers a message, or the answer to a send. Such a get never leaves the node. */
 export interface Mail {
   readonly event: 'message' | 'answer'
   /** For onMessage or onAnswer. */

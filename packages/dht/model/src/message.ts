@@ -39,7 +39,7 @@ export type Message =
       readonly request: ClientRequest
       readonly caller: Caller
       readonly knows?: CausalHistory
-      /** The way of a get, if the coordinator has to know it (packages/dht/request-path/src/request/plan.ts). */
+      /** `checked`: the origin compares the response with a second copy, so the coordinator may read only its own (request-path/src/request/plan.ts). */
       readonly via?: 'checked'
     }
   | { readonly type: 'response'; readonly id: MessageId; readonly response: ClientResponse }

@@ -1,6 +1,6 @@
 // The configurable limits of objects with code, and the sandbox limits derived from them.
 //
-// Strangers' code has the limits of the Comet paper, and code that an operator has deployed those of a server. A limit that the operator
+// Code from strangers has the small limits of the Comet paper. Code that an operator has deployed has limits that suit a server. A limit that the operator
 // sets applies to both.
 //
 // The coordinator of an event applies its own limits. Every node stores, sends and loads objects up to the highest possible limits. So an
@@ -61,7 +61,7 @@ export function deployedSandboxLimits(limits: ObjectLimits) {
 
 /** Four times LARGE_CODE_LIMITS, as the code may be four times as long, and as many instructions as a handler. Some 5,000 nested calls. */
 const DEPLOYED_CODE_LIMITS = {
-  // A node adds today's upgrade to the bundle of an earlier release of Halley.
+  // The extra CODE_BYTES are for the current upgrade code, which a node adds to a bundle that an earlier release of Halley compiled.
   sourceBytes: DEPLOYED_CLASS_BYTES + CODE_BYTES,
   loadInstructions: 200_000_000,
   loadSteps: 400_000_000,
@@ -83,7 +83,7 @@ export function loweredSandboxLimits(source: string): ReturnType<typeof sandboxL
   if (own === undefined) return undefined
   const name = JSON.stringify(own)
   const lowered = lowerLimits(HIGHEST_OBJECT_LIMITS, own)
-  // A class that lowers its instructions means its CPU time, so its memory does not raise its steps.
+  // A class lowers its instructions to limit its CPU time, so its memory limit must not raise its step limit.
   const { steps } = sandboxLimits({ ...lowered, memoryBytes: 0 })
   const limits = LOWERED.get(name) ?? Object.freeze({ ...sandboxLimits(lowered), steps })
   LOWERED.set(name, limits)

@@ -37,11 +37,11 @@ export type ExportedRow<T = Value> = Row<T> & {
 export const CONNECTIONS_TABLE = 'c'
 export const LEAVING_TABLE = 'l'
 
-/** The methods of the calls that run the hooks. No public method can have such a name. */
+/** The method names of the calls that run a room's `onJoin` and `onLeave`. No public method can have such a name. */
 export const JOIN_METHOD = '#onJoin'
 export const LEAVE_METHOD = '#onLeave'
 
-/** Makes a call an event of a connection. Only the leader of the instance's group makes a `leave`. */
+/** Marks a call as coming from a connection of a room. Only the leader of the instance's group creates a `leave`. */
 export interface ConnectionTerms {
   readonly id: string
   readonly event: 'join' | 'call' | 'emit' | 'leave'
@@ -55,16 +55,16 @@ export interface Broadcast {
   readonly except?: readonly string[] | undefined
 }
 
-/** Whether an instance with these handlers is a run. The adapter of a class has no such handler. */
+/** Whether an instance with these handlers is a workflow's run. The code generated for an ordinary class has no `onWorkflow`. */
 export function hasRunHandlers(handlers: readonly string[] | undefined): boolean {
   return handlers?.includes('onWorkflow') === true
 }
 
-/** Before the method of a message, it makes the message a run's call of that public method. */
+/** A prefix for the method name of a message. It marks the message as a workflow run's call of that public method. */
 export const RUN_CALL = 'await '
 
 /** The prefix for a run's call of a query function. The key of such a message only names the class, and chooses the group whose leader runs the function. */
 export const RUN_QUERY = `${RUN_CALL}static `
 
-/** What one event of a run may read and write of its rows. An entry of its journal may be as large as the limit of other objects. */
+/** The bytes of rows that one event of a run may read and write. They are high, because one journal entry may be as large as other objects' whole limit. */
 export const RUN_ROW_BYTES = { read: 6 * 2 ** 20, written: 3 * 2 ** 20 } as const

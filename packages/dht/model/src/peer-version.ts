@@ -15,7 +15,7 @@ export interface PeerVersion {
 /** The first release (commit 2a835b8). Its nodes say only `halley`. */
 export const FIRST_RELEASE: PeerVersion = { version: '0.1.0', forms: 1 }
 
-/** The oldest release that may be in a cluster with this one. It works beside all releases before it. */
+/** The oldest release that may be in a cluster with this one. That release can itself share a cluster with all earlier ones. */
 export const OLDEST_PEER: PeerVersion = { version: '0.3.0', forms: 35 }
 
 /** The protocol level that introduced a feature. */

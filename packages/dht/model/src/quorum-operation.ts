@@ -24,7 +24,7 @@ export interface ReadScope {
   readonly narrow?: boolean
   /** The request goes to the coordinator if this node declines it. */
   readonly mayDecline?: true
-  /** The read may share the result of one that has just begun for another watcher. */
+  /** The read is for a watcher, and may share the result of a read that has just begun for another watcher. */
   readonly shared?: true
   /** The (N, R, W) in the request. If the object has its own, these are used once it is read. */
   readonly quorum?: Quorum

@@ -23,7 +23,7 @@ export function quorumsDiffer(a: QuorumSettings | undefined, b: QuorumSettings |
   return a !== undefined && b !== undefined && a.join() !== b.join()
 }
 
-/** What a connected home says. */
+/** The vote of one connected home: the quorum settings that it announces. */
 export interface Vote {
   readonly node: NodeId
   /** Undefined if it abstains. */
@@ -47,7 +47,7 @@ export class QuorumVote {
     this.#isOpen = isOpen
   }
 
-  /** This node is a newcomer, and the first node that it has met has told it this. */
+  /** Called at a newcomer with the agreed quorum that the first node it met has reported (rule 4). */
   joined(agreed: QuorumSettings | undefined): void {
     this.#told = agreed
   }
@@ -78,7 +78,7 @@ export class QuorumVote {
     const [majority = []] = groups.sort((a, b) => b.length - a.length)
     const ownGroup = groups.find((group) => group.includes(own)) ?? [own]
     const winners = needsTrust && !majority.some(isTrusted) ? ownGroup : majority
-    // Two strangers make no agreement against the node through which they have joined.
+    // If any trusted node has voted, an agreement must include one. Otherwise two strangers could agree against the node through which they joined.
     const isAgreed = winners.length >= 2 && (winners.some(isTrusted) || !votes.some(isTrusted))
     return { winner: winners[0]?.quorum ?? own.quorum, isAgreed }
   }

@@ -1,4 +1,4 @@
-// Reads: a method or a query function awaits a method of another instance (docs/build/reads.md).
+// Helpers for reads, in which a method or a query function (the reader) awaits a method of another instance (docs/build/reads.md).
 //
 // A read is a get with the mark `read`. Like a watcher's get it can change nothing, and the leader answers it only after it has confirmed
 // its leadership and committed all that the method has seen.
@@ -18,10 +18,10 @@ export function requestOfRead({ key, payload }: InstanceRead, { version, hash }:
   }
 }
 
-/** The version that an instance should have. Outside the share of a rollout, `latest` is the version of that share. */
+/** The version of its class that an instance should have. If there is a canary that does not include the instance, `latest` is the canary's version. */
 export type ReadTarget = ClassVersion & { readonly latest?: ClassVersion }
 
-/** The version with which to repeat a read whose method only a share may have. A read stores no upgrade, so that runs on a copy. */
+/** The canary's version, if the read failed for a method or arguments that only the canary may know. The repeated read upgrades only a temporary copy. */
 export function versionToRetry({ latest }: ReadTarget, response: ClientResponse): ClassVersion | undefined {
   const thrown = response.ok ? undefined : response.failure.details?.thrown
   return thrown === 'METHOD_UNKNOWN' || thrown === 'ARGUMENTS_INVALID' ? latest : undefined
@@ -31,7 +31,7 @@ export function isRead(request: { readonly op: string; readonly read?: true }): 
   return request.read === true
 }
 
-/** What the watcher of a reader has to know, to notice that the read would now give another result. */
+/** A summary of a read's result. With it, a watch of the reading method notices when the read would give another result. */
 export function seenRead({ key, payload }: InstanceRead, response: ClientResponse): SeenRead {
   if (!response.ok) {
     const { code, message, details } = response.failure
@@ -41,7 +41,7 @@ export function seenRead({ key, payload }: InstanceRead, response: ClientRespons
   return { key, payload, revision: reply?.dot.counter ?? 0, digest: sha256(reply?.value ?? '') }
 }
 
-/** Fails the reader itself, which cannot catch it. Otherwise a short outage could be taken for an answer, or fail a message for good. */
+/** The failure of the reading method itself, which cannot catch it. Otherwise a short outage could be taken for a result, or fail a message for good. */
 export function unreachable(key: Key, why: string): Failure {
   return { code: 'INSTANCE_UNREACHABLE', message: `${key} could not be read, so nothing was done: ${why}` }
 }

@@ -1,7 +1,7 @@
-// The one table that says how a room, a watch or a hook recovers from an error (docs/build/recovery.md). It builds on retries.ts, which is
-// about single requests. Web pages load it.
+// The table that says how a client's room, watch or hook recovers from an error (docs/build/recovery.md). It builds on retries.ts, which is about single
+// requests. Web pages load this file.
 //
-// Every code has a row. A code of Halley's that no rule names counts as `repair`, so a new one cannot end a page for good.
+// Every error code maps to a kind of recovery. An unlisted code of Halley's counts as `repair`, so a new code cannot stop a page for good.
 import { type Cause, causeOf } from './retries.ts'
 
 /** What has to happen before another attempt can succeed, and the longest pause between attempts, in milliseconds. */
@@ -51,7 +51,7 @@ const BY_CODE = new Map<string, Recovery>([
   ['DISCONNECTED', 'never']
 ])
 
-/** What a method throws is its decision, except for these codes, which Halley throws inside the method. */
+/** An error that a method throws counts as `consent`. These codes are the exceptions, because Halley throws them inside the method. */
 const IN_METHODS = new Map<string, Recovery>([
   ['ROOM_FULL', 'later'],
   ['ROWS_FULL', 'later'],

@@ -36,7 +36,7 @@ export interface Caller extends Extensible {
   /** A token with which the object can answer the client later, once; see `capabilityOf`. */
   readonly capability?: string
   /**
-   * Signed by the user of the client. Each node that gets a request checks the proof, and then sets `user`
+   * The JWT with which the client's user has signed the request. Each node that gets the request checks it, and then sets `user`
    * (packages/dht/request-path/src/request/proofs.ts).
    */
   readonly proof?: string
@@ -114,7 +114,7 @@ export interface PutRequest extends Extensible {
    * conditions, though perhaps none that could fail.
    */
   readonly restored?: ObjectRecord
-  /** How the put treats existing versions. If absent, the object and the context decide. A put with `over` always has conditions, too. */
+  /** How the put treats existing versions. If absent, the object and the context decide. A put with `over` always has `conditions`, perhaps empty. */
   readonly over?: PutMode
 }
 

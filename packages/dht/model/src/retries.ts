@@ -1,7 +1,7 @@
 // The one table that says, for a failed request, whether a retry can help and whether the request may have had an effect. The client, the
 // command line, the cores and docs/reference/errors.md all read it. It has no imports, because web pages load it.
 //
-// A code that is not listed is a verdict on the request itself: the object has not changed, and a retry would fail again.
+// A code that is not listed means that the request itself is at fault: the object has not changed, and a retry would fail again.
 
 /**
  * What can be at fault, and when a retry can help:
@@ -110,7 +110,7 @@ function rowOf({ code, details }: Failed): readonly [Cause, Effect] | undefined 
   return code === 'STOPPING' && details?.retryAfterMs !== undefined ? ['load', 'none'] : RETRIES[code]
 }
 
-/** Undefined for a verdict on the request itself. */
+/** The cause of the failure. Undefined if the request itself is at fault. */
 export function causeOf(failed: Failed): Cause | undefined {
   return rowOf(failed)?.[0]
 }

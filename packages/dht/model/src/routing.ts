@@ -1,8 +1,9 @@
-// Decides which of the operator's destinations a URL belongs to. A narrower destination is closed to a sender that only a wider one lists.
+// Decides which of the operator's destinations the URL of a `fetch` belongs to. Destinations can be nested, such as /api and /api/admin. A sender that may
+// use only the wider one must not reach the narrower one: that destination is "closed" to it.
 //
-// Servers differ in which spellings they take for one path, so there are two comparisons. A destination is chosen, and its credentials
-// are sent, only for a URL that RFC 3986 makes equivalent. It is closed for every URL that some server might read as its own. Neither
-// comparison changes the path that is sent.
+// Servers differ in which spellings they treat as the same path, so there are two comparisons. The strict one (RFC 3986) chooses the destination, whose
+// credentials are sent. The lenient one refuses every URL that some server might read as lying below a closed destination. Neither changes the path that is
+// sent.
 import { type DestinationUsers, mayUse } from './mail.ts'
 import { fullyDecoded } from './webhook-path.ts'
 
@@ -65,7 +66,7 @@ function isEquivalent(a: string, b: string): boolean {
   return pathBelow(a, b) !== undefined && pathBelow(b, a) !== undefined
 }
 
-/** Some servers drop the parameters of a segment before they decode it, and others afterwards. */
+/** The ways in which servers may read the path. Some drop the `;parameters` of a segment before they decode it, and others afterwards. */
 function readingsOf({ origin, pathname }: URL): string[][] {
   return [pathname, pathname.replace(/;[^/]*/g, '')].map((path) => segmentsOf({ origin, pathname: path }))
 }

@@ -1,5 +1,6 @@
-// The revisions of the rules by which the sandbox runs a bundle. A release cannot change what deployed code does, or how a journal replays.
-// So a change that code could notice becomes a new revision, which only bundles that declare it get (docs/internals/workflows.md#rules).
+// Compatibility levels of the sandbox's behaviour, called revisions of its rules. A new release of Halley must not change what deployed code does, or how a
+// workflow's journal replays. So a change that code could notice becomes a new revision, which applies only to bundles that declare it
+// (docs/internals/workflows.md#rules).
 import { FORMS } from './peer-version.ts'
 
 export const RULES = {
@@ -33,7 +34,7 @@ export function rulesOfLevel(level: number): number {
 /** The declaration is the line before the one that asks for globals (bundle.ts). Releases up to 0.3.0 wrote none, and ignore it. */
 const DECLARATION = /^(?:\/\/ halley rules: (\d{1,4})\n)?(?=\/\/ halley globals: )/m
 
-/** The revision that the code declares. Code that asks for no globals has nothing that a revision could break, so it gets the standards. */
+/** The revision that the code declares. Code that asks for no globals has nothing that a revision could break, so it gets `RULES.standards`. */
 export function declaredRules(code: string): number {
   const found = DECLARATION.exec(code)
   return found === null ? RULES.standards : Number(found[1] ?? RULES.first)
@@ -44,7 +45,7 @@ export function withRules(code: string, rules: number): string {
   return declaredRules(code) === rules ? code : code.replace(DECLARATION, `// halley rules: ${rules}\n`)
 }
 
-/** Earlier releases of Halley would begin a run under their own rules, in which it could not clean up. This keeps them from loading the code. */
+/** A line that keeps earlier releases of Halley from loading the code. They would begin a run under their own rules, in which it could not clean up. */
 const GUARD = `if(!globalThis[Symbol.for("halley.run")].comet.cleanup)throw new Error("a workflow with rules = '0.5' needs Halley 0.5.0 or later");\n`
 
 /** A workflow's bundle as it is deployed with these rules. */

@@ -1,7 +1,7 @@
 // Numbers the requests of a session (Raft dissertation, section 6.3), so that a group need not keep every answer for minutes
 // (packages/ordered/order/src/objects/sessions.ts). The client and the nodes share this file.
 //
-// The id of a request carries its session, its number, and the session's mark: the sender has finished with all lower numbers.
+// The id of a request carries its session, its number, and the session's low-water mark: the sender has finished with all numbers below the mark.
 //
 //   5e551015-SESSION-NUMBER-DISTANCE      32 random digits, and two numbers; all in hex. The mark is NUMBER minus DISTANCE
 

@@ -75,12 +75,12 @@ const VISITORS = 16_384
 export class StorageShares {
   readonly #added = new LruMap<Visitor, number>(VISITORS)
 
-  /** Whether the visitor may add the bytes, if so many are free before. */
+  /** Whether the visitor may add `bytes`. @param free the free bytes before the write */
   admits(visitor: Visitor, bytes: number, free: number): boolean {
     return bytes <= 0 || (this.#added.get(visitor) ?? 0) + bytes <= 4 * (free - bytes)
   }
 
-  /** A write that exceeds the limit itself is left to the check of that limit. */
+  /** The failure if the write exceeds the visitor's share. A write that exceeds the storage limit itself is left to the check of that limit. */
   refusal(visitor: Visitor, bytes: number, { used, allowed }: StorageUse): Failure | undefined {
     // What the visitor has added may have expired since, or others may have deleted it.
     if ((this.#added.get(visitor) ?? 0) > used) this.#added.set(visitor, used)

@@ -1,4 +1,4 @@
-// Finds unknown options, and the name that was meant. They get warnings, because earlier releases of Halley accepted them.
+// Finds misspelled options, and suggests the name that was meant. They cause warnings, not errors, because earlier releases of Halley accepted them.
 //
 // This file imports nothing, because the client for browsers uses it.
 
@@ -24,7 +24,7 @@ export function isNearMiss(typed: string, name: string): boolean {
   return Math.abs(from.length - to.length) <= slips && editDistance(from, to) <= slips
 }
 
-/** The options without which a write would happen although it should not. None of them is near an ordinary word. */
+/** Options that guard a write: if one is misspelled, the write happens although it should not. None of them resembles an ordinary word. */
 const CONDITIONS = ['ifAbsent', 'ifMatch', 'ifNoneMatch', 'dryRun', 'idempotencyKey']
 
 /** A warning if `name` is a near miss of a write's condition. Every request passes here, so the first letters rule out most names. */
@@ -34,7 +34,7 @@ export function conditionWarnings(name: string): string[] {
   return [`there is no option ${quoted(name)}, so the request runs without it; write "${meant}"`]
 }
 
-/** An option that keeps strangers out, and that is not set. */
+/** A security option, such as `secret`, that is not set. */
 export interface Protection {
   /** What flags, settings files and other libraries call it. Near misses of these count too. */
   readonly names: readonly string[]
@@ -44,7 +44,8 @@ export interface Protection {
 
 /**
  * A warning for each unknown option. It quotes no value, because that may be a secret.
- * @param missing the protections that are not set. An option that asks for one, also a level too deep as in { network: { secret } }, is told the danger
+ * @param missing the security options that are not set. If an unknown option resembles one, also when nested as in { network: { secret } }, its warning
+ * states the danger
  */
 export function optionWarnings(
   owner: string,
@@ -74,7 +75,7 @@ function quoted(name: string): string {
   return JSON.stringify(name.slice(0, NAME_CHARACTERS))
 }
 
-/** A program that makes up names must fill neither the console nor the memory. */
+/** The cap on distinct warnings, so that a program that generates option names fills neither the console nor the memory. */
 const MAX_WARNINGS = 100
 
 /** A function that prints each warning for the author of a program only once. */

@@ -49,8 +49,8 @@ export class SortedMap<V> {
   }
 
   /**
-   * The first `max` keys within the span, in order. Scans alternate with writes, and most want few keys. So they search the keys that are not
-   * in order yet, until that has cost as much as sorting them in.
+   * The first `max` keys within the span, in order. Scans alternate with writes, and most scans want few keys. So a scan searches the unsorted keys
+   * (`#added`) one by one. They are sorted in only when these searches have cost as much as sorting.
    */
   keys({ after: low, before: high, reverse }: TextSpan, max = Number.POSITIVE_INFINITY): string[] {
     if (this.#sorted === undefined) [this.#sorted, this.#added] = [[], [...this.#values.keys()]]

@@ -30,7 +30,7 @@ export class TransitMap<K, V> {
   set(key: K, value: V): this {
     let index = this.#indices.get(key)
     if (index === undefined) {
-      // A Map that has reached the old generation makes all its later tables there.
+      // Start with a new Map when empty: a Map that has reached V8's old generation allocates all its later tables there.
       if (this.#indices.size === 0) this.#indices = new Map()
       index = this.#free.pop() ?? this.#values.length
       this.#indices.set(key, index)

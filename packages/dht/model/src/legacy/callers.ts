@@ -1,5 +1,6 @@
-// Callers as releases up to 0.3.0 send them. A login follows an empty proof. The retry of a numbered request (../sessions.ts) reports
-// 10^14 ms more than have elapsed, which kept leaders before 0.3.0 from running it. The clients of 0.3.0 add that, too.
+// The old wire form of a request's caller, as releases up to 0.3.0 send it. It differs in two ways. A login is written as an empty proof followed by the
+// login. The retry of a numbered request (../sessions.ts) adds 10^14 ms to its elapsed time, which kept leaders before 0.3.0 from running it. The clients of
+// 0.3.0 add that, too.
 import { PROOF_CHARACTERS } from '../limits.ts'
 import { LOGIN, type Login } from '../login.ts'
 import { parseNumbered } from '../sessions.ts'

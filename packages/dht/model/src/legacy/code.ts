@@ -1,4 +1,5 @@
-// Code as releases up to 0.3.0 store it, and as exports have it. Two of its fields are marks among the names of its handlers:
+// The old form of an object's code (../record/code.ts), as releases up to 0.3.0 store it, and as exports have it. That form has no place for `removed` and
+// `isDeployed`, so they are written as extra entries (marks) in the list of handler names:
 //
 //   (had)TEXT    a piece of the removed fields. Joined, the pieces are an optional Bloom filter (removed-filter.ts) and then the names.
 //                Each name is URI-encoded, and follows `+` if the field had a value, or else `=`
@@ -80,8 +81,8 @@ function decoded(name: string): string {
 }
 
 /**
- * At most `room` characters. Names move into the filter until the rest fits. Those that had a value go first, because their return fails in
- * any case if the value is gone.
+ * The text of the removed fields, in at most `room` characters. Names move into the Bloom filter until the rest fits. Fields that had a value move first,
+ * because declaring such a field again fails in any case if the value is gone.
  */
 function fitted(removed: RemovedFields, room: number): string {
   const whole = textOf(removed)

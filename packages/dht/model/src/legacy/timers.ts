@@ -15,7 +15,10 @@ const NEVER = 2 ** 46
 /** Packed due times, for ticks until the year 2096. They end below the latest Date, which a program may use for "never". */
 const PACKED = { from: 2 ** 52, rungs: 1_024, latest: 4e12 }
 
-/** Times after the failed tick. The pause doubles from 5 s to five minutes. After three days it grows, so that they last for centuries. */
+/**
+ * The times at which a packed retry can be due, in ms after the failed tick. The gap doubles from 5 s to five minutes. After three days it grows by 10 % each
+ * time, so that the list reaches centuries ahead.
+ */
 const RUNGS: Millis[] = [0]
 for (let pause = 5_000; RUNGS.length < PACKED.rungs; ) {
   const last = (RUNGS.at(-1) as Millis) + pause

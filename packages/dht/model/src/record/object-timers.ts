@@ -97,7 +97,7 @@ export function nextAtReplica(
   return due === undefined ? undefined : Math.max(due, ticks.get(retryName(versions, timer.name)) ?? 0)
 }
 
-/** The name under which a replica records among its ticks when it retries a failed one. New code finds no such record, and tries at once. */
+/** The name under which a replica stores, among its ticks, when to retry a failed tick. It has the code's hash, so that new code retries at once. */
 export function retryName(versions: readonly Sibling[], name: string): string {
   return `\0${versions.at(-1)?.code?.hash.slice(0, 8)}${name}`
 }

@@ -11,15 +11,15 @@ import { decodeValue, type EncodedValue, encodeValue } from '../values/value.ts'
 import { EMPTY_RECORD, type ObjectRecord, type Sibling } from './record.ts'
 
 /**
- * Inside a node, an owned key has this prefix. It is no control character, as for ordered keys, because earlier versions have to read the
- * listings of anti-entropy, and the disk after a downgrade. A key with the prefix is an ordinary one unless a public key follows.
+ * Inside a node, an owned key has this prefix. Unlike the prefix of ordered keys it is no control character, because earlier releases of Halley have to read
+ * such keys in anti-entropy listings, and on disk after a downgrade. A key with the prefix is an ordinary one unless a public key follows.
  */
 const OWNED = 'halley:owned:'
 
 /** The incarnation id of all owned records: "owned" in ASCII. */
 const BORN = '6f776e6564000000'
 
-/** In the year 2100. A sequence number is usually a time, but may be far higher. */
+/** The cap on `writtenAt`, in the year 2100. `writtenAt` is taken from a sequence number, which is usually a time, but may be far higher. */
 const LATEST_TIME = 4_102_444_800_000
 
 export function isOwned(key: Key): boolean {

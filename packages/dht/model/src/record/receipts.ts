@@ -15,7 +15,7 @@ import type { Actor, Dot, EntryTimes, VersionVector } from './version.ts'
 /** A request id is recognized for this long. A signature is accepted for as long: from five minutes before its time to five minutes after. */
 export const REMEMBERED_MS = 600_000
 
-/** The receipts that a record holds. Each adds up to 15 bytes to the contexts of clients. */
+/** The maximum number of receipts in a record. Each adds up to 15 bytes to the contexts of clients. */
 export const RECEIPTS = 16
 
 /** The hex digits of a fingerprint. A request matches the receipt of another one with a chance of one in 16 million. */

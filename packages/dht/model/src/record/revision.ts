@@ -7,7 +7,7 @@ export function revisionAt(index: number, exists: boolean): number {
   return 2 * index + Number(!exists)
 }
 
-/** The entry that has to be committed before a client may see the revision. */
+/** The index of the log entry that has to be committed before a client may see the revision. */
 export function entryOfRevision(revision: number): number {
   return Math.floor(revision / 2)
 }

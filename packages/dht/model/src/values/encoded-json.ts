@@ -1,5 +1,5 @@
-// Writes an encoded value as JSON text without building it. A megabyte may hold a million objects, and building them, converting them and
-// collecting them again would hold the thread for half a second.
+// Converts a CBOR-encoded value to JSON text without building the JavaScript value in between. A megabyte may hold a million objects, and building,
+// converting and garbage-collecting them would block the thread for half a second.
 //
 // The text is that of `toJson` or `toPlainJson` (json.ts), except that a Map which becomes an object keeps the order of its integer keys.
 import { VALUE_DEPTH } from '../limits.ts'
@@ -31,7 +31,7 @@ const UNUSUAL = new Error('the value is left to the decoder')
 const [QUOTE, COMMA, ZERO, COLON, BACKSLASH, UNDERSCORE, DOLLAR] = [0x22, 0x2c, 0x30, 0x3a, 0x5c, 0x5f, 0x24]
 const [OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = [0x5b, 0x5d, 0x7b, 0x7d]
 
-/** What a Map becomes in plain JSON. */
+/** What a Map becomes in plain JSON: an object, or an array of pairs. */
 const [AS_OBJECT, AS_PAIRS] = [1, 2]
 
 const DAY_MS = 86_400_000
@@ -57,7 +57,7 @@ const OPENING = {
   set: new Literal('{"$object":["Set",')
 }
 
-/** More than any value writes, apart from its text, its bytes and its items. */
+/** Spare bytes in the output buffer: more than any value writes, apart from its text, its bytes and its items. */
 const MARGIN = 128
 
 class Writer {

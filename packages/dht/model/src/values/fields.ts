@@ -1,5 +1,5 @@
-// Finds some fields in an encoded state without decoding it, by the heads of its CBOR items (fast-value.ts explains them). Most
-// calls leave the fields of an index alone, and comparing their bytes shows that.
+// Finds some fields in an encoded state without decoding it, by the heads of its CBOR items (fast-value.ts explains them). Indexes use this: most calls do
+// not change the indexed fields, and comparing their bytes shows that cheaply.
 import { decodeBoxed, type EncodedValue, type Value } from './value.ts'
 
 const [BYTES, TEXT, ARRAY, MAP, TAG] = [2, 3, 4, 5, 6]

@@ -230,7 +230,7 @@ function fromBytes(bytes: unknown): bigint {
   return bytes.length === 0 ? 0n : BigInt(`0x${Buffer.from(bytes).toString('hex')}`)
 }
 
-/** The path into a cycle repeats its steps. One round is enough to find it. */
+/** Shortens the path in an error message. The path into a cycle repeats its steps, and one repetition is enough to find the cycle. */
 function withoutRounds(path: string): string {
   return path.slice(0, 200).replace(/((?:[.[][^.[]*)+?)\1{3}.*/s, '$1…')
 }

@@ -69,7 +69,7 @@ export function encodeMessage(message: Message, isLegacy = false): Uint8Array {
   return bytes
 }
 
-/** A larger state is shared between messages. Each 64 MB of buffers cost a full garbage collection, however briefly they live. */
+/** A record with a larger state is not copied into each message. Every 64 MB of buffers cost a full garbage collection, however briefly they live. */
 const COPIED_BYTES = 8_192
 
 /** Like `encodeMessage`, but a large record is returned as a second piece, which messages with the same record share. */

@@ -1,4 +1,4 @@
-// Declares a message or a stored record once, and derives its type, its writer and its reader from that:
+// Building blocks for binary formats. With them a message or a stored record is declared once, which gives its type, its writer and its reader:
 //
 //   const VOTE = struct({ term: whole(), votedFor: optional(NODE) })
 //   type Vote = TypeOf<typeof VOTE>
@@ -27,7 +27,7 @@ export const BOOLEAN: Codec<boolean> = {
   read: (from, name) => from.flags(name, 1) === 1
 }
 
-/** No bytes: that the value is there says it all. */
+/** Writes no bytes. For a field whose only value is `true`, so that its presence is enough. */
 export const PRESENCE: Codec<true> = { write() {}, read: () => true }
 
 /** One byte: the index of the value. */

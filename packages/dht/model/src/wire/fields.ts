@@ -40,7 +40,7 @@ export class TaggedFields<T extends Extensible> {
     this.#fields = Object.entries(table).map(([name, field]) => ({ name, ...field }))
   }
 
-  /** Whether `write` has to follow. Release 0.3.0 reads no tagged fields. */
+  /** Whether the value has tagged fields for this writer, so that the caller must call `write`. Release 0.3.0 reads no tagged fields. */
   areWritten(to: Writer, value: T): boolean {
     return !to.isLegacy && this.#hasAny(value)
   }

@@ -20,12 +20,12 @@ import { readQuorum, readVector, writeQuorum, writeVector } from './parts.ts'
 import { type Reader, WireError } from './reader.ts'
 import type { Writer } from './writer.ts'
 
-/** A request, and its way (`via`), which is encoded in the flags of a get. */
+/** A request, and how it is routed (`via`, see ../message.ts), which is encoded in the flags of a get. */
 export type RequestWithWay = Pick<Message & { type: 'request' }, 'request' | 'via'>
 
 const PIN_DIGITS = 64
 
-/** `seconded` is the way `checked` (packages/dht/request-path/src/request/plan.ts). The bit 16 is unused. */
+/** The flags of a get. `seconded` stands for `via: 'checked'` (packages/dht/request-path/src/request/plan.ts). The bit 16 is unused. */
 const GET = { payload: 1, alone: 2, pin: 4, source: 8, watching: 32, seconded: 64, instance: 128 }
 
 /** flags (payload, alone, pin, source, watching, seconded, instance) · payload · pin (32 bytes) · instance */
@@ -114,7 +114,7 @@ export function writePut(to: Writer, put: PutRequest): void {
   if (pin !== undefined) to.hex(pin, PIN_DIGITS)
 }
 
-/** `checkedPut` has to follow. */
+/** Reads the fields into `put`. The caller must then pass the result to `checkedPut`. */
 export function readPut(from: Reader, put: Mutable<PutRequest>): PutRequest {
   const flags = from.byte()
   if (flags & PUT.code) put.code = from.utf8('the code', HIGHEST_OBJECT_LIMITS.codeBytes)
