@@ -1,5 +1,5 @@
-// What an operator can see and change of the network's trackers. The HTTP gateway serves this under /v1/tracker, and passes on its clients'
-// input unchecked.
+// The operator's API of the network's BitTorrent trackers: settings, the lists of allowed and denied torrents, users' keys (passkeys) and
+// the feed of their traffic. The HTTP gateway serves it under /v1/tracker and passes on its clients' input unchecked, so this file validates it.
 import { randomBytes } from 'node:crypto'
 import { setImmediate } from 'node:timers/promises'
 import { ModelError, parseDuration } from '@halley/model'
@@ -28,7 +28,7 @@ export interface AdminParts {
   now(): number
   /** Resolves when the swarms and peers that the policy refuses are gone. */
   enforced(): Promise<void>
-  /** Ends a swarm that is kept in objects. */
+  /** Removes all peers of a swarm (the peers of one torrent) from the Halley objects that hold it (swarm/keeper.ts). */
   endObjects(infoHash: Uint8Array): Promise<unknown>
 }
 
@@ -56,7 +56,7 @@ interface Paging {
   readonly limit: number
 }
 
-/** A takedown of up to this many torrents also empties their objects, at two gets each. Those of a longer list are hidden, and expire. */
+/** Denying up to this many torrents at once also empties their swarms' objects, at two gets each. With more, the peers are only hidden until they expire. */
 const ENDED_OBJECTS = 100
 
 export class TrackerAdmin {
@@ -138,7 +138,7 @@ export class TrackerAdmin {
     return { hashes, ...(hashes.length === limit && { next: hashes.at(-1) as string }) }
   }
 
-  /** Makes a key valid: a new one, or the given one, which keeps its bytes. */
+  /** Makes a key valid: a new one, or the given one, which keeps its counts of uploaded and downloaded bytes. */
   async addKey({
     key = randomBytes(16).toString('hex'),
     ttl

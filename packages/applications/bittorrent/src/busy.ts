@@ -1,4 +1,4 @@
-// Repeats requests to the network with a backoff.
+// Retries requests to the Halley network with exponential backoff, while the node is busy or slow.
 import { setTimeout } from 'node:timers/promises'
 import { HalleyError } from 'halley'
 

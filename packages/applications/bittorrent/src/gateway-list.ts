@@ -1,6 +1,6 @@
-// Lets the gateways of a network find each other's Mainline nodes, so that each can name the others to its clients.
+// Lets the BitTorrent gateways of a network find each other's nodes in BitTorrent's Mainline DHT, so that each can name the others to its clients.
 //
-// The list is a shared map from the id of each Mainline node to its addresses. A gateway writes its own entries, renews them while it runs,
+// The list is a shared map (shared-map.ts) from each Mainline node's id to its addresses. A gateway writes its own entries, renews them while it runs,
 // and watches those of the others. An entry that is not renewed expires.
 import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'

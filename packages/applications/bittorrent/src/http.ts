@@ -15,7 +15,7 @@ const MAX_CONNECTIONS = 10_000
 const HEADERS_MS = 10_000
 /** Time for a client to send the whole request. */
 const REQUEST_MS = 15_000
-/** Interval at which these two are checked. */
+/** Interval at which the two timeouts above are checked. */
 const CHECK_MS = 1_000
 /** Time after which a client that reads no answers is disconnected: longer than any announcement takes. */
 const STALLED_MS = 60_000
@@ -28,10 +28,11 @@ export interface HttpServerOptions {
   readonly counts: BittorrentCounts
   /** The counter of refused connections. */
   readonly busy: 'trackerBusy' | 'pkarrBusy'
-  /** How many may be open. */
+  /** How many connections may be open. */
   readonly connections?: number | undefined
 }
 
+/** For each socket, the function that frees its place among the open connections. */
 const releases = new WeakMap<object, () => void>()
 
 /** The server does not listen yet. */
@@ -66,7 +67,7 @@ export function createHttpServer(options: HttpServerOptions, listener: RequestLi
   return server
 }
 
-/** The connection no longer counts towards the server's limit. */
+/** Stops counting a connection towards the server's limit. */
 export function releaseConnection(socket: object): void {
   releases.get(socket)?.()
 }

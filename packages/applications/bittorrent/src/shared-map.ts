@@ -39,7 +39,7 @@ export class SharedMap {
     return Object.fromEntries(this.#entries)
   }
 
-  /** Merges a stored value. Nothing is ever forgotten by it, so a stale or empty read changes nothing. */
+  /** Merges a stored value. Merging never drops an entry, so a stale or empty read changes nothing. */
   merge(stored: unknown): void {
     if (!isPlainObject(stored)) return
     for (const [name, entry] of Object.entries(stored)) {
@@ -65,7 +65,7 @@ export class SharedMap {
 
   /** Gives a name its first value. It loses to every write, and to earlier proposals, even those that this node has not seen. */
   propose(name: string, value: Value): Promise<void> {
-    // The negative time is what makes it lose: to any write, and to a proposal with a smaller clock reading.
+    // A proposal's time is negative. So it loses to any write, and to a proposal with a smaller clock reading.
     return this.#put({ [name]: value }, (heldAt) => (heldAt === undefined ? -this.#now() : undefined))
   }
 

@@ -1,5 +1,5 @@
 // Starts the BitTorrent gateway of a node: a node of the Mainline DHT and trackers, which both keep their swarms in Halley's network.
-// `halley start --bittorrent … --tracker …` starts it after the node, and stops it before.
+// `halley start --bittorrent … --tracker …` starts the gateway after the Halley node, and stops it before that node.
 import { readFile } from 'node:fs/promises'
 import { setTimeout } from 'node:timers/promises'
 import { every, wallMs } from '@halley/clock'
@@ -103,7 +103,7 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
     onKeysChange: () => keyEnforcement.begin()
   })
   let publishing: Promise<void> | undefined
-  /** Why the last attempt failed. An outage is reported once, and again if its cause changes. */
+  /** Why the last attempt to publish the feed failed. An outage is reported once, and again if its cause changes. */
   let feedFailure: string | undefined
   const feedFailed = ({ message, code = message }: Error & { code?: string }) => {
     counts.add('feedFailures')
@@ -137,7 +137,7 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
       keyEnforcement.stop()
     ])
     for (const stopTimer of timers) stopTimer()
-    // The entries are durable anyway, but an earlier version that takes over this gateway's log would drop them.
+    // Publishes the feed a last time. Its entries are durable anyway, but an older Halley that takes over this gateway's log would drop them.
     const published = Promise.resolve(publishing).then(publish)
     await Promise.race([published, setTimeout(LAST_PUBLISH_MS, undefined, { ref: false })])
     if (feed.hasUnpublished) options.onNotice?.(UNPUBLISHED)
@@ -234,5 +234,5 @@ const PUBLISH_MS = 10_000
 const LAST_PUBLISH_MS = 3_000
 /** The interval at which the peers of expired keys are removed. */
 const EXPIRED_KEYS_MS = 30_000
-/** How long a start waits for the swarms of an earlier version. The rest is copied while clients are served. */
+/** How long a start waits while the swarms of an older Halley are copied. The rest is copied while clients are served. */
 const COPYING_MS = 3_000

@@ -44,7 +44,7 @@ export interface Report extends Pick<Announcement, 'event' | 'seed'> {
   readonly bytes: readonly [number | undefined, number | undefined]
   /** The client's address and port. Reports of the same channel arrive in order. */
   readonly channel: string
-  /** Whether the request has libtorrent's form. Its peer id has to agree. */
+  /** Whether the request has libtorrent's form. The flag counts only if the peer id is libtorrent's too (table/traffic.ts). */
   readonly isLibtorrent?: boolean | undefined
   /** When the peer expires, unless it reports again. */
   readonly lifetimeMs: number

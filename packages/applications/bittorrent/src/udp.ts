@@ -1,5 +1,4 @@
-// Opens the UDP sockets of the DHT node and the tracker, with minimal overhead: each packet is sent with one call, and without a DNS
-// lookup.
+// Opens the UDP sockets of the DHT node and the tracker, with minimal overhead: each packet is sent with one call, and without a DNS lookup.
 import { createSocket } from 'node:dgram'
 import { type Endpoint, type Family, familyOf, showEndpoint } from './addresses.ts'
 import { listenError } from './errors.ts'

@@ -1,4 +1,5 @@
-// The feed from which a private site learns what each user has done with each torrent. An entry takes two steps:
+// The feed: a numbered list of entries from which a private tracker's web site learns what each user has uploaded, downloaded and seeded
+// of each torrent. An entry takes two steps:
 //
 // 1. It is written to the ledger (../ledger/ledger.ts) together with the report that caused it, so a crash keeps both or neither, and an
 //    announcement never waits for a majority. Each start of a gateway is a source, which numbers its entries.
@@ -15,7 +16,7 @@ import { KEY_BYTES, keyBytes, keyText } from '../policy/keys.ts'
 import { Serial } from '../shared-map.ts'
 import { type Totals, totalsAt, writeTotals } from '../table/sessions.ts'
 
-/** The amounts are increases. They are negative if they take back what two gateways have both credited. */
+/** The amounts are increases. A negative amount corrects an increase that two gateways have both credited. */
 export interface FeedEntry {
   /** 1 for the first entry of the feed, and one more for each. */
   readonly position: number
@@ -148,7 +149,7 @@ export class Feed {
     const progress = this.#entries.sources.get(source) as Progress
     if (progress.published >= last) return
     for (let after = await this.#send({ source }); ; ) {
-      // The object is behind what it has confirmed only if it was restored from a backup.
+      // The object's number is lower than one that it has confirmed only if the object was restored from a backup.
       progress.published = Math.max(progress.published, after)
       const records = this.#entries.batch(source, progress.published, last)
       const count = records.length / ENTRY_BYTES

@@ -62,7 +62,7 @@ export class HalleyItems implements Items {
     }
   }
 
-  /** An object refuses without a reason. The reason is found by comparing the put with the stored item. */
+  /** Finds out why a put was refused, by comparing it with the stored item. The object itself gives no reason. */
   async #reason(target: Uint8Array, { seq = 0 }: Item, cas: number | bigint | undefined): Promise<PutResult> {
     const stored = await this.get(target)
     if (stored?.seq === undefined) return 'refused'

@@ -47,7 +47,7 @@ export class Ledger {
   now: number
   /** Estimated round-trip times to the other gateways that are writing, in milliseconds. */
   readonly distances = new Map<number, number>()
-  /** The greatest of them. */
+  /** The greatest of `distances`. */
   farthestMs = 0
   readonly #node: LedgerNode
   readonly #clock: () => number
@@ -112,7 +112,7 @@ export class Ledger {
   }
 
   /**
-   * Calls `change` when the tables are up to date, and resolves when what it wrote is durable. After a failure, that may still take effect.
+   * Calls `change` when the tables are up to date, and resolves when its writes are durable. After a failure, they may still take effect.
    * A change may call this too: the inner change then runs at once, as part of the same round.
    * @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE
    */
@@ -127,14 +127,14 @@ export class Ledger {
     return this.#next.done.promise
   }
 
-  /** Merges and logs the table's draft. Only a change may call this. */
+  /** Merges the record in `table.draft` into the table, and appends it to this gateway's log. Call this only within `commit`. */
   write(table: Table): void {
     const { draft, layout } = table
     table.merge(draft, 0, true, this.seconds)
     this.#log.append(layout.type, draft, 0, layout.recordBytes)
   }
 
-  /** Sends up to 65,535 bytes to the gateways that listen. Only a change may call this. */
+  /** Sends up to 65,535 bytes, through the log, to the gateways that listen. Call this only within `commit`. */
   send(message: Uint8Array): void {
     this.#log.append(MESSAGE, message, 0, message.length)
   }
@@ -157,14 +157,14 @@ export class Ledger {
     this.#isStopped = true
     this.#stopTicking()
     this.listen(undefined)
-    // The requests of a failed round have been told.
+    // A failed round has already rejected its own requests, so the error is ignored here.
     if (this.#isBusy) await this.commit().catch(() => {})
     await this.#deleting
     RUNNING.get(this.#node)?.delete(this.#run)
   }
 
   #poll(): void {
-    // The failure is counted, and the next tick tries again.
+    // `#begin` counts a failure of this round, and the next tick tries again.
     if (this.#next === undefined && !this.#isStopped) void this.commit()
   }
 
@@ -223,7 +223,7 @@ export class Ledger {
       return
     }
     const { promise, resolve } = Promise.withResolvers<void>()
-    // Counted in steps, so that a pause of this process does not use it up.
+    // The timeout is counted in steps, so that a pause of this process does not use it up.
     let steps = 0
     const late = setInterval(() => ++steps === READ_STEPS && resolve(), limits.READ_MS / READ_STEPS)
     await Promise.race([this.#readLogs().catch(() => this.#counts.add('logFailures')), promise])

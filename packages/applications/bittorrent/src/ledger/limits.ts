@@ -5,14 +5,14 @@
 export const ROUND_MS = 20
 /** Interval at which an idle gateway reads the logs of the others, and expires records. */
 export const TICK_MS = 1_000
-/** The shorter interval while the gateway waits for messages, which a browser needs to connect. */
+/** The shorter interval while the gateway relays WebRTC offers and answers for browsers (../tracker/web-tracker.ts). */
 export const LISTENING_MS = 100
 /** A round continues without the logs that it could not read within this time. */
 export const READ_MS = 2_000
 /** Rows of each table that a tick checks for expiry, in about 3 ms. */
 export const EXPIRY_ROWS = 100_000
 
-/** Each round writes the end of the log again, with its head. From this size on, the end becomes a page instead. */
+/** Each round rewrites the log's head, which holds the latest records (log.ts). From this size on, these records become a page instead. */
 export const TAIL_BYTES = 16 * 1_024
 /** Largest page. */
 export const PAGE_BYTES = 256 * 1_024

@@ -16,11 +16,11 @@ import { copy } from './rows.ts'
 export type LogNode = Pick<HalleyNode, 'get' | 'put' | 'delete' | 'coordinates'>
 
 interface Head {
-  /** Grows with each write. A write that failed may still appear, as a sibling. */
+  /** Grows with each write, so that readers can pick the latest head. A write that failed may still appear, as a sibling. */
   readonly serial: number
   readonly generation: number
   readonly pages: number
-  /** Pages of the generation before, until the compaction has ended. */
+  /** Pages of the previous generation. It is 0 once the compaction has ended. */
   readonly older: number
   /** The most pages that a generation has had, which tells how many keys to delete with the log. */
   readonly most: number
@@ -35,8 +35,9 @@ interface Page {
   readonly records: Uint8Array
 }
 
+/** Bytes in front of each record: its type and its length. */
 const FRAME_BYTES = 3
-/** The context of a key after a write that failed, and may have left a version. */
+/** Marks a key whose context has to be read again, because a put failed and may have left a version. */
 const UNKNOWN = Symbol()
 
 export class LogWriter {
@@ -168,6 +169,7 @@ export class LogReader {
       if (isHead(value) && value.serial > (this.head?.serial ?? 0)) this.head = value
     if (this.head === undefined) return
     const { generation, pages, older, tail } = this.head
+    // A reader needs only the current generation and the previous one.
     for (const known of this.#progress.keys()) if (known < generation - 1) this.#progress.delete(known)
     this.#take({ generation, index: pages, records: tail })
     const hasOlder = await this.#readPages(generation - 1, older)

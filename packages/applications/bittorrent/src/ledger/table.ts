@@ -28,7 +28,7 @@ export class Table extends Rows {
   #checked = 0
 
   constructor(layout: Layout) {
-    // After the record, one byte says whether this gateway's log has to keep it.
+    // After the record, one byte says whether this gateway's log has to keep it. The local words follow.
     super(layout.keyBytes, 4 * (localWordOf(layout) + (layout.localWords ?? 0)))
     this.layout = layout
     this.draft = Buffer.alloc(layout.recordBytes)
@@ -84,7 +84,7 @@ export class Table extends Rows {
   /** Called before a record is logged again, which happens at least hourly. It may postpone the expiry. */
   renew(_row: number, _now: number): void {}
 
-  /** Called when a row has got a record. */
+  /** Hook for subclasses: called after a record was written into a row. */
   protected entered(_row: number): void {}
 
   /** Called before the record of a row is replaced or removed. */

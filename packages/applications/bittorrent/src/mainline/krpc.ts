@@ -132,6 +132,7 @@ export function bytesOf(dictionary: Dictionary, key: string, length: number): Ui
 
 const NAME_CHARACTERS = 32
 
+/** A short string, such as a method's name, as text. Undefined for any other value. */
 function textOf(value: Bencoded | undefined): string | undefined {
   if (!isBytes(value) || value.length > NAME_CHARACTERS) return undefined
   return (value as Buffer).toString('latin1')

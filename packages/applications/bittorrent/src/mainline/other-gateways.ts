@@ -24,7 +24,7 @@ export class OtherGateways {
 
   /**
    * @param listed the addresses of each gateway, the best one first
-   * @returns those that are new
+   * @returns the contacts that were not listed before
    */
   replace(listed: readonly Contact[]): Contact[] {
     const before = this.#entries

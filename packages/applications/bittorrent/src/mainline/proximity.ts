@@ -1,4 +1,4 @@
-// Chooses near peers for a client that announces itself at all gateways and asks them all, as standard clients do (`--bittorrent-proximity`).
+// Chooses nearby peers for a client of BitTorrent's DHT (`--bittorrent-proximity`). A standard client announces itself at all gateways, and asks them all.
 //
 // Such a client merges the answers, so their order is lost, and a few full ones cover most of a swarm. Each answer therefore has to leave
 // the far peers out. A gateway can do that by itself, because it knows its round-trip time to the client and to every peer (round-trips.ts):
@@ -9,7 +9,7 @@
 //
 // All gateways draw in the same random order for one client. Otherwise the random peers would add up with each gateway and each lookup.
 //
-// The times are kept in memory only. The store of swarms still has every peer, and those without a time are offered by rule 3. A client gets
+// The round-trip times are kept in memory only. The store of swarms still has every peer, and rule 3 offers those without a time. A client gets
 // a full answer if few peers have a time, as after a restart, or if the swarm is so small that it needs them all.
 import { hash } from 'node:crypto'
 import { LruMap } from '@halley/model'
@@ -42,6 +42,7 @@ interface Candidate {
 interface MeasuredPeer extends Candidate {
   /** Address and port of the peer's DHT node. The peer itself may have another port. */
   readonly node: string
+  /** The address that limits count the peer under: its IP address, or its IPv6 /64 (`holderOf`). */
   readonly holder: string
   readonly announcedAt: number
 }
@@ -153,7 +154,7 @@ function randomCount(near: number): number {
   return Math.max(2, Math.ceil(near / 3))
 }
 
-/** Whether less than a quarter of the peers have a time. Those without count by address, so that one host cannot tip this with its ports. */
+/** Whether less than a quarter of the peers have a round-trip time. The others count once per address, so that one host cannot tip this with many ports. */
 function isMostlyUnmeasured(candidates: readonly Candidate[]): boolean {
   const unmeasured = candidates.filter(({ roundTrip }) => roundTrip === undefined)
   const addresses = new Set(unmeasured.map(({ peer }) => peer.ip))

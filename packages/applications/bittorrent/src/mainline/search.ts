@@ -74,6 +74,7 @@ export function search({ target, family, contacts, entries = [], ask, done }: Se
   step()
 }
 
+/** The most nodes that one search remembers. */
 const SEEN = 500
 
 /** The nodes in an answer, without those whose addresses are invalid. */

@@ -149,7 +149,7 @@ interface Parts {
   readonly transport: Transport
 }
 
-/** One node with its socket and its timers. */
+/** The Mainline node at one address, with its socket and its timers. */
 class Gateway {
   readonly #node: MainlineNode
   readonly #family: Family
@@ -247,7 +247,7 @@ class Gateway {
     })
   }
 
-  /** These timers process untrusted data from other nodes, and have no caller that would catch an error. */
+  /** An interval timer that reports errors as faults. The timers process untrusted data from other nodes, and no caller would catch an error. */
   #every(ms: number, work: () => void): NodeJS.Timeout {
     return setInterval(() => {
       try {

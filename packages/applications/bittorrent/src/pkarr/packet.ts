@@ -26,7 +26,7 @@ export function parsePublicKey(text: string): Buffer | undefined {
   return Buffer.from((bits >> 4n).toString(16).padStart(64, '0'), 'hex')
 }
 
-/** A timestamp as the sequence number of an item. Bencode reads a number that is safe as one, and items compare them with `===`. */
+/** A timestamp as the sequence number of an item. Like the bencode decoder, this returns a number if that is safe, because items compare with `===`. */
 export function seqOf(timestamp: bigint): number | bigint {
   return timestamp > Number.MAX_SAFE_INTEGER ? timestamp : Number(timestamp)
 }

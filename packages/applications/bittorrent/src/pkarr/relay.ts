@@ -1,4 +1,4 @@
-// A relay for pkarr clients (github.com/pubky/pkarr specifies it): `GET` and `PUT` of the signed packet under a public key. Packets
+// A relay for pkarr, which publishes signed DNS records under public keys (github.com/pubky/pkarr). It serves `GET` and `PUT` of a key's packet. Packets
 // are stored as the items that the Mainline node serves too, so both kinds of client see the same. It needs no token, because a packet's
 // signature says who may write it.
 import type { IncomingMessage, ServerResponse } from 'node:http'
@@ -173,7 +173,7 @@ function httpDate(ms: number): string {
   return new Date(Math.min(ms, LAST_DATE)).toUTCString()
 }
 
-/** Undefined as soon as it is too large. */
+/** Reads the request's body. Resolves to undefined as soon as the body is too large. */
 async function bodyOf(request: IncomingMessage): Promise<Buffer | undefined> {
   let body = Buffer.alloc(0)
   for await (const chunk of request.iterator({ destroyOnReturn: false })) {

@@ -1,5 +1,5 @@
-// Removes the peers of keys that were revoked or have expired, so that a private tracker no longer offers them. That takes a pass over all
-// peers, which is skipped unless a key has ended since the last one.
+// Removes the peers of users whose keys (passkeys) have ended, that is, were revoked or have expired, so that a private tracker no longer
+// offers them. That takes a pass over all peers, which is skipped unless a key has ended since the last pass.
 import type { SwarmTable } from '../table/swarm-table.ts'
 import type { Policy } from './policy.ts'
 

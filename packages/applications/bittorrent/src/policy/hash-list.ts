@@ -2,7 +2,7 @@
 // Unlike opentracker, this reports other lines, because a hash that lost a digit would silently stay allowed or denied.
 import { ModelError } from '@halley/model'
 
-/** Most info-hashes in a list. Its shards then have 940 KB each (shared-list.ts). */
+/** The most info-hashes in a list. Its shards then have 940 KB each (shared-list.ts). */
 const MAX_HASHES = 2_000_000
 
 /** A hash of version 2 has 64 digits, of which clients announce the first 40 (BEP 52). */
@@ -49,7 +49,7 @@ export class HashList {
   }
 }
 
-/** The magnet link of a hybrid torrent has two. */
+/** The info-hashes in a line, in hex. The magnet link of a hybrid torrent (BEP 52) has two. */
 function hashesIn(line: string): string[] {
   if (!/^["']?magnet:/i.test(line)) return HASH.exec(line)?.slice(1) ?? []
   const [link = ''] = line.split(/\s/, 1)

@@ -1,8 +1,8 @@
-// The policy of the network's trackers: settings, the lists of allowed and denied torrents, and keys. It is stored in the network, and every
-// gateway watches it, so a change applies everywhere without a restart.
+// The policy of the network's trackers: settings, the lists of allowed and denied torrents, and users' keys (passkeys). It is stored in the
+// network, and every gateway watches it, so a change applies everywhere without a restart.
 //
-// Where no copy can be reached, a key looks unused. A private tracker must not open to everybody then, so a gateway also saves the settings
-// in its data folder.
+// If a gateway reaches no copy of the stored policy, it looks as if none was ever set. A private tracker must not open to everybody then,
+// so a gateway also saves the settings in its data folder.
 import { randomBytes } from 'node:crypto'
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -31,7 +31,7 @@ const LOADING_MS = 10_000
 
 export class Policy implements Rules {
   settings = DEFAULT_SETTINGS
-  /** Secrets of connection ids. The first is the network's, once that is known; ids that were made before stay valid. */
+  /** Secrets for the UDP tracker's connection ids. The first is the network's, once that is known. The previous one stays, so that its ids remain valid. */
   secrets: readonly string[] = [randomBytes(16).toString('base64url')]
   readonly lists: { readonly allow: SharedList; readonly deny: SharedList; readonly keys: SharedList }
   /** Whether the data folder has no saved policy: the gateway is new, or ran an earlier version. */
@@ -135,6 +135,7 @@ export class Policy implements Rules {
     await this.#proposing
   }
 
+  /** Brings the lists, the secret and the settings in line with the stored policy, and calls the listeners. */
   #apply(concernsTorrents = true): void {
     const before = this.settings.allowedOnly
     const wasLoaded = this.#isLoaded

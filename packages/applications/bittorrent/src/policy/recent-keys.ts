@@ -1,5 +1,5 @@
-// The keys that were changed in the last minutes, as a table of the ledger (../ledger/ledger.ts). A gateway hears of a change of the list of
-// keys only some time later, by its watch. It reads the ledger before it answers, so with this table it never refuses a key that is new.
+// The users' keys (passkeys) that were changed in the last hour, as a table of the ledger (../ledger/ledger.ts). A gateway's watch reports a
+// change of the list of keys only after a delay. But a gateway reads the ledger before it answers, so with this table it never refuses a new key.
 import type { Ledger } from '../ledger/ledger.ts'
 import { Table } from '../ledger/table.ts'
 import { KEY_BYTES } from './keys.ts'
@@ -38,7 +38,7 @@ export class RecentKeys {
     return { name, at: bytes.readUIntBE(row + CHANGE.at, 6), until: bytes.readUInt32BE(row + CHANGE.until) }
   }
 
-  /** Resolves when `find` knows every change that any gateway has answered. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE */
+  /** Resolves when `find` knows every change that any gateway has acknowledged. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE */
   catchUp(): Promise<void> {
     return this.#ledger.commit()
   }

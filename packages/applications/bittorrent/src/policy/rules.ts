@@ -1,4 +1,4 @@
-// What the protocols ask of the network's policy (policy.ts).
+// The interface through which the trackers and the DHT node consult the operator's policy, and its default settings. policy.ts implements it.
 
 export interface Settings {
   /** Seconds between the announcements of a client. */

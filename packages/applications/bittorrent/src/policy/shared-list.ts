@@ -16,7 +16,7 @@ export type ListNode = Pick<HalleyNode, 'get' | 'put' | 'delete' | 'watch'>
 
 export interface ListParts {
   readonly node: ListNode
-  /** Has the list's edition, under the list's name. */
+  /** The map that stores the id of the list's current edition, under the list's name. */
   readonly policy: SharedMap
   /** Milliseconds since 1970. */
   now(): number
@@ -32,7 +32,7 @@ const RETRY_MS = 1_000
 
 interface Edition {
   readonly id: string
-  /** Undefined until it was read. */
+  /** A shard is undefined until it has been read. */
   readonly shards: (Buffer | undefined)[]
   readonly watching: AbortController
 }
@@ -109,7 +109,7 @@ export class SharedList {
     if (!this.isUpToDate) this.#named?.watching.abort()
     const edition = { id, shards: Array(SHARDS).fill(undefined), watching: new AbortController() }
     this.#named = edition
-    // A watch begins with a read. All at once would be 30 MB for a million names, and other requests would time out.
+    // A watch begins with a read. Reading all shards at once would move 30 MB for a million names, and other requests would time out.
     void inParallel(edition.shards.keys(), (index) =>
       watch(this.#parts, this.#keyOf(id, index), edition.watching.signal, (state) => {
         if (state.found || id === FIRST) this.#take(edition, index, valuesOf(state))
@@ -123,7 +123,7 @@ export class SharedList {
   }
 
   /**
-   * Lists names until a second, or removes them with 0. Resolves when that is durable and in force here.
+   * Lists the names until `until`, in seconds since 1970, or removes them if it is 0. Resolves when that is durable and in force here.
    * @param names concatenated, each of the fixed width
    */
   async change(names: Buffer, until: number): Promise<void> {
@@ -203,6 +203,7 @@ export class SharedList {
     return edition
   }
 
+  /** Merges stored values into a shard. Once the named edition has all its shards, it comes into force. */
   #take(edition: Edition, index: number, values: readonly unknown[]): void {
     const before = edition.shards[index]
     const shard = values.reduce<Buffer>((merged, value) => this.#format.merge(merged, value), before ?? EMPTY)
@@ -270,7 +271,7 @@ export function watch(
   return promise
 }
 
-/** Lists may have names that differ only in their last bytes, so all bytes count (FNV-1a). */
+/** The shard of a name. Names may differ only in their last bytes, so all bytes are hashed (FNV-1a). */
 function shardOf(name: Uint8Array): number {
   let hash = 0x811c9dc5
   for (let at = 0; at < name.length; at++) hash = Math.imul(hash ^ name[at]!, 0x01000193)

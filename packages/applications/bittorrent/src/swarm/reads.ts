@@ -43,7 +43,7 @@ export class ObjectReads {
     return swarm.refreshing
   }
 
-  /** Reads all objects of a swarm whose views are older than this. */
+  /** Reads the objects of a swarm whose views are too old: older than `rootMs` for the root, and than `othersMs` for its branches. */
   async refreshAll(swarm: Swarm, rootMs: number, othersMs: number, ip?: string): Promise<void> {
     const isOld = ({ viewedAt }: SwarmObject, ms: number) => this.#now() - viewedAt > ms
     if (isOld(swarm.root, rootMs)) await this.read(swarm.root, ip)

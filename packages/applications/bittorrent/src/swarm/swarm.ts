@@ -44,7 +44,7 @@ export class Swarm {
   usedAt = 0
   /** Whether a peer was announced through the DHT. Indexers collect samples, so these must not show other swarms. */
   isPublic = false
-  /** The part of `cached` that the store has added to its total. */
+  /** The part of `cached` that keeper.ts has added to its total of cached peers. */
   counted = 0
   refreshing: Promise<void> | undefined
   /** The sum of the counts in the views of all objects. */

@@ -1,5 +1,6 @@
-// Earlier versions kept the trackers' swarms in objects, together with those of the DHT. At its first start with the table, a gateway copies
-// the peers of the objects that its node has, so that an upgrade does not empty the swarms for an interval.
+// Migrates the trackers' swarms (the peers of each torrent) from older versions of Halley, which kept them in objects together with those of
+// the DHT. At its first start with swarm-table.ts, a gateway copies the peers from the objects that its node has. Otherwise an upgrade
+// would leave the swarms empty until the clients next announce themselves.
 import { setTimeout } from 'node:timers/promises'
 import type { HalleyNode } from 'halley'
 import { BittorrentError } from '../errors.ts'

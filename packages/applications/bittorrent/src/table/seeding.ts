@@ -1,8 +1,9 @@
-// Counts for how long each user seeds each torrent, and how often they complete it. Both are totals of a session (sessions.ts) that is named
-// by key and torrent, so two clients that seed at the same time, or one with two addresses, earn each second once. The first total is the
-// second up to which time was credited.
+// Counts for how long each user of a private tracker seeds each torrent, and how often they complete it. The two counts are the totals of a
+// session (sessions.ts) that is named by the user's key and the torrent. So two clients that seed at the same time, or one with two
+// addresses, earn each second once. The session's first total is the second up to which time was credited, and its other total counts downloads.
 //
-// The same table has the last report of each client: its time in milliseconds as the first total, and its flags in place of `at`.
+// The same table also stores each client's last report as a session. There the first total is the report's time in milliseconds, and `at`
+// holds the flags SEEDS and HAS_COMPLETED.
 import type { Ledger } from '../ledger/ledger.ts'
 import type { Report } from '../swarms.ts'
 import { increaseOf, isZero, NOTHING, Sessions, type SessionsOptions, type Totals } from './sessions.ts'
@@ -35,7 +36,7 @@ export class Seeding {
     const at = (isSeed && event !== 'stopped' ? SEEDS : 0) | (hadCompleted || completes ? HAS_COMPLETED : 0)
     if (at !== 0 || flags !== 0)
       this.#sessions.write(client, { start: 0, from: [nowMs, 0], to: [nowMs, 0], at })
-    // A peer that has expired was offered to nobody.
+    // Time counts only if the peer has not expired since its last report, because an expired peer was offered to nobody.
     const hasSeeded = wasSeed && isSeed && nowMs - lastMs <= lifetimeMs
     if (!hasSeeded && !completes) return NOTHING
     const name = Sessions.nameOf(key, torrent)

@@ -1,5 +1,5 @@
-// Makes what a BitTorrent client reports count once, whichever gateways it reports it to. This is a table of the ledger, which replicates
-// it between the gateways (../ledger/ledger.ts).
+// Ensures that the amounts that a BitTorrent client reports are counted once, even if it reports them to several gateways. This is a table of
+// the ledger, which replicates it between the gateways (../ledger/ledger.ts).
 //
 // A client reports running totals. Its session holds the last ones, and only the increase is credited to an account: bytes to a user's key
 // (traffic.ts), or a completed download to a swarm (swarm-table.ts).
@@ -112,7 +112,7 @@ export class Sessions extends Table {
     return this.#excess.size > 0
   }
 
-  /** What the account was credited twice, and is about to lose. */
+  /** The amount that was credited to the account twice, and has not been taken back yet. */
   excessOf(account: string): Totals {
     const sessions = this.hasExcess ? this.#excess.get(digestOf(account).slice(0, SESSION.client)) : undefined
     if (sessions === undefined) return NOTHING

@@ -61,7 +61,7 @@ export class SwarmTable implements Swarms, TrackerSwarms {
   readonly #peers: Peers
   readonly #peerKeys: Table
   readonly #completions: Completions
-  /** The clients that have lately completed a download. */
+  /** The clients that have lately completed a download. A session's first total is 1 after a completion, and 0 after a new start. */
   readonly #downloads: Sessions
 
   constructor(ledger: Ledger) {
@@ -247,7 +247,7 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     if ((before ^ draft[PEER.flags]!) & FLAGS.COMPLETED) this.#recordDownload(infoHash, what)
   }
 
-  /** The peer in the draft has announced itself with this key. */
+  /** Records that the peer in the draft has announced itself with this key (passkey). */
   #recordKey(key: string): void {
     const [{ draft }, peer] = [this.#peerKeys, this.#peers.draft]
     copy(peer, 0, draft, 0, PEER_KEY.key)
@@ -256,7 +256,7 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     this.#ledger.write(this.#peerKeys)
   }
 
-  /** The peer in the draft has completed a download, or has begun it again. */
+  /** Records that the peer in the draft has completed a download, or has begun it again. A client's completion is counted once. */
   #recordDownload(infoHash: Uint8Array, { event, client }: Announcement): void {
     const swarm = Buffer.from(infoHash).toString('latin1')
     const name = Sessions.nameOf(swarm, client ?? this.#peers.draft.toString('latin1', PEER.kind, PEER.at))

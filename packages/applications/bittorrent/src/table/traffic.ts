@@ -1,5 +1,5 @@
 // Counts the bytes that each user of a tracker has uploaded and downloaded. A user is identified by a key (passkey). The counts are kept in
-// tables of the ledger, which replicates them between the gateways (../ledger/ledger.ts). Each credit is also an entry of the feed.
+// tables of the ledger, which replicates them between the gateways (../ledger/ledger.ts). Each credit also goes into the feed (../feed/feed.ts).
 //
 // A client reports totals since it started a torrent (BEP 3). So its last report is kept, as a session (sessions.ts), and only the increase
 // is credited. A session is named by key, torrent and peer id. The address is left out, because a client with several addresses sends the
@@ -50,7 +50,7 @@ const SESSION_SECONDS = 3 * 86_400
 const OVERTAKEN_SECONDS = 60
 /** Sessions and channels of the whole network: 80 bytes each. */
 const MAX_SESSIONS = 8_000_000
-/** In place of a session's `at`: the client has stopped. */
+/** The value of a session's `at` once the client has stopped. */
 const STOPPED = NEVER
 /** Twins arrive within this time. */
 const TWIN_SECONDS = 60
@@ -62,7 +62,7 @@ const HAS_ID_PER_TORRENT = /^-(?:LT2|qB(?:4[3-9]|[5-9])|DE2)/
 export class Traffic {
   readonly #ledger: Ledger
   readonly #sessions: Sessions
-  /** The increases of the last minute, each under a name of its own. In place of `at` is a checksum of the info-hash. */
+  /** The increases of the last minute, to recognize twins. Each is a session of its own, whose `at` holds a checksum of the info-hash. */
   readonly #twins: Sessions
   readonly #seeding: Seeding
   readonly #credits: Credits
@@ -117,13 +117,13 @@ export class Traffic {
     })
   }
 
-  /** @returns the bytes that it has credited */
+  /** Finds the client's last totals, detects a restart, and credits the increase unless it is a twin. @returns the bytes that it has credited */
   #report(report: Report, name: string, channel: string): Totals {
     const { key, bytes: given, event } = report
     const { seconds } = this.#ledger
     const [torrent, id] = [textOf(report.infoHash), textOf(report.peerId)]
-    // If a peer id stands for one torrent, both info-hashes share a session, and may report at different times. Others borrow such ids for
-    // all their torrents, so unless the request shows that it is libtorrent's, the sessions are joined only by their first twin.
+    // libtorrent has a peer id for each torrent, so both info-hashes share a joint session, and may report at different times. Other clients
+    // borrow such an id for all their torrents. So unless the request has libtorrent's form, only a first twin creates the joint session.
     const jointName = HAS_ID_PER_TORRENT.test(id) ? Sessions.nameOf(key, id) : undefined
     const joint = jointName === undefined ? undefined : this.#sessions.read(jointName)
     const own = this.#sessions.read(channel)
@@ -203,7 +203,7 @@ function isTakenBack([first, second]: Totals): boolean {
 
 type Reported = ReturnType<Sessions['read']>
 
-/** A channel is ahead of the session if the client has reported with another key since. */
+/** The later of a session's totals and its channel's (`own`). The channel is ahead if the client has reported with another key since. */
 function laterOf(session: Reported, own: Reported): Reported {
   if (session === undefined || own === undefined) return session ?? own
   if (session.start !== own.start) return session.start > own.start ? session : own

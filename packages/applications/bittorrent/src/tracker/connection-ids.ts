@@ -51,7 +51,7 @@ export class ConnectionIds {
   }
 }
 
-/** An id has 40 bits of it, so a forger needs 10^12 packets for one announcement. Text is made faster than a buffer. */
+/** An id has 40 bits of this hash, so a forger needs 10^12 packets for one announcement. It is a string, which is faster to make than a buffer. */
 function digestOf(secret: string, units: number, { ip }: Endpoint): string {
   return hash('sha256', `${secret} ${units} ${ip}`, 'binary')
 }

@@ -157,7 +157,7 @@ export class TrackerCore {
       channel: `${holderOf(ip)} ${port}`
     }
     const reported = this.#options.traffic?.report(report)
-    // Inside a round both are the round's own promise, whose failure is handled.
+    // Within `Ledger.commit`, both promises are the one of the ledger's round, whose failure the caller handles.
     return reported === undefined || reported === written ? written : Promise.all([written, reported])
   }
 

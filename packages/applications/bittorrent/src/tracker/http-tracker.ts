@@ -15,7 +15,7 @@ import type { WebTracker } from './web-tracker.ts'
 
 export interface HttpOptions {
   readonly proxies: Proxies
-  /** How many may be open. */
+  /** How many connections may be open. */
   readonly connections?: number | undefined
   readonly fullScrape?: FullScrape | undefined
   readonly web?: WebTracker | undefined
@@ -69,7 +69,7 @@ export function httpTracker(core: TrackerCore, options: HttpOptions): Server {
     }
   )
   server.on('upgrade', (request, socket, head) => {
-    // WebSockets stay open, and are limited by the address behind a proxy.
+    // WebSockets stay open, so web-tracker.ts limits them separately, by the client's address even behind a proxy.
     releaseConnection(socket)
     if (web === undefined || request.socket.remoteAddress === undefined) return void socket.destroy()
     try {

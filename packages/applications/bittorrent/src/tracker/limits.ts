@@ -41,7 +41,7 @@ export const CONNECTION_MS = 2 * 3_600_000
 /** Maximum age of a connection id that counts as a round-trip time. A client that takes longer did not send its request at once. */
 export const ROUND_TRIP_MS = 2_000
 
-/** Offers of one announcement that are passed on. Clients send five or ten. */
+/** WebRTC offers of one announcement that are passed on. Clients send five or ten. */
 export const MAX_OFFERS = 20
 /** Largest offer or answer. A browser's has about 1 KB, and 150 bytes for each further address. */
 export const SIGNAL_BYTES = 16_384
@@ -50,7 +50,7 @@ export const SIGNAL_BYTES = 16_384
 export const WEB = {
   /** Longest interval. Browsers find new peers only by announcing. */
   intervalSeconds: 120,
-  /** When a browser expires whose gateway has crashed. A gateway renews its browsers twice in that time. */
+  /** The time after which a browser expires if its gateway has crashed. A gateway renews its browsers twice in that time. */
   lifetimeMs: 300_000,
   renewMs: 120_000,
   /** Open WebSockets: about 10 KB each. */
@@ -62,7 +62,7 @@ export const WEB = {
   requestBytes: 2_048,
   /** Torrents on one connection. */
   swarms: 1_000,
-  /** A client that leaves more unread is disconnected. */
+  /** A client that leaves more bytes than this unread is disconnected. */
   unreadBytes: 1_024 * 1_024,
   /** A client that has not answered a ping by the next one is disconnected. Proxies close a silent connection after a minute. */
   pingMs: 30_000,

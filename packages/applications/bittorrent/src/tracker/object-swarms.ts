@@ -1,4 +1,5 @@
-// Serves the trackers from objects with the operator's own code (`--tracker-object`), in place of the table of swarms.
+// The trackers' store of swarms (the peers of each torrent) when the operator passes `--tracker-object`. It serves them from Halley objects
+// that run the operator's code, in place of the table in memory (../table/swarm-table.ts).
 import { LruMap } from '@halley/model'
 import { compactOf, type Family } from '../addresses.ts'
 import type {

@@ -45,7 +45,7 @@ export class UdpTracker {
   readonly #ledger: Ledger | undefined
   #waiting: Waiting[] | undefined
 
-  /** @param ledger if the core's swarms are its table */
+  /** @param ledger given only if the core stores its swarms in the ledger's table. Announcements are then served in batches */
   constructor(core: TrackerCore, ids: ConnectionIds, ledger?: Ledger) {
     this.#core = core
     this.#ids = ids

@@ -29,10 +29,10 @@ interface Connection {
   readonly passkey: string | undefined
   /** The connection's places: an info-hash and a peer id, as 40 characters. A client may use another peer id for each torrent. */
   readonly places: Set<string>
-  /** The places that it waits for. */
+  /** The places that the connection has asked for, while their holders are probed. */
   readonly claims: Map<string, Promise<void>>
   isAlive: boolean
-  /** Set while it has to prove that it is alive. */
+  /** Set while the connection has to prove that it is alive, by answering a ping. */
   probe?: Promise<boolean> | undefined
   /** The cost of its refused messages since the last ping. */
   refused: number
@@ -225,7 +225,7 @@ export class WebTracker {
     const probe = async () => {
       connection.isAlive = false
       connection.socket.ping()
-      // Time is counted in polls, so that a pause of this process does not pass for the client's.
+      // Time is counted in polls, so that a pause of this process is not mistaken for the client's silence.
       for (
         let polls = 0;
         polls < WEB.probePolls && !connection.isAlive && this.#connections.has(connection);
