@@ -4,7 +4,7 @@ import type { Application } from './common/serving.ts'
 export { runAlone } from './common/alone.ts'
 export { type Application, helpOf, listen } from './common/serving.ts'
 
-/** Each is loaded only when it is asked for, because that compiles its objects. */
+/** Each application is loaded only on demand, because loading compiles its objects. */
 const MODULES: Readonly<Record<string, () => Promise<{ application: Application }>>> = {
   archive: () => import('./archive/application.ts'),
   rendezvous: () => import('./rendezvous/application.ts'),

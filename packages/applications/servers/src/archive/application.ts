@@ -1,4 +1,4 @@
-// The application `archive`: its options, the defaults of its node, and how it answers on its HTTP server.
+// The entry point of `halley serve archive`, a file store and a backend for restic backups: its options, its node's defaults and its HTTP handler.
 import { setFlagsFromString } from 'node:v8'
 import { notReadyReasons } from '../common/front-end.ts'
 import { HttpError, sendError } from '../common/http.ts'
@@ -9,10 +9,10 @@ import { Rest, STATUSES } from './rest.ts'
 
 /** Bytes that the node may store. Usually the disk has less, and is the limit. */
 const STORAGE = 10 ** 14
-/** Milliseconds of CPU a minute for all repositories. A prune makes a call for each file. */
+/** Milliseconds of CPU a minute for all repositories. `restic prune` makes a call for each file. */
 const CPU_MS = 20_000
 
-/** `halley serve` tunes V8 for small values in the first seconds, and this has to come later. */
+/** The delay before `tuneMemory`. `halley serve` tunes V8 for small values in its first seconds, and this tuning has to come after that. */
 const TUNE_MS = 5_000
 
 /** A backup passes gigabytes through short-lived buffers. This spends memory, so that freeing them takes less CPU time. */

@@ -1,5 +1,5 @@
 // Stores the content of files in a Halley network, split into pieces. Any node can read and write them. catalog.ts gives them names.
-// An upload says where the pieces of a file are: `ID.BYTES.ALTERNATIVE_KEYS`.
+// An upload is a string that says where a file's pieces are: `ID.BYTES.ALTERNATIVE_KEYS`, the last being how many extra keys a piece may have.
 import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { Readable } from 'node:stream'
@@ -17,7 +17,7 @@ const LOOKUPS = 6
 
 export class Archive {
   readonly #node: Pick<HalleyNode, 'get' | 'put' | 'set' | 'delete'>
-  /** Halves after each failure, and grows again slowly. */
+  /** The current limit of concurrent requests. It halves after each transient failure, and grows again slowly. */
   #limit = CONCURRENCY
   #inFlight = 0
   readonly #waiting: (() => void)[] = []
@@ -86,7 +86,7 @@ export class Archive {
     return piece
   }
 
-  /** @returns how many keys had no room for it */
+  /** @returns how many keys were tried in vain, because their nodes had no room for the piece */
   async #writePiece(id: string, at: number, value: Uint8Array, lifetime: SetOptions): Promise<number> {
     for (let other = 0; ; other++) {
       const key = keyOf(id, at, other)
@@ -128,7 +128,7 @@ export function each<T, R>(items: readonly T[], act: (item: T) => Promise<R>): P
   return Readable.from(items).map(act, { concurrency: CONCURRENCY }).toArray()
 }
 
-/** Retrying does not help if a disk is full, but another key may map to other nodes. */
+/** Turns the error for a full disk into STORAGE_EXCEEDED. Retrying does not help then, but another key may map to other nodes. */
 function asExceeded(error: HalleyError): never {
   const isFull = error.code === 'STORAGE_FAILED' && error.message.includes('no room')
   throw isFull ? new HalleyError('STORAGE_EXCEEDED', error.message) : error

@@ -11,7 +11,7 @@ import type SharedFile from './shared-file.ts'
 const REPOSITORY = await readObject(new URL('./repository.ts', import.meta.url))
 const SHARED_FILE = await readObject(new URL('./shared-file.ts', import.meta.url))
 
-/** After any other error, a repository may have the upload. */
+/** The errors after which the repository certainly lacks the upload, so that it can be deleted. After any other error, it may have been added. */
 const NOT_ADDED = /^(FILE_EXISTS|NOT_FOUND|NOT_OWNER|ROWS_FULL|STORAGE_EXCEEDED)$/
 
 /** A repository as one client sees it. Its methods throw NOT_FOUND and NOT_OWNER. */

@@ -1,6 +1,6 @@
-// Migrates the repositories that earlier versions of this application have stored. They had no rows, and spread a repository over 321
-// always-writable objects, called folders.
-// A repository moves into rows when its owner first uses it. A file for curl stays in its folder until its owner deletes it.
+// Migrates the archive's restic repositories from the format of earlier versions of this application. Those had no rows, and spread a
+// repository over 321 always-writable objects, called folders. A repository moves into rows (repository.ts) when its owner first uses it.
+// A plain file, which is named by its hash, stays in its folder until its owner deletes it.
 import { createHash } from 'node:crypto'
 import { HalleyError, type HalleyNode, type Remote } from 'halley-dht'
 import { oncePerKey, retried } from '../common/front-end.ts'
@@ -26,7 +26,7 @@ export class Folders {
     this.#node = node
   }
 
-  /** Any number of machines may do this at once, and any may stop halfway: the root folder stays until the rows are complete. */
+  /** Moves a repository into rows. Any number of machines may do this at once, and any may stop halfway: the root folder stays until the rows are complete. */
   move(path: string, secret: string, to: Remote<Repository>): Promise<void> {
     return this.#once(`${secret} ${path}`, async () => {
       const rootKey = `archive/config//${path}`

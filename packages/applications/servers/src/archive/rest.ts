@@ -69,7 +69,7 @@ export class Rest {
       return void response.end(await readFile(new URL('./index.html', import.meta.url)))
     }
     const [, hash] = FILE.exec(path) ?? []
-    // A file for curl has no name that a prefix could cover.
+    // The list of users grants rights by prefix. A plain file is named by its hash, so it needs a grant without a prefix.
     const guarded = method === 'PUT' || hash !== undefined ? '' : decode(path.slice(1))
     this.#access.check(headers, isRead ? 'read' : 'write', guarded)
     const authorization = this.#access.ownerOf(headers)
@@ -144,7 +144,7 @@ export class Rest {
       try {
         return await repository.add(file, written.upload)
       } catch (error) {
-        // The first attempt was still in flight.
+        // The client's first attempt was still in flight, and has added the file meanwhile.
         if ((error as HalleyError).code !== 'FILE_EXISTS') throw error
       }
       sent = written.hash

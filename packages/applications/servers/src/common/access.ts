@@ -56,7 +56,7 @@ export class Access {
     for (const review of this.#reviews) review()
   }
 
-  /** Ends something that outlasts its request, such as a stream, as soon as the list no longer allows it. @param check throws then */
+  /** Aborts something that outlasts its request, such as a stream, as soon as the list no longer allows it. @param check throws if it is not allowed */
   abortUnless(check: () => void, lasting: AbortController): void {
     if (lasting.signal.aborted) return
     const review = () => {
@@ -76,7 +76,7 @@ export class Access {
     return this.#users.get(user)?.password
   }
 
-  /** @param user who has proven the password. Undefined: anybody */
+  /** @param user a user whose password was checked, or undefined for an anonymous client */
   allows(user: string | undefined, right: Right, name: string): boolean {
     return [...this.#everybody, ...(this.#users.get(user ?? '')?.grants ?? [])].some(
       (grant) => (grant.right === 'write' || grant.right === right) && name.startsWith(grant.prefix)
@@ -110,7 +110,7 @@ export class Access {
   }
 }
 
-/** Some editors of Windows save UTF-16, with a mark at its start. */
+/** Decodes the file. Some editors on Windows save UTF-16, with a byte order mark. */
 function textOf(bytes: Uint8Array): string {
   const encoding = bytes[0] === 0xff ? 'utf-16le' : bytes[0] === 0xfe ? 'utf-16be' : 'utf-8'
   try {
@@ -120,7 +120,7 @@ function textOf(bytes: Uint8Array): string {
   }
 }
 
-/** The time that it takes to compare hashes tells nothing about a password. */
+/** Compares passwords by their hashes, so that the time of the comparison reveals nothing about them. */
 function isSame(given: string, listed: string | undefined): boolean {
   return listed !== undefined && hash('sha256', given) === hash('sha256', listed)
 }

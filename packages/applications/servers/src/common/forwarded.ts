@@ -77,7 +77,7 @@ function hopsOf(request: Proxied): string[] {
   return list.split(',').flatMap((hop) => hop.trim() || [])
 }
 
-/** What the proxy nearest to the client says, if it is believed. */
+/** The protocol or the host as the proxy nearest to the client reports it. Undefined if there is no such header, or it is not trusted. */
 function saidBy(request: Proxied, name: 'proto' | 'host'): string | undefined {
   const { headers, socket, proxies } = request
   const said = headers[`x-forwarded-${name}`] ?? parametersOf(request, name)[0]

@@ -67,7 +67,7 @@ export class Instances<T> {
       const object = this.#node.object(this.#name, id, { idempotencyKey: randomUUID() })
       return retried(async () => object[method]?.(...args))
     }
-    // A promise looks for `then` in what it resolves to.
+    // The stub must not have a `then`, or `await` would take it for a promise.
     const get = (_: object, method: string) =>
       method === 'then' ? undefined : (...args: unknown[]) => call(method, args)
     return new Proxy({}, { get }) as Remote<T>

@@ -2,7 +2,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { HalleyError } from 'halley-dht'
 
-/** The header of a stream. Without it, nginx holds events back until its buffer is full. */
+/** A header for streamed responses. Without it, nginx holds events back until its buffer is full. */
 export const UNBUFFERED = { 'x-accel-buffering': 'no' }
 
 /** Thrown to answer a request with an HTTP error. */

@@ -1,4 +1,4 @@
-// Runs an application's HTTP server on a node that its caller brings: `halley serve`, or alone.ts.
+// Defines what an application of `halley serve` is, and runs its HTTP server. The caller, `halley serve` or alone.ts, provides the Halley node.
 import { once } from 'node:events'
 import { readFileSync, unwatchFile, watchFile } from 'node:fs'
 import { createServer, IncomingMessage, type Server } from 'node:http'
@@ -30,7 +30,7 @@ type Attach<T extends Options> = (
 interface Own<T extends Options> {
   /** The options that only this application has. */
   readonly options?: T
-  /** What it has to refuse. */
+  /** A common option that the application does not support, and that is therefore refused. */
   readonly lacks?: 'users'
 }
 
@@ -48,7 +48,7 @@ export interface Listening {
   readonly given: Values<Options>
   /** Addresses and ranges of the proxies in front of the application. */
   readonly proxies?: readonly string[] | undefined
-  /** Files, which are read again when they change. */
+  /** The paths of the list of users (access.ts) and, below, of the TLS files. All are read again when they change. */
   readonly users?: string | undefined
   readonly tls?: { readonly cert: string; readonly key: string } | undefined
   readonly warn: (text: string) => void
@@ -70,7 +70,7 @@ export async function listen(
   { host, port, given, proxies = [], users, tls, warn }: Listening
 ): Promise<{ readonly url: string; stop(): Promise<void> }> {
   const stopping = new AbortController()
-  /** A change that cannot be used leaves everything as it was. */
+  /** Loads the files now, and again whenever one changes. A change that cannot be loaded leaves everything as it was. */
   const follow = (files: readonly string[], load: () => void): void => {
     const attempt = (failed: (text: string) => void) => {
       try {

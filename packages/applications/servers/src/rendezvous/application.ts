@@ -1,4 +1,4 @@
-// The application `rendezvous`: its options, the defaults of its node, and how it answers on its HTTP server.
+// The entry point of `halley serve rendezvous`, which passes webhooks and datagrams to whoever listens to a name: its node's defaults and its HTTP handler.
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import { sendError } from '../common/http.ts'

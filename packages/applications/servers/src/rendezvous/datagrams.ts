@@ -1,4 +1,5 @@
-// The listener's side of UDP: delivers packets to an unmodified program, from a socket for each caller, and forwards its answers.
+// The listener's side of UDP in the application `rendezvous`. It delivers the packets that arrive for a name to an unmodified local program,
+// from one socket for each caller, and forwards the program's answers. ports.ts is the caller's side, and links.ts the direct path between them.
 import { randomUUID } from 'node:crypto'
 import { LRUCache } from 'lru-cache'
 import { type Address, ALIVE_MS, Link, type Links, socketFor } from './links.ts'
@@ -38,7 +39,7 @@ export class Datagrams {
       this.#sessions.endAll(listener)
     })
 
-    /** @param caller the id of its link */
+    /** Passes a datagram to the program. `from` is the name for answers, `id` the session, and `caller` the id of the caller's link. */
     const give = (data: Uint8Array, from?: string, id = '', caller = '') => {
       const key = `${listener} ${from} ${id}`
       if (!this.#sessions.has(key) && this.#isRepeated(data, program)) return
@@ -62,6 +63,7 @@ export class Datagrams {
       if (signal.aborted) return
       // The sender of a request waits for a receipt, not for the program's answer.
       if (type !== undefined) return give(data)
+      // A packet with an id, or without an offer, is a datagram. Any other only offers a direct link, which the rest of this function sets up.
       if (offer === undefined || id !== undefined) return give(data, from, id, offer?.id)
       const receive = (body: Buffer) =>
         give(body.subarray(ID_BYTES), from, body.toString('hex', 0, ID_BYTES), offer.id)

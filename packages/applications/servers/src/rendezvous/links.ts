@@ -1,5 +1,6 @@
-// Direct paths between machines, so that datagrams need not pass through a name's object. The two ends exchange offers through the object
-// and greet each other at the offered addresses, which succeeds if one of them can reach the other. Otherwise both register at a relay, and
+// Direct UDP paths between the machines of the application `rendezvous`, so that datagrams need not pass through a name's object
+// (trigger.aso.ts). The two ends of a link exchange offers, which hold their addresses and a key, through the object. Each then sends
+// greetings to the offered addresses, which succeeds if one end can reach the other. Otherwise both register at a relay (relays.ts), and
 // greet each other there. A path lasts while the offers continue.
 //
 // A frame has the receiver's id, the sender's id and a counter, 6 bytes each, and then its kind and body under AES-GCM with the offer's key.
@@ -17,15 +18,16 @@ export interface Address {
 
 /** A path is given up after so long without a greeting. */
 export const ALIVE_MS = 3_000
-/** Whoever writes an offer chooses its addresses, so that greetings have to be few and small. */
+/** Addresses in one offer. The writer of an offer can name any address, so greetings have to be few and small. */
 const ADDRESSES = 4
 /** Room for the datagrams that arrive while the process is busy. The system may grant less. */
 const RECEIVED = 4_000_000
+/** Bytes of an id, of a frame's header, and of the AES-GCM tag. */
 const [ID, HEAD, TAG] = [6, 18, 16]
-/** After the three greetings, each end knows that the other one hears it. */
+/** The kinds of frame. The first three are the greetings of a handshake, after which each end knows that the other one hears it. */
 const [HELLO, WELCOME, THANKS, DATA] = [0, 1, 2, 3]
 
-/** Shared by all ends, because an end that returns to a relay uses its id with the same key again. */
+/** The frame counter, which is part of the nonce. All ends share it, because an end that returns to a relay uses the same id and key again. */
 let counter = 0
 
 /** The socket that all links of this machine share. */
@@ -65,7 +67,7 @@ export class Links {
   }
 }
 
-/** One end. A port's end has a path to each listener of its name, and a relay's to each end that has registered. */
+/** One end of a link. A caller's end (ports.ts) has a path to each listener of its name, and a relay's end to each end that has registered. */
 export class Link {
   readonly #id: string
   readonly #links: Links
@@ -75,7 +77,7 @@ export class Link {
   /** The registration is a link to the relay under the id of this end. */
   #relay: { readonly offer: Offer; readonly registration: Link } | undefined
 
-  /** @param id of the end for which this is a registration */
+  /** @param id given only if this link is another end's registration at a relay: the id of that end */
   constructor(
     links: Links,
     receive: (body: Buffer) => void,
@@ -89,7 +91,7 @@ export class Link {
     if (id === undefined) links.ends.set(this.#id, this)
   }
 
-  /** The offer names the relay once the relay has answered. */
+  /** The offer with which other ends can reach this one. It names the relay once the relay has answered. */
   offer(): Offer {
     const relay = this.#relayAddress && this.#relay?.offer
     return { id: this.#id, key: this.#key, ...this.#links.reach, ...(relay && { relay }) }
@@ -119,14 +121,14 @@ export class Link {
     return this.reached < ends || this.#paths.values().some((path) => isSame(path, relay))
   }
 
-  /** Registers at a relay, or renews that. Without one, the registration lapses. */
+  /** Registers at the relay that made this offer, or renews the registration. Without an offer, the registration lapses. */
   register(offer: Offer | undefined): void {
     if (offer?.id !== this.#relay?.offer.id)
       this.#relay = offer && { offer, registration: new Link(this.#links, () => {}, offer.key, this.#id) }
     this.#relay?.registration.greet(this.#relay.offer)
   }
 
-  /** At a relay: where a frame goes, if its receiver has registered, and its sender too, from this address. */
+  /** At a relay: the address to forward a frame to. Undefined unless both its ends have registered, and it came from its sender's address. */
   routeOf(frame: Buffer, from: Address): Address | undefined {
     const sender = this.#paths.get(frame.toString('hex', ID, 2 * ID))
     return isSame(from, sender) ? this.#paths.get(frame.toString('hex', 0, ID)) : undefined
@@ -142,7 +144,7 @@ export class Link {
     for (const [id, path] of this.#paths) this.#send(DATA, id, path, body)
   }
 
-  /** Frames that are not authentic are dropped. */
+  /** Handles a received frame. One that this link's key cannot authenticate goes to the registration at the relay, if any, or is dropped. */
   take(frame: Buffer, from: Address): void {
     let text: Buffer
     try {
@@ -157,7 +159,7 @@ export class Link {
     }
     if (text[0] === DATA) return void this.#receive(text.subarray(1))
     const [id, count] = [frame.toString('hex', ID, 2 * ID), frame.readUIntBE(2 * ID, ID)]
-    // A replayed greeting must not turn a path elsewhere.
+    // A replayed greeting must not redirect a path to another address.
     if (count <= (this.#paths.get(id)?.count ?? 0)) return
     if (text[0] !== HELLO)
       this.#paths.set(id, {

@@ -1,4 +1,5 @@
-// The caller's side of UDP: what unmodified programs send to a port goes to a name, and the answers come back to them.
+// The caller's side of UDP in the application `rendezvous`. It opens a port, forwards what unmodified programs send there to the listeners of a
+// name, and returns the answers. Datagrams take a direct link if there is one (links.ts), and otherwise pass through the name's object.
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -83,6 +84,7 @@ export class Ports {
       waiting.delete(offer.id)
       this.#sessions.endAll(offer.id)
     })
+    // The number of consecutive rounds in which some listener had no direct path.
     let lacking = 0
     const round = async () => {
       lacking = link.needsRelay(listeners) ? lacking + 1 : 0

@@ -1,5 +1,5 @@
-// Relays for links whose ends cannot reach each other. Each machine that can be dialled listens to one name, and answers whoever asks
-// there with an offer. Both ends of a link greet that offer, and the relay then forwards their frames, which it cannot read.
+// Relays for the UDP links (links.ts) whose ends cannot reach each other. Each machine that can be dialled listens to one rendezvous name, and
+// answers whoever asks there with an offer of its addresses. Both ends of a link register with it, and it forwards their frames, which it cannot read.
 import { setTimeout as delay } from 'node:timers/promises'
 import type { HalleyError, HalleyNode } from 'halley-dht'
 import type { Inbox } from './inbox.ts'
@@ -17,7 +17,7 @@ const OFFERS = 20
 export class Relays {
   readonly #triggers: Triggers
   readonly #inbox: Inbox
-  /** The answers to the last question. The nearest relay comes first. */
+  /** The relays' answers to the last request. The nearest relay answers first. */
   readonly #offers: Offer[] = []
   #askAt = 0
 
@@ -35,7 +35,7 @@ export class Relays {
     return undefined
   }
 
-  /** Is a relay whenever the node is one, with a limit of its own of the same size (`--relay`, `--relay-bytes`). */
+  /** Acts as a relay whenever the Halley node is one (`--relay`). It has a byte limit of its own, of the same size as the node's (`--relay-bytes`). */
   async serve(node: Pick<HalleyNode, 'status'>, links: Links, stopping: AbortSignal): Promise<void> {
     const link = new Link(links, () => {})
     let [bytes, renewAt, quietUntil] = [0, 0, 0]

@@ -17,8 +17,9 @@ import { packetOf, post, Webhooks } from './webhooks.ts'
 
 const NAME = /^\/((?:[-\w.~]+\/)*[-\w.~]+)$/
 const MAX_NAME = 200
+/** The most programs to which this machine forwards packets. */
 const TARGETS = 1_000
-/** Requests that one program may be asked at once. */
+/** The most HTTP requests in flight to one program. */
 const POSTS = 100
 
 export class Rendezvous {
@@ -48,7 +49,11 @@ export class Rendezvous {
     this.#stopping = stopping
   }
 
-  /** @throws HttpError, or HalleyError HANDLER_THREW if somebody else owns the name */
+  /**
+   * POST sends to a name, and GET streams its packets. With `?to=`, PUT forwards them to a program, and DELETE stops that. Without it, PUT
+   * opens a UDP port that sends to the name, and DELETE closes that port (`?port=`) or removes the name.
+   * @throws HttpError, or HalleyError HANDLER_THREW if somebody else owns the name
+   */
   async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { method, headers, socket } = request
     const { pathname, searchParams } = new URL(`http://host${request.url}`)

@@ -1,4 +1,4 @@
-// The programs with which datagrams are exchanged, each until it has been silent for a while.
+// A table of UDP sessions, like a NAT's, for ports.ts and datagrams.ts. A session is the exchange of datagrams with one program, and ends when idle.
 
 /** A session's idle timeout. */
 const SILENCE_MS = 300_000
@@ -60,8 +60,8 @@ export class Sessions {
   }
 
   /**
-   * Each DNS question is a session, which is over with its answer. A datagram in a loop begins a session at each lap and is never answered,
-   * so these stay, and end the loop.
+   * Evicts the least recently used session that was answered, such as a DNS query, and returns whether there was one. Unanswered sessions
+   * stay: a datagram in a forwarding loop begins one at each lap, so they fill the table, which ends the loop.
    */
   #makeRoom(): boolean {
     const [key] = this.#all.entries().find(([, { isAnswered }]) => isAnswered) ?? []

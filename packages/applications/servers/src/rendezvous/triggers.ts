@@ -12,14 +12,14 @@ import type { Packet, Request } from './trigger.aso.ts'
 /** The long-poll timeout. It is short so that a node that takes over the object soon learns of the listener. */
 export const WAIT_MS = 5_000
 const PAUSE_MS = 200
-/** Names whose prefix is remembered, and for how long: a longer one may get a listener. */
+/** The size and the lifetime of the cache `#found`. The lifetime is short, because a longer prefix may get a listener. */
 const NAMES = 10_000
 const FOUND_MS = 400
-/** Packets that nobody waits for and that may be on their way at once. More are dropped, as a router would. */
+/** The most datagrams that `cast` has in flight. More are dropped, as a router would. */
 const CASTS = 64
 /** Such drops are logged once in this time. */
 export const QUIET_MS = 60_000
-/** Begins the names at which machines get answers. Whoever owns `reply` must not keep machines from taking theirs. */
+/** The prefix of the names at which machines get answers (inbox.ts). The owner of the name `reply` has no say over the names below it. */
 export const REPLIES = 'reply/'
 /** The bytes before the seed of an Ed25519 key in PKCS #8. */
 const KEY_START = Buffer.from('302e020100300506032b657004220420', 'hex')
@@ -62,7 +62,10 @@ export class Triggers {
     return 0
   }
 
-  /** Sends a packet that is repeated if it is lost. Datagrams do not crowd it out, since it may bring about the link that they need. */
+  /**
+   * Sends a packet without data, such as an offer; its sender repeats it if it is lost. `CASTS` does not limit it, since it may set up the link that
+   * datagrams need.
+   */
   signal(name: string, packet: Omit<Packet, 'data'>): void {
     this.send(name, { ...packet, data: new Uint8Array() }).catch(reportUnlessTransient)
   }
@@ -123,7 +126,7 @@ export class Triggers {
 
   /** A new name would divert packets from its prefixes, so the longest of them that has an owner must have this password. */
   async #checkAbove(name: string, password: string): Promise<void> {
-    // Ending a listener that does not exist changes nothing, but takes the owner's key.
+    // Tests whether a key owns the prefix: ending a listener that does not exist changes nothing, but needs the owner's signature.
     const admits = (prefix: string, owner?: KeyObject) =>
       this.#ask(prefix, owner, '', { end: 'listener' }).then(
         () => true,
@@ -178,7 +181,7 @@ export class Triggers {
   }
 }
 
-/** For what is repeated, or may be lost, anyway. */
+/** Logs an error unless it is transient. This is for requests that are repeated anyway, or may be lost. */
 export function reportUnlessTransient(error: HalleyError): void {
   if (!isTransient(error) && error.code !== 'STOPPING') console.error(error.message)
 }

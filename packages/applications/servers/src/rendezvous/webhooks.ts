@@ -1,4 +1,5 @@
-// HTTP requests to a name. Nothing stores them, so the sender is told of success only after each listener has sent a receipt.
+// Passes HTTP requests (webhooks) to the listeners of a rendezvous name. Nothing stores them, so the sender is told of success only after each
+// listener has sent a receipt, which here is a packet that confirms the delivery.
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { request as ask, type IncomingMessage } from 'node:http'
@@ -19,7 +20,7 @@ const HOPS = 8
 const HOPS_HEADER = 'rendezvous-hops'
 /** Bytes of the headers and the query. */
 const LARGEST_HEAD = 8_000
-/** These concern one connection, or are set anew. */
+/** Headers that are not passed on, because they concern one connection, or are set again. */
 const OWN_HEADERS =
   /^(?:connection|content-length|content-type|expect|forwarded|host|keep-alive|proxy-.*|rendezvous-.*|te|trailer|transfer-encoding|upgrade|x-forwarded-(?:for|host|port|prefix|proto|protocol|scheme|server|ssl)|x-real-ip)$/i
 /** The time for a program to answer, and for all receipts to come. */
@@ -27,7 +28,7 @@ const ANSWER_MS = 10_000
 const RECEIPTS_MS = 15_000
 /** The longest pause before a packet is offered again to a listener that had no room. */
 const PAUSE_MS = 100
-/** Packets for one name that are offered again at a time. A whole burst would leave the name's object no time for its listeners. */
+/** The queues of one name, in each of which one packet is retried at a time. A whole burst would leave the name's object no time for its listeners. */
 const QUEUES = 4
 /** How many names are remembered to have had listeners, and for how long. */
 const HEARD = { max: 10_000, ttl: 20_000 }
@@ -88,7 +89,7 @@ export class Webhooks {
 
   /**
    * Only the node that runs a name's object knows its listeners. If that node is slow, another one answers, and finds none until they poll
-   * again. So a name that had listeners a moment ago is asked for as long as a poll takes.
+   * again. So if a name had listeners a moment ago, the send is retried for as long as a poll takes.
    */
   async #reach(name: string, packet: Packet, late: AbortSignal): Promise<Sent> {
     const polled = AbortSignal.timeout(WAIT_MS + 1_000)

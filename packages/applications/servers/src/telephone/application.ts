@@ -1,4 +1,4 @@
-// The application `telephone`: its options, the defaults of its node, and how it answers on its HTTP server.
+// The entry point of `halley serve telephone`, a SIP proxy and registrar: its options, its node's defaults, and the HTTP request that sets a password.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { isIP } from 'node:net'
 import { text } from 'node:stream/consumers'

@@ -1,5 +1,6 @@
-// The URIs with which this proxy names itself in Route headers. A flow (RFC 5626) leads on to a phone that can be reached only the way it
-// came. A passage just keeps the proxy in a call, between two protocols. Both are signed, so that strangers cannot use it as a relay.
+// The URIs with which this SIP proxy names itself in Route headers. There are two kinds. A flow (RFC 5626) leads on to a phone that can be
+// reached only over the connection that it opened, as behind a NAT. A passage just keeps the proxy in a call whose phones use different
+// protocols. Both are signed, so that strangers cannot use the proxy as a relay.
 import { createHmac, randomBytes } from 'node:crypto'
 import { isIP } from 'node:net'
 import { type Message, type Protocol, portOf, readUri, type Uri, uriOf } from './message.ts'
@@ -65,7 +66,7 @@ export class Flows {
   }
 }
 
-/** Where a flow leads. It does not check the signature. */
+/** The phone to which a flow's URI leads. This does not check the signature. */
 export function endOf({ user }: Uri): Party | undefined {
   return partyOf(Buffer.from(user.split('.')[0]!, 'hex').toString())
 }

@@ -1,4 +1,4 @@
-// The registrar (RFC 3261, section 10): records where the phones of a user are.
+// The SIP registrar (RFC 3261, section 10): handles a REGISTER request, with which a user's phone says where it can be called.
 import { type Flows, needsFlow } from './flows.ts'
 import type { User } from './location.aso.ts'
 import { parametersOf, readUri, uriOf } from './message.ts'

@@ -27,7 +27,7 @@ const PROBE_MS = 60_000
 const CONNECT_MS = 3_000
 /** Bytes that may wait for a party that does not read. */
 const UNSENT = 1_000_000
-/** After a power cut all phones register in the same instant. The system may grant less. */
+/** The size of the UDP receive buffer. It is large, because after a power cut all phones register at once. The system may grant less. */
 const RECEIVED = 4_000_000
 const HTTP = /^(?:GET|HEAD|PUT|POST|DELETE|OPTIONS|PATCH) [/*]/
 const TLS_HANDSHAKE = 0x16

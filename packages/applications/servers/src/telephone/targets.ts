@@ -1,4 +1,5 @@
-// Decides where a request goes (RFC 3261, sections 16.4 and 16.5): along its route, or to the phones of a user.
+// Decides where the SIP proxy sends a request (RFC 3261, sections 16.4 and 16.5): along its route, or to the phones of a user. A flow is a
+// route that leads to a phone over the connection that the phone opened (flows.ts).
 import { lookup } from 'node:dns/promises'
 import type { HalleyNode } from 'halley-dht'
 import { endOf, type Flows } from './flows.ts'
@@ -32,7 +33,7 @@ export class Targets {
     this.#isRedirecting = isRedirecting
   }
 
-  /** The targets of the first group ring first. @throws SipError */
+  /** The targets of a request, in groups that ring one after the other. @throws SipError */
   async of({ request, from }: ServerTransaction): Promise<Target[][]> {
     const own = this.#flows.take(request)
     const uri = readUri(request.uri)
@@ -85,7 +86,7 @@ export class Targets {
     return party && { uri, party, ...(isUp && { route: flow }) }
   }
 
-  /** A flow from before a restart has lost its signature, but the receiver's registration vouches for it. */
+  /** Whether the receiver has registered with this flow. After a restart of the proxy, the signatures of earlier flows no longer verify. */
   async #isRegistered({ user }: Uri, request: Message): Promise<boolean> {
     return (await this.#contactsOf(request, 'To')).some(({ flow = '' }) => readUri(flow)?.user === user)
   }

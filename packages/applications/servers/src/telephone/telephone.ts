@@ -9,7 +9,7 @@ import { type Target, Targets } from './targets.ts'
 import { type Cancel, type Header, type ServerTransaction, SipError, Transactions } from './transactions.ts'
 import type { Users } from './users.ts'
 
-/** Registrations that are stored at once, and that may wait for it. More would only be refused by the node, or outwait their phones. */
+/** Registrations that are stored at once, and that may wait for their turn. More would be refused by the node, or wait until their phones give up. */
 const REGISTERING = 32
 const WAITING = 5_000
 /** Phones that are turned away come back spread over so many seconds. */
@@ -161,6 +161,7 @@ export class Telephone {
     respond(bestOf(refusals))
   }
 
+  /** The copy of a request that is forwarded to one target. */
   #onward(asked: ServerTransaction, { uri, party, route, isFlow }: Target): Message {
     const { request, from } = asked
     const message = request.copy()
@@ -201,7 +202,7 @@ function markOf(request: Message): string {
 function bestOf(refusals: readonly Message[]): Message {
   const [best, ...others] = refusals.toSorted((a, b) => rankOf(a.status!) - rankOf(b.status!))
   if (best === undefined) throw new SipError(480, 'Temporarily Unavailable')
-  // The caller would take it that this proxy is unavailable, and avoid it for all calls.
+  // A 503 would tell the caller that this proxy is unavailable, and the caller would avoid it for all calls.
   if (best.status === 503) throw new SipError(500, 'Server Internal Error')
   if (best.status === 401 || best.status === 407)
     for (const name of ['WWW-Authenticate', 'Proxy-Authenticate'])
@@ -209,7 +210,7 @@ function bestOf(refusals: readonly Message[]): Message {
   return best
 }
 
-/** What the caller can repair comes before other errors of its class, and a phone that was not reached last. */
+/** A lower rank is preferred. An error that the caller can fix comes before the others of its class, and a phone that was not reached comes last. */
 function rankOf(status: number): number {
   if (status >= 600) return 0
   if ([401, 407, 415, 420, 484].includes(status)) return 399

@@ -76,6 +76,7 @@ export class Transactions {
     const [parameters, sender] = [parametersOf(via), sentBy(via)]
     const branch = [parameters.get('branch'), sender.host, sender.port].join(' ')
     const key = (method: string, through = branch) => [method, call, through].join('\n')
+    // A retransmitted request gets the last response again.
     const again = this.#serverTransactions.get(key(request.method))
     if (again !== undefined) return again.last && again.respond(again.last)
 
@@ -120,7 +121,7 @@ export class Transactions {
 
   /**
    * Forwards a request.
-   * @param mark becomes part of our `Via`
+   * @param mark the hash that detects loops (telephone.ts); it becomes part of our `Via`
    * @param answered called with each response: 408 if none comes, 480 if the party is unreachable
    * @returns a function that cancels the request; the final response still arrives
    */
@@ -199,7 +200,7 @@ export class Transactions {
   }
 }
 
-/** Without our own `Via`, so that the next one leads back to the caller. */
+/** Removes our own `Via` from a response, so that the next one leads back to the caller. */
 function received(response: Message): Message {
   return response.set('Via', ...response.all('Via').slice(1))
 }

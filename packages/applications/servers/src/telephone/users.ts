@@ -43,7 +43,7 @@ export class Users {
   /** The user, with the password that it takes to register (`write`) or to call (`read`) under the name. The operator's list comes first. */
   async #readFor(right: Right, name: string): Promise<User | undefined> {
     const listed = this.#access.passwordOf(name)
-    // Nobody can answer the challenge, and nobody learns which names exist.
+    // A name without the right gets a password that nobody knows. So nobody can answer the challenge, and nobody learns which names exist.
     if (!this.#access.allows(name, right, name)) return { digest: this.#sign(`locked ${name}`), contacts: {} }
     const user = await this.read(name)
     return listed === undefined ? user : { digest: digestOf(name, listed), contacts: user?.contacts ?? {} }
@@ -89,7 +89,7 @@ export class Users {
       : new SipError(407, 'Proxy Authentication Required', ['Proxy-Authenticate', challenge])
   }
 
-  /** Whoever gets a proof could guess the password from it. Those for other proxies pass on. */
+  /** Removes the credentials for this proxy before a request is forwarded, since the password could be guessed from them. Those for other proxies stay. */
   removeProofs(request: Message): void {
     for (const header of ['Authorization', 'Proxy-Authorization'])
       request.set(header, ...request.all(header).filter((value) => fieldsOf(value).realm !== REALM))

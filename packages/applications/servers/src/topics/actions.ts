@@ -1,4 +1,4 @@
-// Reads the buttons of a message, as JSON or in ntfy's short form: `view, Open portal, https://…, clear=true; http, "Close, now", …`.
+// Parses the action buttons of an ntfy notification, as JSON or in ntfy's short form: `view, Open portal, https://…, clear=true; http, "Close, now", …`.
 import { NtfyError } from './errors.ts'
 
 type Action = Record<string, unknown>
@@ -58,7 +58,7 @@ function assign(action: Action, key: string, value: string): void {
   else throw new Error('clear is yes or no')
 }
 
-/** The fields that ntfy's apps know. They fail to read a whole message in which one has another type. */
+/** Validates an action, and keeps the fields that ntfy's apps know. The apps fail to read a whole message if one field has the wrong type. */
 function checked(given: Action): Action {
   const isText = (value: unknown) => typeof value === 'string'
   const isMap = (value: unknown) =>

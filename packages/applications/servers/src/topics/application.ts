@@ -1,4 +1,4 @@
-// The application `topics`: its options, the defaults of its node, and how it answers on its HTTP server.
+// The entry point of `halley serve topics`, a notification server with ntfy's API: its node's defaults, and its HTTP and WebSocket handlers.
 import { notReadyReasons } from '../common/front-end.ts'
 import { defineApplication } from '../common/serving.ts'
 import { Attachments } from './attachments.ts'

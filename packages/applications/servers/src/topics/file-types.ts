@@ -20,7 +20,7 @@ const SIGNATURES: readonly (readonly [start: RegExp, type: string, extension: st
   [/^[^ -~]\x8b[\b]/, 'application/gzip', '.gz']
 ]
 
-/** The bytes that decide. */
+/** The number of bytes at a file's start from which its type is detected. */
 export const SNIFFED_BYTES = 4_096
 
 export function fileTypeOf(

@@ -114,7 +114,7 @@ export class Parameters {
     return names.map((name) => this.#query.get(name)?.trim() ?? '').find((value) => value !== '') ?? ''
   }
 
-  /** The topic is an endpoint of UnifiedPush. A request of Web Push says so by its encoding. */
+  /** Whether the request is for UnifiedPush, whose bodies are passed on unchanged. A Web Push request is recognized by its encoding. */
   get isPush(): boolean {
     return (
       this.isYes('x-unifiedpush', 'unifiedpush', 'up') || this.#headers['content-encoding'] === 'aes128gcm'

@@ -187,7 +187,7 @@ export class Ntfy {
     return this.#store(response, topic, message, timeFor(parameters, Date.now()))
   }
 
-  /** Publishes at this time, or at once. That cancels the scheduled message with the same name. */
+  /** Publishes a message at the time `at`, or at once. It replaces a scheduled message with the same name (`sequence_id`). */
   async #store(
     response: ServerResponse,
     topic: string,
@@ -199,7 +199,7 @@ export class Ntfy {
     send(response, toEvent(topic, { id, text }))
   }
 
-  /** Reads the body as a message text, or as a file if it is long, binary or named. That of a push stays as it is. */
+  /** Reads the body as a message text, or as a file if it is long, binary or named. The body of a UnifiedPush request stays as it is. */
   async #receive(request: IncomingMessage, parameters: Parameters): Promise<Body> {
     const hasUrl = parameters.get(...ATTACH) !== ''
     const name = hasUrl ? '' : parameters.get(...FILENAME)
@@ -216,7 +216,7 @@ export class Ntfy {
     if (parameters.isPush) return first
     if (name === '' && size <= LARGEST && isUtf8(first)) return first.toString()
     if (hasUrl) throw new NtfyError(400, 40011, 'message must be UTF-8 encoded')
-    // A request that will be refused must not store its file.
+    // Validates the parameters first, so that a request that will be refused does not store its file.
     messageOf(parameters, '')
     if ((timeFor(parameters, Date.now()) ?? 0) > Date.now() + FILE_MS)
       throw new NtfyError(400, 40015, 'the attachment would expire before the message is published')
@@ -232,6 +232,7 @@ export class Ntfy {
     head: Buffer | undefined
   ): Promise<void> {
     if (head === undefined) throw new NtfyError(400, 40016, 'client not using the websocket protocol')
+    // Throws for an invalid `since` while an HTTP error can still be sent.
     sinceOf(parameters)
     const { socket: connection } = request
     // The event also comes if the handshake fails.

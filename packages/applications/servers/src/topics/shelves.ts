@@ -1,6 +1,6 @@
-// Migrates the topics that earlier versions of this application have stored. They had no rows: an always-writable object held a topic's
-// latest messages, and older ones were in separate values, called shelves. These move into rows when a machine first uses the topic, and
-// expire by themselves.
+// Migrates topics from the format of earlier versions of this application. Those had no rows: an always-writable object held a topic's
+// latest messages, and older ones were in separate values, called shelves. The messages move into rows (topic.ts) when a machine first
+// uses the topic. The old values expire by themselves.
 import type { HalleyNode, Remote } from 'halley-dht'
 import { oncePerKey, retried } from '../common/front-end.ts'
 import type Topic from './topic.ts'
@@ -13,7 +13,7 @@ interface Shelf {
   readonly entries: readonly Entry[]
   /** Keys of the shelves before it. */
   readonly shelves: readonly string[]
-  /** Only in the topic itself. */
+  /** The scheduled messages, only in the topic's own object. `drawn` is the random suffix of the id. */
   readonly later?: readonly { readonly at: number; readonly drawn: string; readonly name: string }[]
 }
 
@@ -25,7 +25,7 @@ export class Shelves {
     this.#node = node
   }
 
-  /** Any number of machines may do this at once, and any may stop halfway. */
+  /** Moves a topic into rows. Any number of machines may do this at once, and any may stop halfway. */
   move(name: string, to: Remote<Topic>): Promise<void> {
     return this.#once(name, async () => {
       const key = `topics/topic/${name}`
@@ -45,7 +45,7 @@ export class Shelves {
       for (const { at, drawn, name } of old.later ?? [])
         await adopt({ id: at.toString(36).padStart(8, '0') + drawn, text: '' }, name)
       await to.adopt()
-      // Otherwise the old object would publish them too, and live for days.
+      // Cancels the scheduled messages in the old object, which would otherwise publish them too, and live for days.
       for (const { name: cancel } of old.later ?? [])
         await retried(() => this.#node.put(key, { value: { cancel, later: [] }, update: true }))
     })

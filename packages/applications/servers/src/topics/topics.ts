@@ -1,4 +1,4 @@
-// Topics in a Halley network: any node can publish messages and read them.
+// The client side of topic.ts: publishes messages to the topics in a Halley network, and reads them, through any node.
 import { randomBytes } from 'node:crypto'
 import type { Remote } from 'halley-dht'
 import { readObject } from 'halley-dht/object'

@@ -1,4 +1,4 @@
-// The application `web-cache`: its options, the defaults of its node, and how it answers on its HTTP server.
+// The entry point of `halley serve web-cache`, a caching reverse proxy whose machines share pages: its options, its node's defaults and its HTTP handlers.
 import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'

@@ -1,5 +1,6 @@
-// The pages that clients have lately changed, with a POST for example. All proxies watch this list, and drop them from their memory.
-// Unlike a purge, a change that falls off the list costs the site nothing: a proxy that has missed it reads its pages from the network again.
+// The object that lists the pages that clients have lately changed, with a POST for example. All proxies of the web cache watch it, and drop
+// those pages from memory. The list is short. Unlike with purges, an overflow costs the site nothing: a proxy that has missed a change
+// reads its pages from the Halley network again.
 import type { ActiveObject } from 'halley-dht/object'
 
 export interface Changes {
@@ -20,7 +21,7 @@ export default {
     return this
   },
 
-  /** Each proxy then finds that it has missed something. */
+  /** Raises the count and empties the list, so that each proxy finds that it has missed a change, and drops its pages. */
   onMerge(siblings) {
     return { count: Math.max(...siblings.map(({ state }) => state.count)) + 1, recent: [] }
   },

@@ -10,7 +10,7 @@ const REPEATED = /^(?:cache-control|content-location|date|etag|expires|last-modi
 export class Copy {
   readonly policy: Policy
   readonly body: Buffer
-  /** What its request had in the fields that select the variant. */
+  /** Identifies the variant: what the page's request had in the header fields that select it, such as those in `Vary`. */
   readonly variant: string
   /** The site's count of purges when the page was requested, or when it was last found to be unaffected. */
   purges: number
@@ -45,6 +45,7 @@ export class Copy {
     response.writeHead(range === undefined ? status : 206, [...this.#fields, ...added]).end(body)
   }
 
+  /** Whether the client's conditions show that it already has this version of the page. */
   #isKnown({ 'if-none-match': tags, 'if-modified-since': since }: IncomingHttpHeaders): boolean {
     if (tags !== undefined) {
       const own = field(this.#fields, 'etag')?.replace(/^W\//, '')

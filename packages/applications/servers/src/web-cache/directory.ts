@@ -1,11 +1,11 @@
-// The machines that are up, for the DNS server. Each writes its address and network coordinates into a shared list.
+// The web cache's machines that are up, for its DNS server (dns.ts). Each writes its address and network coordinates into a shared list (proxies.aso.ts).
 import { type Coordinate, distance, type HalleyNode } from 'halley-dht'
 import { readObject } from 'halley-dht/object'
 import { update } from '../common/front-end.ts'
 import type { Proxies } from './proxies.aso.ts'
 
 const RENEW_MS = 20_000
-/** Round-trip thresholds, like Coral's cluster levels. The proxies within the first threshold that has any count as near. */
+/** Round-trip thresholds, like the cluster levels of the Coral CDN. The proxies within the first threshold that has any count as near. */
 const LEVELS_MS = [20, 60, Number.POSITIVE_INFINITY]
 const ANSWERS = 4
 

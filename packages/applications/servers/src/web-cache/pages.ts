@@ -25,7 +25,7 @@ export const PURGE_MS = 5_000
 /** After a failure the network is left alone for this long. */
 const REST_MS = 5_000
 
-/** Further pages are not shared, and further changes purge nothing at other proxies, until the network has caught up. */
+/** Limits for a slow network: the pages being written to it, and the changes that wait to be announced. Further ones do not reach other proxies. */
 const WRITES = 32
 const CHANGES = 10_000
 const CHANGES_AT_ONCE = 100
@@ -36,7 +36,7 @@ const [purgesCode, changesCode] = await Promise.all(
 
 export type Store = Pick<HalleyNode, 'put' | 'watch' | 'ordered'>
 
-/** What was known when a page was requested from the site. Its answer is kept only if the page has not changed since. */
+/** The counts of purges and changes when a page was requested from the site. The response is kept only if the page has not changed since. */
 export interface Moment {
   readonly purges: number
   readonly changes: number
@@ -59,7 +59,7 @@ export class Pages {
   readonly #paths = new Map<string, string>()
   #purges: Purges = { count: 0, all: 0, paths: {} }
   readonly #hasPurges = Promise.withResolvers<void>()
-  /** Counts the changes that this proxy has heard of. A page may have changed at any count up to `#unsureUntil`. */
+  /** Counts the changes that this proxy has heard of. For counts up to `#unsureUntil` it no longer knows the page, so any page may have changed. */
   #changes = 0
   #unsureUntil = 0
   readonly #changedAt = new LRUCache<string, number>({
@@ -264,7 +264,7 @@ async function inTime<T>(patienceMs: number, act: () => Promise<T>): Promise<T> 
   }
 }
 
-/** Whether a purge concerns a page, however either is escaped. One without a query concerns the page with any query. */
+/** Whether a purge concerns a page, however either is escaped. A purge without a query concerns the page with any query. */
 function covers(purged: string, path: string): boolean {
   if (purged.endsWith('*')) return unescaped(path).startsWith(unescaped(purged.slice(0, -1)))
   return unescaped(purged.includes('?') ? path : withoutQuery(path)) === unescaped(purged)

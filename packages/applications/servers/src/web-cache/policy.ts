@@ -25,8 +25,8 @@ const STALE_IF_ERROR_MS = 86_400_000
 const OF_THE_BODY = /^(?:content-(?:length|encoding|range|md5|digest)|etag|set-cookie)$/
 
 /**
- * Web frameworks take the host, the path or the method from these, and rarely say so in `Vary`. One client could otherwise have a page stored
- * for all whose links lead to its own server.
+ * Web frameworks take the host, the path or the method from these headers, and rarely say so in `Vary`. They always select a variant here.
+ * Otherwise one client could have a page cached for everybody, with links that lead to that client's own server.
  */
 const OVERRIDES =
   /^(?:forwarded|x-(?:forwarded-(?:host|server|proto|scheme|ssl|port|prefix)|host|original-url|rewrite-url|http-method(?:-override)?|method-override))$/
@@ -49,7 +49,7 @@ export class Policy {
     const date = dateOf(field(fields, 'date')) ?? answeredAt
     const seconds = control.get('s-maxage') ?? control.get('max-age')
     const expires = forCdn === undefined ? field(fields, 'expires') : undefined
-    // A malformed lifetime is over.
+    // A malformed lifetime counts as expired.
     if (seconds !== undefined) this.#explicitMs = duration(seconds) ?? 0
     else if (expires !== undefined) this.#explicitMs = (dateOf(expires) ?? date) - date
     const modified =
@@ -75,7 +75,7 @@ export class Policy {
     return this.#lifetimeMs > 0 || this.validators().length > 0
   }
 
-  /** Otherwise each use needs a revalidation. */
+  /** Whether the response is fresh for some time. If not, each use needs a revalidation. */
   get hasLifetime(): boolean {
     return this.#lifetimeMs > 0
   }

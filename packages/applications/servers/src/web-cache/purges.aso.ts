@@ -1,11 +1,11 @@
-// A web site's purge list, which all proxies watch. Purges are numbered, so that no clock decides which copy is too old.
+// The object that lists a web site's purges, which all proxies of the web cache watch. Purges are numbered, so that no clock decides which copy is too old.
 import type { ActiveObject } from 'halley-dht/object'
 
 export interface Purges {
   count: number
-  /** Copies that were fetched before this purge are gone, whatever their path. */
+  /** The number of the last purge of the whole site. Copies that were fetched before it are invalid, whatever their path. */
   all: number
-  /** The latest purge of each path. A trailing `*` makes it a prefix. */
+  /** The number of the latest purge of each path. A trailing `*` makes it a prefix. */
   paths: Record<string, number>
 }
 

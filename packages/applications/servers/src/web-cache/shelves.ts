@@ -1,5 +1,5 @@
-// The pages that all proxies share, in the Halley network. They are kept in a fixed number of slots, so the disks are bounded whatever
-// clients ask for, and nothing has to be collected. A page replaces whatever was in its slots.
+// Stores the pages that all proxies of the web cache share, in the Halley network. They are kept in a fixed number of slots, so disk use is
+// bounded whatever clients ask for, and no garbage collection is needed. A page replaces whatever was in its slots. A shelf is the slots of one size.
 //
 //   web-cache/head/<slot>            the head of a page. The slot follows from its address; a variant has a second one
 //   web-cache/body/<size>/<slot>     a piece of its body, on the shelf for pieces of up to that size. The slots follow from its hash
@@ -14,7 +14,7 @@ export const LARGEST = 8 * 1024 * 1024
 
 /** The largest piece on each shelf. The last one fits into a value of earlier versions of Halley, too. */
 const PIECES = [6 * 1024, 24 * 1024, 96 * 1024] as const
-/** The share of the room for each of them. The rest is for heads. */
+/** Each shelf's share of the room. The rest is for heads. */
 const SHARES = [0.1, 0.2, 0.6] as const
 const HEAD_BYTES = 4 * 1024
 const HEADS_SHARE = 0.1
@@ -27,7 +27,7 @@ const KEPT = '7d'
 
 interface Stored {
   readonly address: string
-  /** Tells the variants that belong together from those that were left behind by a change of the page. */
+  /** A random id that the current variants of a page share. Variants from before a change of the page have another, and are no longer found. */
   readonly edition: string
   readonly head: Head
   readonly variant: string

@@ -1,4 +1,4 @@
-// Talks to the origin server of a site: requests, responses and WebSockets pass through as streams.
+// The web cache's client for a site's origin server, the web server behind the cache. Requests, responses and WebSockets pass through as streams.
 import { Agent, type ClientRequest, type IncomingMessage, request, type ServerResponse } from 'node:http'
 import { Agent as TlsAgent } from 'node:https'
 import { type Duplex, pipeline } from 'node:stream'

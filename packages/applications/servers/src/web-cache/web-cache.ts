@@ -75,7 +75,7 @@ export class WebCache {
     }
   }
 
-  /** Answers from the copy, if it may be used without asking the site. */
+  /** Answers from the copy if it may be used without waiting for the site, and returns whether it did. */
   #serves(copy: Copy | undefined, client: ServerResponse): boolean {
     if (copy === undefined) return false
     const { url: path = '', headers } = client.req
@@ -86,6 +86,7 @@ export class WebCache {
     return true
   }
 
+  /** Serves a request that has no usable copy in memory. It waits up to twice for another client's fetch of the page, and otherwise fetches. */
   async #miss(client: ServerResponse): Promise<void> {
     const { url: path = '', method, headers } = client.req
     const own = withProtocol(client.req)
@@ -152,7 +153,11 @@ export class WebCache {
     }
   }
 
-  /** Resolves when the page is shared, or known to be uncacheable. @param onKnown is called as soon as that holds for this proxy */
+  /**
+   * Asks the site, answers the client, and keeps the page if it may. The outcomes, in order: an error, for which a stale copy may stand in;
+   * a 304 that confirms the stale copy; a new response. Resolves when the page is shared, or known to be uncacheable.
+   * @param onKnown is called as soon as this proxy has the page, or knows that it is uncacheable
+   */
   async #fetch(fetch: Fetch, onKnown = (): void => {}): Promise<void> {
     const { path, request, stale, client, isVerbatim } = fetch
     const since = this.#pages.now
@@ -215,7 +220,10 @@ export class WebCache {
     return this.#pages.keep(path, copy, since)
   }
 
-  /** The page has become uncacheable. A fresh copy stays, because that may hold only for the client that has insisted on asking. */
+  /**
+   * Drops the copy of a page that has become uncacheable. A fresh copy stays, since the page may be uncacheable only for the client that forced the
+   * request.
+   */
   #drop(path: string, copy: Copy | undefined): void {
     if (copy?.policy.hasLifetime === false) this.#pages.forget(path)
     else if (copy !== undefined && !isFresh(copy)) this.#pages.changed(path)
