@@ -1,4 +1,5 @@
-// The error of a command that failed (exit code 1). Usage errors come from commander (exit code 2).
+// The errors of the `halley` command: the table of its own error codes, and `CliError`, with which a command fails (exit code 1). Usage
+// errors come from commander, the library that parses the command line (exit code 2).
 import { CodedError } from '@halley/model'
 
 /**

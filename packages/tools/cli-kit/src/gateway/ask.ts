@@ -13,7 +13,7 @@ import { type OwnerOptions, proofOf } from './owner.ts'
 export interface Target extends OwnerOptions {
   /** `http://127.0.0.1:7070`, or `https://example.org/halley` behind a proxy. */
   readonly node: string
-  /** Chooses the node of each request instead, if the command has several. */
+  /** If the command has several nodes, this chooses the node of each request, in place of `node`. */
   readonly failover?: NodeChoice | undefined
   /** The token, or `@` and a file with it. */
   readonly token?: string
@@ -27,7 +27,7 @@ export interface Target extends OwnerOptions {
 
 export type Send<T> = (target: Target, apiRequest: ApiRequest) => Promise<T>
 
-/** Implemented in failover.ts. */
+/** Chooses which of several nodes gets a request. failover.ts implements it. */
 export interface NodeChoice {
   readonly nodes: readonly string[]
   /** Calls `send` with a target that has only one node, and again with others as far as that is safe. */
@@ -177,7 +177,7 @@ export function conditionQuery({
   return ifAbsent ? ['ifNoneMatch=*'] : ifMatch === undefined ? [] : [matchQuery(ifMatch)]
 }
 
-/** Resolves when the answer begins. */
+/** Sends the request, and resolves when the response's headers have arrived. */
 async function exchange(target: Target, apiRequest: ApiRequest): Promise<IncomingMessage> {
   const { node, token, jwt, ownerKey } = target
   const { method, path, body, extraMs = 0, silenceMs = ANSWER_MS + extraMs, isOneOfMany } = apiRequest
@@ -235,6 +235,7 @@ async function trusting(file: string): Promise<SecureContext> {
   return contexts.get(file) as SecureContext
 }
 
+/** The paths whose writes carry the proof of the owner's key (owner.ts). */
 const CHECKS_OWNER = /^\/v1\/(?:classes|releases|import)\b/
 
 /** The requests that run a handler of an always-writable object. */
@@ -243,7 +244,7 @@ const ALWAYS_WRITABLE = /^\/v1\/objects\/[^/?]+(?:\/code)?(?:\?|$)/
 const RUNS_HANDLERS =
   /^\/v1\/(?:(?:objects|ordered)\/[^/?]+(?:\/code|\/watch)?|classes(?:\/[^/?]+){3}|queries(?:\/[^/?]+){2}|workflows(?:\/[^/?]+){2,4})(?:\?|$)/
 
-/** A file is read for each request, so that a watch resumes with a renewed token. */
+/** The token itself, or the one in `@FILE`. The file is read for each request, so that a watch resumes with a renewed token. */
 async function tokenIn(argument: string): Promise<string> {
   const token = argument.startsWith('@') ? await readToken(argument.slice(1)) : argument
   if (/^[ -~]*$/.test(token)) return token
@@ -262,7 +263,7 @@ function withActing(path: string, { user, claims }: Target): string {
   return `${path}${path.includes('?') ? '&' : '?'}${query}`
 }
 
-/** An older node would ignore the header, and run the request without its user. */
+/** Throws unless the node reads JWTs. An older node would ignore the header, and run the request without its user. */
 async function checkReadsJwt(target: Target): Promise<void> {
   try {
     if ((await ask(target, { method: 'GET', path: '/v1/hello' })).body.readsJwt === true) return
@@ -289,7 +290,7 @@ function headersOf(
     ...(pin !== undefined && { 'Halley-Pin': pin }),
     ...(lastEvent !== undefined && { 'Last-Event-ID': lastEvent }),
     ...(heartbeatMs !== undefined && { 'Halley-Heartbeat': heartbeatMs }),
-    // The commands know the source of an import, and raise the revisions only if they have to.
+    // The commands know the source of an import, so they raise the cluster's revisions themselves, and only if they have to.
     ...(path.startsWith('/v1/import') && { 'Halley-Keep-Revisions': 'true' }),
     ...(update && { 'Halley-Update': 'true' }),
     ...(body !== undefined && {
@@ -377,7 +378,7 @@ function positionOf(message: string, { line, column }: Record<string, unknown>):
   return `, at line ${line}, column ${column}`
 }
 
-/** The details for a request that has left, and got no answer from a node. */
+/** The error's details for a request that was sent and got no answer: `outcome: 'unknown'`, unless it was a read or idempotent, and had no id. */
 function outcomeOf({ method, isOneOfMany, attempt }: ApiRequest): { outcome?: 'unknown' } {
   return attempt === undefined && (method === 'GET' || isOneOfMany) ? {} : { outcome: 'unknown' }
 }

@@ -77,7 +77,7 @@ export function methodRows(
 const FOLLOW_MS = 10_000
 const FOLLOW_POLL_MS = 100
 
-/** Follows the sweep that a command has just begun for a while. Adds `stalled` or `migrating` to the class if the sweep waits. */
+/** Polls the sweep that a command has just begun, for up to 10 s. Adds `stalled` or `migrating` to the class's view if the sweep waits. */
 export async function withStall(target: Target, view: ClassView): Promise<ClassView> {
   let now: ClassView | undefined = view
   const isSweeping = () =>
@@ -111,7 +111,10 @@ export function warnOfStall(terminal: Terminal, { name, stalled, migrating }: Cl
     )
 }
 
-/** Says that a listing misses instances. That is an error, unless an open network shows this node no more. @throws CliError INSTANCES_INCOMPLETE */
+/**
+ * Reports that a listing misses instances. That is an error, except on an open network that lets this node see only its own copies. @throws CliError
+ * INSTANCES_INCOMPLETE
+ */
 export function reportMissing(
   terminal: Terminal,
   parts: readonly Pick<InstancesPage, 'silent' | 'isPartial'>[]

@@ -37,7 +37,7 @@ class Failover implements NodeChoice {
         return await this.#watched(at(target, node), apiRequest, send)
       } catch (error) {
         if (!mayBeLocal(error)) throw error
-        // Of the requests that fail together, the first one leaves the node.
+        // If several requests fail together, only the first one moves on to the next node.
         if (this.#chosen === chosen) this.#leave(node)
         if (node === undefined || left === 1 || !mayResend(apiRequest, error)) throw error
       }
@@ -106,7 +106,7 @@ function at<T extends Target>(target: T, node: string): T {
   return { ...target, node, failover: undefined }
 }
 
-/** Whether another node may do better. One that is cut off from the others misses their replicas and leaders. */
+/** Whether the error may concern only this node, so that another may succeed. A node that is cut off from the others misses their replicas and leaders. */
 function mayBeLocal(error: unknown): error is CliError {
   if (!(error instanceof CliError)) return false
   const cause = causeOf(error)
@@ -121,7 +121,7 @@ function mayResend(apiRequest: ApiRequest, error: CliError): boolean {
   return code === 'ECONNREFUSED' || syscall === 'connect' || syscall === 'getaddrinfo'
 }
 
-/** The first node that passes the probe, or else the first that answers at all: a proxy may hide the route. @throws CliError NODE_UNREACHABLE */
+/** The first node that passes the probe, or else the first that answers at all, since a proxy may hide /healthz. @throws CliError NODE_UNREACHABLE */
 async function firstToAnswer(target: Target, nodes: readonly string[]): Promise<string> {
   const found = new AbortController()
   const { signal } = found
@@ -145,7 +145,7 @@ async function firstToAnswer(target: Target, nodes: readonly string[]): Promise<
   throw new CliError(code, `${message}; nor at ${nodes.slice(1).join(', ')}`, details, cause)
 }
 
-/** Resolves to the failure, if there is one. It needs no token. /readyz would make the node drain when it stops. */
+/** Asks /healthz, which needs no token, and resolves to the failure, if any. /readyz is avoided, because it would make the node drain when it stops. */
 async function probe({ node, ca }: Target, signal?: AbortSignal): Promise<CliError | undefined> {
   try {
     await ask({ node, ...(ca && { ca }) }, { method: 'GET', path: '/healthz', silenceMs: PROBE_MS, signal })

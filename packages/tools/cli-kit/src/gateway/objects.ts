@@ -13,7 +13,7 @@ import { Retries } from './retries.ts'
 /** Long enough for a node to restart. The node itself has already waited for a leader. */
 const RETRY_PERIOD_MS = 10_000
 
-/** The timeout of the extra request that finds out whether the user meant the other key space. It only adds a hint to an error. */
+/** The timeout of the extra request that checks whether the user has mixed up ordered and always-writable keys. It only adds a hint to an error. */
 const HINT_MS = 1_000
 
 /** @param apiRequest its path is what follows the key: `/inspect`, `?set=true`, or nothing @throws CliError as `ask` */
@@ -65,13 +65,13 @@ export async function askUntilAnswered(
       throw error
     }
   }
-  // The node has waited for a leader already, so only an open outcome is worth more time.
+  // If the group has no leader, the node has already waited for one. So a retry is worth the time only if an attempt may have run.
   const isWorthRetrying = (error: CliError): boolean =>
     causeOf(error) === 'leader' ? mayHaveRun : !isRemembered(error)
   try {
     return await retries.run(send, isWorthRetrying)
   } catch (error) {
-    // A verdict on the request speaks for all attempts, and any other failure only for the last.
+    // An error without a cause, such as a refusal, is the outcome of the request itself. Any other says nothing about the earlier attempts.
     if (!mayHaveRun || !(error instanceof CliError) || causeOf(error) === undefined) throw error
     const message = isOutcomeUnknown(error)
       ? error.message
@@ -84,7 +84,7 @@ function isOutcomeUnknown(error: unknown): boolean {
   return error instanceof CliError && effectOf(error) === 'unknown'
 }
 
-/** Neither request runs a handler, and a listing creates no groups. */
+/** Whether an object of the other kind, ordered or always-writable, has this key. Neither request runs a handler, and a listing creates no groups. */
 async function isInOtherSpace(options: ObjectOptions, key: string): Promise<boolean> {
   const path = options.ordered
     ? objectPath(key, '/inspect')

@@ -1,5 +1,5 @@
-// The key that owns a project's classes and releases on an open network (docs/build/deploying.md). It stays on this machine: requests carry
-// only a proof of it.
+// The flag `--owner-key`, and the checks that go with it. On an open network, a private key owns a project's classes and releases
+// (docs/build/deploying.md). The key stays on this machine: requests carry only a proof of it.
 import { existsSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { CodedError } from '@halley/model'
@@ -50,7 +50,7 @@ export async function mayChange({ ownerKey }: OwnerOptions, owner: string | unde
   return owner === undefined || (ownerKey !== undefined && (await proofOf(ownerKey)).startsWith(`${owner}.`))
 }
 
-/** For commands of several steps, which the node would refuse only halfway. @throws CliError NOT_OWNER */
+/** Checks the owner in advance, for commands of several steps, which the node would refuse only halfway. @throws CliError NOT_OWNER */
 export async function checkOwner(options: OwnerOptions, what: string, owner?: string): Promise<void> {
   if (await mayChange(options, owner)) return
   const message = `${what} belongs to the key ${owner}, so nothing was changed; --owner-key names the file with that key`

@@ -43,7 +43,7 @@ export class Retries {
     this.#retryPeriodMs = retryPeriodMs
   }
 
-  /** The node has answered a request that was sent otherwise, so its address is right. */
+  /** Records that the node has answered a request that did not go through this class. So its address is right, and failures are worth a retry. */
   answered(): void {
     this.#hasAnswered = true
   }

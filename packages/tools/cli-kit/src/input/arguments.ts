@@ -61,7 +61,7 @@ export function checkContext(
   }
 }
 
-/** Ends the command if the key is another file of the same kind: the shell has then made two arguments of a pattern such as `*.ts`. */
+/** Ends the command if the key names another file of the same type as `file`: the shell has then expanded a pattern such as `*.ts` into two arguments. */
 export function refuseFileAsKey(command: Command, key: string, file: string | undefined): void {
   const kindOf = (path: string) =>
     extname(path)

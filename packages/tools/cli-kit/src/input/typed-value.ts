@@ -17,7 +17,7 @@ export function typedValue(text: string): Value | undefined {
   try {
     return exactJson(trimmed, 'the value')
   } catch (error) {
-    // A bare number that cannot be held keeps its digits as text. JSON that merely follows a space is refused like any other.
+    // A bare number that would lose digits is kept as text. But JSON after a leading space is refused like any other JSON.
     const isRefusedJson = /^[[{]/.test(trimmed) && !(error as Error).message.includes('is not JSON')
     if (!(error instanceof ModelError) || isRefusedJson) throw error
     return text

@@ -1,4 +1,5 @@
-// The flag --webhooks of `halley start` and `halley dev`, and its file. The library checks the destinations.
+// The flag --webhooks of `halley start` and `halley dev`. Its JSON file names the destinations to which objects may send HTTP requests. This
+// module only reads the file; the library validates the destinations.
 import { dirname, resolve } from 'node:path'
 import { Option } from 'commander'
 import type { CreateNodeOptions } from 'halley'
@@ -13,7 +14,7 @@ export function webhooksOption(): Option {
 }
 
 /**
- * The files that it names are relative to its own folder.
+ * Reads the file of destinations. The paths in it are relative to its own folder.
  * @throws CliError FILE_UNREADABLE, FILE_INVALID
  */
 export async function readWebhooks(file: string | undefined): Promise<Pick<CreateNodeOptions, 'webhooks'>> {

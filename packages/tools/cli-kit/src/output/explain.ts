@@ -36,7 +36,7 @@ function sentence(error: unknown): string {
   )
 }
 
-/** The message of a method's error is the author's, and so lacks the position. */
+/** Where a method threw its error, as `, at FILE:LINE:COLUMN`. The message is the author's own, and so lacks the position. */
 function placeOfThrow(error: unknown): string {
   if (!isFromMethod(error)) return ''
   const { file, line, column } = (error as { details: Record<string, unknown> }).details

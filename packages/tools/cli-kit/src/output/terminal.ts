@@ -41,7 +41,7 @@ function status(text: string): void {
  */
 export async function outputDrained(): Promise<boolean> {
   const { stdout } = process
-  // main.ts handles the errors of this stream.
+  // The command's entry point, cli/src/main.ts, handles the errors of this stream.
   if (stdout.writableNeedDrain) await once(stdout, 'drain').catch(() => {})
   return stdout.writable
 }

@@ -10,7 +10,7 @@ import { CliError } from '../errors.ts'
 import { readText } from '../input/files.ts'
 import { printableLine } from '../output/print.ts'
 
-/** Flags that say how one run behaves. */
+/** Flags that concern a single run of the command, and so cannot be in the file. */
 const NOT_SETTINGS = new Set(['config', 'lifeline'])
 
 /**
@@ -137,7 +137,7 @@ export function settingsSchema(command: Command): string {
 function schemaOf(flag: Option): object {
   if (flag.isBoolean()) return { type: 'boolean' }
   if (flag.argChoices !== undefined) return { enum: flag.argChoices }
-  // A description ends with the allowed range in brackets (../options.ts).
+  // A description ends with the allowed range in brackets (../input/options.ts).
   const [, min, max, off] = /\((\d+) to (\d+)(, or off)?[;)]/.exec(flag.description) ?? []
   if (min === undefined) return { type: 'string' }
   const integer = { type: 'integer', minimum: Number(min), maximum: Number(max) }

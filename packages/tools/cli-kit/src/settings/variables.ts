@@ -1,4 +1,4 @@
-// Finds environment variables that look like Halley's, but that nothing reads. The known ones come from the flags.
+// Warns of environment variables that begin with HALLEY_, but that nothing reads, such as misspelt ones. The known ones come from the flags.
 //
 // One that resembles a flag gets a warning. The rest are left alone, because scripts and webhooks may have variables of their own.
 import { isNearMiss } from '@halley/model/spelling'
@@ -14,7 +14,7 @@ export const ENVIRONMENT = {
 
 const PREFIX = /^halley_/i
 
-/** The flags that protect a node, and what else their variables may be taken to be called. The settings file may hold all the others. */
+/** The flags that protect a node, each with other names that an operator may guess for its variable. `config` counts, as its file may set all the others. */
 const PROTECTIONS: Readonly<Record<string, readonly string[]>> = {
   'secret-file': ['secret', 'secrets', 'secret-key', 'secret-path', 'cluster-secret', 'shared-secret'],
   tokens: ['tokens-file', 'tokens-path', 'http-tokens'],
