@@ -11,14 +11,14 @@ import { isPlainObject } from '@halley/model'
 export interface Project {
   /** The project's folder, which holds the web page. */
   readonly folder: string
-  /** The files of the classes and workflows. If empty, they are looked for, also those that are created later. */
+  /** The files of the classes and workflows. If the list is empty, they are searched for, so files that are created later count too. */
   readonly files: readonly string[]
 }
 
-/** Tests, types and the settings of tools are no classes or workflows, whatever they export. */
+/** Matches the names of files that may hold a class or a workflow. Tests, type declarations and tools' settings do not, whatever they export. */
 export const SCRIPT = /^[^.].*(?<!\.test|\.spec|\.config|\.d)\.m?[jt]s$/i
 
-/** Decides from the text alone, because a file with a syntax error cannot be compiled. */
+/** Whether the default export is a class or an async function. This looks at the text alone, because a file with a syntax error cannot be compiled. */
 export function isDeployable(text: string): boolean {
   const [, name] = /^\s*export\s+default\s+(\w+)/m.exec(text) ?? []
   if (name === undefined) return false
@@ -47,11 +47,11 @@ export async function placesOf({ folder, files }: Project): Promise<{ path: stri
 export interface Settings {
   /** Folders and files that exist. */
   readonly deploy: readonly string[]
-  /** The folder of the built page, from the project's. */
+  /** The folder of the built page, relative to the project's folder. */
   readonly page: string | undefined
   /** The command that builds it. */
   readonly build: string | undefined
-  /** The path at which the page is served, such as `game/`. Undefined if its links decide. */
+  /** The path at which the page is served, such as `game/`. If undefined, it is inferred from the page's links (page-base.ts). */
   readonly base: string | undefined
 }
 
@@ -106,7 +106,7 @@ function settingsIn(text: string, invalid: (why: string) => CliError): Record<st
   throw invalid('has to have an object as "halley", such as {"deploy": ["src/server"]}')
 }
 
-/** Undefined if there is no such file. One in another encoding is read too: its deploy then tells the author what is wrong. */
+/** A file's text, or undefined if there is no such file. A file in an unknown encoding is read as Latin-1, so that its deploy can report the encoding. */
 export async function textOf(file: string): Promise<string | undefined> {
   try {
     return await readText(file).catch(() => readFile(file, 'latin1'))

@@ -47,7 +47,7 @@ export async function leftOutOf(folder: string, deployed: readonly string[]): Pr
   })
 }
 
-/** Undefined unless the file looks like a class or a workflow. @param isLibrary another file imports more than its types */
+/** Why the deploy leaves a file out. Undefined unless it looks like a class or a workflow. @param isLibrary another file imports more than its types */
 function reasonOf(file: string, text: string, isInPlace: boolean, isLibrary: boolean): string | undefined {
   const [usesHalley, hasClass] = [USES_HALLEY.test(text), CLASS.exec(text)]
   const hasWorkflow = USES_COMET.test(text) && ASYNC_FUNCTION.test(text)

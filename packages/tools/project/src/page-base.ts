@@ -26,10 +26,10 @@ export function baseOf(html: string, has: HasFile): string {
   return winner?.[0] ?? ''
 }
 
-/** The shortest beginning of a link without which it names a file of the page. */
+/** The base that a link suggests: the shortest prefix whose removal leaves the path of one of the page's files. */
 function prefixOf(path: string, has: HasFile): string | undefined {
   const starts = [0, ...Array.from(path.matchAll(/\//g), ({ index }) => index + 1)]
-  // Any folder would pass for the base of the page's own index.html.
+  // A link to a bare folder or its index.html does not count, because the page's own index.html would match under any base.
   const start = starts.find((at) => !/^(?:index\.html)?$/.test(path.slice(at)) && serves(path.slice(at), has))
   return start === undefined ? undefined : path.slice(0, start)
 }
@@ -38,7 +38,7 @@ function serves(path: string, has: HasFile): boolean {
   return [path, `${path}.html`, path.replace(/([^/])$/, '$1/').concat('index.html')].some(has)
 }
 
-/** The scripts and styles that the HTML loads, and that the page lacks if it is served at `base`. Without routes, all its links count. */
+/** The scripts and styles that the HTML loads, and that the page lacks if it is served at `base`. If the page has a 404.html, links to pages count too. */
 export function missingLinks(html: string, base: string, has: HasFile): string[] {
   const tags = has('404.html') ? /<(?:a|base|link|script)\b[^<>]*>/gi : /<(?:base|link|script)\b[^<>]*>/gi
   const links = linksIn(

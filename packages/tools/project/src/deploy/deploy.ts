@@ -51,9 +51,9 @@ export async function compileAll(files: readonly string[], chosenName?: string):
   return compiled
 }
 
-/** Whether a deploy would leave the class as it is. A share never shrinks, and a paused version stays paused. */
+/** Whether a deploy would leave the class as it is. A canary's percentage never falls, and a paused version stays paused. */
 export function isDeployed({ code }: Compiled, view: ClassView, percent = 100): boolean {
-  // The node writes the rules that a workflow inherits into its code.
+  // A workflow may inherit its replay rules from the deployed version. The node writes those into the code, so any of them may be in the hash.
   const stored = mayInheritRules(code)
     ? Object.values(RULES).map((rules) => workflowUnder(code, rules))
     : [code]
@@ -62,7 +62,7 @@ export function isDeployed({ code }: Compiled, view: ClassView, percent = 100): 
   return isCurrent && (percent <= view.percent || view.isPaused === true)
 }
 
-/** Asks the node whether it would take each one that has changed. @throws CliError the first refusal */
+/** Finds what is new or changed, and has the node check each such class in a dry run. @throws CliError the first refusal */
 export async function plan(all: readonly Compiled[], cluster: Cluster, percent = 100): Promise<Plan[]> {
   const present = new Map((await cluster.list()).map((view) => [view.name, view]))
   const plans: Plan[] = []

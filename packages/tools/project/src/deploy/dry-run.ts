@@ -73,7 +73,7 @@ const NOTHING: TriedUpgrade = {
   ...{ differences: [], failures: [], skipped: [], silent: [] }
 }
 
-/** The sum of the pages. It has a `next` if the sample has left instances out. */
+/** Tries the upgrade on one page of instances after the other, and sums the results. The sum has a `next` if the sample has left instances out. */
 async function tryAll(
   { name, code }: Plan,
   cluster: Cluster,

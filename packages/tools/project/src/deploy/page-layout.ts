@@ -1,5 +1,5 @@
-// Arranges the files of a built page as the nodes store them: below the page's base path, and with its settings in one more file. A node of
-// 0.3.0 knows no settings, and still finds each file at its address.
+// Arranges the files of a project's built web page as the nodes store them: below the page's base path, and with its settings in one more
+// file. A node of Halley 0.3.0 does not read the settings, but still finds each file at its address.
 
 import { HEADERS_FILE, HeaderRules, PAGE_SETTINGS_FILE, type PageSettings } from '@halley/class-model'
 import { decodeText } from '@halley/model'
@@ -8,7 +8,7 @@ import { baseOf, missingLinks } from '../page-base.ts'
 /** The bytes of each file, by its path. */
 export type Contents = ReadonlyMap<string, Buffer>
 
-/** The form in which bundlers name their output. Only the bundler or the author knows whether that is a hash, so this only decides about a note. */
+/** Matches names that seem to contain a content hash. Only the bundler or the author can be sure, so this only decides whether a note is printed. */
 const LOOKS_HASHED =
   /(?:^|\/)(?:assets|static|_astro|immutable)\/.*[.-](?=[\w-]*[A-Z\d])(?:[\w-]{8}|[\da-f]{9,64})\.[\w.]{1,12}$/
 
@@ -19,7 +19,7 @@ const OF_OTHER_HOSTS = [
 ]
 
 /**
- * @param chosenBase of the package.json. Default: the one that the page's links have
+ * @param chosenBase "halley.base" of the package.json. Default: the base that the page's links have
  * @param hashed the paths that the bundler has named after their contents
  */
 export function layOut(
@@ -30,7 +30,7 @@ export function layOut(
   const files = new Map(built)
   const rules = new HeaderRules(decodeLoosely(files.get(HEADERS_FILE)))
   files.delete(HEADERS_FILE)
-  // A build without prerendered pages may have only the file for its routes.
+  // A build without prerendered pages may have only 200.html, the fallback for all its routes.
   const index = (files.get('index.html') ?? files.get('200.html')) as Buffer
   files.set('index.html', index)
 

@@ -15,14 +15,14 @@ export interface Page {
   readonly files: readonly PageFile[]
   /** The hash by which a release names the page. */
   readonly hash: string
-  /** By their hashes. */
+  /** The contents of the files, cut into pieces, by the hash of each piece. */
   readonly pieces: ReadonlyMap<string, Buffer>
   /** What its author should know. */
   readonly notes: readonly string[]
 }
 
 /**
- * Undefined if the project has none.
+ * Builds the project's web page, and reads its files. Resolves to undefined if the project has no page.
  * @throws CliError BUILD_FAILED, FILE_INVALID, FILE_UNREADABLE; ModelError VALUE_TOO_LARGE, REQUEST_INVALID
  */
 export async function buildPage(project: string): Promise<Page | undefined> {
@@ -55,7 +55,7 @@ export async function buildPage(project: string): Promise<Page | undefined> {
 /** Runs a command. Its output goes to standard error, which leaves standard output to the deploy. */
 async function run(command: string, folder: string): Promise<void> {
   const name = Object.keys(process.env).find((one) => one.toUpperCase() === 'PATH') ?? 'PATH'
-  // As npm does for a script. The packages of a workspace lie further up.
+  // Puts node_modules/.bin of this folder and all above it on the PATH, as npm does for a script. A workspace's packages lie further up.
   const above = resolve(folder).split(sep)
   const bins = above.map((_, at) => [...above.slice(0, above.length - at), 'node_modules', '.bin'].join(sep))
   const env = { ...process.env, [name]: [...bins, process.env[name]].join(delimiter) }
@@ -72,7 +72,7 @@ interface Found extends Pick<PageFile, 'path' | 'bytes'> {
   readonly file: string
 }
 
-/** Files such as `.env` and `.DS_Store` stay behind. */
+/** Lists the files of the page. Hidden ones, such as `.env` and `.DS_Store`, are left out, except for `.well-known`. */
 async function filesIn(
   folder: string,
   root: string,

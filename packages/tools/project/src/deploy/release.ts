@@ -67,7 +67,7 @@ export interface EarlierRelease {
   readonly isPrevious: boolean
 }
 
-/** The latest release that has the code which these classes get back. Undefined if that is the current one, or there is none. */
+/** For an undo: the latest release that has the code to which these classes return. Undefined if that is the current release, or there is none. */
 export async function earlierRelease(
   target: Target,
   classes: readonly ClassView[]

@@ -5,7 +5,7 @@ import { warningsIn } from '@halley/model'
 import type { ClassView, TriedUpgrade } from 'halley'
 import type { Cluster } from './deploy.ts'
 
-/** One upgrade may take as long as its limits allow. */
+/** The timeout for a dry run of upgrades. It is long, because one upgrade may take as long as its limits allow. */
 const TRYING_MS = 600_000
 
 export function remoteClasses(target: Target): Cluster {

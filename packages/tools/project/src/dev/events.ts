@@ -16,6 +16,6 @@ export type DevEvent = { readonly text: string } & (
   | { readonly event: 'removed'; readonly source: string }
   /** Without a `source`, the error concerns the project or its page. */
   | { readonly event: 'failed'; readonly source?: string; readonly place?: Place }
-  /** `isBug`: the code has failed, and not by a refusal. */
+  /** `isBug`: the code has failed unexpectedly, rather than thrown a `Refusal`. */
   | { readonly event: 'logged'; readonly isBug: boolean; readonly place?: Place }
 )

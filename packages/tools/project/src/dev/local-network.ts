@@ -36,7 +36,7 @@ export async function startLocalNetwork({ data, ...options }: CreateNodeOptions)
   })
 }
 
-/** Lines are numbered by the clock, which these nodes share. */
+/** Merges the nodes' logs. Lines are numbered by the clock, which these nodes share, so they can be sorted. */
 function logsOf(stores: readonly Pick<ObjectStore, 'logs'>[]): ObjectStore['logs'] {
   return (key, after): Logged => {
     const all = stores.map((store) => store.logs(key, after))

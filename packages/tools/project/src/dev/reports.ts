@@ -39,7 +39,7 @@ export class DevEvents {
   }
 }
 
-/** A `Refusal` is the class's answer to its caller, and the adapter's own refusals come from generated code. */
+/** Whether a logged failure is a bug in the author's code. A `Refusal` is none, nor is an error of Halley's generated code, which has no place in a file. */
 function isUnexpected(failure: string): boolean {
   return (
     !/^HANDLER_THREW: \S+ threw Refusal\b/.test(failure) &&
@@ -47,7 +47,7 @@ function isUnexpected(failure: string): boolean {
   )
 }
 
-/** A bundle names its files from the folder of the main one. */
+/** The absolute place of an error. A bundle names its files relative to the folder of its main file. */
 function placeIn(main: string, { file = main, line, column }: Partial<Place>): Place {
   const path = [resolve(dirname(main), file), resolve(file)].find((one) => existsSync(one))
   return path === undefined

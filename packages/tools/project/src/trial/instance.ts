@@ -28,6 +28,7 @@ export async function newInstance(
     if (!outcome.ok) throw failure(file, outcome)
     return { ...outcome, rows: written }
   }
+  // A get with an empty list as its payload makes a class describe itself.
   const { reply } = await run({ event: 'get', payload: [] })
   const { ordered, methods } = reply as unknown as Instance
   // These events create the state themselves.

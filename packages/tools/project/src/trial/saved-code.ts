@@ -34,7 +34,7 @@ export async function* savedCode(file: string, end?: AbortSignal): AsyncGenerato
   }
 }
 
-// Folders are watched, not files, because editors replace a file by a new one.
+/** Waits for saves of a set of files. It watches their folders, because editors replace a file by a new one. */
 export class Saves {
   /** Whether every file in the watched folders counts. An import that has failed may name a file that is yet to be created. */
   ofAnyFile = false

@@ -29,7 +29,7 @@ export async function load(code: string) {
   }
 }
 
-/** The path of a bundle's file, which errors name from the folder of the main one. */
+/** The path of a file in a bundle. Errors name it relative to the folder of the main file. */
 export function fileOf(main: string, part: unknown): string {
   return typeof part === 'string' ? join(dirname(main), part) : main
 }

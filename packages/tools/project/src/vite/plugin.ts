@@ -31,7 +31,7 @@ export default function halley({ project = '.', flags = [], ...named }: HalleyOp
   /** The target is known only when the nodes have started. */
   let proxy: ProxyOptions = {}
   let allowedHosts: readonly string[] = []
-  /** What ends with each server that has used this plugin, the oldest first. */
+  /** The cleanup function of each server that has used this plugin, the oldest first. */
   const closers: (() => Promise<void>)[] = []
   return {
     name: 'halley',
@@ -112,7 +112,7 @@ function asLocal(toNode: ClientRequest, { headers }: IncomingMessage, allowedHos
   if (origin !== undefined) toNode.setHeader('origin', 'http://localhost')
 }
 
-/** Answers `/halley.json`. `halley dev` signs the user in whom the page's address names. */
+/** Serves `/halley.json`, the client's options. `halley dev` adds a JWT for the user that the page's address names. */
 async function sendOptions(
   page: string,
   node: string | undefined,
@@ -137,7 +137,7 @@ function follow({ ws, config: { logger } }: ViteDevServer, dev: DevProcess): () 
   const hear = (event: DevEvent): void => {
     const isError = event.event === 'failed' || (event.event === 'logged' && event.isBug)
     logger[isError ? 'error' : 'info'](event.text.replace(/^(?!halley)/gm, 'halley: '))
-    // Vite keeps an error for the first page that connects, by when it may be cured.
+    // Without a connected page, Vite would keep the error for the first one that connects, by when it may be fixed.
     if (isError && ws.clients.size > 0) ws.send(overlayOf(event))
     const isCure = event.event === 'deployed' || event.event === 'removed'
     if (isCure && isShown) {
