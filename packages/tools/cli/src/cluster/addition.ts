@@ -1,7 +1,7 @@
-// The files of a further node, and the changes to those of its cluster, as `halley cluster add` writes them.
+// Computes what `halley cluster add` writes: the files of a further node, and the changes to the files of its cluster.
 //
-// The folder is the only record of the cluster, and people edit its files. So the new node gets the present settings of the newest node,
-// and the other files only get longer lists.
+// The folder that `halley cluster init` made is the only record of the cluster, and people edit its files. So the new node gets the present
+// settings of the newest node (`model` below), and in the other files only the lists of addresses grow.
 import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { isAbsolute, join, normalize } from 'node:path'
@@ -38,7 +38,7 @@ const ONCE = ['moved', 'refill', 'rejoin', 'compact']
 /** Settings that name files which all nodes have. */
 const SHARED_FILES = ['secret-file', 'tokens', 'jwt-keys', 'page-options', 'webhooks', 'tracker-object']
 
-/** @param given undefined for this machine @throws CliError FILE_UNREADABLE, FILE_INVALID, REQUEST_INVALID */
+/** @param given the new node's host; undefined for this machine @throws CliError FILE_UNREADABLE, FILE_INVALID, REQUEST_INVALID */
 export async function addition(
   cluster: string,
   given: string | undefined,

@@ -1,7 +1,7 @@
 // Makes a self-signed TLS certificate for one host. Node.js can sign and read certificates, but cannot write one.
 import { isIP } from 'node:net'
 
-/** Apple's systems refuse a longer one. */
+/** Apple's systems refuse a certificate that is valid for longer. */
 const VALID_DAYS = 825
 const DAY_MS = 86_400_000
 
@@ -36,6 +36,6 @@ export async function selfSigned(
       { name: 'extKeyUsage', serverAuth: true }
     ]
   })
-  // Certificates are joined into one file.
+  // The certificate ends with a line break, because those of all nodes are joined into one file.
   return { cert: `${cert.trimEnd()}\n`, key }
 }

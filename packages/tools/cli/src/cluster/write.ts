@@ -6,7 +6,7 @@ import { dirname, join, resolve } from 'node:path'
 import { CliError, unwritable } from '@halley/cli-kit'
 
 /**
- * Makes a new folder, and never replaces the secrets in an existing one. All is written as drafts first, which are then renamed.
+ * Makes a new folder, and never replaces the secrets in an existing one. Everything is written under temporary names first, and then renamed.
  * @param files the text of each file, by its path in the folder
  * @param replaced the new text of files elsewhere
  * @throws CliError NAME_TAKEN, FILE_UNWRITABLE

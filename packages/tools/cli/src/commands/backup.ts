@@ -1,8 +1,8 @@
 // halley backup FOLDER: copies the databases of running nodes, one at a time. FOLDER gets a data folder for each, named after the node's
 // id. Until every named node is copied, FOLDER also holds a marker file, which makes `halley restore` refuse it.
 //
-// The copies are from different moments. So the groups of ordered objects keep a consistent snapshot in their databases meanwhile, whose id
-// is in the file CUT.
+// The copies are from different moments. So the groups of ordered objects keep a consistent snapshot in their databases meanwhile. The code
+// calls that snapshot a cut, and its id is in the file CUT.
 import { existsSync } from 'node:fs'
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -96,7 +96,7 @@ class Backup {
     for await (const { flaws } of surveyCopies(copies, await readCut(this.#folder)))
       for (const flaw of flaws) this.#say(`a restore of this backup will not be whole: ${flaw}`)
     const others = this.#connected.difference(this.#copied).size
-    // With fewer copies, all N homes of an object may be missing.
+    // The number of copies that a restore needs. With fewer, all N homes of an object may be missing.
     const needed = this.#copied.size + others - this.#n + 1
     const file = join(this.#folder, NEEDED_FILE)
     if (needed > 1) await writeFile(file, `${needed}\n`, { mode: 0o600, flush: true })
@@ -170,7 +170,7 @@ const NEEDED_FILE = 'NEEDED'
 
 export const TOO_FEW = 'N or more nodes are missing, and with them the objects that only they hold'
 
-/** How many copies the backup in this folder needs to have all objects. Without the file, one is enough, or the backup is older. */
+/** How many nodes' copies the backup in this folder needs to have all objects. Without the file, one is enough, or an older Halley made the backup. */
 export async function readNeeded(folder: string): Promise<number> {
   const file = join(folder, NEEDED_FILE)
   return existsSync(file) ? Number(await readFile(file, 'utf8')) : 1

@@ -44,7 +44,7 @@ import { showCounts } from '../runs/show.ts'
 /** How often --wait asks whether the sweep has finished, in milliseconds. */
 const POLL_MS = 500
 
-/** A node counts instances by reading all of them, and is silent meanwhile. */
+/** The timeout for counting instances. A node reads all of them to count them, and is silent meanwhile. */
 const COUNTING_MS = 600_000
 
 export function addClass(program: Command, terminal: Terminal): void {
@@ -233,7 +233,10 @@ async function listClasses(retries: Retries): Promise<ClassView[]> {
   return (await retries.ask({ method: 'GET', path: '/v1/classes' })).body.classes as ClassView[]
 }
 
-/** The status once there is nothing left to wait for. A migration that fails waits for a deploy. */
+/**
+ * Polls until the rollout, the migrations and the indexes are done, and returns the status. Failing migrations end the wait, since only a deploy cures
+ * them.
+ */
 async function finalStatusOf(options: NodeOptions, name: string, terminal: Terminal): Promise<ClassStatus> {
   const retries = new Retries(options, terminal)
   const isStuck = ({ migrating }: ClassView) => migrating && migrating.failing === migrating.instances
@@ -298,7 +301,7 @@ function showMigrations({ migrations = [] }: ClassStatus): string[] {
   return rows.length === 0 ? [] : ['', columns([['instance', 'migration', 'has reached the row'], ...rows])]
 }
 
-/** Nodes of earlier versions do not report them. */
+/** The table of failing timers. Nodes of earlier versions do not report any. */
 function showFailingTimers({ name, ordered, timersFailing, failingTimers = [] }: ClassStatus): string[] {
   if (failingTimers.length === 0) return []
   const rows = failingTimers.map(({ id, name, failures, due }) =>

@@ -1,4 +1,4 @@
-// halley cluster init HOST…: writes the files with which a guarded cluster starts. ../cluster/files.ts has their contents.
+// halley cluster init HOST…: writes the files for a production cluster, with a secret, tokens and TLS. ../cluster/files.ts has their contents.
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
 import type { Terminal } from '@halley/cli-kit'

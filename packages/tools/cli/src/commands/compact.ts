@@ -5,7 +5,7 @@ import { ask, example, firstNode, grouped, type NodeOptions, withNode } from '@h
 import type { Command } from 'commander'
 import type { Compacted } from 'halley'
 
-/** A node copies its whole database, and answers when that is done. */
+/** The timeout is long, because a node copies its whole database, and answers when that is done. */
 const TIMEOUT_MS = 24 * 3_600_000
 
 export function addCompact(program: Command, terminal: Terminal): void {

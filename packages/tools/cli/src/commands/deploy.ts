@@ -1,5 +1,5 @@
-// halley deploy: deploys the classes and workflows of a project (../project), or those in the named files. halley deploy KEY FILE: gives a
-// single object new code. Both keep the state.
+// halley deploy: deploys the classes, workflows and page of a project, or the classes in the named files; packages/tools/project has the steps.
+// halley deploy KEY FILE: gives a single object new code. Both keep the state.
 import { existsSync, statSync } from 'node:fs'
 import { extname } from 'node:path'
 import type { Terminal } from '@halley/cli-kit'
@@ -136,7 +136,10 @@ export function addDeploy(program: Command, terminal: Terminal): void {
   )
 }
 
-/** Deploys the classes, the workflows and the page of the project in a folder. */
+/**
+ * Deploys the classes, the workflows and the page of the project in a folder. It compiles and checks the classes, and builds the page; a dry
+ * run ends there. It then uploads the page, deploys the changed classes, and adds the release, which makes the page live.
+ */
 async function deployProject(
   command: Command,
   folder: string,
@@ -185,7 +188,7 @@ async function deployProject(
     )
   }
   if (page !== undefined) await upload(options, page, terminal)
-  // Nothing calls a new class yet, while the new version of another one may need it at once.
+  // New classes go first: nothing calls them yet, while the new version of another class may need them at once.
   const ordered = plans.toSorted((a, b) => Number(b.change === 'new') - Number(a.change === 'new'))
   const changed = ordered.filter(({ change }) => change !== 'unchanged')
   const deployed = await undoably(changed, options, terminal, () => apply(changed, classes, options.percent))
@@ -239,7 +242,7 @@ async function deployFiles(
   const deployed = await undoably(compiled, options, terminal, () =>
     apply(compiled, classes, options.percent)
   )
-  // Otherwise `halley rollback` would also take back the deploy before this one.
+  // This deploy is recorded as a release too. Otherwise `halley rollback` would also take back the deploy before it.
   const releases = await releasesAt(options)
   if (releases?.length && (await mayChange(options, ownerOf(releases))))
     await addRelease(

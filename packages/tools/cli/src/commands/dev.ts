@@ -107,7 +107,7 @@ export function addDev(program: Command, terminal: Terminal): void {
   )
 }
 
-/** Undefined for the file of a single object. */
+/** The project that the arguments name. Undefined if they name the file of a single object. */
 async function projectOf(
   command: Command,
   first: string,

@@ -1,4 +1,4 @@
-// halley export FILE: writes all objects of the network to a file, one per line. The folder ../exports has the format, and the code that
+// halley export FILE: writes all objects of the network to a file, one per line. packages/tools/exports has the format, and the code that
 // fetches the objects.
 
 import type { Terminal } from '@halley/cli-kit'

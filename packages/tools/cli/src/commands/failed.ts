@@ -1,4 +1,4 @@
-// halley failed …: lists, resends and discards the messages and webhooks that have failed for good.
+// halley failed …: lists, resends and discards the sends (messages and webhooks of ordered objects) that have failed permanently.
 
 import type { Terminal } from '@halley/cli-kit'
 import {

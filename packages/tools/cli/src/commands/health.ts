@@ -27,7 +27,10 @@ export function addHealth(program: Command, terminal: Terminal): void {
   example(withNode(command), 'halley health', 'until halley health --before-stop; do sleep 5; done')
 }
 
-/** A node below protocol level 14 knows no ordered objects, and would approve a stop that costs the groups of newer nodes their majority. */
+/**
+ * A reason against a stop, if the node is below protocol level 14 and others are not. It knows no ordered objects, and would approve a stop that costs
+ * their groups the majority.
+ */
 async function blindness(target: Target): Promise<string[]> {
   const { body } = await ask(target, { method: 'GET', path: '/v1/status' })
   const { forms = 0, others = [] } = (body.programs ?? {}) as Partial<ProgramsView>

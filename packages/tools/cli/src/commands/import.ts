@@ -44,7 +44,7 @@ export function addImport(program: Command, terminal: Terminal): void {
           warn(
             `the present onUpgrade of ${name} runs on the imported instances; "halley restore" brings back their code, too`
           )
-      // A resumed import has its save already, and --if-absent replaces nothing.
+      // The objects that the import replaces are saved first, for `halley undo`. A resumed import has its save already, and --if-absent replaces nothing.
       const isSaved = options.after === undefined && !options.ifAbsent
       const scope = { classes: [], keys: contents?.keys ?? ('unknown' as const) }
       let save: Save | undefined
@@ -73,7 +73,7 @@ export function addImport(program: Command, terminal: Terminal): void {
   )
 }
 
-/** The keys of a pipe are known only as they arrive. */
+/** Adds the key of each imported object to the save for `halley undo`. The keys in a pipe are known only as they arrive. */
 async function* noting(lines: AsyncIterable<Line>, save: () => Save | undefined): AsyncGenerator<Line> {
   for await (const line of lines) {
     if ('object' in line && !isReserved(markedKeyOf(line.object)))

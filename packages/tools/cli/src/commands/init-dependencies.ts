@@ -1,4 +1,4 @@
-// The packages of a new project: where its `halley-dht` comes from, and the call of npm that installs them.
+// For `halley init`: decides where a new project's dependency `halley-dht` comes from, and runs npm to install its packages.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'

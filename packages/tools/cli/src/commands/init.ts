@@ -16,7 +16,7 @@ const APP = 'halley-app'
 /** The name in the template of a lab. */
 const LAB = 'halley-lab'
 
-/** The template with React has the class of the plain one. */
+/** The files that the template with React takes from the plain one: the class and its test. */
 const SHARED = ['board.test.ts', 'board.ts']
 
 type Kind = 'app' | 'react' | 'object' | 'lab'

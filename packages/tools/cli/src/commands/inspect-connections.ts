@@ -1,10 +1,10 @@
-// The part of `halley inspect` that shows who has joined an instance.
+// The part of `halley inspect` that lists the clients that have joined an instance's room.
 
 import { ask, CliError, columns, grouped, printableLine, shortId, type Target } from '@halley/cli-kit'
 import { isClassName } from '@halley/model'
 import type { ConnectionsPage } from 'halley'
 
-/** The key is not that of a room, the node has no rooms, or the token or an open network lets it inspect but not see users. */
+/** Errors that only mean that there is nothing to show: the key is no room, the node has no rooms, or the caller may inspect but not see users. */
 const NOT_SHOWN =
   /^(CLASS_UNKNOWN|NOT_A_ROOM|ROOMS_UNSUPPORTED|ROUTE_UNKNOWN|RIGHT_MISSING|ADMIN_ONLY|NOT_A_HOME|KEY_INVALID)$/
 

@@ -121,6 +121,7 @@ function showRun(key: string): string {
   return `It is a run of a workflow, and its rows are its journal. "halley run show ${key.slice(0, at)} ${quoted(key.slice(at + 1))}" shows its steps.`
 }
 
+/** How much of each limit and budget the object has used. */
 function sharesOf({ versions, spent, limits }: Pick<Inspected, 'versions' | 'spent' | 'limits'>) {
   const budget = (limit: string, { spent: used, allowed }: BudgetUsage['bytes']) => ({ limit, used, allowed })
   const { operations, storage } = spent

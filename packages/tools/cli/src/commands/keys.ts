@@ -43,7 +43,7 @@ export function addKeys(program: Command, terminal: Terminal): void {
         const unread: string[] = []
         let [listed, isComplete] = [0, true]
         const options = { ...target, json }
-        // Each node has copies of other objects, whereas all list the same ordered ones.
+        // Nodes hold different always-writable objects, so all pages must come from one node. Any node lists the same ordered ones.
         const retries = new Retries(ordered ? options : await oneNode(options, terminal), terminal)
         for await (const page of withResumeHint(
           keyPages(retries, prefix, after, all ? undefined : DEFAULT_COUNT, ordered)

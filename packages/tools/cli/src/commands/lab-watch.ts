@@ -38,7 +38,7 @@ const SLACK = 1.5
 /** The start and end of an unbroken period in which a node was seen, in milliseconds since 1970. */
 type Period = readonly [first: number, last: number]
 
-/** An object that watches, and the intervals with which it was made. */
+/** An object that probes its neighbours, with the intervals at which it probes and collects. */
 interface Watcher {
   readonly key: string
   readonly everyMs: number
@@ -141,7 +141,7 @@ async function watcherAt(retries: Retries, key: string): Promise<Watcher> {
   return { key, everyMs, collectMs }
 }
 
-/** In a large overlay, a node that joins near the key hides the farthest one. */
+/** The filter `inSight` for an object, or undefined if it sees all nodes. In a large overlay, a node that joins near the key hides the farthest one. */
 async function sightOf(retries: Retries, key: string, periods: object): Promise<Observations['inSight']> {
   if (Object.keys(periods).length <= REPLICAS) return undefined
   const { body } = await retries.ask({ method: 'GET', path: '/v1/status' })

@@ -181,7 +181,7 @@ async function runLab(
   ).finally(() => terminal.status?.(''))
   const verdicts = lab.verdictsOf(study)
   terminal.out(json ? showJson(lab, study, folder, verdicts) : showStudy(lab, study, folder, verdicts))
-  // An undecided expectation fails the command only if its mean is out of bounds.
+  // The command fails if a mean is out of bounds, also where the seeds leave the expectation undecided.
   const misses = verdicts.filter(
     ({ found, expectation: { low, high } }) => found === undefined || found.mean < low || found.mean > high
   )

@@ -60,7 +60,7 @@ async function showLogs(key: string, options: LogsCommand, terminal: Terminal): 
   const targets = nodesOf(node).map((url) => ({ node: url, ...token }))
   const warn = (warning: string) =>
     terminal.err(json ? JSON.stringify({ warning }) : `halley: ${printableLine(warning)}`)
-  // This is how the log of an instance is read from nodes that are too old to tell each other.
+  // With --ordered and several nodes, each node is asked for its own lines. That works with nodes too old to collect each other's logs.
   const isAskedSingly = ordered && targets.length > 1
   const anyNode = { ...(targets[0] as Target), failover: failoverOf(node) }
   const ofClass = new ClassLog(isAskedSingly ? undefined : anyNode, key, warn)
@@ -94,7 +94,7 @@ async function showLogs(key: string, options: LogsCommand, terminal: Terminal): 
   while (follow && (await outputDrained())) {
     await setTimeout(POLL_MS)
     const lines = await ofClass.read().catch((error: unknown) => {
-      // The log of the object reports a node that is down.
+      // If the nodes' logs of the object are read too, those report a node that is down.
       if (!(error instanceof CliError)) throw error
       if (others().length === 0) ofClass.failed(error, onFailure)
       return []
@@ -124,7 +124,7 @@ class ClassLog {
   readonly #name: string
   readonly #query = new URLSearchParams()
   readonly #warn: (text: string) => void
-  /** What was said last about missing lines. */
+  /** The last warning or error code that was reported, so that it is not repeated. */
   #said = ''
 
   constructor(target: Target | undefined, key: string, warn: (text: string) => void) {
@@ -143,7 +143,7 @@ class ClassLog {
     const before = this.#query.get('next')
     try {
       for (let page = 0; page < PAGES; page++) {
-        // Any node can continue for another.
+        // The cursor `next` is valid at any node, so a failover loses nothing.
         const path = `${classPath(this.#name, 'logs')}?${this.#query}`
         const { body } = await ask(this.#target, { method: 'GET', path, isOneOfMany: true })
         const { lines: more, next, hasMore, lost, silent } = body as unknown as ClassLogs

@@ -111,7 +111,7 @@ async function restore(
   await checkImport(untilDamage(lines()), contents, retries, options)
   const readIntact = readAll && (() => untilDamage(readAll()))
   const addClasses = await prepareInstances(untilDamage(lines()), contents, readIntact, retries)
-  // A resumed restore has its save already, and --if-absent replaces nothing.
+  // The objects that the restore replaces are saved first, for `halley undo`. A resumed restore has its save already, and --if-absent replaces nothing.
   const save = async () =>
     void (await saveFirst('restore', { classes: [], code: changed, keys: contents.keys }, options, terminal))
   if (options.after === undefined && !options.ifAbsent) await save()
@@ -123,7 +123,7 @@ async function restore(
   await storeObjects(renumbered(lines(), await classes()), options, terminal, resumption)
 }
 
-/** Damaged objects are reported after all others. The pass that stores the objects does that. */
+/** The lines without the error for damaged objects, which comes after all others. Only the pass that stores the objects reports that error. */
 async function* untilDamage(lines: AsyncIterable<Line>): AsyncGenerator<Line> {
   try {
     yield* lines

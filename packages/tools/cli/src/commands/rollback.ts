@@ -1,4 +1,5 @@
 // halley rollback: returns to the previous release of the application, with its classes, workflows and page (docs/build/pages.md).
+// A class's `share` in a release is its canary: code that only some instances run.
 
 import type { Terminal } from '@halley/cli-kit'
 import {

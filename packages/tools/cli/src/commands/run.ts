@@ -137,7 +137,7 @@ async function follow(name: string, id: string, options: FollowOptions, terminal
   }
 }
 
-/** The error is the workflow's own, like that of a method. */
+/** Throws the error with which a run has ended. It is marked as a method's error, so the exit code is 3. */
 function throwIfFailed({ error, cleanupError }: RunStatus): void {
   if (error === undefined) return
   const { code, message, ...place } = endingError(error, cleanupError)

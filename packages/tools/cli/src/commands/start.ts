@@ -44,7 +44,7 @@ import {
 import { LOG_FORMATS, type LogFormat } from '../node/log-line.ts'
 import type { HostedApplication } from '../node/process.ts'
 
-/** The flags of the process and of its HTTP interface. The node's own flags come from the option tables (../flags.ts). */
+/** The flags of the process and of its HTTP interface. The node's own flags come from the option tables in `@halley/model`. */
 export interface StartCommand extends QuorumArguments, BittorrentArguments {
   readonly data: string
   readonly http: HostPort
@@ -289,7 +289,7 @@ function backupsOf({ data, backupEvery, backupFolder, backupKeep }: StartCommand
     folder: backupFolder ?? join(data, 'backups'),
     everyMs,
     keepMs,
-    // A schedule that has run with these minutes before has left nothing older.
+    // If `3m` was meant as months, older backups must stay. A schedule that really ran with these minutes has left none that old.
     ...(backupKeep?.bareMinutes !== undefined && { sparedBefore: wallMs() - keepMs - 2 * everyMs })
   }
 }
@@ -299,7 +299,7 @@ function keepArgument(text: string): Keep {
   return { ms, bareMinutes: /^[\d.,]+\s*m$/.test(trimPasted(text)) ? ms / 60_000 : undefined }
 }
 
-/** Mistakes in flags and variables with which earlier releases of Halley started. */
+/** Warnings of mistakes in flags and variables. They are no errors, because earlier releases of Halley started despite them. */
 function warningsOf(command: Command, options: StartCommand, webhooks: unknown = {}): string[] {
   const { backupEvery = BACKUP_EVERY_MS, backupKeep, config } = options
   const { ms = backupEvery, bareMinutes: minutes } = backupKeep ?? {}
@@ -318,7 +318,7 @@ function warningsOf(command: Command, options: StartCommand, webhooks: unknown =
   ].filter((warning) => warning !== false)
 }
 
-/** In `--zone $ZONE --tokens=FILE`, a variable that is not set makes the second flag the value of the first. */
+/** Warns of flags that became values: in `--zone $ZONE --tokens=FILE`, a variable that is not set makes the second flag the value of the first. */
 function swallowedFlags(command: Command): string[] {
   return command.options.flatMap((flag) => {
     const values: unknown[] = [command.getOptionValue(flag.attributeName())].flat()

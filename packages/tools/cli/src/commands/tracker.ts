@@ -25,7 +25,7 @@ import {
 import { ModelError, showDuration, trimPasted } from '@halley/model'
 import { Argument, type Command, InvalidArgumentError } from 'commander'
 
-/** A node is silent while it stores a list, which takes seconds for a million info-hashes, and longer on a slow network. */
+/** The timeout for storing a list. The node is silent meanwhile: seconds for a million info-hashes, and longer on a slow network. */
 const STORING_MS = 600_000
 /** The longest page that a node gives. */
 const PAGE = 10_000
@@ -43,7 +43,7 @@ export function addTracker(program: Command, terminal: Terminal): void {
     )
   const addDeny = () =>
     addChange(parent, terminal, 'deny', 'Take torrents down: end their swarms, and refuse them from now on.')
-  // Each node runs a tracker of its own, or none.
+  // Some nodes may run no tracker, so all requests of a command go to one node.
   for (const add of [
     addStatus,
     addSwarms,

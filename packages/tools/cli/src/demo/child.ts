@@ -1,5 +1,5 @@
 // Starts one node of `halley demo`: `halley start` in its own process. The node cannot outlive the demo, because it stops when its standard
-// input, which the demo holds open, is closed (../stop-request.ts).
+// input, which the demo holds open, is closed (packages/tools/cli-kit/src/stop-request.ts).
 import { type ChildProcess, spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'

@@ -1,4 +1,4 @@
-// Makes a call of each record of a file, from the id and the arguments that the user has typed:
+// For `halley call --each`: turns each record of a file into a method call, from the id and the arguments that the user has typed:
 //
 //   id          'user-{email}'     each {field} is replaced
 //   arguments   none               the record is the only argument

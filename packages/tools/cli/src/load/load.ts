@@ -47,7 +47,7 @@ export interface LoadPlan extends CallPattern {
 /** Calls in flight. They share the log entries and disk syncs of the nodes. */
 const CONCURRENCY = 64
 
-/** If the arguments of so many records at the start all do not fit, the mistake is in the command. */
+/** If the class refuses the arguments of this many first records, the mistake is in the command, and the load ends. */
 const FIRST_RECORDS = 10
 
 type Outcome = 'called' | 'skipped' | 'refused' | 'unknown'
@@ -78,7 +78,10 @@ export async function load(plan: LoadPlan, options: LoadOptions, terminal: Termi
   }
 }
 
-/** Another cluster, class or method has its own progress, and so has a class that was removed and deployed again. */
+/**
+ * A short hash of the cluster, the class and the method, which names the progress file. So each of these has its own progress, and so has a
+ * class that was removed and deployed again.
+ */
 async function purposeOf({ name, method }: LoadPlan, retries: Retries): Promise<string> {
   const get = async (path: string) => (await retries.ask({ method: 'GET', path })).body
   // The first part of an audience is the cluster's id.
@@ -153,7 +156,7 @@ class Load {
     return digestOf([this.#parts.purpose, id, args])
   }
 
-  /** Records are known by their position, so after an inserted one all later ones would be mistaken for others. */
+  /** Throws if a record differs from the one that an earlier load sent. Records are known by position, so an insertion would shift all later ones. */
   #checkUnchanged(call: RecordCall): void {
     const { progress, options } = this.#parts
     const { state, digest } = progress.read(call.number)

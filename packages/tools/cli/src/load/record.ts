@@ -1,4 +1,4 @@
-// What the readers of CSV and JSON have in common: a record, its largest size, and errors that name its line.
+// What the CSV and JSON readers of `halley call --each` have in common: a record, its largest size, and errors that name its line.
 
 import { CliError, exactJson } from '@halley/cli-kit'
 import { ModelError, type Value } from '@halley/model'

@@ -8,7 +8,7 @@ import { atLine, type FileRecord } from './record.ts'
 const HEAD_CHARACTERS = 65_536
 
 /**
- * @param fields those that every record has. They tell the header of a CSV file from a title
+ * @param fields the names of the fields that the calls need. They distinguish the header of a CSV file from a title
  * @throws CliError FILE_UNREADABLE, FILE_INVALID
  */
 export async function* readRecords(

@@ -18,7 +18,7 @@ const QUIET_MS = 100
  */
 const WARM_SECONDS = 5
 
-/** To be called when the node has started. Its timers do not keep the process running. */
+/** To be called when the node has started. Its timers do not keep the process running. @param hasSwarms whether the node serves BitTorrent */
 export async function tuneHeap(hasSwarms: boolean): Promise<void> {
   await setTimeout(SETTLED_MS, undefined, { ref: false })
   // The code compiled so far is saved for the next start. A process that is killed later could not save it.

@@ -12,7 +12,7 @@ export type LogFormat = (typeof LOG_FORMATS)[number]
 export function logLine({ at, details, ...fields }: LogEvent, format: LogFormat): string {
   const time = new Date(at).toISOString()
   const { level, message, cause, remedy } = fields
-  // `fields` comes again, so that no detail can replace a part of it.
+  // `fields` is spread twice: first for the order of the keys, and last so that no detail can replace one of them.
   if (format === 'json') return oneLine(JSON.stringify({ time, ...fields, ...details, ...fields }))
   const why = cause === undefined ? '' : `: ${cause}`
   const advice = remedy === undefined ? '' : `. ${remedy}`

@@ -10,7 +10,7 @@ import { type Replayed, replayJournal, TRIAL_SANDBOX } from '@halley/testing/tri
 import type { JournalEntry } from 'halley'
 import { readJournal, type SavedRun } from './requests.ts'
 
-/** A full journal, whose bodies grow in JSON. */
+/** The largest file with a journal. It leaves room for a full journal, whose bodies take more bytes as JSON. */
 const JOURNAL_FILE_BYTES = 256 * 1024 * 1024
 
 /** @throws CliError REPLAY_DIFFERS, or what the code throws */
