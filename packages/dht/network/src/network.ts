@@ -126,7 +126,15 @@ export async function createLibp2pNetwork(
     announce,
     announced: (addresses) => reachability?.announce(addresses) ?? addresses,
     isVisitor: (): boolean => network.isVisitor,
-    gater: { ...dialBack.gater, ...inbound.gater },
+    gater: {
+      ...dialBack.gater,
+      ...inbound.gater,
+      // libp2p asks this as soon as a transport has connected.
+      denyOutboundConnection: (): boolean => {
+        network.hasReachedAddress = true
+        return false
+      }
+    },
     agent: options.agent ?? AGENT,
     bootstrap: pinned,
     mdns: options.mdns === true,
@@ -161,6 +169,8 @@ export async function createLibp2pNetwork(
 
 class Libp2pNetwork implements Network {
   readonly self: NodeId
+  /** Whether anybody has accepted a connection from this node. */
+  hasReachedAddress = false
   readonly #host: Host
   readonly #services: ProgramServices
   readonly #tuning: NetworkTuning
@@ -411,12 +421,20 @@ class Libp2pNetwork implements Network {
     if (isFirst) return
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#firstJoin = resolve
-    const late = setTimeout(resolve, this.#tuning.joinTimeoutMs)
+    const { joinTimeoutMs, dialTimeoutMs } = this.#tuning
+    const late = setTimeout(() => {
+      if (joinTimeoutMs >= dialTimeoutMs) this.#presence.reportUnanswered()
+      resolve()
+    }, joinTimeoutMs)
+    // The nodes of the previous run may be gone. So the start waits longer only if one is there, or if the operator has named others.
+    const isAlone = (): boolean => !this.hasReachedAddress && this.#host.getConnections().length === 0
+    const alone = setTimeout(() => bootstrap.length === 0 && isAlone() && resolve(), REJOIN_MS)
     this.#presence.keepDialingBootstrap(bootstrap)
     for (const [peer, addresses] of lost) this.#directory.learn(peer, addresses)
     this.#presence.redial(lost.map(([peer]) => peer))
     await promise
     clearTimeout(late)
+    clearTimeout(alone)
   }
 
   addresses(): string[] {

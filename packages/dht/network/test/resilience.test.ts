@@ -1,6 +1,7 @@
 // Nodes that stop, restart, get lost and come back, and nodes that connect to each other at the same moment.
 import assert from 'node:assert/strict'
-import { type AddressInfo, createServer } from 'node:net'
+import { type AddressInfo, connect, createServer } from 'node:net'
+import { pipeline } from 'node:stream'
 import { after, describe, it } from 'node:test'
 import { freePort } from '../../../../test/support/program.ts'
 import { until } from '../../../../test/support/wait.ts'
@@ -111,6 +112,27 @@ describe('a peer', () => {
       met: new Map([[peer.self, addresses]])
     })
     await recorder.until('the peer', () => recorder.connected.has(peer.self), 15_000)
+  })
+
+  it('met before is waited for at a restart if it is slow, and an address where nobody listens is reported by then', async (t) => {
+    const peer = await startNode(new Recorder())
+    const port = Number(/\/tcp\/(\d+)/.exec(peer.addresses()[0]!)![1])
+    const slow = createServer((near) => {
+      near.on('error', () => {})
+      setTimeout(() => pipeline(near, connect(port, '127.0.0.1'), near, () => {}), 1_000)
+    })
+    await new Promise<void>((resolve) => slow.listen(0, '127.0.0.1', resolve))
+    t.after(() => slow.close())
+    const met = new Map([[peer.self, [`/ip4/127.0.0.1/tcp/${(slow.address() as AddressInfo).port}`]]])
+    const recorder = new Recorder()
+    const node = await startNode(recorder, { met, joinTimeoutMs: 60_000, dialTimeoutMs: 60_000 })
+    assert.ok(recorder.connected.has(peer.self))
+    await stop(node, peer)
+
+    const onBootstrapFailed = t.mock.fn()
+    const dead = { bootstrap: ['/ip4/127.0.0.1/tcp/1'], joinTimeoutMs: 300, dialTimeoutMs: 300 }
+    await stop(await startNode(Object.assign(new Recorder(), { onBootstrapFailed }), dead))
+    assert.equal(onBootstrapFailed.mock.callCount(), 1)
   })
 
   it('that is silent does not hold up the restart of a node that has reached another peer', async (t) => {

@@ -73,7 +73,7 @@ export class Presence {
   /** Bootstrap addresses that were not dialled yet. */
   readonly #untried = new Set<string>()
   /** Bootstrap addresses that have neither answered nor been reported, and since when they are dialled. */
-  readonly #unanswered = new Map<string, number>()
+  readonly #unanswered = new Map<string, { readonly sinceMs: number; reason?: string }>()
   #stopped = false
 
   constructor(
@@ -129,8 +129,19 @@ export class Presence {
   keepDialingBootstrap(addresses: readonly string[]): void {
     for (const address of addresses) {
       this.#untried.add(address)
-      this.#unanswered.set(address, steadyMs())
+      this.#unanswered.set(address, { sinceMs: steadyMs() })
       this.#redialer.redial(address, true, 0)
+    }
+  }
+
+  /** Reports the bootstrap addresses that have never answered, if this node is still alone. */
+  reportUnanswered(addresses: readonly string[] = [...this.#unanswered.keys()]): void {
+    if (this.#identified.size > 0 || this.#stopped) return
+    const silence = `no answer within ${showDuration(this.#tuning.dialTimeoutMs)}`
+    for (const address of addresses) {
+      const reason = this.#unanswered.get(address)?.reason ?? silence
+      this.#unanswered.delete(address)
+      this.#parent.events.onBootstrapFailed?.(address, reason)
     }
   }
 
@@ -401,13 +412,10 @@ export class Presence {
       this.#unanswered.delete(address)
       return connection
     } catch (error) {
-      const since = this.#unanswered.get(address)
-      const isLasting = since !== undefined && (signal.aborted || steadyMs() - since >= dialTimeoutMs)
-      if (isLasting && this.#identified.size === 0 && !this.#stopped) {
-        this.#unanswered.delete(address)
-        const reason = signal.aborted ? `no answer within ${showDuration(dialTimeoutMs)}` : messageOf(error)
-        this.#parent.events.onBootstrapFailed?.(address, reason)
-      }
+      const failing = this.#unanswered.get(address)
+      if (failing !== undefined && !signal.aborted) failing.reason = messageOf(error)
+      if (failing !== undefined && (signal.aborted || steadyMs() - failing.sinceMs >= dialTimeoutMs))
+        this.reportUnanswered([address])
       throw error
     } finally {
       this.#untried.delete(address)

@@ -401,8 +401,6 @@ async function joinNetwork(
     agent: formatPeerVersion(OWN_VERSION),
     bootstrap,
     met: addressBook.nodes,
-    // Nodes from the address book may be gone, so the start waits longer only for those that the operator named.
-    ...(bootstrap.length === 0 ? { joinTimeoutMs: 500 } : {}),
     mdns: mdns ?? false,
     upnp: upnp ?? false,
     transports: [transports ?? []].flat(),
