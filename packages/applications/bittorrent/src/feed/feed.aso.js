@@ -1,5 +1,5 @@
 // feed.aso.js: the ordered object that numbers the entries of the trackers' feed (feed.ts). Each batch is a row, under the position of its
-// last entry. Gateways read the rows directly. A source is one start of a gateway, and numbers its own entries.
+// last entry. Gateways read the rows directly.
 const batches = comet.rows.within('batch/')
 /** For each source, the number of its last entry that is in the feed. */
 const sources = comet.rows.within('source/')

@@ -1,8 +1,8 @@
-// item.aso.js: the Halley object that holds one item of BitTorrent's DHT (BEP 44, see item.ts) for all gateways. An item without a public
-// key never changes. An item with one accepts a value that is signed with that key and has a higher sequence number (`seq`). A get returns
-// the state, which the reader must verify: an item is named by a SHA-1 hash, and handlers can compute only SHA-256.
+// item.aso.js: an item of BEP 44, as several gateways agree on it. One without a key never changes; one with a key takes what its holder
+// has signed, with a number that grows. Who asks sees the state, and should verify it: only SHA-256 is to be had here, and an item's name
+// is a SHA-1.
 const LIFETIME_MS = 7_200_000 // from the last put
-const ONCE_MS = 600_000 // repeats within this time are not written, as a client puts an item at eight gateways in a row
+const ONCE_MS = 600_000 // the same, put at eight gateways one after the other, is written once
 
 export default {
   replication: { lifetime: LIFETIME_MS },
@@ -11,7 +11,6 @@ export default {
   salt: null,
   seq: null,
   sig: null,
-  // When the item was last written, in milliseconds since 1970.
   heardAt: 0,
   onPut() {
     this.heardAt = comet.getSystemTime()
@@ -29,7 +28,7 @@ export default {
     this.sig = sig
     return this.renewed()
   },
-  // Restarts the lifetime. That happens only when `lifetime` changes, so it alternates between two values a millisecond apart.
+  // The lifetime begins anew when it changes: by one millisecond, and back the next time.
   renewed() {
     const { lifetime } = this.replication
     this.heardAt = comet.getSystemTime()

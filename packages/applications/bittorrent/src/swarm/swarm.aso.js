@@ -1,27 +1,27 @@
-// swarm.aso.js: the Halley object that holds the peers of one torrent (a swarm). A put of `news` announces peers. A get returns the peers
-// nearest to the caller, and some at random, so that the swarm does not fall apart into neighbourhoods. A full object sets `branches`, the
-// number of further objects among which the gateways spread later peers (swarm.ts).
+// swarm.aso.js: the peers of a swarm, and who is near whom. A put of `news` announces peers; a get answers those that are nearest to
+// who asks, and some at random, so that the swarm does not fall apart into neighbourhoods. When there are too many for one object, it
+// says how many others shall share those that come from then on: branches.
 //
-// `peers` is a byte array with one record for each peer: the address (4 bytes, or 16), the port (2), the time of its last announcement (2,
-// in units of four seconds), its kind (1: the sum of SEED, PLACED, COMPLETED and UNSAID), and its network coordinates (record.ts): a height
-// in milliseconds (1), and a point (three times 2, in quarters of a millisecond). A peer's name is its address and port.
+// Peers stand in one string of bytes, a record each: the address (4 bytes, or 16), the port (2), when it was heard of (2, in units of
+// four seconds), its kind (1: the sum of SEED, PLACED, COMPLETED and UNSAID), its height in milliseconds (1), and its place (three times 2, in
+// quarters of a millisecond).
 const BESIDES = 12 // bytes of a record besides the address
-const STALE = 675 // time units, 45 minutes: a peer that announces every half hour may be late once
-const FULL = 450 // with this many peers the object splits into branches
-const ROOM = 900 // a put that could lead to more peers is refused
-const SLICE = 256 // peers that are merged at a time, so that their names fit into memory
-const FAR_MS = 200 // the distance assumed without coordinates
-const SEED = 1 // the peer has the complete download
-const PLACED = 2 // the peer's coordinates are known
-const COMPLETED = 4 // the peer's completed download was counted, or is about to be
-const UNSAID = 8 // the peer did not say whether it is a seed, as is common in the DHT, so its earlier flag holds
+const STALE = 675 // units, 45 minutes: who announces every half hour may be late once
+const FULL = 450 // peers, from which on others share
+const ROOM = 900 // peers that a put may bring it to
+const SLICE = 256 // peers that are merged at a time, so that their names find room
+const FAR_MS = 200 // for whom nobody has measured
+const SEED = 1 // it has everything
+const PLACED = 2 // its place is known
+const COMPLETED = 4 // that it has completed its download was counted, or is to be
+const UNSAID = 8 // it did not say whether it has everything, as many clients by the DHT: what it said before holds
 
 export default {
-  bytes: 4, // the length of an address
+  bytes: 4, // of an address
   peers: new Uint8Array(),
-  completed: {}, // completed downloads, by the node that counted them
+  completed: {}, // downloads that ended, by the node that counted them
   branches: 0,
-  news: null, // the announcements of the put that creates the object
+  news: null, // of the put that makes the object
 
   onPut() {
     if (!this.takes(this.news)) return null
@@ -31,13 +31,12 @@ export default {
   onUpdate({ news }) {
     if (!this.takes(news)) return null
   },
-  // Applies a batch: the records of `peers`, and the names of those that are `gone`. Returns false if it is malformed or too large.
   takes(news) {
     const { peers, gone = new Uint8Array(), completed = 0 } = news ?? {}
     if (!(peers instanceof Uint8Array && gone instanceof Uint8Array && completed >= 0)) return false
     if (peers.length % this.size() !== 0 || gone.length % (this.bytes + 2) !== 0) return false
     if (this.peers.length + peers.length > ROOM * this.size()) return false
-    // The records are dated now, whatever the clock of their gateway says.
+    // They were heard of now, whatever the clock of their gateway says.
     const now = unitsOf(comet.getSystemTime())
     for (let at = this.bytes + 2; at < peers.length; at += this.size()) {
       peers[at] = now >> 8
@@ -52,7 +51,7 @@ export default {
   size() {
     return this.bytes + BESIDES
   },
-  // Adds records. Of two records of a peer, the newer one stays, or the incoming one if `isNews`. Returns how many were COMPLETED in both.
+  // Of two records of a peer the younger one stays, or the one that is news. Answers how many have completed what was counted before.
   merge(peers, isNews) {
     const [size, width] = [this.size(), this.bytes + 2]
     let again = 0
@@ -86,14 +85,13 @@ export default {
     if (this.peers.length >= FULL * this.size()) this.branches = 16
     return again
   },
-  // Removes the peers with these names.
   part(gone) {
     const width = this.bytes + 2
     const names = new Set()
     for (let at = 0; at < gone.length; at += width) names.add(nameOf(gone, at, width))
     this.keep((at) => !names.has(nameOf(this.peers, at, width)))
   },
-  // Removes stale peers. A record that is dated slightly in the future stays: it was written before a clock was set back.
+  // One that is a little in the future was heard of before a clock was set back.
   forget(now) {
     this.keep((at) => (ageOf(this.peers, at + this.bytes, now) + STALE) % 65_536 <= 2 * STALE)
   },
@@ -125,7 +123,7 @@ export default {
       const end = at + bytes
       const kind = table.getUint8(end + 4)
       counts[kind & SEED ? 0 : 1]++
-      if (index >= FULL) continue // a later get ranks others: ranking all would exceed the handler's limits
+      if (index >= FULL) continue // others the next time: measuring all would take more than a handler may
       let quarters = FAR_MS * 4
       if (from && kind & PLACED) {
         const across = table.getInt16(end + 6) - x
@@ -133,8 +131,8 @@ export default {
         const above = table.getInt16(end + 10) - z
         quarters = Math.hypot(across, along, above) + table.getUint8(end + 5) * 4
       }
-      // A sort key of three parts: the distance, then a random number that shuffles the peers of one gateway, and in the last 16 bits
-      // the record's offset.
+      // When these are sorted, what is near comes first, and of the peers of one gateway others each time; the last 16 bits are where
+      // the record is.
       const order = (Math.floor(quarters * 4) * 1_024 + ((index * odd) % 1_024)) * 65_536 + at
       if (kind & SEED) seeds.push(order)
       else leechers.push(order)
@@ -147,7 +145,7 @@ export default {
       branches: this.branches
     }
   },
-  // The addresses of all peers, for a caller that counts them.
+  // Who wants to count them gets the addresses of all.
   everybody() {
     const [size, width] = [this.size(), this.bytes + 2]
     const seeds = []
@@ -162,7 +160,7 @@ export default {
     }
     return { seeds: named(seeds), leechers: named(leechers), branches: this.branches }
   },
-  // The addresses of up to `most` peers: three quarters are the nearest, and the rest are random. `orders` has the sort keys from `onGet`.
+  // The addresses of the nearest; of which a quarter are others, drawn.
   offer(orders, most) {
     const sorted = new Float64Array(orders).sort()
     const count = Math.min(most, sorted.length)
@@ -180,7 +178,7 @@ export default {
     }
     return offered
   },
-  // Merges siblings: keeps the peers of all, and each node's highest count of completed downloads.
+  // Versions that were written apart: all peers of each, and what each node has counted.
   onMerge(siblings) {
     for (const { state } of siblings.slice(0, -1)) {
       this.merge(state.peers)
@@ -189,7 +187,7 @@ export default {
         this.completed[node] = Math.max(this.completed[node] ?? 0, count)
     }
   },
-  // An object without peers deletes itself. One that has split first drops its branches and takes peers again; a large swarm soon splits it again.
+  // Without peers it ends. Where others have shared them it takes peers again first: if they are many, it soon says so again.
   onTimer() {
     this.forget(unitsOf(comet.getSystemTime()))
     if (this.peers.length > 0) return
@@ -205,5 +203,5 @@ const nameOf = (table, at, width) => String.fromCharCode.apply(null, table.subar
 
 const seenOf = (table, end) => table[end + 2] * 256 + table[end + 3]
 
-// A record's age in time units. `end` is the offset at which its IP address ends. Times wrap around after three days.
+// Units since a record was heard of: its time is behind an address that ends there. Times begin again after three days.
 const ageOf = (table, end, now) => (now - seenOf(table, end) + 65_536) % 65_536

@@ -1,5 +1,4 @@
-// The class whose instances are the archive's restic repositories. It has a row for each file, whose value is the file's upload: the string
-// that says where its content is (archive.ts). Only the owner can use a repository.
+// A restic repository: a row for each file, with the upload that holds its pieces. Only its owner can use it.
 import { comet, Refusal } from 'halley-dht/object'
 
 /** By `TYPE/NAME`, or `config`. */
@@ -11,7 +10,7 @@ const PAGE = 500
 export default class Repository {
   /** Hash of the owner's secret. */
   owner = ''
-  /** Whether the migration from the format of earlier versions is complete (folders.ts). */
+  /** The repository has all files that an earlier version stored. */
   isAdopted = false
 
   create(secret: string) {
@@ -49,7 +48,7 @@ export default class Repository {
     return page.flatMap(({ key }) => this.remove(secret, key))
   }
 
-  /** Adds files that folders.ts migrates from the format of earlier versions. `isLast` completes the migration. */
+  /** See folders.ts. */
   adopt(secret: string, prefix: string, uploads: Record<string, string>, isLast: boolean) {
     this.create(secret)
     if (this.isAdopted) return

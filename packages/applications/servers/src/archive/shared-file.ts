@@ -1,5 +1,4 @@
-// The class whose instances are the archive's plain files, each named by its hash. An instance has a row for each user who has stored the file,
-// and stays until the last of them deletes it. An upload is the string that says where the content is (archive.ts).
+// A file that is named by its hash. It has a row for each user who has stored it, and stays until the last of them deletes it.
 import { comet, Refusal } from 'halley-dht/object'
 
 export default class SharedFile {
@@ -9,14 +8,14 @@ export default class SharedFile {
     return this.upload
   }
 
-  /** Records that this user has stored the file. Returns the upload to use, which is the first one that was stored. */
+  /** Returns the upload that has the file. The first one stays. */
   keep(secret: string, upload: string) {
     comet.rows.put(comet.hash(secret), true)
     this.upload ??= upload
     return this.upload
   }
 
-  /** Removes this user's row. Returns the uploads that are no longer needed. @param hadFolder the user had the file in the old format too (folders.ts) */
+  /** Returns the uploads that are no longer needed. @param hadFolder an earlier version had the file for this user */
   release(secret: string, hadFolder: boolean) {
     if (!comet.rows.get(comet.hash(secret)) && hadFolder) return []
     if (this.upload === undefined) throw new Refusal('NOT_FOUND', 'there is no such file')

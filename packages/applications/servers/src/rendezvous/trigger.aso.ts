@@ -1,6 +1,6 @@
-// The object behind one rendezvous name: a trigger, as in the Internet Indirection Infrastructure (i3). A packet that is sent to the name goes
-// to all listeners, which long-poll with a get. The listeners are kept in `local` at the node that runs the object. Nothing is stored for a
-// packet, so a packet costs a message to the object, and one to each listener.
+// A trigger, as in the Internet Indirection Infrastructure (i3): what is sent to its name goes to all that listen. The listeners are kept
+// in `local` at the node that runs the object. Nothing is stored for a packet, so a packet costs a message to the object, and one to each
+// listener.
 import type { ActiveObject, Comet } from 'halley-dht/object'
 
 declare const comet: Comet
@@ -58,7 +58,6 @@ interface Listener {
 
 declare const local: { listeners?: Record<string, Listener> }
 
-// The limits: a listener's time without a poll, a signature's age, the listeners of a name, and the packets and bytes that wait for one.
 const GONE_MS = 20_000
 const SIGNED_MS = 300_000
 const LISTENERS = 100

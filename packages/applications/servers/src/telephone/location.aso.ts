@@ -1,4 +1,4 @@
-// The Halley object that holds a SIP user's record in the location service: the password, and the phones that are currently registered.
+// A SIP user's record in the location service: the password, and the phones that are currently registered.
 import type { ActiveObject, Comet } from 'halley-dht/object'
 
 declare const comet: Comet

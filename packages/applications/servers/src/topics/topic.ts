@@ -1,5 +1,4 @@
-// The class whose instances are the topics of the notification server. A topic has a row for each message of the last 12 hours, and for each
-// scheduled one, which a timer publishes when it is due.
+// A topic: a row for each message of the last 12 hours, and for each scheduled one. A timer publishes those.
 import { comet, Refusal } from 'halley-dht/object'
 
 export interface Entry {
@@ -22,9 +21,8 @@ const PAGE = { rows: 40, characters: 24_000 }
 export default class Topic {
   /** The id of the latest message. */
   last = ''
-  /** The number of scheduled messages. */
   waiting = 0
-  /** Whether the migration from the format of earlier versions is complete (shelves.ts). */
+  /** The topic has all messages that an earlier version stored. */
   isAdopted = false
 
   /** Returns the message's id. @param name cancels the scheduled message of that name */
@@ -59,7 +57,7 @@ export default class Topic {
     return ids.filter((id) => messages.list({ start: id, limit: 1 })[0]?.key === id)
   }
 
-  /** Adds a message that shelves.ts migrates. One with a name is scheduled. A call without a message completes the migration. */
+  /** See shelves.ts. A message with a name is a scheduled one. Without a message, all have been adopted. */
   adopt(entry?: Entry, name?: string) {
     if (this.isAdopted) return
     if (entry === undefined) this.isAdopted = true

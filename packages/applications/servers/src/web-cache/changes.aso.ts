@@ -1,6 +1,5 @@
-// The object that lists the pages that clients have lately changed, with a POST for example. All proxies of the web cache watch it, and drop
-// those pages from memory. The list is short. Unlike with purges, an overflow costs the site nothing: a proxy that has missed a change
-// reads its pages from the Halley network again.
+// The pages that clients have lately changed, with a POST for example. All proxies watch this list, and drop them from their memory.
+// Unlike a purge, a change that falls off the list costs the site nothing: a proxy that has missed it reads its pages from the network again.
 import type { ActiveObject } from 'halley-dht/object'
 
 export interface Changes {
@@ -21,7 +20,7 @@ export default {
     return this
   },
 
-  /** Raises the count and empties the list, so that each proxy finds that it has missed a change, and drops its pages. */
+  /** Each proxy then finds that it has missed something. */
   onMerge(siblings) {
     return { count: Math.max(...siblings.map(({ state }) => state.count)) + 1, recent: [] }
   },

@@ -1,4 +1,4 @@
-// The object that lists the web cache's live proxies or name servers (directory.ts). Each renews its entry while it is up.
+// The list of live proxies. Each renews its entry while it is up.
 import type { Coordinate } from 'halley-dht'
 import type { ActiveObject, Comet } from 'halley-dht/object'
 

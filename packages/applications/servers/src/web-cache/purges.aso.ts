@@ -1,11 +1,11 @@
-// The object that lists a web site's purges, which all proxies of the web cache watch. Purges are numbered, so that no clock decides which copy is too old.
+// A web site's purge list, which all proxies watch. Purges are numbered, so that no clock decides which copy is too old.
 import type { ActiveObject } from 'halley-dht/object'
 
 export interface Purges {
   count: number
-  /** The number of the last purge of the whole site. Copies that were fetched before it are invalid, whatever their path. */
+  /** Copies that were fetched before this purge are gone, whatever their path. */
   all: number
-  /** The number of the latest purge of each path. A trailing `*` makes it a prefix. */
+  /** The latest purge of each path. A trailing `*` makes it a prefix. */
   paths: Record<string, number>
 }
 
