@@ -1,5 +1,6 @@
-// Which changes of an ordered object's attachments (model/attachments.ts) an event commits. A handler's changes share the fate of its
-// changes to `this`, and each handler of an event sees those of the earlier ones.
+// Decides which changes to an ordered object's attachments an event commits, and which broadcasts it sends. Attachments are the records beside the state,
+// such as rows (model/src/attachments.ts). A handler's changes to them are kept or dropped together with its changes to `this`. Each handler of an event sees
+// the changes of the earlier handlers.
 import { type AttachmentChange, type Attachments, type Broadcast, ChangedAttachments } from '@halley/model'
 import type { Invocation, Outcome } from './invocation.ts'
 import { allOf } from './invocation.ts'
@@ -13,7 +14,7 @@ export function attachmentsAfter({ attachments, outcomes }: EventFacts): Attachm
     : new ChangedAttachments(attachments, earlier)
 }
 
-/** The outcome without its changes of attachments, if its state is not kept either: it refused, or was only asked to allow a deploy. */
+/** Drops the outcome's attachment changes and broadcasts if its state is dropped too: the handler refused, or was only asked to allow a deploy. */
 export function withoutDroppedAttachments(
   request: TurnRequest,
   { event }: Invocation,

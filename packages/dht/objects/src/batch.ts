@@ -1,7 +1,8 @@
-// Lets the calls that wait for one object share one job of the sandbox. Gets of an object with an onGet do the same.
+// Batches the calls that wait for one object into one job of the sandbox. Gets of an object with an onGet are batched too.
 //
-// When a turn invokes its handler, the turns that queue behind it go into the same job. The sandbox runs each on the state that the last
-// successful one left. Every turn then passes the gate and takes its steps as if it were alone, except that its outcome is ready:
+// A turn is one execution of an event (turn.ts), and the gate is the object's lock (mailbox.ts). When a turn invokes its handler, the turns that queue behind
+// it go into the same job. The sandbox runs each on the state that the last successful one left. Every turn then takes the gate and its steps as if it were
+// alone, except that its handler's outcome is ready:
 //
 //   the job     [ A  B  C ]
 //   the gate    A: outcome ──► commit    B: read ──► budgets ──► outcome ──► commit    C: read ──► …
@@ -42,7 +43,7 @@ export class Batch implements TurnBatch {
   readonly #members: Member[]
   /** The member that was the last to take its outcome. */
   #at = 0
-  /** The version that the next member has to find. */
+  /** The version of the object that the next member must see, or else its outcome is invalid. */
   #dot: Dot
   /** The time of the later members' handlers. */
   readonly #time: Millis
@@ -135,7 +136,7 @@ function mayJoin({ request, target, discards, isAlone, facts, startedAt }: Turn,
   return (target ?? instance ?? mail ?? source ?? watching ?? pin) === undefined
 }
 
-/** Whether the changes that the sandbox has passed on to later members are those of the object. */
+/** Whether the object is as the sandbox assumed for later members: this member's changes were written, or it has made none. */
 function isAsAssumed({ outcome, hasWritten }: Member): boolean {
   if (outcome?.ok !== true) return true
   return hasWritten || !(outcome.stateChanged || outcome.localChanged || outcome.attached !== undefined)

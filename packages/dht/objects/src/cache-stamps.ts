@@ -1,13 +1,14 @@
-// Remembers which heap of the sandbox belongs to the stored version of an ordered object that uses `comet.cached`.
+// For an ordered object that uses `comet.cached`, the sandbox keeps its heap between runs. This file tracks whether that heap still matches the stored
+// version of the object, so that a run never sees a stale cache.
 //
-// The sandbox gives the heap a new stamp with each successful run (sandbox/src/cache/caches.ts). That stamp is recorded only when all that
-// the run has done was written, and it is passed to a later run only on the same version, in the same term of Raft. So a run that was
-// discarded, a change by any other means, and a log that another leader has rewritten never reach a cache.
+// The sandbox gives the heap a new number (stamp) with each successful run (sandbox/src/cache/caches.ts). The stamp is recorded only when all changes of the
+// run were written. A later run gets the stamp only if it runs on the same version, in the same Raft term. So the heap is not reused after a discarded run,
+// after a change by other means, or after another leader has rewritten the log.
 import { type Dot, type EncodedValue, type Key, LruMap, sameDot } from '@halley/model'
 import { hasSideEffects, type Invocation } from './invocation.ts'
 import type { Turn } from './turn.ts'
 
-/** More objects than the sandbox has room for. */
+/** How many objects' stamps are remembered: more than the sandbox has heaps for. */
 const REMEMBERED = 4_096
 
 /** The stamp belongs to a stored version, or to the state that the constructor gives an instance which is not stored yet. */

@@ -67,7 +67,7 @@ export interface Waiting {
   readonly calls: readonly Call[]
   /** New reads of other instances. Absent if there are none. */
   readonly reads?: readonly ReadCall[]
-  /** Comes with the first wait of an ordered object's handler. The core only hands it back. */
+  /** Opaque data from the sandbox's driver, at the first wait of an ordered object's handler. The core only passes it back in `Resumption`. */
   readonly begun?: unknown
   /** An operator has signed the code, so it may address other keys. */
   readonly privileged: boolean

@@ -63,7 +63,7 @@ interface Chain {
   name: string
   /** The handler has waited for longer than `chainMs`. */
   isLate: boolean
-  /** Calls that wait for the client's permission. */
+  /** Calls that wait for the origin's permission (see `needsPermission`). */
   pending?: Waiting
   /** The ids of the calls that have no result yet. */
   readonly open: Set<number>
@@ -134,7 +134,8 @@ export class Chains {
   }
 
   /**
-   * Charges the object one operation for each node that is asked to hold a copy. Returns false, and charges nothing, if too few are left.
+   * Charges the object's budget for choosing replicas: one operation for each node that is asked to hold a copy. Returns false, and charges nothing, if too
+   * few are left.
    */
   affords(key: Key, nodes: number, now: Millis): boolean {
     const affords = this.#selectionBudgets.spend(key, nodes, now)

@@ -22,7 +22,7 @@ export function clockFailure(
   return isTimed ? clockOff(aheadMs) : undefined
 }
 
-/** Ends a tick at a node that has just started. Timers that were due meanwhile would otherwise run before any peer has told its time. */
+/** Fails a tick at a node that has just started. Overdue timers would otherwise run before the node has compared its clock with any peer's. */
 export const CLOCK_UNCHECKED: Failure = {
   code: 'CLOCK_OFF',
   message: 'this node has not yet compared its clock with those of other nodes'

@@ -33,7 +33,7 @@ export function dotsOf(
   return made.get(sibling) ?? dotsOfEquals(record.siblings, sibling)
 }
 
-/** The edit with the handler's changes to its object, or with what a merge made. Undefined if nothing has changed. */
+/** The edit that stores a handler's changes to its version. Without changes: the version itself if onMerge has just made it, or else undefined. */
 export function ownEdit(facts: EventFacts, sibling: Sibling, outcome: Succeeded): Edit | undefined {
   if (!outcome.deleteSelf && !outcome.stateChanged && (outcome.timers ?? outcome.attached) === undefined)
     return mergeEdit(facts, sibling)

@@ -1,6 +1,6 @@
-// The effects of the objects core (objects.ts): what it asks others to do, since it does no I/O itself. Those with a dot in their names are
-// for the outside world, and the others for another part of the node. `turn` is the number of the event's execution (turn.ts), by which the
-// answer finds it again.
+// The effects of the objects core (objects.ts): what it asks others to do, since it does no I/O itself. The `sandbox.*` effects go to the driver, and the
+// others to another part of the node. `turn` is the id of the event's execution (turn.ts), which the answer repeats. "Answered by" names the method of
+// `Objects` that takes the answer.
 import type { ClientResponse, Commit, Failure, Key, NodeId, ReadScope } from '@halley/model'
 import type { Call, ReadCall, Resumption } from './calls.ts'
 import type { Invocation, LateReply, LaterInvocation, LaterOutcome } from './invocation.ts'
@@ -73,7 +73,7 @@ export type ObjectsEffect =
       readonly key: Key
       readonly nodes: readonly NodeId[]
     }
-  /** Answered by `committed` or `uncommitted`. `sharers`: the other turns whose changes it has (shared-commit.ts). */
+  /** Writes the commit. Answered by `committed` or `uncommitted`. `sharers`: the other turns whose changes it includes (shared-commit.ts). */
   | {
       readonly type: 'commit'
       readonly turn: number

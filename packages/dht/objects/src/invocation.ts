@@ -69,7 +69,7 @@ export interface Invocation {
    * and so has no `local`.
    */
   readonly withholdLocal?: true
-  /** Among rivals (rivals.ts): the incarnation whose `local` the handler gets, or null if its code is not stored yet. */
+  /** If the key has rival objects (rivals.ts): the incarnation whose `local` the handler gets, or null if the handler's code is not stored yet. */
   readonly rival?: string | null
   /** The handler runs on this node's copy alone. If it fails, it runs again after a quorum read. */
   readonly onCopyAlone?: true
@@ -85,7 +85,7 @@ export interface Invocation {
   readonly seed: () => string
 }
 
-/** A later invocation of a batch (batch.ts). All else is as in the first one, with the changes of the successful invocations before it. */
+/** A later invocation of a batch (batch.ts). Its other fields are those of the first, with the changes of the successful invocations before it. */
 export type LaterInvocation = Pick<Invocation, 'caller' | 'time' | 'seed'> & {
   readonly payload: Invocation['payload']
 }
@@ -194,7 +194,7 @@ export type Outcome = Succeeded | Failed
 
 /** The outcome of a later invocation of a batch. It may yet be discarded, so the object's log has not seen it. */
 export type LaterOutcome = Outcome & {
-  /** Writes its lines into that log. The core only hands it back, in `sandbox.taken`. */
+  /** Writes the run's log lines into the object's log. The core never calls it, but passes it back in `sandbox.taken`. */
   readonly writeLog?: () => void
 }
 

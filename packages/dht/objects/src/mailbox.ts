@@ -1,7 +1,8 @@
 // Mailboxes serialize the events of each object. Each key has a gate, a lock that admits one turn (the execution of an event) at a time.
 // The other turns wait in a bounded queue.
 //
-// A turn that waits for other instances steps aside (reads.ts). Until it has ended, the gate admits only turns that change nothing.
+// A turn that waits for other instances "steps aside" (reads.ts): it releases the gate, but until it has ended, the gate admits only turns that change
+// nothing.
 import { type Actor, type Key, TransitMap } from '@halley/model'
 
 interface Gate {
@@ -36,8 +37,8 @@ export class Mailboxes {
   }
 
   /**
-   * A turn arrives. False if the mailbox is full.
-   * @param isRead reads have as much room again, because the turns that fill the mailbox may be waiting for them
+   * Counts an arriving turn. False if the mailbox is full.
+   * @param isRead whether another instance reads this one. Reads have twice the limit, because the turns that fill the mailbox may be waiting for them
    */
   arrive(key: Key, isRead = false): boolean {
     const known = this.#gates.get(key)
@@ -76,7 +77,7 @@ export class Mailboxes {
     return true
   }
 
-  /** The turn that holds the gate begins to wait. `pass` has to follow. */
+  /** The turn that holds the gate begins to wait for other instances. The caller must then call `pass`. */
   stepAside(key: Key, turn: number): void {
     const gate = this.#gates.get(key) as Gate
     gate.aside ??= new Set()
@@ -128,7 +129,7 @@ export class Mailboxes {
     gate.actor = actor
   }
 
-  /** A shared commit takes the gate. These turns go back to the front of the queue, and all have to read the object again. */
+  /** Gives the gate to a shared commit (shared-commit.ts). `turns` go back to the front of the queue, and all waiting turns have to read the object again. */
   hold(key: Key, turns: readonly number[]): void {
     const gate = this.#gates.get(key) as Gate
     gate.inside = SHARED

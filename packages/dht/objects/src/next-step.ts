@@ -79,7 +79,7 @@ function replicatedStep(facts: EventFacts): Step {
   return step.do === 'commit' ? withOwnReplication(step, facts) : step
 }
 
-/** The write of a retry leaves a receipt, so that an attempt which it has overtaken is not carried out (dht/model/src/record/receipts.ts). */
+/** Adds a receipt to the write of a retry, so that a delayed earlier attempt is not carried out (dht/model/src/record/receipts.ts). */
 function withReceipt(step: Step, { caller, record, now }: EventFacts): Step {
   if (step.do !== 'commit' || !isRetry(caller)) return step
   const receipt = nextReceipt(record, fingerprintOf(caller, caller.attempt), now)

@@ -102,7 +102,7 @@ export interface ObjectsInit {
   /** Whether the node still waits for the time of its first peers. Default: false. */
   readonly isClockUnchecked?: () => boolean
   readonly emit: (effect: ObjectsEffect) => void
-  /** Stores changed overdrafts of objects and owning nodes, which are handed back at the next start. If absent, they are not stored. */
+  /** Stores changed debts (overdrawn budgets, budgets/debts.ts), which are handed back at the next start. If absent, they are not stored. */
   readonly owe?: (debts: readonly Debt[]) => void
   /** Storage that the objects of an owning node (through which they were put) use at this node. Default: none. */
   readonly room?: (owner: NodeId) => OwnerStorage
@@ -180,7 +180,7 @@ export class Objects {
       readAt: now,
       batch: undefined,
       discards: 0,
-      // A turn that gets all its usual fields at once keeps one shape.
+      // All usual fields are set here, so that all turns have the same hidden class in V8.
       read: undefined,
       facts: undefined,
       invocation: undefined,
@@ -228,7 +228,7 @@ export class Objects {
       return this.#end(turn, DECLINED, false)
     if (request.op === 'get' && needsNoHandler(request, live)) return this.#advance(turn)
     if (this.#mailboxes.inside(request.key) === id) return this.#advance(turn)
-    // Reads are answered in any order.
+    // Quorum reads finish in any order, so a turn queues for the gate only after its predecessor has.
     turn.phase = 'waiting'
     if (turn.predecessor?.successors === undefined) this.#enter(turn)
     else turn.predecessor.successors.push(turn)
@@ -283,8 +283,8 @@ export class Objects {
   }
 
   /**
-   * What the sandbox may run in the same job as the turn's handler. Undefined if there is nothing. To be asked once, when all events that
-   * came with the turn have arrived.
+   * The queued invocations that the sandbox may run in the same job as the turn's handler (batch.ts), or undefined. Call it once, after all events that came
+   * together with the turn have arrived.
    */
   behind(id: number): readonly LaterInvocation[] | undefined {
     const first = this.#turns.get(id)
@@ -307,7 +307,7 @@ export class Objects {
     this.#decided(turn, result)
   }
 
-  /** Instead of `finished`: no outcome of the turn's batch can be trusted, so each handler runs again, alone. */
+  /** Called instead of `finished` if no outcome of the turn's batch can be trusted. Each handler then runs again, alone. */
   unfinished(id: number, now: Millis): void {
     const turn = this.#turns.get(id)
     if (turn?.phase !== 'deciding') return
@@ -372,8 +372,8 @@ export class Objects {
   }
 
   /**
-   * A read passes every turn that waits for other instances. Watchers pass each other, so that they need not wait one after another, but
-   * only from the front of the queue, so that they keep no call out.
+   * Whether a turn may overtake those that wait for other instances (`aside`). A read by another instance always may. A watcher may overtake other watchers,
+   * so that they wait in parallel, but only from the front of the queue, so that watchers cannot starve a call.
    */
   #mayPass(id: number, isNext: boolean, aside: ReadonlySet<number>): boolean {
     const { request } = this.#turns.get(id) as Turn
@@ -479,7 +479,10 @@ export class Objects {
     this.#pass(turn.request.key, SHARED)
   }
 
-  /** The handler is at fault, so its instance's log shows the failure. A timer is put off as if it had thrown, and holds up no other. */
+  /**
+   * An index has refused the commit. That is the handler's fault, so the instance's log shows it. A timer is postponed as if it had thrown, and so blocks no
+   * other timer.
+   */
   #refusedByIndex(turn: Turn, failure: Failure): void {
     const { id, invocation, outcomes } = turn
     const last = outcomes.at(-1)
@@ -567,7 +570,7 @@ export class Objects {
     }
     const isCurrent =
       this.#mailboxes.changes(request.key) === seenChanges && !this.#gathering.has(request.key)
-    // The member of a batch reads in any case, to take on the batch's time.
+    // A member of a batch always reads again, so that its facts get the batch's time.
     if (isCurrent && turn.batch === undefined) {
       this.#advance(turn)
       return
@@ -679,7 +682,7 @@ export class Objects {
     const shared = this.#gathering.get(key)
     if (shared && !(shared.fits(turn.commit) && isShareable(turn.commit, turn, this.#mailboxes.actor(key))))
       return this.#flush(key, turn)
-    // A turn that runs again may have permission already. That is void after a pause: the client may have given up since.
+    // A turn that runs again may have permission already. A pause of the process voids that permission: the client may have given up since.
     if ((turn.pauses ?? this.#pauses) !== this.#pauses) turn.permitted = false
     const mayPredatePause =
       edits.length > 0 && !isBackground(turn.request) && turn.startedAt < this.#resumedAt + BACKLOG_MS
@@ -723,7 +726,7 @@ export class Objects {
     else this.#flush(request.key)
   }
 
-  /** Begins to write the object's shared commit, if it has one. @param outsider a turn that has seen its changes, but cannot join */
+  /** Begins to write the object's shared commit, if it has one. @param outsider a turn that has seen the commit's changes but cannot join, and so runs again */
   #flush(key: Key, outsider?: Turn): void {
     const shared = this.#gathering.get(key)
     if (shared === undefined) return
@@ -782,7 +785,7 @@ export class Objects {
   #end(turn: Turn, response: ClientResponse | undefined, changed: boolean): void {
     turn.hasFailed = response?.ok === false && response.failure.code !== 'HANDLER_THREW'
     const shared = this.#gathering.get(turn.request.key)
-    // Even a failure may tell of the changes that the turn has seen.
+    // Even a failure may reveal changes of the shared commit that are not durable yet, so the response waits for that commit.
     if (shared !== undefined && this.#mailboxes.inside(turn.request.key) === turn.id)
       return this.#join(shared, { turn, response, writes: false })
     this.#turns.delete(turn.id)
@@ -824,7 +827,7 @@ function isEmpty({ code, value, restored, over }: PutRequest): boolean {
 
 const REFUSED_BY_INDEX: ReadonlySet<string> = new Set(['INDEX_KEY_INVALID', 'UNIQUE_TAKEN'])
 
-/** After a pause, the node receives its whole backlog within this time. */
+/** After a pause of the process, the node receives its whole backlog of requests within this time. */
 const BACKLOG_MS = 5_000
 
 /** The outcome, or a failure if the handler did what its event does not allow. */

@@ -17,7 +17,7 @@ export interface ObjectsOptions extends ChainsOptions, SpendingOptions, TimersOp
   readonly isClosed?: boolean
   /** No stranger can run a node of the cluster, so each class and each deploy is an operator's. */
   readonly isPrivate?: boolean
-  /** Strangers can run nodes, and only these are exempt from the rules for them (dht/model/src/peer-rules.ts). */
+  /** Strangers can run nodes. Only the nodes in `exporters` are exempt from the rules for strangers (dht/model/src/peer-rules.ts). */
   readonly isOpenNetwork?: boolean
   readonly exporters?: readonly string[]
   readonly destinations?: DestinationUsers
@@ -28,9 +28,9 @@ export const OBJECTS_DEFAULTS: ObjectsOptions = {
   turns: 4_096,
   limits: OBJECT_LIMITS,
   timerLeastMs: 1_000,
-  // Comet's rate.
+  // The interval in the Comet paper.
   timerEveryMs: 600_000,
-  // A third of a lease.
+  // A third of the time for which an extra copy is leased.
   selectEveryMs: 600_000,
   selectLeastMs: TUNING_OPTIONS.selectLeastMs.default,
   replicasAtMost: TUNING_OPTIONS.replicasAtMost.default,

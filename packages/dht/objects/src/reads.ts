@@ -1,6 +1,6 @@
-// Methods that wait for reads of other instances (dht/model/src/reads.ts). The reader keeps its place in its mailbox, so its call stays a
-// transaction. But it steps aside while it waits, and reads of its own instance pass it (mailbox.ts). They see the state before its call.
-// A read never waits for another instance, so no cycle of waiting instances can form.
+// Suspends methods that await reads of other instances (dht/model/src/reads.ts). The reading method keeps its place in its instance's mailbox, so its call
+// stays a transaction. While it waits, it releases the instance's lock (the gate, mailbox.ts) to reads by other instances, which see the state before its
+// call. A method that is being read cannot read further, so no cycle of waiting instances can form.
 //
 //   deciding ──wait──► calling ──every read is answered, or one is not──► returning ──it has the gate again──► deciding
 //
@@ -52,10 +52,10 @@ interface Wait {
   outage?: Failure
 }
 
-/** Timeouts that are remembered. */
+/** How many timed-out reads are remembered (`#silentAt`). */
 const SILENT = 1_024
 
-/** Further attempts at a call wait outside the mailbox until it has ended. They enter it within this time. */
+/** Retries of a call wait outside the mailbox until the call has ended. They enter the mailbox within this time. */
 const ATTEMPTS_MS = 500
 
 export class Reads {
@@ -103,7 +103,7 @@ export class Reads {
     if ('code' in result) return this.#end(wait, result)
     const reading = wait.turn.reading as Reading
     const { request, caller } = wait.turn
-    // A connection follows the reads of its join, and of the emits that check it.
+    // A room's connection tracks what its join has read, so that access is checked again when that changes. The same holds for those checks (emits).
     const { event = 'call' } = caller.connection ?? {}
     if (isForWatcher(request) || event !== 'call') reading.seen.push(seenRead(read, response))
     reading.usage = sum(reading.usage, usageOfRead(response))
@@ -201,17 +201,17 @@ export function resultOfRead({ id, key, method }: ReadCall, response: ClientResp
   const { thrown = 'METHOD_THREW', thrownMessage = message } = details
   const failure =
     code === 'HANDLER_THREW' ? { code: String(thrown), message: String(thrownMessage) } : { code, message }
-  // The reader's caller would take these for errors in its own call.
+  // Say which read has failed, or the reader's caller would take these codes for errors in its own call.
   const isUnrun = /^(?:METHOD_UNKNOWN|ARGUMENTS_INVALID)$/.test(failure.code)
   if (code !== 'HANDLER_THREW' || isUnrun)
     failure.message = `reading ${method.slice(0, 64)} of ${key} has failed: ${failure.message}`
   return { id, ok: false, failure }
 }
 
-/** The work of the nodes for one read, besides its method. It takes about a quarter of a millisecond. */
+/** The steps that a read is charged for the nodes' work, besides its method. That work takes about a quarter of a millisecond. */
 export const READ_STEPS = 2 ** 17
 
-/** From this many steps on a failure names them, as that of a long run does. */
+/** From this many steps on, a handler's failure reports them in its details, as the failure of a long run does. */
 const NAMED_STEPS = 2 ** 20
 
 /** What a read adds to the usage of its reader, so that a visitor pays for it. */

@@ -1,8 +1,8 @@
-// Rivals: objects that were created under one key without knowing of each other, such as on both sides of a partition. Each has its own
-// incarnation (`born`). Nobody can tell which is the real one and which a stranger's, so neither has any power over the other:
+// Rivals: objects that were created under one key without knowing of each other, such as on both sides of a partition. Each has its own incarnation id
+// (`born`). On an open network nobody can tell which is the real one and which a stranger's, so neither has any power over the other:
 //
 //   - Each has a `local` of its own.
-//   - A refusal or an error of one holds only for its own versions. The event fails if all that have run object.
+//   - A refusal or an error of one applies only to its own versions. The event fails only if all rivals with a handler refuse or fail.
 //   - An event's changes are written for each.
 //
 // A private cluster has no strangers, and so no rivals: such objects count as versions of one.
@@ -31,7 +31,7 @@ export function hasRivals({ live, options }: Versions): boolean {
   return others.some(({ born }) => born !== first?.born)
 }
 
-/** Equal for the versions of one object. */
+/** A key for grouping versions by object: equal for the versions of one object, and different for its rivals. */
 export function partyOf(facts: Versions, { born }: Sibling): string {
   return hasRivals(facts) ? born : ''
 }
@@ -56,8 +56,9 @@ export function overruled(
 }
 
 /**
- * The incarnation and the owning node of one version that takes the place of several. Among strangers it must not be a rival's: an incarnation
- * lets a node past the handlers (dht/replication/src/replica/senders.ts), and so does being the owning node.
+ * Sets the incarnation and the owning node of a version (`heir`) that replaces several. If these are rivals, it gets a new incarnation, and an owning node
+ * only if they all have the same. Otherwise one rival would gain power over the result: a node that knows the incarnation may bypass the handlers
+ * (dht/replication/src/replica/senders.ts), and so may the owning node.
  */
 export function asHeirOf<Version extends Pick<Sibling, 'born' | 'owner'>>(
   heir: Version,
@@ -77,7 +78,7 @@ export function asHeirOf<Version extends Pick<Sibling, 'born' | 'owner'>>(
 
 const MARK = '\0 the local states of rivals'
 
-/** What every table begins with. An empty one ends in one more byte. */
+/** The bytes that every encoded table begins with: those of an empty table, without its last byte. */
 const TABLE_START = encodeValue([MARK, {}]).subarray(0, -1)
 
 type Table = Readonly<Record<string, EncodedValue>>
@@ -85,7 +86,7 @@ type Table = Readonly<Record<string, EncodedValue>>
 function tableIn(local: EncodedValue | null): Table | undefined {
   if (local === null || Buffer.compare(local.subarray(0, TABLE_START.length), TABLE_START) !== 0)
     return undefined
-  // A handler can give its own `local` this beginning.
+  // A handler can make its own `local` begin with these bytes, so the content is checked.
   const [, table] = decodeBoxed(local, 'the local state', Number.POSITIVE_INFINITY) as [string, unknown]
   const entries = Object.entries(table ?? {}).filter(([, value]) => value instanceof Uint8Array)
   return Object.fromEntries(entries)

@@ -1,5 +1,5 @@
-// The seeds of events' randomness. A handler may learn its own seed, which must tell it nothing about any other. So they are cut from the
-// output of a hash of the node's secret, and one hash serves many turns.
+// Derives the random seed of each event (turn). A handler may learn its own seed, which must tell it nothing about any other. So the seeds are slices of a
+// hash of the node's secret. One hash serves 32 turns.
 import { createHash } from 'node:crypto'
 
 const SEED_DIGITS = 64
@@ -14,7 +14,7 @@ export class Seeds {
     this.#secret = secret
   }
 
-  /** In hexadecimal digits. */
+  /** The turn's seed, in hexadecimal digits. */
   of(turn: number): string {
     const number = Math.floor(turn / SEEDS_PER_HASH)
     let block = this.#blocks[number % 2]

@@ -5,8 +5,9 @@
 //            │                  └──► nobody waits, or the commit is full ──► one write ──► durable: all members are answered
 //            └──► it cannot join ──► the write begins without it, and it runs again afterwards
 //
-// A turn cannot join if it would hold the others up or let their changes out early: its permission has yet to come, or its handler calls
-// the network. Deletions, imports, changes of the quorum and background events are rare, and commit alone.
+// A turn is one execution of an event (turn.ts), and the gate is the object's lock (mailbox.ts). A turn cannot join if it would delay the others or reveal
+// their changes early: it still waits for the origin's permission to write, or its handler calls the network. Deletions, imports, changes of the quorum and
+// background events are rare, and commit alone.
 //
 // Each event still makes a version with a dot of its own, although only the last may reach a disk. A shared dot would let a client that
 // saw an intermediate state supersede the later ones unseen. The dots are predicted from the object's previous write, and the replica
@@ -27,11 +28,11 @@ import {
 } from '@halley/model'
 import type { Turn } from './turn.ts'
 
-/** A turn that has ended, apart from its answer. */
+/** A turn that has decided, and whose response waits for the shared write. */
 export interface Member {
   readonly turn: Turn
   readonly response: ClientResponse | undefined
-  /** Otherwise it has only seen the changes of earlier members. */
+  /** Whether the turn has changes of its own. Otherwise it has only seen those of earlier members. */
   readonly writes: boolean
 }
 
@@ -55,7 +56,7 @@ export function mayShare({ request, isAlone }: Turn): boolean {
   return request.op === 'put' && request.restored === undefined
 }
 
-/** @param actor that of the object's previous write at this node */
+/** Whether the turn's commit may become part of a shared one. @param actor that of the object's previous write at this node */
 export function isShareable({ edits, quorum }: Commit, turn: Turn, actor: Actor | undefined): boolean {
   const { n, r, w } = turn.facts?.quorum ?? {}
   if (!mayShare(turn) || quorum.n !== n || quorum.r !== r || quorum.w !== w) return false

@@ -48,7 +48,7 @@ export function siblingsFull(record: ObjectRecord, edits: readonly Edit[]): Fail
   return undefined
 }
 
-/** The usual case. */
+/** Whether the edit supersedes all versions, which is the usual case. */
 function replacesAll({ supersedes }: Edit, siblings: readonly Sibling[]): boolean {
   for (const { dot } of siblings) if (!includesDot(supersedes, dot)) return false
   return true

@@ -38,7 +38,7 @@ import { hasRivals, partOf } from './rivals.ts'
 import { tooLargeForHandlers } from './size-limits.ts'
 import { isForWatcher, type TurnRequest } from './turn-request.ts'
 
-/** Why a stranger's request must not touch a class that has an owner (ordered/classes/src/classes/guard.ts). */
+/** Returns a failure if a stranger's request must not touch a class, because the class has an owner (ordered/classes/src/classes/guard.ts). */
 export type ClassGuard = (request: TurnRequest, live: readonly Sibling[]) => Failure | undefined
 
 /** Everything that the next step depends on. */

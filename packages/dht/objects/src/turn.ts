@@ -42,17 +42,17 @@ import { actsAsOwner, isForWatcher, type TurnRequest } from './turn-request.ts'
 export type TurnPhase =
   /** The turn waits for the quorum's answer. */
   | 'reading'
-  /** For earlier turns of the object. */
+  /** The turn waits for earlier turns of the object. */
   | 'waiting'
-  /** For this node's copy, which an earlier turn has changed. */
+  /** The turn reads this node's copy again, because an earlier turn has changed it. */
   | 'refreshing'
   /** The turn waits for a handler. */
   | 'deciding'
   /** The turn waits for the network, which the handler has called. */
   | 'calling'
-  /** The turn waits for the reads that have passed it while its handler waited (reads.ts). */
+  /** The turn's reads of other instances have ended, and it waits to get its own instance's lock back (reads.ts). */
   | 'returning'
-  /** The turn waits for the client's permission to write or to call. */
+  /** The turn waits for the origin's permission to write or to call. */
   | 'permitting'
   /** The turn waits for the write to become durable. */
   | 'committing'
@@ -73,7 +73,7 @@ export interface Reading {
   /** How long it has waited for reads. The time in which its handler runs does not count. */
   waitedMs: Millis
   readonly begun: unknown
-  /** Only for a watcher. */
+  /** The results of the reads. Recorded only for a watcher, or for a room's connection. */
   readonly seen: SeenRead[]
   /** The usage of all reads so far. */
   usage: Usage
@@ -87,7 +87,7 @@ export interface Turn {
   readonly visitor?: string | undefined
   readonly startedAt: Millis
   readonly options: EventFacts['options']
-  /** Looked up once, so that all steps see the same. */
+  /** The latest version of the key's class. It is looked up once, so that all steps see the same version. */
   readonly target: EventFacts['target']
   readonly isWritingCall: boolean
   stranger?: EventFacts['stranger']
@@ -102,7 +102,7 @@ export interface Turn {
   read?: ObjectRecord | undefined
   /** The turn that has to decide before this one. If that one fails, so does this one. */
   predecessor?: Turn | undefined
-  /** Turns that have read the object, and queue for it once this one has. Absent from then on. */
+  /** The turns whose `predecessor` this is. They have read the object, and queue for its lock after this turn has. Undefined from then on. */
   successors?: Turn[] | undefined
   /** The turn has ended with a failure other than its handler's. */
   hasFailed?: boolean | undefined
@@ -215,7 +215,7 @@ export function triggerOf(facts: EventFacts, source: string | undefined): Trigge
     isGet: isGetOrCall(request) && !isWritingCall,
     isTrusted: isOperators,
     isOwnerWrite: isOwnerWrite(facts),
-    // The messages of trusted code have to keep up with the calls that cause them.
+    // Messages to trusted code are not throttled as background events, because they have to keep up with the calls that cause them.
     isBackground: isBackground(request) || (isMail && !isOperators)
   }
 }

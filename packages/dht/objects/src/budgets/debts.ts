@@ -46,7 +46,7 @@ export class Debts {
     this.#emit = emit
   }
 
-  /** Takes over the debts that an earlier run of the node stored. */
+  /** Restores the debts that were stored before the node restarted. */
   owed(debts: readonly Debt[], now: Millis): void {
     for (const { kind, name, state } of debts)
       if (state !== undefined) this.#ledgers[kind].restore(name, shiftTimes(state, now - this.#wall()), now)

@@ -56,7 +56,7 @@ export class Ledger {
     return isDry
   }
 
-  /** Takes over a debt that an earlier run of the node stored. */
+  /** Restores a debt that was stored before the node restarted. */
   restore(name: string, state: BudgetState, now: Millis): void {
     if (this.#find(name) !== undefined) return
     this.#store(name, accountOf(Budget.from(this.#limits, state)), now)
@@ -75,7 +75,7 @@ export class Ledger {
     return names.map((name) => [name, this.#inDebt.get(name)?.budget.state])
   }
 
-  /** How many names may spend nothing now. */
+  /** How many names have used up their budget, and have to wait. */
   dry(now: Millis): number {
     let count = 0
     for (const { budget } of this.#inDebt.values()) if (budget.waitMs(now) > 0) count++

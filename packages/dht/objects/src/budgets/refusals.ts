@@ -35,7 +35,7 @@ export class Refusals {
     return this.#recent.size === 0
   }
 
-  /** The cached failure, if there is one for the event. The owner's writes bypass the cache, because it may repair the object. */
+  /** The cached failure, if there is one for the event. Writes through the owning node bypass the cache, because they may repair the object. */
   cached(event: Event, now: Millis): Failure | undefined {
     const { request } = event
     if (request.op === 'get' && request.source) return undefined

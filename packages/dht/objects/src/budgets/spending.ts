@@ -4,8 +4,8 @@
 // The budgets are checked before an event's first handler, and charged after each handler. Each node counts only what it has run itself.
 // The node's own budget is called its share: the part of a core that all handlers together may take.
 //
-// Objects and owners have each budget twice: for gets, and for all other events. So readers cannot use up what writers need. An operator's
-// code (trust.ts) has no budgets, and only its background events count against the share.
+// Objects and owners have each budget twice: for gets, and for all other events. So readers cannot use up what writers need. Code that an operator has
+// deployed ("trusted", see trust.ts) has no budgets, and only its background events count against the share.
 //
 //   event ──refusal──► BUDGET_EXCEEDED: CPU or bytes of the object or its owner     (a tick or a merge is postponed)
 //              ├─────► BUSY: this node's share for handlers
@@ -255,8 +255,8 @@ export class Spending {
 export const BUDGET_EXCEEDED = 'BUDGET_EXCEEDED'
 
 /**
- * The most that a run of trusted code is charged to the share. The rest of a long run takes a worker for long calls, and those have bounds of
- * their own. Otherwise one timer with an endless loop would postpone the timers of all objects.
+ * The most that one run of trusted code is charged to the share. Otherwise one timer with an endless loop would postpone the timers of all objects. The rest
+ * of a long run occupies one of the sandbox's workers for long calls, which have their own bounds.
  */
 const SHORT_RUN_MICROS = 10_000
 
@@ -280,7 +280,10 @@ function accountsOf(spender: Spender, { isGet }: Pick<Trigger, 'isGet'>): Spende
   return isGet ? spender : { key: OTHER_EVENTS + spender.key, owner: OTHER_EVENTS + spender.owner }
 }
 
-/** Admission control and the sandbox's fair queue bound what clients ask of trusted code. Nothing else would bound its timers. */
+/**
+ * Whether the run counts against the share. Clients' requests to trusted code do not: admission control and the sandbox's fair queue bound them. Nothing else
+ * would bound its timers.
+ */
 function usesShare({ isTrusted, isBackground }: Trigger): boolean {
   return !isTrusted || isBackground
 }
@@ -308,7 +311,7 @@ function rounded({ spent, allowed, penalty, waitMs }: AccountSummary): BudgetUsa
   return { spent: Math.round(spent), allowed: Math.round(allowed), penalty, waitMs }
 }
 
-// Rounded up to whole milliseconds, for the same reason as in `reportedUsage`: exact numbers would be a side channel.
+// Rounds up to whole milliseconds, as exact numbers would be a side channel (see `reportedUsage` in ../turn.ts).
 function roundedUpToMillis({ spent, ...rest }: BudgetUsage['cpuMicros']): BudgetUsage['cpuMicros'] {
   return { spent: Math.ceil(spent / MICROS_PER_MS) * MICROS_PER_MS, ...rest }
 }

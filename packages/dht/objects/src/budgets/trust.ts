@@ -1,5 +1,5 @@
-// Says which code is an operator's, and therefore has a server's limits and no budgets. In a private cluster, where no stranger can run a
-// node, that is each class and each object that was deployed: both need the right `operate`. Code that came with a put is a stranger's.
+// Decides which code is trusted as an operator's. Such code has the higher limits of deployed code, and no budgets. In a private cluster, every class and
+// every deployed object is trusted, because deploying needs the scope `operate`. Code that came with a put is never trusted.
 import { type Code, HANDLERS, parseStub, type Sibling } from '@halley/model'
 import { deploys, type TurnRequest } from '../turn-request.ts'
 
@@ -10,7 +10,7 @@ interface Origin {
   readonly options: { readonly isPrivate?: boolean }
 }
 
-/** What to store with the code that the request brings. With as many handlers as are allowed, 0.3.0 would have no room for the mark. */
+/** The mark `isDeployed` for the request's code, if it is trusted. Release 0.3.0 stores the mark as a handler name, so code with a full list gets none. */
 export function trustOf({ request, options }: Origin, handlers: readonly string[]): Pick<Code, 'isDeployed'> {
   return options.isPrivate === true && deploys(request) && handlers.length < HANDLERS
     ? { isDeployed: true }

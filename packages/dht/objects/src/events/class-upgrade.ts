@@ -52,7 +52,7 @@ export function nextUpgradeRun(
   const ended = (outcome: Outcome, runs: number): Upgraded => ({ outcome, runs: runs + Number(hasFormer) })
 
   if (hasFormer && former === undefined) return { code: formerCode, parts: TRIAL }
-  // Faulty or missing former code must not block the deploy that replaces it.
+  // The former code's trial ends the upgrade only if it failed for a temporary reason. Faulty or missing former code must not block its replacement.
   if (former?.ok === false && isTransient(former.failure) && former.failure.details?.source !== 'gone')
     return ended(former, 0)
   if (former?.ok && former.decision !== 'refuse' && formerCode && isSameCode(formerCode, code)) {
@@ -64,7 +64,7 @@ export function nextUpgradeRun(
 
   const incoming = stateToUpgrade(version, former)
   const fields = classFieldsOf(trial.reply)
-  // An earlier release of Halley has compiled this code, and it plans the upgrade itself.
+  // Code from an earlier release of Halley reports no fields, and plans the upgrade itself.
   if (fields === undefined) return upgrade === undefined ? { code, parts: { incoming } } : ended(upgrade, 2)
   const { [MIGRATIONS_FIELD]: _, ...previous } = propertiesOf(version) ?? {}
   const { plan, removed } = planUpgrade(
@@ -85,8 +85,8 @@ export function nextUpgradeRun(
 }
 
 /**
- * Whether only the number of the version changes, as in a rollback for an instance that the bad version has not reached. Its onUpgrade has
- * run already. A run of a workflow restarts and resumes by its upgrade.
+ * Whether only the version's number changes, so that onUpgrade must not run again. That happens in a rollback, for an instance that the bad version has not
+ * reached. Never true for a workflow's run, because a run restarts and resumes through its upgrade.
  */
 function isSameCode(former: Code, { source }: Pick<Code, 'source'>): boolean {
   const hash = parseStub(source)?.hash
@@ -97,7 +97,7 @@ export function isClass({ source }: Pick<Code, 'source'>): boolean {
   return (parseStub(source) ?? classNameOf(source)) !== undefined
 }
 
-/** Whether the failure says nothing about the code. */
+/** Whether the failure is the node's or the cluster's, and not the code's. */
 export function isTransient({ code }: Failure): boolean {
   return NOT_THE_HANDLERS_FAULT.has(code) || code === HEDGE_DECLINED
 }

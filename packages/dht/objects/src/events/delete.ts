@@ -22,7 +22,7 @@ export function deleteStep(facts: EventFacts<DeleteRequest>): Step {
     return { do: 'fail', failure: { code: 'CONFLICT', message } }
   }
   const deciders = seen.filter((sibling) => handles(sibling, 'onDelete'))
-  // A rival that objects stays (../rivals.ts).
+  // A rival is an independently created object under the same key (../rivals.ts). If one refuses or fails, it stays, and the others are deleted.
   const staying = overruled(facts, deciders, outcomes)
   const targets = seen.filter((sibling) => !staying.includes(sibling))
   for (const outcome of staying.length === 0 ? outcomes : []) {
@@ -53,8 +53,8 @@ export function deleteStep(facts: EventFacts<DeleteRequest>): Step {
 }
 
 /**
- * There is nothing to delete. A retry without a context still writes a tombstone, to carry its receipt. Otherwise the attempt that it has
- * overtaken could delete an object that is put later.
+ * The edits if there is nothing to delete. A retry without a context still writes a tombstone, to carry its receipt. Otherwise a delayed first attempt could
+ * delete an object that is put later.
  */
 function editsOfAbsent(facts: EventFacts<DeleteRequest>): Edit[] {
   const { request, caller, record, now } = facts

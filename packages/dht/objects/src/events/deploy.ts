@@ -9,7 +9,7 @@
 // - In a cluster with a secret, every node counts as owning it, so that an object can still be repaired when its owning node is gone.
 // - For anybody else, the old code has to accept the new one by its onUpdate, as for a put. That comes first, because the new code sees the
 //   whole state.
-// - If the object has a rival (../rivals.ts), the owning node's deploy leaves that as it is.
+// - If an independently created object (a rival, ../rivals.ts) has the same key, a deploy through the owning node leaves the rival as it is.
 // - The new code computes the new state in its onUpgrade. Without one, the old state overrides the new code's initial data.
 // - A class upgrades as it does for its instances (class-upgrade.ts).
 // - A version that has this code already stays as it is. So a deploy that is repeated does not upgrade the state twice.
@@ -45,7 +45,8 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
   const deciders = live.filter(
     (version) => handles(version, 'onUpdate') && !actsAsOwner(facts, version.owner)
   )
-  // The outcomes come in this order: [load], one [update] for each decider, and one upgrade for each version that is replaced.
+  // The outcomes come in this order: [load], one [update] for each version whose onUpdate is asked (`deciders`), and the upgrade of each version that is
+  // replaced.
   const failedAt = outcomes.slice(0, 1 + deciders.length).findIndex(({ ok }) => !ok)
   const failing = deciders[failedAt - 1]
   if (failedAt >= 0) {
@@ -104,7 +105,7 @@ function upgrade(
   at: number
 ): ReturnType<typeof classUpgrade> {
   const { state, code: former } = version
-  // Only the signature is new, or that an operator deploys the code.
+  // With the same code, the deploy only adds a signature or the mark `isDeployed`, so no upgrade runs.
   const isSameCode = former?.hash === code.hash
   const failure =
     former === undefined ? tooLargeForHandlers(state, facts.options.limits.stateBytes) : undefined

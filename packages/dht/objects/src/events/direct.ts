@@ -38,14 +38,14 @@ export function shouldDecline(
   const terms = isGetOrCall(request) && !isForWatcher(request) ? request.instance : undefined
   if (terms !== undefined && (terms.mode === 'remove' || isBehind(live, terms))) return true
   if (target !== undefined && !isForWatcher(request) && isBehind(live, target)) return true
-  // A checked get (plan.ts) sees only two copies. They cannot prove that an object does not exist, nor meet a quorum that the object has
-  // chosen.
+  // A checked get (`alone`; see request-path/src/request/plan.ts) compares only two copies. They cannot prove that an object does not exist, nor meet a
+  // quorum that the object has chosen.
   if (isGetOrCall(request) && request.alone)
     return live.length === 0 || wouldMerge(live) || ownQuorum(record) !== undefined
   // If quorums do not overlap, only the coordinator is sure to see the latest write.
   if (r + w <= n) return true
   const isHome = list.slice(0, n).includes(self)
-  // In a large overlay, new homes make themselves known only to their neighbours.
+  // In a large overlay, new homes make themselves known only to their neighbours. So a distant node may have asked the wrong nodes.
   if (live.length === 0 && !isHome && list.length >= REPLICAS) return true
   if (request.op === 'get' && needsNoHandler(request, live)) return false
   const mayRun = isForWatcher(request) || isHome

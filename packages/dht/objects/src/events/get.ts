@@ -55,8 +55,9 @@ export function getStep(facts: EventFacts<GetOrCall>): Step {
 }
 
 /**
+ * The step that builds the replies and the edits, after all handlers have run.
  * @param withOnGet the versions that the outcomes belong to
- * @param ignored those of a rival that has failed
+ * @param ignored the versions of a rival (an independently created object under the same key, ../rivals.ts) whose handler has failed
  */
 function answerStep(
   facts: EventFacts<GetOrCall>,
@@ -64,7 +65,7 @@ function answerStep(
   ignored: readonly Sibling[]
 ): Step {
   const { request, live, outcomes } = facts
-  // If the get changed several versions of an object, only the latest one is rewritten, as in put.ts.
+  // If the get changed several versions of one object (`party`), only the latest one is rewritten, as in put.ts.
   let rewritten: { readonly party: string; readonly edit: Edit; readonly reply: Mutable<Reply> }[] = []
   const replies: Mutable<Reply>[] = []
   for (const sibling of live) {

@@ -1,4 +1,4 @@
-// The event of an instance of a class (dht/model/src/instance.ts). It runs a method, with up to two stages in front:
+// Decides the events of an instance of a class (dht/model/src/instance.ts). A call runs a method, with up to two stages before it:
 //
 //   no instance      ──[put]──────┐
 //   an older version ──[upgrade]──┼──► [merge] ──► [get]: the method ──► one edit for all of it
@@ -52,7 +52,7 @@ function isOlder({ code }: Sibling, { version }: ClassVersion): boolean {
 }
 
 export function instanceStep(original: CallFacts, terms: InstanceTerms): Step {
-  // A put that met no replica may have left a plain value beside the instance.
+  // A put that reached none of the instance's copies may have left a plain value as a sibling. That value is ignored.
   const facts = original.live.every(isInstance)
     ? original
     : { ...original, live: original.live.filter(isInstance) }
@@ -67,7 +67,7 @@ function catchUpStep(facts: CallFacts, terms: InstanceTerms): Step {
   return terms.mode === 'upgrade' ? storeMergedStep(facts) : createStep(facts, terms)
 }
 
-/** Runs an event that is not a call, after the upgrade of an instance that is behind this node's catalog. */
+/** Runs an event that is not a call. First upgrades the instance if this node's catalog of classes has a later version (`target`). */
 export function afterUpgrade(facts: EventFacts, event: (facts: EventFacts) => Step): Step {
   const { target, request } = facts
   return target !== undefined && mayUpgrade(request) ? upgradeStep(facts, target, event) : event(facts)
@@ -161,10 +161,10 @@ function upgradedVersion(
   return { ...version, ...upgradedTimers(outcome, former, facts), code, state, writtenAt: facts.now }
 }
 
-/** The rest of the event, on the versions that its first `ran` invocations have made. */
+/** Runs the rest of the event, on the versions that its first `invocationCount` invocations have made. */
 function nextStage<C extends EventFacts>(facts: C, invocationCount: number, event: (facts: C) => Step): Step {
   const local = localChange({ ...facts, outcomes: facts.outcomes.slice(0, invocationCount) })
-  // Invocations are seeded by their number, which begins at 0 again.
+  // Invocations are seeded by their number, which begins at 0 again in this stage. The `+` keeps the seeds distinct.
   const seed = (): string => `${facts.seed()}+`
   const step = event({ ...facts, ...local, seed, outcomes: facts.outcomes.slice(invocationCount) })
   return step.do === 'commit' && step.edits.length > 0 ? { ...local, ...step } : step
@@ -180,7 +180,8 @@ function methodStep(facts: CallFacts, { mode }: InstanceTerms): Step {
     return { do: 'fail', failure, violation: failure }
   }
   if (facts.caller.connection?.event === 'emit' && outcomes.some((one) => one.ok && hasSideEffects(one))) {
-    // A gateway emits a join to check a connection, and expects this failure (ordered/classes/src/rooms/access.ts).
+    // A gateway checks a connection's access with a dry run of its join, and expects this failure (ordered/classes/src/rooms/access.ts). So that is not
+    // logged as a violation.
     const [method] = decodeBoxed(request.payload as EncodedValue) as unknown[]
     return { do: 'fail', failure: EMIT_WRITES, ...(method !== JOIN_METHOD && { violation: EMIT_WRITES }) }
   }
@@ -241,7 +242,7 @@ export const NOT_UPGRADED: Failure = {
   details: { handler: 'onUpgrade' }
 }
 
-/** Requests that would get around the class: its methods are called only as such, and only a call creates an object under its keys. */
+/** Refuses requests that would bypass a class: a raw get or put cannot run a method, create an instance, or replace an instance's code. */
 export function bypassFailure({ request, live, target, stranger }: EventFacts): Failure | undefined {
   const unowned = stranger?.guard?.(request, live)
   if (unowned !== undefined) return unowned

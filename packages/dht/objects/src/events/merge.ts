@@ -50,7 +50,7 @@ export function mergeStep<S extends EventFacts>(facts: S, handler?: string): { n
       return version === versions.at(-1) ? merged : []
     })
   })
-  // If the merge has joined the last rivals, `local` is no table any more.
+  // While a key has rivals, `local` is a table with a part for each (../rivals.ts). If the merge has joined the last rivals, the table is dropped.
   const local = hasRivals(facts) && !hasRivals({ ...facts, live }) ? null : facts.local
   return { facts: { ...facts, live, made, local, outcomes: facts.outcomes.slice(groups.length) } }
 }

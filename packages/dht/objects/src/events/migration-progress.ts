@@ -1,19 +1,20 @@
-// What a node sees of the migrations of an instance (ordered/aso/src/guest/migrations.js): a hidden field with their progress, and a timer.
+// Reads how far an instance is with its migrations (ordered/aso/src/guest/migrations.js). A node sees two things of them: a hidden field of the state with
+// their progress, and a timer.
 
 import { type EncodedValue, FieldReader, includesBytes, isPlainObject, type Timer } from '@halley/model'
 
 export const MIGRATIONS_FIELD = '#halley:migrations'
 
-/** Takes the next step. An instance has it until it has finished all migrations of its version. */
+/** The timer that runs the next batch of a migration. An instance has it until it has finished all migrations of its version. */
 export const MIGRATION_TIMER = 'halley:migration'
 
-/** For each migration that has begun: true if it is finished, or else the last key that it has taken. */
+/** For each migration that has begun: true if it is finished, or else the key of the last row that it has migrated. */
 export type MigrationProgress = Readonly<Record<string, true | string>>
 
 const MARK = Buffer.from(MIGRATIONS_FIELD)
 const READER = new FieldReader([MIGRATIONS_FIELD])
 
-/** Every write of an instance asks, so a native search spares most states the reader. */
+/** The progress in a state, if any. This runs at every write of an instance, so a quick search for the field's name comes before decoding. */
 export function migrationProgressOf(state: EncodedValue): MigrationProgress | undefined {
   if (!includesBytes(state, MARK)) return undefined
   const progress = READER.read(state)[MIGRATIONS_FIELD]

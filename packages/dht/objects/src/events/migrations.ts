@@ -1,6 +1,6 @@
-// Guards the progress of an instance's migrations, so that each runs once. It is a field of the state (dht/objects/src/events/migration-progress.ts), which a
-// handler may replace, and which the code of 0.3.0 drops at a rollback. So the node lets only the batches of migrations change it, and lets
-// nothing remove a migration from it.
+// Guards the progress of an instance's migrations, so that each migration runs once. The progress is a hidden field of the state (migration-progress.ts). A
+// handler could replace that field, and code from release 0.3.0 drops it at a rollback. So the node lets only the migrations' own batches change the field,
+// and lets nothing remove a migration from it.
 import { type EncodedValue, encodeValue, parseStub, type Sibling } from '@halley/model'
 import { hasSideEffects, type Invocation, type Outcome } from '../invocation.ts'
 import { propertiesOf } from '../step.ts'
@@ -15,7 +15,7 @@ import {
 /** The outcome of an event, with the progress that the instance had before it. Upgrades have `withEarlierProgress`. */
 export function withProgressKept({ event, source, state, timer }: Invocation, outcome: Outcome): Outcome {
   if (!outcome.ok || state === undefined || event === 'upgrade') return outcome
-  // A put could also bring a progress of its own. One that is accepted as it is ends the instance.
+  // The state that onUpdate keeps could have a progress from the put. If onUpdate accepts the put instead, the instance ends, and needs no guard.
   const isUpdate = event === 'update'
   if (!(isUpdate ? outcome.decision === 'keep' : hasSideEffects(outcome)) || parseStub(source) === undefined)
     return outcome
@@ -32,9 +32,9 @@ export function withEarlierProgress(state: EncodedValue, outcome: Outcome): Outc
 }
 
 /**
- * The state to upgrade. Release 0.3.0 may have lost its progress. Without the timer, the instance has finished all migrations of its
- * version, just like a new one.
- * @param trial of that version's constructor
+ * The state to upgrade, with its progress restored if release 0.3.0 has lost it. An instance without the migration timer has finished all migrations of its
+ * version. So it gets the progress of a new instance.
+ * @param trial the outcome of that version's constructor
  */
 export function stateToUpgrade(
   { state, timers }: Pick<Sibling, 'state' | 'timers'>,

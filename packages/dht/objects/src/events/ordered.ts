@@ -29,10 +29,10 @@ function requestRefusal({ request, live }: EventFacts): Failure | undefined {
   if ((request.restored?.siblings.length ?? 0) > 1) return SEVERAL_VERSIONS
   const { context, conditions, update } = request
   if (context === undefined || conditions?.match !== undefined) return undefined
-  // Elsewhere such a put would become a sibling. Here it would silently overwrite what the client has not seen.
+  // At an always-writable object, a put with a stale context becomes a sibling. Here it would silently overwrite what the client has not seen.
   if (version !== undefined)
     return covers(context, version.dot) || handles(version, 'onUpdate') ? undefined : conflict('has changed')
-  // Otherwise the holder of a lock that has expired would take it again without noticing.
+  // A put whose context saw an object must not create it again. Otherwise the holder of an expired lock would retake it without noticing.
   const wouldRecreate = hasSeenObject(context) && conditions?.noneMatch !== '*' && update !== true
   return wouldRecreate ? conflict('was deleted or has expired') : undefined
 }

@@ -1,5 +1,5 @@
-// Messages and webhooks, as far as an event is concerned (dht/model/src/mail.ts): what a handler may send, and the events that run onMessage
-// and onAnswer. These are gets with `mail`, so a message creates or upgrades an instance as a call does.
+// The part of messages and webhooks (dht/model/src/mail.ts) that concerns an event: what a handler may send, and the events that run onMessage and onAnswer.
+// These events are gets with the field `mail`, so a message creates or upgrades an instance as a call does.
 import {
   bareKey,
   checkAnswer,
@@ -41,13 +41,13 @@ export function mailStep(facts: EventFacts<GetOrCall>, mail: Mail): Step {
   const [version] = live
   const [outcome] = outcomes
   if (outcome?.ok === false) return { do: 'fail', failure: outcome.failure }
-  // The instances of a removed class are about to be deleted.
+  // A message to an instance names no version if its class was removed. Such an instance is about to be deleted, so it counts as absent.
   if (event === 'message' && request.instance === undefined && parseStub(version?.code?.source) !== undefined)
     return { do: 'fail', failure: noReceiver(bareKey(request.key), false) }
   const call = request.instance === undefined ? undefined : callOf(mail)
   const handler = call !== undefined ? 'onGet' : event === 'message' ? 'onMessage' : 'onAnswer'
   const hasHandler = version?.code !== undefined && handles(version, handler)
-  // The version that sent it had an onAnswer, so the answer waits for a deploy like one on which onAnswer throws.
+  // The instance had an onAnswer when it sent, and has none now. The answer waits for a deploy, as it would if onAnswer threw.
   if (
     event === 'answer' &&
     !hasHandler &&
@@ -132,7 +132,10 @@ function sendsFailure(
   )
 }
 
-/** onMessage and onAnswer get the list of arguments as a field, so it is nested one level deeper there. Each level takes a byte at least. */
+/**
+ * A failure if the arguments are nested too deeply for the receiver, which gets them one level deeper, as a field. Content shorter than VALUE_DEPTH bytes
+ * cannot be, since each level takes a byte.
+ */
 function nestingFailure({ kind, method, content }: Send): Failure | undefined {
   if (kind !== 'message' || content.length < VALUE_DEPTH) return undefined
   return failureOf(() => encodeValue({ args: decodeBoxed(content) }, `the message ${method}`))
@@ -170,7 +173,7 @@ export function sendingOf(
 ): Sending | undefined {
   const { request, outcomes, live } = facts
   if (violation !== undefined || isForWatcher(request) || isDryRun(request)) return undefined
-  // Without an edit, an instance that onPut has prepared is dropped.
+  // If there is no object and no edit, the instance that onPut has prepared is dropped, and so are its sends.
   const sends = allOf(edits.length === 0 && live.length === 0 ? [] : outcomes, 'sends')
   if (sends.length === 0) return undefined
   const code = edits.at(-1)?.content?.code ?? live.at(-1)?.code

@@ -54,7 +54,7 @@ export function putStep(given: EventFacts<PutRequest>): Step {
   return live.length === 0 ? createStep(facts) : updateStep(facts)
 }
 
-/** The context in which a rival that objects to the put has merely kept its state (../rivals.ts). */
+/** The facts, changed so that a rival's refusal or error counts as "keep my state". Rivals are independently created objects under one key (../rivals.ts). */
 function withRivalsOverruled(facts: EventFacts<PutRequest>): EventFacts<PutRequest> {
   const first = facts.request.code === undefined ? 0 : 1
   const deciders = facts.live.filter((sibling) => handles(sibling, 'onUpdate'))
@@ -147,7 +147,7 @@ function updateEdits(
   const acceptors = deciders.filter((_, at) => decisions[at]?.decision === 'accept')
   const supersedes = supersededDots(facts, deciders, acceptors)
   const content = contentOf(facts, accepted?.state ?? incoming, loaded)
-  // The new object continues those that have accepted it, and not a version beside them.
+  // The new object inherits its incarnation id (`born`) from the versions that accepted it, not from another sibling.
   const { born } = asHeirOf(acceptors.at(-1) ?? content, acceptors, facts.options)
   return [...kept, { supersedes, content: { ...content, born } }]
 }
@@ -211,7 +211,7 @@ function selectsReplicas({ request }: EventFacts<PutRequest>, { code }: Content)
   return request.code !== undefined && (code?.handlers.includes(SELECT_HANDLER) ?? false)
 }
 
-/** The new version. @param code the outcome of running the new code, if the put has any */
+/** The new version. @param code the outcome of running the new code, if the put has code */
 function contentOf(facts: EventFacts<PutRequest>, state: EncodedValue, code?: Succeeded): Content {
   const { request, now, live } = facts
   const expiresAt = request.keeps === 'lifetime' ? latestExpiry(live) : request.expiresAt

@@ -1,8 +1,8 @@
 // The restore event: a put of versions from an export. They replace whatever is there, and keep their state, code, timers, lifetimes and
 // owners. No handler runs, because onPut already ran when the object was first put, and might reset the state.
 //
-// Where strangers can run nodes, an object that decides about puts is replaced only through one of its replicas, or through a node that the
-// operator has named. Any other object could be replaced by a put as well.
+// On an open network, an instance or an object with an onUpdate is restored only through one of its homes, or through a node that the operator has named. Any
+// other object needs no such guard, because an ordinary put could replace it too.
 //
 // The object gets a new incarnation id, so it does not see the replica-local state (`local`) of an earlier object under this key. The
 // versions count as written now. With their old times they would look like copies that have missed a deletion.

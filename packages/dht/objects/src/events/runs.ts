@@ -16,7 +16,10 @@ import type { Succeeded } from '../invocation.ts'
 import { propertiesOf } from '../step.ts'
 import type { TurnRequest } from '../turn-request.ts'
 
-/** A run gets the latest code only when it restarts, or when an operator resumes it. If resuming fails, so does the upgrade. */
+/**
+ * Whether the version is a run that must not be upgraded. A run gets the latest code only when it restarts, or when an operator resumes it. If resuming
+ * fails, so does the upgrade.
+ */
 export function keepsCode(version: Sibling, request: TurnRequest): boolean {
   if (!hasRunHandlers(version.code?.handlers)) return false
   const { isRestarting, state } = propertiesOf(version) ?? {}
@@ -25,7 +28,7 @@ export function keepsCode(version: Sibling, request: TurnRequest): boolean {
   return !(Array.isArray(call) && call[0] === 'resume')
 }
 
-/** The state of an instance that has just got this version. Code does not know its own number, and a run reports it. */
+/** The state of an instance that has just got this version of its class. A run also stores the version's number, which it reports but its code cannot know. */
 export function stateWith(outcome: Succeeded, { version }: ClassVersion): EncodedValue {
   if (!hasRunHandlers(outcome.handlers)) return outcome.state
   return encodeValue({ ...propertiesOf(outcome), version }, 'the state', PLAIN_VALUE_BYTES)
@@ -35,7 +38,7 @@ const MARK = Buffer.from(RUN_CALL)
 
 /** The payload of the call, if the message is a run's call of a method. */
 export function callOf({ event, argument }: Mail): EncodedValue | undefined {
-  // Other messages are spared the decoding.
+  // A quick search for the prefix avoids decoding other messages.
   if (
     event !== 'message' ||
     !Buffer.from(argument.buffer, argument.byteOffset, argument.length).includes(MARK)

@@ -90,7 +90,7 @@ function takesTicks(version: Sibling): boolean {
   return handles(version, 'onTimer') || isInstance(version)
 }
 
-// If no handler has run, the timer is removed, because it could never do anything.
+// The version after a tick. If no handler has run, the object has no onTimer, so the timer is removed.
 function contentAfter(
   facts: EventFacts,
   version: Sibling,
@@ -107,7 +107,7 @@ function contentAfter(
     return { content: { ...content, ...sorted(left) }, violation: isGivenUp ? givenUp(tick) : violation }
   }
   if (!outcome.ok) return failed()
-  // With a second between its batches, a migration of many rows would take hours.
+  // The migration timer is exempt from the minimum delay. With a second between its batches, a migration of many rows would take hours.
   const isMigrating = tick.name === MIGRATION_TIMER && isInstance(version)
   const actions = outcome.timers ?? []
   const hurried = actions.filter(({ name }) => isMigrating && name === tick.name)
@@ -203,7 +203,7 @@ function earliest(
   return found
 }
 
-/** The ticks with the new entry, without those of timers that no longer exist. */
+/** This replica's record of the ticks that it has run, with the new entry, and without the entries of timers that no longer exist. */
 function ticksAfter({ live, ticks }: EventFacts, entry: readonly [string, number]): Ticks {
   const names = new Set(mergeTimers(live).flatMap(({ name }) => [name, retryName(live, name)]))
   return new Map([...ticks, entry].filter(([known]) => names.has(known)))

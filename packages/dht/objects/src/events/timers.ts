@@ -183,13 +183,13 @@ export function checkTimers(
   return isInRoom ? { ...outcome, timers: outcome.timers.map(asInRoom) } : outcome
 }
 
-/** Before the run, or because it is a join. */
+/** Whether the object is a room with connections: it had some before the handler ran, or the handler has added one. */
 function hasConnections({ attachments }: Invocation, { attached = [] }: Succeeded): boolean {
   const hasJoined = attached.some(([name, value]) => value !== null && name.startsWith(CONNECTIONS_TABLE))
   return hasJoined || (attachments?.totals(CONNECTIONS_TABLE).count ?? 0) > 0
 }
 
-/** The loop of a game needs more than one tick a second. */
+/** Lets a room's timer be due after 100 ms, because the loop of a game needs more than one tick a second. */
 function asInRoom(action: TimerAction): TimerAction {
   if (action.type !== 'set' || action.at !== undefined) return action
   return { ...action, after: Math.max(action.after ?? action.every ?? 0, TIMER_EVERY_MS), isExact: true }
@@ -224,5 +224,5 @@ function failed({ usage }: Succeeded, message: string): Failed {
 /** The name of the handler that chooses the holders of extra copies (select.ts). */
 export const SELECT_HANDLER = 'selectReplicas'
 
-/** The timer that runs it. The object may set or clear it like its other timers. */
+/** The timer that runs SELECT_HANDLER. The object may set or clear it like its other timers. */
 export const SELECT_TIMER = 'replicas'

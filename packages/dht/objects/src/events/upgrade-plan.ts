@@ -1,7 +1,9 @@
-// What a node and a compiled class tell each other when an instance upgrades, and the rule that decides which fields are new to it.
+// Plans the upgrade of an instance to a new version of its class: which fields are new, renamed or lost. The node makes the plan, and the compiled class
+// applies it. This file also has the types that the two exchange.
 //
-// A field that is absent from a state may be new, or used up: a method has deleted it, or set it to undefined. The state cannot tell which.
-// So the node asks both versions for their fields, and an instance remembers the fields that its earlier versions had.
+// A field that is absent from a state may be new, and need its initial value. Or it may be "used up": a method has deleted it, or set it to undefined. The
+// state cannot tell which. So the node runs the constructors of both versions (trials) to learn their fields. An instance also remembers the fields that its
+// earlier versions had (`removed`).
 import {
   classNameOf,
   decodeValue,
@@ -45,11 +47,14 @@ export type UpgradePlan = {
   /** The fields that get their initial values. */
   readonly added: string[]
   readonly renamed: [from: string, to: string][]
-  /** The fields that return after an upgrade has removed their values. The upgrade fails unless onUpgrade sets them. */
+  /** The fields that are declared again after an earlier upgrade removed their values. The upgrade fails unless onUpgrade sets them. */
   readonly lost: string[]
-  /** The fields that were accessors. The same holds for these. */
+  /** The fields that were accessors in the former version. The upgrade fails unless onUpgrade sets them. */
   readonly converted: string[]
-  /** The fields in `lost` and `converted` whose values no field can have taken over. Unless rows may have, they get their initial values, with a warning. */
+  /**
+   * The fields in `lost` and `converted` whose old value cannot be in another field. Unless it may be in a row, they get their initial values, with a
+   * warning.
+   */
   readonly unkept: string[]
 }
 
@@ -113,6 +118,8 @@ export function renamedFields(former: readonly string[], next: readonly string[]
 }
 
 /**
+ * The plan, and the removed fields that the instance remembers afterwards. Three phases: find the renamed fields; classify each other field that has an
+ * initial value as added, lost, converted or left alone; then update the list of removed fields.
  * @param stored the names in the instance's state
  * @param former undefined if the code of the instance's version is gone. A field then counts as new unless it is optional.
  */
@@ -169,7 +176,7 @@ export function planUpgrade(
     if (hadValue && !isOptional && !wasDeclared) returns(field, plan.lost)
     if (hadValue !== undefined || (isOptional && wasDeclared !== false)) continue
     if (goneSetters.includes(bare(field))) returns(field, plan.converted)
-    // A filter from 0.3.0 may be wrong, so the author has to decide.
+    // The Bloom filter of removed names from release 0.3.0 has false positives, so the author has to decide, in onUpgrade.
     else if (mayHave(removed?.filter, field)) plan.lost.push(field)
     else plan.added.push(field)
   }
