@@ -71,6 +71,7 @@ async function seeds(command: Command & { what: 'seeds' }): Promise<number> {
   return tally.conclude()
 }
 
+/** Runs consecutive seeds from a random one on until the time is over, and saves the plans of the first failures. */
 async function hunt({ minutes, family, fair, workers }: Command & { what: 'hunt' }): Promise<number> {
   const until = Date.now() + minutes * 60_000
   let at = Math.floor(Math.random() * 1_000_000_000)

@@ -1,5 +1,4 @@
-// Scripted simulations: a small network in virtual time, in which nothing goes wrong unless the caller says so. The package
-// packages/measuring/testing builds on this.
+// Scripted simulations: a small network in virtual time, in which nothing goes wrong unless the caller says so. packages/measuring/testing builds on this.
 //
 //   const simulation = createSimulation({ nodes: 5 })
 //   const put = simulation.put('n0', { key: 'greeting', value: encodeValue('hello') })
@@ -77,11 +76,11 @@ export interface SimulationOptions {
   readonly story?: boolean
   /** Runs the handlers of objects. Default: a stand-in for the sandbox (world/sandbox.ts). */
   readonly handle?: Handle
-  /** Is told which outcomes of handlers a node rejects. Default: they are ignored. */
+  /** Called with each outcome of a handler that a node rejects. Default: they are ignored. */
   readonly rejecting?: OnRejected
   /** What a node knows of classes. Default: there are none. */
   readonly classesOf?: (node: NodeId) => Pick<NodeInit, 'classOf' | 'classGuard'>
-  /** Plays the destinations of webhooks, and the catalog of classes. Default: there are none. */
+  /** Simulates the destinations of webhooks, and the catalog of classes. Default: there are none. */
   readonly outside?: Outside
 }
 
@@ -97,7 +96,7 @@ export interface Call {
 
 /** A client that waits for the next state of an object. */
 export interface Watch {
-  /** Absent until there is one. */
+  /** The new state. Absent until there is one. */
   readonly seen?: WatchCursor
   /** The node crashed before there was one. */
   readonly broken: boolean
@@ -141,15 +140,15 @@ export interface Simulation {
   question(node: NodeId, question: OperatorQuery): { readonly report?: Report; readonly broken: boolean }
   /** The number of groups of ordered objects, if the node is up and knows that they were created. */
   groups(node: NodeId): number | undefined
-  /** The latest form that all members read, as the node sees it. */
+  /** The highest protocol level that all members read, as the node sees it. */
   readByAll(node: NodeId): number
-  /** Whether the node runs, and takes that peer to be up. */
+  /** Whether the node runs, and considers that peer to be up. */
   reaches(node: NodeId, peer: NodeId): boolean
   /** Lets time pass, or ends earlier if `stop` returns true. */
   advance(ms: Millis, stop?: () => boolean): void
   /**
-   * Sets all wall clocks forward, and counts that in `now`: by `ms`, or to shortly before the next timer. It does nothing while a send waits,
-   * or soon after a fault. Unlike `advance` it costs nothing, because the nodes do no background work meanwhile.
+   * Sets all wall clocks forward, and counts that in `now`: by almost `ms`, or to shortly before the next timer. It does nothing while a send waits, soon
+   * after a fault, or for less than two minutes. Unlike `advance` it costs nothing, because the nodes do no background work meanwhile.
    */
   skip(ms: Millis): void
   /** The node's wall clock, in milliseconds since the epoch. */
@@ -165,7 +164,7 @@ export interface Simulation {
   answer(call: Call): ClientResponse
   /** Starts a node with an empty disk. It is cut off from the same nodes as `via`. */
   join(node: NodeId, how: Newcomer): void
-  /** Stops the node in good order. With `leave` it first hands over what it holds, which takes time, and if that succeeds never returns. */
+  /** Stops the node gracefully. With `leave` it first hands over its data, which takes time. If that succeeds, the node never returns. */
   stop(node: NodeId, options?: { leave?: boolean }): void
   /** The node's machine, as far as it concerns a test. */
   machine(node: NodeId): Pick<Host, 'isUp' | 'role' | 'address' | 'notHandedOver'>
@@ -387,12 +386,13 @@ function worldOptionsOf(given: SimulationOptions, farthestMs: Millis): WorldOpti
   }
 }
 
+/** When `skip` may set the clocks forward, and how far. */
 const SKIP = {
   /** Groups replace their lost members, and copies are repaired, within this time. */
   afterFaultMs: 600_000,
-  /** A timer that is due for longer belongs to a member that is cut off. */
+  /** A timer that is overdue by more than this belongs to a member that is cut off, and is ignored. */
   overdueMs: 60_000,
-  /** The groups agree on the new time within this, before the next timer is due. */
+  /** A skip ends this long before the next timer is due, so that the groups can agree on the new time. */
   leadMs: 15_000,
   leastMs: 120_000
 }

@@ -1,7 +1,7 @@
 // Checks, in the trace of a simulated run, that no acknowledged write is lost.
 //
-// Each simulated put writes a unique text, its tag (tags.ts). A put is safe if, at the end of the run, its tag can be read or a safe write
-// has superseded it. Only two kinds of writes may supersede it, since a client that never saw a version cannot have meant to replace it:
+// Each simulated put writes a unique text, its tag (tags.ts). A put is safe if, at the end of the run, its tag can be read or a safe write has superseded
+// it. A client cannot have meant to replace a version that it never saw, so only two kinds of writes may supersede a put:
 //
 // - a put or delete whose context (the versions that its client had seen) covers it;
 // - a delete without a context that had not finished when the put began. An attempt that its retry has overtaken counts only if its
@@ -78,6 +78,7 @@ class WriteSafety {
     return safe
   }
 
+  /** Whether the write has a lifetime, and was held until that ended. */
   #hasLivedOut(write: Operation, tag: string): boolean {
     const { request } = write
     if (request.op !== 'put' || request.expiresAt === undefined) return false
@@ -96,6 +97,7 @@ class WriteSafety {
     const covers = (context: VersionVector): boolean =>
       knows(context, dot) || this.tags.dotsOf(key, tag).some((equal) => knows(context, equal))
     const program = this.#plan.keys.find((plan) => plan.key === key)?.program
+    // The test object `once` (world/programs.ts) deletes itself when it is read.
     if (request.op === 'get') return program === 'once'
     if (request.op === 'delete') {
       const meant = request.context === undefined ? this.#mayFollow(by, write, dot) : covers(request.context)
@@ -114,8 +116,8 @@ class WriteSafety {
     return dots.some((made) => this.isSafe(by, made))
   }
 
-  // A failed delete may still take effect at any time. A successful one takes effect before its answer, and only once: even if it reached
-  // two coordinators, only one of them had permission to delete without a context.
+  // Whether the delete `by`, which has no context, may have run after the write. A failed delete may still take effect at any time. A successful one takes
+  // effect before its answer, and only once: even if it reached two coordinators, only one of them had permission to write (permission.ts).
   #mayFollow(by: Operation, write: Operation, dot: Dot): boolean {
     const success = successOf(by)
     if (success === undefined || endOf(by) >= write.askedAt) return true

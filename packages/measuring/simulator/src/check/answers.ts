@@ -82,7 +82,7 @@ export const available: Checker = (story, plan) => {
   const early = story.operations.filter(
     ({ request, askedAt }) => request.key === LEDGER && askedAt < formedAt
   )
-  // While a ring forms, its members may disagree about a key's coordinator.
+  // While a ring forms, its members may disagree about a key's coordinator. The ledger is the test object for retries (once.ts).
   const hadTwoCoordinators = new Set(early.flatMap((one) => successOf(one)?.coordinator ?? [])).size > 1
   return story.operations.flatMap(({ call, node, request, phase, askedAt, answers }): Violation[] => {
     const [first] = answers

@@ -89,7 +89,7 @@ class Budgets {
     this.#accounts.set(name, { left: this.left(name, at) - micros, at })
   }
 
-  /** Fills the budgets of a node, except those for which `but` returns true. */
+  /** Refills the budgets of a node, except those for which `but` returns true. */
   forget(node: string, but: (left: number, spentAt: Millis) => boolean = () => false): void {
     for (const [name, { left, at }] of this.#accounts)
       if (name.startsWith(`${node} `) && !but(left, at)) this.#accounts.delete(name)

@@ -31,6 +31,7 @@ export const buried: Checker = (story, plan) => {
   const holders = new Holders(story)
   const absences = new Absences(story, plan)
   const absent = absences.absentees
+  // Whether enough homes stayed up to tell a returning node about the deletion (sleepers.ts).
   const isWitnessed = (key: Key): boolean => {
     if (absent.size === 0) return true
     // A home that has refused a copy is no witness.

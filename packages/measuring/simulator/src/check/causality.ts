@@ -1,8 +1,8 @@
 // Checks causality in a simulated run: a put supersedes the versions that its client had read, which its context names. No record may
 // contain both the put and one of those versions.
 //
-// This does not hold if version vectors are pruned while a fault lasts (mayResurrect in versions.ts), nor for a version whose entry was pruned
-// while a leftover copy still had it.
+// There are two exceptions. Version vectors may be pruned while a fault lasts (mayResurrect in versions.ts). Or a version's entry in the vector may be
+// pruned while a copy outside the key's homes still has that version.
 import type { Dot, Key, VersionVector } from '@halley/model'
 import { type Checker, type Stored, successOf, type Violation } from './story.ts'
 import { forgetsWithin, knows, mayResurrect, nameOf } from './versions.ts'

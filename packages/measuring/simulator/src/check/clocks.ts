@@ -3,10 +3,10 @@ import type { Millis, NodeId } from '@halley/model'
 import { type ClockOptions, readingOf } from '../world/clock.ts'
 import type { TraceEvent } from '../world/trace.ts'
 
-/** A node does not notice that its clock is wrong by less than a minute (docs/build/timers.md). It measures the others' with some delay. */
+/** A node does not notice that its clock is wrong by less than a minute (docs/build/timers.md). The extra 5 s allow for delays in measuring. */
 const UNNOTICED_MS = 65_000
 
-/** A time in which no clock is set. It lasts until the next one begins. */
+/** A period in which no clock is set. It lasts until the next period begins. */
 interface Period {
   readonly from: Millis
   readonly clocks: ReadonlyMap<NodeId, ClockOptions>
@@ -26,8 +26,8 @@ export class Clocks {
   }
 
   /**
-   * The latest time by which a node may have ended a lifetime until `at`. A node notices that its clock is far ahead of the others', and then
-   * ends none (docs/build/timers.md, "Wrong clocks").
+   * The latest clock reading until `at` by which a node may have expired a value. A node whose clock is far ahead of the others' notices that, and expires
+   * nothing (docs/build/timers.md, "Wrong clocks").
    */
   latestTrusted(at: Millis): Millis {
     const trusted = this.#readingsUntil(at).flatMap((readings) => {

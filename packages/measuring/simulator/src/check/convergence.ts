@@ -40,7 +40,7 @@ export const healing: Checker = (story, plan) => {
   const live = liveNodes(story)
   const promised = promisedWhenHealed(story, plan)
   const now = story.clocks.latest(healedAt)
-  // A copy whose lease has ended is dropped by the second background sweep after that.
+  // A copy whose lease (leases.ts) has ended is dropped by the second background sweep after that.
   const sweptMs = 3 * plan.world.node.sweepEveryMs + SWEEP_MS
   return plan.keys.flatMap(({ key }): Violation[] => {
     // A damaged copy is repaired when the key is next read or written.
@@ -102,8 +102,8 @@ export const merged: Checker = (story, plan) => {
  *
  * - A cart or a ledger (world/programs.ts) merges its versions when it is read. If handlers have hardly any budget, this is required only
  *   after a successful final read.
- * - In a run without faults, so does every object that accumulates what is put, because its coordinator is the only writer. This does not
- *   hold for a put from before the members of a ring knew each other.
+ * - In a run without faults, so does every object that accumulates what is put, because its coordinator is the only writer. The exception is an object that
+ * was used before the members of a ring knew each other.
  */
 export const single: Checker = (story, plan) =>
   plan.keys

@@ -6,7 +6,7 @@ import { missesReceipt, overtaken } from './once.ts'
 import { type Checker, successOf } from './story.ts'
 
 export const counted: Checker = (story, plan) => {
-  // A first attempt that its retry has overtaken may count as well, unless it has found the receipt (once.ts).
+  // A first attempt that its retry has overtaken may count as a get of its own, unless it found the retry's receipt (once.ts).
   const late = overtaken(story).flatMap(({ first, retry }) => {
     const [again, written] = [successOf(first)?.context ?? {}, successOf(retry)?.context]
     return written === undefined || missesReceipt(again, written, plan) ? [first] : []

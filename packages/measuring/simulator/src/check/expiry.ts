@@ -1,5 +1,4 @@
-// Checks that no get of a simulated run returns a value that had expired before the get began, by the clock of the node that coordinated
-// it.
+// Checks that no get of a simulated run returns a value that had expired before the get began, by the clock of the get's coordinator.
 import type { Key, Millis } from '@halley/model'
 import type { Checker, Violation } from './story.ts'
 import { tagOf, tagsIn } from './tags.ts'

@@ -62,7 +62,7 @@ export const fresh: Checker = (story, plan) => {
         ({ at }) => at >= operation.askedAt
       )
       const replicas = new Set([response.coordinator, ...during.map(({ from }) => from)])
-      // Entries that vectors may have dropped do not count.
+      // Entries that may have been pruned from the vectors do not count.
       const reported = new Map(
         [...known].map(([node, vector]) => [node, remembered(vector, response.context, plan)])
       )
@@ -86,14 +86,14 @@ export const fresh: Checker = (story, plan) => {
   return violations
 }
 
-/** Who reads whose copy because of this message: `coordinator key`, and the other node. */
+/** The read that this message causes, if any. `name` is `coordinator key`, and `from` is the node whose copy is read. */
 function readBy({ node, to, message }: TraceEvent & { type: 'sent' }) {
   if (message.type === 'read') return { name: `${node} ${message.key}`, from: to }
   if (message.type !== 'request' || message.knows === undefined) return undefined
   return { name: `${to} ${message.request.key}`, from: node }
 }
 
-/** The context of an answer covers the context of its request. */
+/** Reports an answer whose context does not cover the context of its request. */
 function contextShrank({ call, request, answers }: Operation, context: VersionVector): Violation[] {
   if (!('context' in request) || request.context === undefined) return []
   if (knowsAll(context, request.context)) return []

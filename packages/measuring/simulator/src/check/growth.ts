@@ -41,7 +41,7 @@ function shrunk(before: ObjectRecord, { node, key, record, at }: Stored, plan: P
     const message = `${node}: ${nameOf(key, dot)} came back after it was superseded`
     violations.push({ check, message, at })
   }
-  // A version is only dropped for a new event that superseded it. If vectors drop entries, that event may not show.
+  // A version may only be dropped for a new write that superseded it. If vectors are pruned, that write may not show, so this is not checked.
   if (record.siblings.length === 0 || forgetsWithin(EVER_MS, plan)) return violations
   if (!knowsAll(before.context, record.context)) return violations
   const held = new Set(record.siblings.map(({ dot }) => `${dot.actor}:${dot.counter}`))

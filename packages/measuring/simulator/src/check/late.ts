@@ -1,5 +1,5 @@
-// A put that reaches a paused node is not executed when the node resumes, if the client has had its answer by then. Puts are recognised by
-// their unique text (tags.ts). Objects with handlers are left out, because their later versions may contain the same tag.
+// Checks that a simulated node does not execute a stale put: one that waited while the node was paused, and whose client has had an answer meanwhile.
+// Puts are recognised by their unique text (tags.ts). Objects with handlers are left out, because their later versions may contain the same tag.
 import type { Key, Millis, NodeId } from '@halley/model'
 import type { Checker, Operation, Violation } from './story.ts'
 import { tagOf, tagsIn } from './tags.ts'
@@ -19,7 +19,7 @@ export const late: Checker = ({ only, operations, byCall, authors }, plan) => {
   /** The versions that were checked already. */
   const checked = new Set<string>()
   const violations: Violation[] = []
-  /** A node has stored a version of its own with this tag, and began that write at `askedAt`. */
+  /** Checks one version with this tag that the node has made itself. The node began that write at `askedAt`. */
   const checkWrite = (node: NodeId, key: Key, tag: string, askedAt: Millis): void => {
     const answered = answeredAt.get(`${key} ${tag}`)
     const resumed = waitedUntil.get(`${node} ${key} ${tag}`)

@@ -9,7 +9,7 @@ import type { Checker, Story, Violation } from './story.ts'
 interface Lease {
   /** The node must keep the copy until then. */
   keepUntil: Millis
-  /** After that, the lease is no reason to keep the copy. */
+  /** After this time, the lease is no reason to keep the copy. */
   readonly endsBy: Millis
 }
 

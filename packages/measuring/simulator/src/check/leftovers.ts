@@ -34,7 +34,7 @@ export const leftovers: Checker = (story, plan) => {
     absences.isFromBefore(before, node, at) &&
     homes.filter((home) => absences.isWitness(home, before)).length >= WITNESSES
   const holdsAll = (home: NodeId, key: Key, { context }: ObjectRecord): boolean => {
-    // A home may purge its tombstone just after it has vouched.
+    // A home may purge its tombstone just after it has confirmed that it has the leftover's writes.
     const known = (disks.get(`${home} ${key}`) ?? purged.get(`${home} ${key}`))?.context ?? {}
     return damages.has(`${home} ${key}`) || knowsAll(known, remembered(context, known, plan))
   }

@@ -47,8 +47,8 @@ export function overtaken({ byCall, starts }: Story): Overtaken[] {
 }
 
 /**
- * Whether an overtaken attempt that wrote a record with `vector` could not find the receipt of its retry. Its coordinator had not seen the
- * retry's write, or later receipts had displaced this one, or it had lapsed by a wrong clock. A retry that leaves no receipt is no excuse.
+ * Whether an overtaken attempt that wrote a record with `vector` could not find the receipt of its retry. There are three causes: its coordinator had not
+ * seen the retry's write, later receipts had displaced the retry's, or a wrong clock made that expire. False if the retry left no receipt.
  *
  * @param written the vector that the retry wrote, whose latest receipt is its own
  */
@@ -60,9 +60,10 @@ export function missesReceipt(vector: VersionVector, written: VersionVector, pla
   )
 }
 
+/** Clocks that differ by more than this can make another coordinator's write look older than it is. */
 const SKEW_MS = 60_000
 
-/** Whether a coordinator may take another one's write for older than a call, or have pruned it from the vector. The manual names both. */
+/** Whether a coordinator may overlook another one's write: a wrong clock dates it before the call, or it was pruned from the vector. */
 export function missesOtherWriters(plan: Plan): boolean {
   return maxClockSkew(plan) > SKEW_MS || mayResurrect(plan)
 }
@@ -114,7 +115,7 @@ function callOf({ request }: Operation): unknown {
   return request.op === 'get' ? request.payload && decodeValue(request.payload) : tagOf(request)
 }
 
-/** A delete without a context removes whatever is there, so its second run would remove later writes. */
+/** Reports deletes without a context that ran twice. Such a delete removes whatever is there, so its second run would remove later writes. */
 function blindDeletes({ byCall }: Story): Violation[] {
   const tombstones = new Map<string, string>()
   return [...byCall.values()].flatMap((attempt): Violation[] => {

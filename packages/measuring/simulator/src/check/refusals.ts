@@ -1,10 +1,11 @@
 // Checks that a refused put of a simulated run has written nothing (docs/start/consistency.md, "After an error"). The danger is a second
 // coordinator: it must not refuse for good what the first one has written, or is about to write.
 //
-// A refusal with `details.outcome` promises nothing. If the client has retried, the refusal speaks for the last attempt only if it is for
-// load or for a signature. A refusal for lack of room speaks for all attempts, unless the client itself has marked it. So does any other,
-// except for an attempt that was carried out by another coordinator, whose write the refusing one had not seen (docs/internals/replication.md,
-// "Retries").
+// A client may make several attempts at a put. What a refusal promises about them:
+// - With `details.outcome`: nothing.
+// - For load or for a signature: only this attempt has written nothing.
+// - For lack of storage: no attempt has written, unless the client itself has added `details.outcome`.
+// - Any other: no attempt has written, except at another coordinator whose write the refusing one had not seen (docs/internals/replication.md, "Retries").
 import type { Dot, Failure, Key, Millis, NodeId } from '@halley/model'
 import { effectOf } from '@halley/model/retries'
 import type { Plan } from '../plan/plan.ts'

@@ -11,6 +11,7 @@ export const residue: Checker = (story, plan) => {
   const check = 'residue'
   const mayRetryForever = isScarce(plan) || triesForEver(story, plan)
   const violations: Violation[] = []
+  // By node: how many hints it may still have, because they are for dead homes.
   const excused = new Map<string, number>()
   for (const event of only('keeps', 'load')) {
     if (event.type === 'keeps') {

@@ -27,6 +27,7 @@ const FULL_FOR_MS = 10_000
 /** Stands for all owners together. */
 const ALL: OwnerMark = -1
 
+/** Reports a coordinator that made an object larger although it was over a quota. */
 export const room: Checker = ({ only, authors }, plan) => {
   if (!hasSmallQuotas(plan)) return []
   const options = plan.world.node
@@ -88,7 +89,7 @@ export const room: Checker = ({ only, authors }, plan) => {
   return found
 }
 
-/** While homes are full, a get misses no acknowledged version that is found once they have room, if quorums overlap. */
+/** While homes are full, a get must not miss an acknowledged version that the final read finds. This is required only if quorums overlap. */
 export const full: Checker = ({ operations }, plan) => {
   const acknowledged = new Set<string>()
   const lasting = new Map<string, { readonly key: string; readonly dot: Dot }>()
@@ -162,6 +163,7 @@ class DiskUsage {
   readonly #past: { at: Millis; sums: ReadonlyMap<OwnerMark, number> }[] = []
   #since: Millis = 0
 
+  /** The node starts or resumes at `at`. Its sizes before that do not count (FULL_FOR_MS). */
   begin(at: Millis): void {
     this.#since = Math.max(this.#since, at)
   }

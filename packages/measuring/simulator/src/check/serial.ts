@@ -1,9 +1,9 @@
-// At each node, the events of an object run one at a time. This includes handlers that wait for an answer from the network.
+// Checks that each simulated node runs the events of an object one at a time, even while a handler waits for an answer from the network.
 import { WAITS } from '../world/sandbox.ts'
 import type { Checker, Violation } from './story.ts'
 
 export const serial: Checker = ({ only }) => {
-  /** The turn whose handler runs, by `node key`. */
+  /** The number of the event (its "turn") whose handler is running, by `node key`. */
   const running = new Map<string, number>()
   const violations: Violation[] = []
   for (const event of only('invoked', 'given up', 'crashed', 'invoking')) {

@@ -1,5 +1,6 @@
-// Checks the optimized gets of a simulated run (packages/dht/request-path/src/request/plan.ts). The ways `checked` and `with-copy` save a round trip,
-// and must still read as many copies as an ordinary forwarded get.
+// Checks that two shortcuts for gets still read as many copies as an ordinary get (packages/dht/request-path/src/request/plan.ts). Each saves a round trip.
+// With `checked`, the coordinator answers from its own copy while the origin reads a second home. With `with-copy`, the origin sends its own copy along
+// with the request.
 import type { Reply, VersionVector } from '@halley/model'
 import { isCalm } from '../plan/plan.ts'
 import type { TraceEvent } from '../world/trace.ts'

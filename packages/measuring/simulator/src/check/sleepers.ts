@@ -19,7 +19,7 @@ const NOTICE_MS = 5_000
 const BEHIND = { ...AHEAD, offsetMs: -AHEAD.offsetMs }
 
 export class Absences {
-  /** Nodes that were away, and all that joined after the first one left, or shortly before. They cannot tell what was deleted. */
+  /** Nodes that cannot tell what was deleted: those that were away, and those that joined after, or shortly before, the first one fell asleep. */
   readonly absentees: ReadonlySet<NodeId>
   readonly #away: ReadonlySet<NodeId>
   readonly #graceMs: Millis
@@ -89,7 +89,7 @@ function unreached({ only }: Story, ms: Millis): Set<NodeId> {
   return nodes
 }
 
-/** Whether a sleeper once kept copies of the key for all other homes. Then it cannot know that any home has received the key. */
+/** Whether a sleeper once had hints of the key for all other homes. It then cannot know that any home has received the key. */
 export function wasKeptForAll(
   { only }: Story,
   sleepers: ReadonlySet<NodeId>,

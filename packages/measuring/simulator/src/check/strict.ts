@@ -9,7 +9,7 @@ import { ringFormedAt } from './homes.ts'
 import { type Checker, endOf, successOf, type Violation } from './story.ts'
 import { isPurgeable, knows, nameOf, remembered } from './versions.ts'
 
-/** Steps after which other nodes are homes. A dead node stays a home until it is removed. */
+/** Steps of a plan that change which nodes are homes. A dead node stays a home until it is removed. */
 const CHANGES_OF_MEMBERS: ReadonlySet<string> = new Set(['join', 'leave', 'remove'])
 
 export const strict: Checker = (story, plan) => {
@@ -58,7 +58,7 @@ export const strict: Checker = (story, plan) => {
   })
 }
 
-/** A read begins with the default N and R, and learns those of the object only from a node that has it. */
+/** Whether the key's read and write quorums overlap. A read begins with the default N and R, and learns the object's only from a node that has it. */
 function overlaps(plan: Plan, key: string): boolean {
   const { n, r, w } = quorumOf(plan, key)
   const usual = plan.world.node.quorum

@@ -90,6 +90,7 @@ function lostTimers({ held }: Story): Violation[] {
 /** This covers the time that a home waits for the homes before it, and the difference of clocks. */
 const LATE_MS = 60_000
 
+/** The due times of the events that a replica's local state records. */
 function ticksIn(packed: Uint8Array): number[] {
   const born = Buffer.from(packed.subarray(0, 16)).toString('latin1')
   const local = unpackLocal([born], packed)

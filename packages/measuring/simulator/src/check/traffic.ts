@@ -1,3 +1,4 @@
+// Checks that simulated nodes send no more messages than their requests need, and are nearly silent while nothing is asked.
 import { isGossip } from '@halley/request-path'
 import { isCalm, quorumOf, refusesCopies } from '../plan/plan.ts'
 import { PROGRAMS } from '../world/programs.ts'

@@ -40,9 +40,10 @@ export const watched: Checker = (story, plan) => {
   })
 }
 
-/** Less than the time between two checks of a watched key, so that only a notice can be the reason. */
+/** Less than the time between two polls of a watched key. A watcher that is shown a write this soon must have been notified of it. */
 const PROMPT_MS = 2_000
 
+/** In a run without faults, watchers are shown each put within PROMPT_MS, unless another write follows it. */
 export const prompt: Checker = ({ only, operations }, plan) => {
   if (plan.watchers.length === 0 || !isCalm(plan)) return []
   const shown = only('shown')

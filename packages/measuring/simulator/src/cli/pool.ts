@@ -10,7 +10,7 @@ const BATCH = 8
 const WORTH_A_THREAD = 2 * BATCH
 
 /**
- * Runs the seeds, and calls `note` with the report of each run.
+ * Runs the seeds, and calls `note` with the report of each run. `about` is roughly how many seeds there are.
  * @param next returns the next seed, or undefined if there are no more
  */
 export async function runAll(

@@ -27,6 +27,7 @@ export interface Report {
 
 /** How seeds are run. */
 export interface Mode {
+  /** Without faults. */
   readonly fair: boolean
   readonly digest: boolean
 }
@@ -89,7 +90,7 @@ function numberOf(seed: string): number {
   return Number.parseInt(seed.replace(/^\D/, ''), 10)
 }
 
-/** All ways of a request. The type keeps the list complete. */
+/** All routes ("ways") that a request can take to its copies (dht/request-path/src/request/plan.ts). The type keeps the list complete. */
 export const WAYS = Object.keys({
   direct: true,
   local: true,

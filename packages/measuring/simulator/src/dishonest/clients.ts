@@ -1,4 +1,4 @@
-// Simulated clients of owned keys. They believe their nodes, which are honest, so that the checks (run.ts) judge the nodes alone.
+// Simulated clients of owned keys (docs/build/owned.md). They ask only honest nodes and verify nothing, so the checks (run.ts) judge the nodes alone.
 //
 // These runs reuse the steps of an ordinary plan (../plan/plan.ts), whose fields mean something else here:
 //
@@ -20,6 +20,7 @@ import type { World } from '../world/world.ts'
 
 export const OWNER = 'owner'
 
+/** The owner's rules, by the first word of the tag. A simulated validator is a word, and refuses entries that contain it (../world/users.ts). */
 const RULES: Readonly<Record<string, Rules>> = {
   fine: { writers: [publicKeyOf('writer')], validator: 'spam' },
   spam: { validator: 'rude', banned: [publicKeyOf('banned')] },
@@ -39,14 +40,14 @@ export class OwnedClient {
   readonly #written: Written[]
   isDone = false
 
-  /** @param written gets what the client signs */
+  /** @param written the list to which the client adds each entry that it signs */
   constructor(plan: ClientPlan, world: World, written: Written[]) {
     this.#plan = plan
     this.#world = world
     this.#written = written
   }
 
-  /** Takes the step after its pause, and then all others. */
+  /** Takes step number `at` after its pause, and then all later steps. */
   begin(at = 0): void {
     const step = this.#plan.steps[at]
     this.isDone = step === undefined
@@ -69,7 +70,7 @@ export class OwnedClient {
     if (!this.#world.ask(node, this.#plan.name, request, { answered, broken: next })) next()
   }
 
-  // Sequence numbers are coarse, so that entries tie.
+  // Sequence numbers change only every 500 ms, so that some entries have the same one.
   #entryOf({ op, key, knowing, tag = '', code, proof }: ClientStep, at: number): SignedEntry {
     const author = publicKeyOf(this.#plan.name)
     const seq = 1 + Math.floor(this.#world.agenda.now / 500)

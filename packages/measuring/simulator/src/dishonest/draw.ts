@@ -9,6 +9,7 @@ import { type ClientPlan, type ClientStep, type FaultStep, LIES, type Plan } fro
 import { publicKeyOf } from '../world/users.ts'
 import { OWNER } from './clients.ts'
 
+/** The kinds of fault that lose no disk. */
 const HARMLESS = new Set([
   'join',
   'crash',

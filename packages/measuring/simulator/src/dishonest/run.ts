@@ -2,8 +2,8 @@
 //
 //   authentic   whatever they store or answer was signed by its author for that key, and is permitted by the rules beside it
 //   rollback    a copy never loses an entry, unless it gets a later one or new rules
-//   kept        once all is calm, they still have every acknowledged entry that one of them ever stored, and a get of every home finds it
-//   watched     once all is calm, a watcher has been shown these entries too
+//   kept        after the faults, they still have every acknowledged entry that one of them ever stored, and a get of every home finds it
+//   watched     after the faults, a watcher has been shown these entries too
 import {
   type ClientResponse,
   compareEntries,
@@ -46,7 +46,7 @@ interface Sighting {
   readonly forgotten?: true | undefined
 }
 
-/** @param world its first nodes have just started */
+/** @param world a world whose first nodes have just started */
 export function runDishonest(plan: Plan, world: World): Violation[] {
   const { agenda, trace } = world
   const written: Written[] = []
@@ -159,7 +159,7 @@ function checkRollbacks(sightings: readonly Sighting[]): Violation[] {
   })
 }
 
-/** Whether the entry has to survive. Liars may have acknowledged it alone, and rules may have removed it or what superseded it. */
+/** Whether the entry has to survive. It need not if only liars stored it, or if some rules forbid it or an entry that supersedes it. */
 function isDue(
   { key, entry, isAcknowledged }: Written,
   written: readonly Written[],

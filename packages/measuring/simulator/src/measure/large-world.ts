@@ -26,7 +26,7 @@ export interface LargeWorldOptions {
   /** How nodes notice that others are gone. By default, most connections break at once, as if a process had ended. */
   readonly presence?: Partial<PresenceOptions>
   readonly handlers?: Handlers
-  /** Makes the nodes. Tests plant faults with it. */
+  /** Builds the nodes. Tests use it to inject faulty ones. */
   readonly build?: Build | undefined
   /** All nodes of a ring have the same weight, and no zone. */
   readonly areAlike?: boolean
@@ -70,7 +70,7 @@ export function largeWorld(options: LargeWorldOptions) {
   }
 }
 
-/** A large world without nodes. */
+/** A large world without nodes yet. */
 export function emptyWorld(options: LargeWorldOptions): World {
   const world = new World(options.seed, worldOptionsOf(options), options.build, options.handlers)
   world.trace.listen(options.listen ?? (() => {}))

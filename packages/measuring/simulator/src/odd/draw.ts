@@ -1,6 +1,7 @@
-// Generates ("draws") the plan of a simulated run with odd participants (oddities.ts). These runs have their own seeds.
+// Generates ("draws") the plan of a simulated run with odd participants: nodes with unusual flags, clocks or links (oddities.ts). These runs have their own
+// seeds.
 //
-// Nothing else goes wrong, so that every request through an ordinary node has to succeed. Only the machine with many nodes fails.
+// Nothing else goes wrong, so every request through an ordinary node has to succeed. Only the nodes that share one address die, all at once.
 import { createPrng, type NodeId, orderedKey, type Prng } from '@halley/model'
 import { NODE_DEFAULTS } from '@halley/request-path'
 import { drawWorld } from '../plan/draw/world.ts'
@@ -20,7 +21,8 @@ export function drawOddPlan(seed: string, fair: boolean): Plan {
   const [main, isMixed] = [prng.pick(oddities), prng.chance(0.3)]
   const isOpen = prng.chance(0.8)
   const ordinary = 4 + prng.below(6)
-  // Strangers with another quorum may outnumber the others. Nothing protects from a majority with wrong clocks, or of one's own nodes.
+  // On an open network, nodes with another quorum may be the majority. Other odd nodes may not: nothing protects from a majority with wrong clocks, or from
+  // one within a private cluster.
   const isCrowd = isOpen && !isMixed && main.endsWith('-copies') && prng.chance(0.5)
   const odd = fair ? 0 : isCrowd ? ordinary + 1 : 1 + prng.below(Math.floor(ordinary / 2))
   const nodes = Array.from({ length: ordinary + odd }, (_, at) => `n${at}`)
@@ -32,7 +34,7 @@ export function drawOddPlan(seed: string, fair: boolean): Plan {
     { atMs: 0, do: 'odd', node, how },
     ...(how === 'one-address' ? [{ atMs: diesAtMs, do: 'die', node } as const] : [])
   ])
-  // A Raft group does not outlive two of its three members.
+  // Plans with deaths have no ordered keys, because a Raft group cannot survive the loss of two of its three members.
   const hasOrdered = !faults.some((fault) => fault.do === 'die')
   const keys = Array.from({ length: 18 }, (_, at): KeyPlan => {
     const key = hasOrdered && at % 6 === 5 ? orderedKey(`k${at}`) : `k${at}`

@@ -1,4 +1,4 @@
-// Runs one simulation with odd participants, and checks what docs/operate/open-network.md promises the clients of the other nodes:
+// Runs one simulation in which some nodes are odd (oddities.ts), and checks what docs/operate/open-network.md promises the clients of the others:
 //
 //   served   every request succeeds, except shortly after a machine has died
 //   copies   when a write is acknowledged, as many disks have it as the W of the client's node
@@ -19,7 +19,7 @@ const LAST_LOOK_MS = 10_000
 
 type Asked = TraceEvent & { type: 'asked' }
 
-/** @param world its first nodes have just started */
+/** @param world a world whose first nodes have just started */
 export function runOdd(plan: Plan, world: World): Violation[] {
   const { agenda, trace } = world
   // Until the overlay has forgotten a dead node, a get may be unable to tell that an object does not exist.

@@ -1,5 +1,5 @@
-// The program of a bank's accounts (bank.ts). A transfer sends a message to the other account, and a webhook. Both carry an item that names
-// this very run of the handler, so that the sends of a discarded run can be told from those of its repetition.
+// The code of the simulated bank's accounts (bank.ts). A transfer sends a message to the other account, and a webhook. Both carry an `item`, a text that is
+// unique to this run of the handler. So the sends of a run that was discarded can be told from those of its retry.
 import { encodeValue, type Send, type Value } from '@halley/model'
 import type { Handlers, Properties } from '../world/programs.ts'
 

@@ -16,7 +16,7 @@ import { areMostClocksRight } from './history.ts'
 import { bestMargin, type MemberChange, mayLeaveInSilence } from './margins.ts'
 import { isTick, TICKS } from './programs.ts'
 
-/** Time for all groups to serve, for a request after that, and for the rest. The last includes a ring's removal of dead nodes. */
+/** The time limits: for all groups to serve, for one request, and for the last stage, which includes a ring's removal of dead nodes. */
 const SERVING_MS = 15_000
 const REQUEST_MS = 5_000
 const TIDY_MS = 70_000
@@ -42,8 +42,9 @@ export class Aftermath {
   }
 
   /**
-   * Nothing has to hold if the record of the founding is damaged at every node: only a backup helps then.
-   * @param isWatched says what a watcher has yet to see
+   * Returns the first stage that fails. Nothing is checked if the record of the groups' creation (the key `F`) is damaged at every node, because only a
+   * backup helps then.
+   * @param isWatched returns what a watcher has yet to see, or undefined if all are up to date
    */
   run(isWatched: () => string | undefined): Violation[] {
     if (this.#live.every(({ disk }) => disk.order.read('F')?.length === 0)) return []
@@ -67,7 +68,7 @@ export class Aftermath {
     return this.#faults.recoveries.length === 0 && !(isDamaged && this.#mayLoseValues)
   }
 
-  /** Returns what is still wrong when the time is over. A recovery starts the time again. */
+  /** Polls `wrong` until it returns undefined, or returns its message after `ms`. A forced recovery restarts the time. */
   #within(ms: Millis, wrong: () => string | undefined): string | undefined {
     const { agenda } = this.#world
     const since = agenda.now
@@ -79,6 +80,7 @@ export class Aftermath {
     }
   }
 
+  /** Describes a group that does not serve. It also plays the operator, and forces a recovery if the faults explain the loss. */
   #unserved(): string | undefined {
     const groups = this.#survey()
     const harmed = new Set(this.#faults.harms)
@@ -87,7 +89,7 @@ export class Aftermath {
       else this.#ask([{ op: 'get', key: this.#keys[0]?.key ?? '\u0001k' }])
       return 'the groups were never created'
     }
-    // The log on an old copy of a disk may name members that have left since. A node that left in silence was not replaced.
+    // The log on a restored disk may name members that have left since. And a node that left while it was unreachable was not replaced.
     const isRestored = [...this.#world.hosts.values()].some(({ disk }) => disk.isReplaced)
     for (const { id, left } of this.#world.hosts.values())
       if (harmed.size > 0 && left && (isRestored || mayLeaveInSilence(this.#plan, id))) harmed.add(id)
@@ -100,7 +102,7 @@ export class Aftermath {
     return group && showGroup(group)
   }
 
-  /** Whether half of the nodes have lost their disks, or a candidate has lost its own while others were pledged to it. */
+  /** Whether the groups may never be created: half of the nodes have lost their disks, or a node's pledge (`P`) is damaged or names a lost candidate. */
   #mayStayUnfounded(harmed: ReadonlySet<NodeId>): boolean {
     const hosts = [...this.#world.hosts.values()]
     const isLost = ({ id, left }: Host): boolean => left || harmed.has(id)
@@ -114,7 +116,7 @@ export class Aftermath {
     return 2 * hosts.filter(isLost).length >= hosts.length || this.#live.some(isStuck)
   }
 
-  /** A group may have seemed to serve only because its leader had yet to notice that its majority was gone. */
+  /** Describes stale data or a misplaced group. A group may only have seemed to serve, before its leader noticed that its majority was gone. */
   #untidy(): string | undefined {
     const untidy = this.#leftovers() ?? this.#misplaced()
     return untidy && this.#faults.harms.length > 0 ? (this.#unserved() ?? untidy) : untidy
@@ -155,6 +157,7 @@ export class Aftermath {
     )
   }
 
+  /** Describes a `ticking-list` (programs.ts) whose timer has not run exactly TICKS times. */
   #unticked(): string | undefined {
     // A timer that was set while most clocks were far ahead is due much later.
     const isDamaged = this.#plan.faults.some((step) => step.do === 'damage')
@@ -202,7 +205,7 @@ export class Aftermath {
     return group && `${showGroup(group)}, but its homes are ${this.#homesOf(group.group).join(' ')}`
   }
 
-  /** Reads the disks, by the layout in packages/ordered/order/src/disk/layout.ts. */
+  /** Describes data that should have been removed from a disk. The keys are those of packages/ordered/order/src/disk/layout.ts. */
   #leftovers(): string | undefined {
     const { orderedGroups, receiptMs } = this.#plan.world.node
     const leaving = [...this.#world.hosts.values()].find((host) => host.isUp && !this.#live.includes(host))
@@ -265,7 +268,7 @@ export class Aftermath {
 
 type Step = Pick<ClientStep, 'op' | 'key' | 'tag'>
 
-/** Recoveries that get time of their own. */
+/** Only this many recoveries restart the time limit of a stage. */
 const RECOVERIES = 6
 
 /** Whether faults have taken so many of the group's disks that it cannot have a majority. */

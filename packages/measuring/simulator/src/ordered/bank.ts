@@ -1,5 +1,5 @@
-// Checks messages and webhooks. In a world with a destination, accounts (account.ts) transfer money to each other while the faults strike,
-// and report each transfer to an unreliable receiver. When the faults have healed and the outboxes are empty:
+// Checks messages and webhooks in simulated runs with ordered objects. Accounts (account.ts) transfer money to each other while the faults strike, and
+// report each transfer by a webhook to an unreliable receiver. When the faults have healed and the outboxes are empty:
 //
 // - each account has received exactly what the others have sent it, in their order, and the sum of all balances is unchanged;
 // - the receiver has seen the webhook of each committed transfer, always under one id, and none of a discarded run;
@@ -49,7 +49,7 @@ export class Bank extends Workload {
     }
   }
 
-  /** The first put of an account only creates it. */
+  /** Sends `left` more requests with transfers, at random intervals. The first put of an account only creates it. */
   #transfer(left: number): void {
     const prng = this.prng
     if (left === 0 || !this.isOpen) return

@@ -47,6 +47,7 @@ export interface Call {
 const ATTEMPT_TIMEOUT_MS = 7_000
 const BACKOFF_MS = 200
 
+/** Marks a request as a call of the only simulated class. */
 export const TERMS = { version: 1, hash: sha256(CLASS), mode: 'call' } as const
 
 export class OrderedClient {
@@ -57,7 +58,7 @@ export class OrderedClient {
   /** What the client last saw of each plain value. */
   readonly #known = new Map<Key, { readonly context: VersionVector; readonly tag: string }>()
   readonly #session: Numbering
-  /** The numbers of its calls since it last moved the mark. */
+  /** The numbers of the calls that it has not yet declared finished in its session. It does that every `markEvery` calls. */
   readonly #numbers: number[] = []
   /** The id that nodes get with the current call, if any. */
   #sentId: string | undefined
@@ -191,7 +192,7 @@ export class OrderedClient {
     }
   }
 
-  /** A page of the key's group counts as a read of each key that it covers. */
+  /** Lists a page of the objects in the key's group. The page goes into the history as a read of each key that it covers. */
   #list(step: ClientStep, limit: number): void {
     const world = this.#world
     if (!world.hosts.has(step.node)) return this.begin()

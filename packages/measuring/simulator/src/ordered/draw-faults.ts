@@ -33,7 +33,7 @@ export function drawFaults(prng: Prng, wishes: FaultOptions): FaultStep[] {
   return [...joins, ...faults, ...elections].sort((a, b) => a.atMs - b.atMs)
 }
 
-/** Two candidates in one term, and a crash just after a vote. */
+/** Targeted faults (aims.ts) around elections: two candidates in one term, and a crash just after a vote. */
 function drawElectionAims(prng: Prng, spanMs: Millis): Aim[] {
   const aim = { do: 'aim', atMs: prng.below(spanMs), afterMs: 0, forMs: 3_000, times: 1 } as const
   const aims: Aim[] = [
@@ -58,9 +58,9 @@ export function drawSingleFault(prng: Prng, nodes: readonly NodeId[]): FaultStep
 }
 
 /**
- * A node restarts on a snapshot of its disk, and keeps its memberships. Another one has missed the same writes, and the rest may restart
- * too, so that no leader remembers who had what. All nodes can reach each other by then: otherwise no protocol could tell this from a
- * crash.
+ * A node restarts on an earlier snapshot of its disk without noticing, and so stays a member of its groups. A second node has missed the same writes. The
+ * others may restart too, so that no leader remembers who had what. All nodes can reach each other by then, because otherwise no protocol could tell this
+ * from a crash.
  */
 export function drawRollback(prng: Prng, nodes: readonly NodeId[]): FaultStep[] {
   const node = prng.pick(nodes)

@@ -57,7 +57,7 @@ function hasCrowd(seed: string): boolean {
   return /[234]$/.test(seed)
 }
 
-/** The clients of a crowd wait equally long before each call, so those that are answered together call together again. */
+/** Adds a "crowd": clients that call one instance. All pause equally long, so those that are answered together call together again, in a batch. */
 function withCrowd(prng: Prng, plan: Plan, spanMs: Millis): Plan {
   const key = 'class/instance'
   const pauses = Array.from({ length: 4 + prng.below(4) }, () =>
@@ -79,7 +79,7 @@ function withCrowd(prng: Prng, plan: Plan, spanMs: Millis): Plan {
   return { ...plan, keys: [...plan.keys, { key, program: CLASS }], clients: [...plan.clients, ...crowd] }
 }
 
-/** In every tenth world, the only trouble is an operator's step at a bad moment. */
+/** In every tenth world, the only fault is an operator's step at a bad moment: a rollback of a disk, or a node that leaves. */
 function hasOperator(seed: string): boolean {
   return seed.endsWith('7')
 }
@@ -99,7 +99,7 @@ function hasSignups(seed: string): boolean {
   return /\d1$/.test(seed)
 }
 
-/** Rivals have to be in different groups. Such a world has no older peers, beside which no call can take a unique key. */
+/** Uses three groups, so that rivals for a name are in different ones. There are no older peers, because no call can take a unique key beside them. */
 function withSignups({ world, keys, ...plan }: Plan): Plan {
   const node = { ...world.node, orderedGroups: 3 }
   return { ...plan, world: { ...world, node }, keys: [...keys, { key: SIGNUPS_KEY, program: CLASS }] }

@@ -24,10 +24,10 @@ type Append = RaftEnvelope['rpc'] & { readonly type: 'append' }
 /** What the messages of one term's leader have revealed. */
 interface LeaderTerm {
   readonly member: string
-  /** The term of each entry that it has not declared committed. */
+  /** By index: the term of each entry that the leader has not yet declared committed. */
   readonly open: Map<number, number>
   lastIndex: number
-  /** The commit index that it began with. */
+  /** The commit index in the leader's first append. */
   firstCommit?: number
 }
 
@@ -51,7 +51,7 @@ export class Eavesdropper {
   readonly #rolledBack: readonly NodeId[]
   #at: Millis = 0
 
-  /** @param rolledBack the nodes that restart on a snapshot. They may ask for a pre-vote in a past term, but never vote twice. */
+  /** @param rolledBack nodes that restart on an earlier snapshot of their disk. They may ask for a pre-vote in a past term, but never vote twice. */
   constructor(notice: (moment: Moment) => void, rolledBack: readonly NodeId[] = []) {
     this.#rolledBack = rolledBack
     this.#notice = notice
@@ -102,7 +102,8 @@ export class Eavesdropper {
     const [earlier, candidate] = [votes.get(`${from} ${term}`), type === 'vote' ? from : to]
     const where = `in term ${term} of group ${group}`
     if (ballot === 'pre') {
-      // Only the messages to one node keep their order.
+      // A pre-vote for a term in which the member has already voted shows a lost vote. Only messages to the same node keep their order, so only those
+      // count.
       if (type === 'vote' && earlier === to && !this.#rolledBack.includes(nodeOf(from)))
         this.#violated('durable vote', `${nodeOf(from)} has forgotten its vote ${where}`)
       return
@@ -120,7 +121,8 @@ export class Eavesdropper {
   ): Moment['is'] {
     let is: Moment['is'] = 'heartbeat'
     leaderTerm.firstCommit ??= commit
-    // Section 3.6.2. A later leader could overwrite such an entry, but only after a sequence of faults that is rarely drawn.
+    // Section 3.6.2: a leader must not commit an entry of an earlier term by counting its copies. A later leader could overwrite that entry, but only after
+    // a sequence of faults that is rarely drawn, so the rule itself is checked.
     if (
       commit > leaderTerm.firstCommit &&
       commit === previous.index &&

@@ -40,6 +40,7 @@ function isDecided({ end }: Call): boolean {
 
 // ── the model ──
 
+/** Turns calls into operations of the model. An object with code is a list to which calls append (programs.ts); any other holds one value. */
 function operationsOf(calls: readonly Call[], { program }: KeyPlan, slackMs: Millis): Operation[] {
   const decided = calls.filter(isDecided)
   /** For each item that a client has seen, the items before it. */
@@ -79,7 +80,7 @@ function operationsOf(calls: readonly Call[], { program }: KeyPlan, slackMs: Mil
   })
 }
 
-/** A plain put or a delete. */
+/** Applies a plain put or a delete to the model. IMPOSSIBLE if the call would have had another result in this state. */
 function write(
   call: Call,
   state: State | undefined,

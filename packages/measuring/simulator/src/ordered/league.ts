@@ -1,7 +1,7 @@
-// Checks indexes. In a world with a league, calls change and delete the instances of a class while the faults strike, and queries read its
-// index. A second index is deployed meanwhile, of which each node hears at a time of its own.
+// Checks indexes in simulated runs with ordered objects. The "league" is a class whose instances are players. Calls change and delete them while the faults
+// strike, and queries read their index. A second index is deployed meanwhile, and each node learns of it at a different time.
 //
-// - A page has each change that was answered before the query began, and none that is never committed.
+// - A page of a query has each change that was answered before the query began, and none that is never committed.
 // - When the faults have healed, both indexes equal a scan of the instances, also after a recovery.
 
 import { type IndexDefinition, type IndexItem, indexId, itemOfEntry, spanOfRange } from '@halley/class-model'
@@ -16,11 +16,11 @@ import { Workload } from './workload.ts'
 /** A plan with this key has a league. */
 export const LEAGUE_KEY = 'league/other'
 
-/** The last two are deleted now and then. */
+/** The ids of the instances. The last two are deleted now and then. */
 const PLAYERS = ['ann', 'ben', 'cy', 'dee', 'eve', 'flo']
 const LASTING = PLAYERS.slice(0, -2)
 
-/** A call appends an item, and makes it the rank. */
+/** A call appends an item to the player's `items`, and also stores it as `rank`. */
 const RANKS: IndexDefinition = { key: ['rank'], where: 'rank', with: ['items'] }
 const ITEMS: IndexDefinition = { key: ['items'], where: 'rank' }
 
@@ -73,7 +73,7 @@ export class League extends Workload {
     }
   }
 
-  /** Several calls at once make a batch, and the query follows their answers closely. */
+  /** Plays `left` more rounds. Simultaneous calls form a batch, and a query follows right after their answers. */
   #play(left: number): void {
     const prng = this.prng
     if (left === 0 || !this.isOpen) return

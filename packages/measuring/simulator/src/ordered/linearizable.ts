@@ -33,7 +33,8 @@ export function findAnomaly(operations: readonly Operation[]): string | undefine
   const tried = new Set<string>()
   let stuck = { left: required, state: undefined as State | undefined }
 
-  // An optional operation can take effect at any later time. So it is tried only where the next required one is impossible without it.
+  // Yields the states after `next`, each with the operations done so far as bits. An optional operation can take effect at any later time, so it is tried
+  // only where `next` is impossible without it.
   function* outcomes(
     next: Operation,
     state: State | undefined,

@@ -1,5 +1,5 @@
-// Checks that no voluntary step lowers the number of failures that a group survives. A group may shrink only by members that have lost their
-// data, or that were removed from the ring while they did not answer.
+// Checks that no change of members lowers a Raft group's margin: the number of failures that it survives. A group may shrink only by members that have lost
+// their data, or that were removed from the ring while they did not answer.
 import type { Millis, NodeId } from '@halley/model'
 import { failuresSurvived } from '@halley/order'
 import type { Violation } from '../check/story.ts'
@@ -29,13 +29,14 @@ export function checkMargins(plan: Plan, changes: readonly MemberChange[], fault
   return [{ check: 'margin', message: `group ${group} shrank from ${before} to ${after}`, at }]
 }
 
-/** The failures that a group has survived when it was largest. */
+/** How many failures the group could survive when it was largest. */
 export function bestMargin(changes: readonly MemberChange[], group: number, epoch: number): number {
   const own = changes.filter((change) => change.group === group && change.epoch === epoch)
   // Only a change that another one has followed is known to be complete.
   return failuresSurvived(Math.max(1, ...own.map(({ before }) => before.length)))
 }
 
+/** Whether the node leaves the ring, or is removed, in a plan whose faults may make it unreachable meanwhile. */
 export function mayLeaveInSilence({ faults, world }: Plan, node: NodeId): boolean {
   const leaves = (step: FaultStep): boolean => ['leave', 'remove'].includes(step.do)
   const hits = (step: FaultStep): boolean => 'node' in step && step.node === node

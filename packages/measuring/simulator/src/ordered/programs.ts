@@ -12,7 +12,7 @@ const TICK = '@'
 /** Timer events of a `ticking-list`. */
 export const TICKS = 5
 
-/** A get that waits for a later reply (it has a capability) is answered by the next put. */
+/** The handlers of a list. A get with a capability waits for a later reply, which the next put sends. */
 const LIST: Handlers = {
   onPut: ({ state }) => ({ reply: state }),
   onUpdate: ({ state, incoming }) => {
@@ -69,8 +69,8 @@ export const ORDERED_PROGRAMS: Readonly<Record<string, Handlers>> = {
 }
 
 /**
- * The same handler, which also keeps each item in a row, and moves one more row with each change. If the rows that it finds do not belong
- * to its state, it adds an item that no client has sent.
+ * Wraps a handler so that it also keeps each item in a row, and replaces a row with the list's length at each change. If the rows do not match the state,
+ * it adds an item that no client has sent, so that the check of the history fails.
  */
 function withRows(handler: Handlers[string]): Handlers[string] {
   return (event) => {

@@ -27,7 +27,7 @@ const FAULTS_MS = 20_000
 /** Longer than a leader takes to step down without a majority. */
 const NOTICING_MS = 2_500
 
-/** @param world its first nodes have just started */
+/** Returns the violations, and the mechanisms that the run has used (ways.ts). @param world a world whose first nodes have just started */
 export function runOrdered(plan: Plan, world: World): [Violation[], OrderedWay[]] {
   const { agenda, trace } = world
   const history: Call[] = []
@@ -75,10 +75,11 @@ export function runOrdered(plan: Plan, world: World): [Violation[], OrderedWay[]
 
   trace.add('', { type: 'phase', name: 'healed' })
   faults.end()
-  // A link stays blocked by a message that was delayed earlier, and a leader needs a moment to notice that a member has lost its disk.
+  // A message that a fault has delayed still blocks its link. And a leader needs a moment to notice that a member has lost its disk.
   agenda.run(Math.max(world.links.drainedAt, agenda.now + (faults.harms.length > 0 ? NOTICING_MS : 0)))
   agenda.run(Number.POSITIVE_INFINITY, areDone)
   const aftermath = new Aftermath(plan, world, faults, history, eavesdropper.changes)
+  // The clients whose names begin with `z` are those of aftermath.ts, which make the last requests.
   const unwell = aftermath.run(() => {
     const at = plan.watchers.findIndex(({ node, key }, number) => {
       const last = history.findLast(({ id, step }) => id.startsWith('z') && step.key === key)?.response
@@ -123,7 +124,7 @@ export function runOrdered(plan: Plan, world: World): [Violation[], OrderedWay[]
   return [violations, ways]
 }
 
-/** The last write to a recovered group has a later revision than all that clients saw before the first recovery. */
+/** Checks that the last write to a recovered group has a higher revision than any that clients saw before the first recovery. */
 function checkFencing(
   plan: Plan,
   history: readonly Call[],

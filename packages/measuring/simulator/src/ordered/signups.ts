@@ -1,8 +1,8 @@
-// Checks unique indexes. In a world with signups, a few new instances at a time try to take the same name while the faults strike. Some
-// give it up again, and another instance tries to take it right afterwards. When the faults have healed:
+// Checks unique indexes in simulated runs with ordered objects. A few new instances at a time try to take the same name (a "signup") while the faults
+// strike. Some give their name up again, and another instance tries to take it right afterwards. When the faults have healed:
 //
 // - No name has two holders.
-// - An instance that was answered has had its name, and one that was refused has not changed.
+// - An instance whose call succeeded has had its name, and one that was refused has not changed.
 // - A name that was refused has had a holder, and one without a holder can be taken.
 
 import { type IndexDefinition, indexId } from '@halley/class-model'
@@ -17,7 +17,7 @@ import { ANSWER_MS, Workload } from './workload.ts'
 /** A plan with this key has signups. */
 export const SIGNUPS_KEY = 'member/other'
 
-/** A call appends a name to the instance's items, and makes it the rank. So the last item is the name that the instance holds. */
+/** A call appends a name to the instance's `items`, and stores it in the indexed field `rank`. So the instance holds the name that is its last item. */
 const NAMES: IndexDefinition = { key: ['rank'], unique: true }
 
 const CATALOG: IndexCatalog = {
@@ -70,7 +70,7 @@ export class Signups extends Workload {
     agenda.after(prng.below(700), () => this.#play(left - 1))
   }
 
-  /** The successor does not wait for the answer, so it may find the name given up by an entry that is never committed. */
+  /** The holder gives its name up, and a new instance tries to take it without waiting. So the new one may see a release that is never committed. */
   #passOn({ id, name }: Signup): void {
     const [prng, { nodes }] = [this.prng, this.plan]
     if (!this.isOpen) return

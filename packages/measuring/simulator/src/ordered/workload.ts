@@ -1,5 +1,5 @@
-// What the bank, the league and the signups share. Each makes requests of its own while the faults strike, and checks their outcome when
-// the faults have healed.
+// The base class of the extra workloads of simulated runs with ordered objects: bank.ts, league.ts and signups.ts. Each makes requests of its own while the
+// faults strike, and checks their outcome when the faults have healed.
 import {
   type ClientRequest,
   type ClientResponse,

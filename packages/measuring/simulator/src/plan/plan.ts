@@ -14,7 +14,7 @@ export interface Plan {
   readonly nodes: readonly NodeId[]
   /** The number of nodes that start with the world. The others join through a `join` step. */
   readonly founders: number
-  /** Nodes that only relays reach, unless they have dialled themselves (world/network/nat.ts). */
+  /** Nodes that cannot be dialled. Others reach them only through relays, or over a connection that they have opened (world/network/nat.ts). */
   readonly behindNat: readonly NodeId[]
   readonly clocks: readonly ClockOptions[]
   readonly world: WorldOptions
@@ -39,7 +39,7 @@ export interface KeyPlan {
 export interface ClientPlan {
   readonly name: string
   readonly steps: readonly ClientStep[]
-  /** If set, it numbers its ordered requests in a session, and moves the mark after this many. One without retries then has no id. */
+  /** If set, the client numbers its ordered requests in a session, and declares them finished after this many. An unsigned one without retries has no id. */
   readonly markEvery?: number
 }
 
@@ -78,9 +78,9 @@ export interface ClientStep {
   readonly listed?: number
   /** For a get of an ordered object: how long the client waits for a later reply. */
   readonly waitMs?: Millis
-  /** For a put to an instance, which is a call: how it fails after it has changed the state and the rows. */
+  /** For a put to an instance, which is sent as a call: how the call fails after it has changed the state and the rows. */
   readonly flaw?: 'throws' | 'refused'
-  /** The node does not notice that the connection broke. */
+  /** With `lostMs`: the node does not notice that the connection broke. */
   readonly unnoticed?: boolean
 }
 
@@ -154,7 +154,7 @@ export type FaultStep =
   | (At & { readonly do: 'corrupt'; readonly node: NodeId; readonly key: Key })
   /** The node restarts on an empty disk, with the same id. */
   | (At & { readonly do: 'wipe'; readonly node: NodeId })
-  /** One of the values that the node stores for ordered objects is damaged. */
+  /** One of the values that the node stores for ordered objects is damaged. `which` selects it. */
   | (At & { readonly do: 'damage'; readonly node: NodeId; readonly which: number })
   /** An operator forces the recovery of the groups that seem lost from this node. */
   | (At & { readonly do: 'recover'; readonly node: NodeId })
@@ -194,13 +194,13 @@ export function isCalm({ faults, world: { links, disk } }: Plan): boolean {
   return faults.length === 0 && trouble === 0
 }
 
-/** Whether budgets or room are so small that objects may not finish their timers and merges within the run. */
+/** Whether CPU budgets or storage quotas are so small that objects may not finish their timers and merges within the run. */
 export function isScarce(plan: Plan): boolean {
   const { node } = plan.world
   return Math.min(node.objectCpuMs, node.ownerCpuMs, node.handlerPercent) < 1 || lacksRoom(plan)
 }
 
-/** Whether there is so little room that the results of handlers may be refused. */
+/** Whether storage quotas are so small that the results of handlers may be refused. */
 export function lacksRoom({ world: { node } }: Plan): boolean {
   return Math.min(node.ownerStorageBytes, node.storageBytes) < 1_000_000
 }

@@ -72,6 +72,7 @@ export class Faults {
     for (const { id, gone } of this.#world.hosts.values()) if (gone) this.#remove(id)
   }
 
+  /** An operator asks `node` to force the recovery of all groups that have lost their majority. */
   recover(node: NodeId, done = (): void => {}): void {
     const told = (report: Report): void => {
       const found = report.type === 'operator.surveyed' ? report.groups : []
@@ -83,6 +84,7 @@ export class Faults {
     this.#world.question(node, { type: 'order.recover' }, { told, broken: done })
   }
 
+  /** Injects one fault now. */
   strike(step: FaultStep): void {
     if (this.#over) return
     if ('node' in step && HARMS.has(step.do)) this.harms.push(step.node)
@@ -177,7 +179,7 @@ export class Faults {
     this.#start(node)
   }
 
-  /** A cluster that loses the last disk that knows of its groups cannot know that it had any, and begins empty. */
+  /** Runs `disk`, which destroys a disk. If that was the last one with the record of the groups' creation (`F`), the cluster begins again, empty. */
   #destroy(disk: () => void): void {
     const isFounded = (): boolean =>
       [...this.#world.hosts.values()].some(({ gone, disk }) => !gone && disk.order.read('F') !== undefined)

@@ -4,8 +4,8 @@
 //
 // - safety: the clients work while faults happen.
 // - healed: all faults are over, and the nodes repair their copies.
-// - full, full look, room: only if homes may refuse copies. They cannot converge while they are full, so every key is read as below, and
-//   then the quotas are raised.
+// - full, full look, room: only if homes may refuse copies. Full homes cannot converge, so `full` and `full look` first read every key as the next two
+// phases do. Then `room` raises the quotas.
 // - reading: every key is read three times through several nodes, so that the nodes refresh their cached lists of replicas.
 // - last look: every key is read once more. These answers have to be right.
 // - end: all copies, hints and open work go into the trace.
@@ -43,7 +43,7 @@ export interface RunResult {
   readonly plan: Plan
   readonly trace: Trace
   readonly violations: readonly Violation[]
-  /** The ways that requests have taken (packages/dht/request-path/src/request/plan.ts). */
+  /** The routes that requests have taken (dht/request-path/src/request/plan.ts), or the Raft mechanisms used (../ordered/ways.ts). */
   readonly ways: readonly (Way | OrderedWay)[]
   /** Virtual milliseconds that passed. */
   readonly tookMs: Millis

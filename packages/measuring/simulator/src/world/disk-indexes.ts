@@ -103,6 +103,7 @@ export class TimerIndex {
     this.#entries.delete(nameOf(entry))
   }
 
+  /** The earliest due time after `time`, or Infinity. */
   firstAfter(time: number): number {
     return this.#entries
       .values()

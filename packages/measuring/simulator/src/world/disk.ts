@@ -168,13 +168,13 @@ export class Disk {
   }
 
   /**
-   * Makes a backup. The returned function restores it, while the node is down. To the checkers, each copy that has changed since is damaged,
-   * and then stored as it was, which may be damaged as well.
+   * Makes a backup. The returned function restores it, while the node is down. In the trace, each copy that has changed since the backup is first damaged,
+   * and then stored as it was in the backup. It is damaged again if it was so in the backup.
    */
   backUp({ from = this, isNoticed = true }: { from?: Disk; isNoticed?: boolean } = {}): () => void {
     const { index, timers, uptime, membership, versions, epoch } = from
     const order = from.order.copy()
-    // As a real node does when it starts on a backup, a copy, or files that were overwritten.
+    // A real node gives up its memberships of Raft groups when it notices that its files are a backup, a copy, or were overwritten.
     if (isNoticed) order.apply(withoutMembers(order))
     const saved = {
       index: index.copy(),
@@ -230,6 +230,7 @@ export class Disk {
     return this.#copies.get(key) ?? NOTHING
   }
 
+  /** Finds the source of code by its hash, in the undamaged copies on this disk. */
   readonly sources: StoredSources = {
     has: ({ hash }) => this.sources.read(hash) !== undefined,
     read: (hash) => {
@@ -296,6 +297,7 @@ export class Disk {
     })
   }
 
+  /** How many of a batch's stores survive a crash that interrupts the batch. */
   #torn(stores: number): number {
     return this.#options.commits === 'torn' ? this.#prng.below(stores) : 0
   }

@@ -64,7 +64,7 @@ export interface HostInit {
   readonly profile: RingStart['profile']
   /** In a ring: the nodes that it asks for the members. */
   readonly seeds: readonly NodeId[]
-  /** Who is the first candidate for creating the groups of ordered objects. */
+  /** What the node needs to decide who is the first candidate for creating the groups of ordered objects. */
   readonly creationFacts: () => CreationFacts
   /** The other nodes that this node knows in the overlay. */
   readonly contacts: () => readonly NodeId[]
@@ -87,14 +87,14 @@ export class Host {
   gone = false
   /** Whether the node has left the ring and stopped. */
   left = false
-  /** Set when its operator asks the node to leave for good: how many copies and memberships of groups it could not hand over. */
+  /** Set when its operator asks the node to leave for good: how many copies and group memberships it could not hand over. */
   notHandedOver: number | undefined
   readonly #init: HostInit
   #node: NodeLike | undefined
   #earlierWays: readonly Way[] = []
   #stalledUntil: Millis = 0
   #inbox = new InputQueue()
-  /** The calls of this moment, which the node gets as one input. */
+  /** The calls of methods that have arrived at this moment. The node gets them as one batch. */
   #calls: ClientInput[] = []
   /** The node's deadline after its latest step. */
   #deadline: Deadline | undefined
@@ -129,12 +129,12 @@ export class Host {
     return this.#node?.groups
   }
 
-  /** The latest form that all members read. A node that is down refuses requests for that reason, not for their forms. */
+  /** The highest protocol level that all members read. A node that is down reports its own, so that it refuses requests only for being down. */
   get readByAll(): number {
     return this.#node?.peers?.versions.readByAll() ?? OWN_FORMS
   }
 
-  /** Whether the node runs, and takes that peer to be up. */
+  /** Whether the node runs, and considers that peer to be up. */
   reaches(peer: NodeId): boolean {
     return this.#node?.peers?.liveness.isDown(peer) === false
   }
@@ -144,7 +144,7 @@ export class Host {
     return this.options.isVisitor === true
   }
 
-  /** Whether the node tells newcomers to wait. */
+  /** Whether the node considers the network established, and so puts newcomers on probation. */
   get isEstablished(): boolean {
     return this.#node?.standing?.isEstablished === true
   }
@@ -153,7 +153,7 @@ export class Host {
     return this.#node?.counts
   }
 
-  /** The ways (dht/request-path/src/request/plan.ts) that requests have taken at this node, in all its incarnations. */
+  /** The routes (dht/request-path/src/request/plan.ts) that requests have taken at this node, in all its incarnations. */
   get ways(): readonly Way[] {
     return [...this.#earlierWays, ...(this.#node?.waysTaken ?? [])]
   }
@@ -238,7 +238,7 @@ export class Host {
   crash(forGood = false): void {
     const { id, trace } = this.#init
     this.#earlierWays = this.ways
-    // A real node stores them within half a second of each change.
+    // The protocol levels of the peers survive, because a real node stores them within half a second of each change.
     this.disk.versions = this.#node?.peers?.versions.stored ?? this.disk.versions
     this.#node = undefined
     this.#deadline = undefined

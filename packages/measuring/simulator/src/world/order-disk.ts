@@ -27,7 +27,7 @@ export class SimulatedOrderDisk implements OrderDisk {
       else this.#values.set(key, value)
   }
 
-  /** Gives one of the values a wrong checksum. */
+  /** Damages one of the values. It becomes empty, which is how a value with a wrong checksum is read. */
   damage(which: number): void {
     const key = this.#values.keys({})[which % this.#values.size]
     if (key !== undefined) this.#values.set(key, new Uint8Array(0))

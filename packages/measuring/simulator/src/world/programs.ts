@@ -233,10 +233,10 @@ export function sourceOf(program: Program): string {
   return JSON.stringify({ program })
 }
 
-/** The program that a source names. */
 /** The program of the only class. */
 export const CLASS = 'list-class'
 
+/** The program that a source names. */
 export function programOf(source: string): string {
   if (parseStub(source) !== undefined) return CLASS
   try {

@@ -79,7 +79,7 @@ export class Sandbox {
     )
   }
 
-  /** A handler that ran in a batch counts from now on. */
+  /** Traces a handler that has already run in a batch, at the moment when the node takes its outcome. */
   taken({ id }: Host, { turn, invocation, outcome }: Effect & { type: 'sandbox.taken' }): void {
     const { key, event, source } = invocation
     const { trace } = this.#init
@@ -96,7 +96,7 @@ export class Sandbox {
     })
   }
 
-  /** The answer has come that the handler waited for. */
+  /** Resumes a handler with the answer that it waited for. */
   resume(host: Host, { turn, resumption }: Effect & { type: 'sandbox.resume' }): void {
     this.#run(host, turn, resumption)
   }
@@ -155,7 +155,7 @@ const HANDLERS = {
 /** Events after which the object stays as it was, unless the handler says otherwise. */
 const KEEPING: ReadonlySet<string> = new Set(['get', 'timer', 'select', 'message', 'answer'])
 
-/** The stand-in. It yields at once. */
+/** The stand-in for the sandbox. It runs the program and passes on its outcome at once. */
 export const handleAtOnce: Handle = (_, asked, yielded, behind) => {
   const outcome = 'chain' in asked ? resumeProgram(asked) : runProgram(asked, [])
   if ('chain' in asked || 'chain' in outcome || behind === undefined) yielded(outcome)
@@ -185,7 +185,7 @@ function runBehind(
   return outcomes.slice(1)
 }
 
-// A program that waited runs again from its beginning, with all answers so far. The id of the chain holds the earlier answers.
+// A program that waited runs again from its beginning, with all answers so far. `chain`, the id of the waiting handler, encodes the earlier answers.
 function resumeProgram({ chain, results, invocation }: Resumption): Outcome {
   const before = decodeValue(Buffer.from(chain, 'base64')) as unknown as CallResult[]
   return runProgram(invocation, [...before, ...results])

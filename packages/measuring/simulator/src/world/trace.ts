@@ -83,6 +83,7 @@ export type EventBody =
       /** When the node began the store. */
       readonly askedAt: Millis
     }
+  /** A store failed (`unstored`), or a load (`unloaded`). */
   | { readonly type: 'unstored'; readonly key: Key }
   | { readonly type: 'unloaded'; readonly key: Key }
   /** The copy was damaged. */
@@ -91,8 +92,9 @@ export type EventBody =
   | { readonly type: 'located'; readonly key: Key; readonly list: readonly NodeId[]; readonly tookMs: Millis }
   | {
       readonly type: 'invoking'
-      /** The handler has run already, in the job of an earlier turn. */
+      /** The handler has run already, in a batch with an earlier event. */
       readonly isBatched?: true
+      /** The node's number for this event of the object. */
       readonly turn: number
       readonly key: Key
       readonly event: string

@@ -1,5 +1,5 @@
-// Simulated users. Their proofs have the real format (packages/dht/request-path/src/request/proofs.ts), but a hash stands in for the signature: the
-// simulator tests what the cores do with a proof, not the cryptography.
+// Signs the requests of simulated users. A proof, the JWT with which a user signs a request, has the real format (dht/request-path/src/request/proofs.ts).
+// But a hash stands in for the signature: the simulator tests what the cores do with a proof, not the cryptography.
 import { type ClientRequest, type Millis, type SignedEntry, sha256, signedText } from '@halley/model'
 import { signedPart, type Verdict, type Verifier } from '@halley/request-path'
 

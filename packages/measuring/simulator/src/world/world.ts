@@ -148,7 +148,7 @@ export class World {
   readonly #neighbours: Neighbours
   readonly #roles: Roles
   readonly #votes: Votes
-  /** Nodes that have joined later, and have not heard about groups from any node of the cluster yet. Real ones would lack its id. */
+  /** Nodes that joined later, and have had no message about Raft groups from the cluster yet. Real ones would not know the cluster's id. */
   readonly #strangers = new Set<NodeId>()
 
   constructor(
@@ -490,7 +490,7 @@ export class World {
     }
   }
 
-  /** The first node has generated the cluster's id. It forgets that when its disk is replaced. */
+  /** What a node knows about who creates the Raft groups: the first node, which generated the cluster's id. It forgets that if its disk is replaced. */
   #creationFactsAt(id: NodeId): CreationFacts {
     if (this.#strangers.has(id)) return { isAlone: true }
     const [first] = this.hosts.keys()
@@ -498,7 +498,7 @@ export class World {
     return { creator, isAlone: this.hosts.size === 1 }
   }
 
-  /** If only strangers are left, they agree on an id of their own. */
+  /** Whether the node knows the cluster's id. If only `#strangers` are left, they agree on an id of their own. */
   #hasClusterId(id: NodeId): boolean {
     const isMember = ({ id, gone }: Host): boolean => !gone && !this.#strangers.has(id)
     return !this.#strangers.has(id) || ![...this.hosts.values()].some(isMember)

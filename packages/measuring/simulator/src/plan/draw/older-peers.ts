@@ -1,5 +1,5 @@
-// In some simulation plans, makes nodes announce the protocol level of the release before, so that the others use only the forms that it
-// reads. They still run today's code; `npm run upgrade` tests that release itself.
+// In some simulation plans (../plan.ts), makes nodes announce the protocol level of Halley's previous release, so that the others send them only the
+// formats ("forms") of that level. They still run the current code; `npm run upgrade` tests the previous release itself.
 import { OLDEST_PEER, type Prng } from '@halley/model'
 import type { Plan } from '../plan.ts'
 

@@ -1,5 +1,5 @@
-// Generates ("draws") a whole plan from a seed: the nodes, the world, the clients and the faults. Each part draws from a random stream of
-// its own, so that a change to one part leaves the others as they were.
+// Generates ("draws") the whole plan of a simulated run (../plan.ts) from a seed: the nodes, the world, the clients and the faults. Each part draws from a
+// random stream of its own, so that a change to one part leaves the others as they were.
 import { createPrng, type Millis, type Prng } from '@halley/model'
 import type { ClientPlan, FaultStep, Plan } from '../plan.ts'
 import { drawClients, drawKeys, drawWatchers } from './clients.ts'
@@ -36,7 +36,7 @@ const VARIATIONS = {
   'shared code': withSharedCode
 }
 
-/** Simulated programs are too short to be sent by their hashes, so half of the plans do that for all code. */
+/** Messages name long code by its hash. Simulated programs are too short for that, so half of the plans lower the threshold to 0. */
 function withSharedCode(prng: Prng, plan: Plan): Plan {
   const { world } = plan
   return prng.chance(0.5) ? { ...plan, world: { ...world, disk: { ...world.disk, sharedCode: 0 } } } : plan
@@ -90,6 +90,8 @@ export function drawPlan(seed: string, { fair = false }: DrawOptions = {}): Plan
     watchers: drawWatchers(prng.fork('watchers'), nodes, keys),
     faults: isRing ? [...faults, ...ringSteps].sort((a, b) => a.atMs - b.atMs) : faults
   }
+  // Long absences (sleep.ts) go only into short runs that have faults but no deaths. Runs with faults and no sleeper may get restores, wipes and a wrong
+  // clock.
   const isLasting = calm || long || deaths > 0
   const away = isLasting ? 0 : Math.min(prng.fork('sleepers').pick([1, 1, 2, 3]), count - joins - max)
   const rested = withSleep(prng.fork('sleep'), plan, { max: away, spanMs: spanOf(clients) })

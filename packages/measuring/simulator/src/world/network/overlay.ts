@@ -1,5 +1,5 @@
-// Drives the overlay of each simulated node. The decisions are the product's (membership/src/overlay): when to make a lookup, whom it asks,
-// and when a node is forgotten. This file stands in for kad-dht, and answers FIND_NODE from the roster of the node that is asked.
+// Drives the Kademlia overlay of each simulated node. Halley's real code (membership/src/overlay) decides when to make a lookup, whom to ask, and when to
+// forget a node. This file stands in for libp2p's kad-dht: it answers FIND_NODE from the asked node's roster, its list of known nodes.
 //
 // Two things are simpler than on real nodes. A roster outlasts a restart, as if all nodes of the address book were redialled at once. And
 // a join takes no time, because a real node starts to serve only after it.
@@ -24,7 +24,7 @@ export interface OverlayOptions {
   readonly timeoutMs: number
   /** How long attempts to reach a node have to fail until it is forgotten. */
   readonly forgetAfterMs: number
-  /** How long a region stays fresh. Absent: a node makes a full lookup each time, which finds more faults. */
+  /** How long the result of a lookup stays valid for its region of keys. If absent, a node makes a full lookup each time, which finds more bugs. */
   readonly refreshMs?: number
 }
 
@@ -72,7 +72,7 @@ export class Overlay {
     this.#init = init
   }
 
-  /** The node has started, and joins. @param stores false for a node that is a visiting node for good */
+  /** The node has started, and joins. @param stores false for a visiting node that will never store */
   start(node: NodeId, stores: boolean): void {
     const { options, agenda, visitorsOf } = this.#init
     const { k, alpha, timeoutMs, refreshMs = 0 } = options
@@ -143,7 +143,7 @@ export class Overlay {
     if (member.roster.dialFailed(peer, now)) member.listed = undefined
   }
 
-  /** `node` dials a peer from which it was cut off, until it forgets the peer. A node without regions finds that out by its lookups. */
+  /** `node` redials a peer from which it was cut off, until it forgets the peer. Without `refreshMs` this is skipped, since its lookups fail instead. */
   redial(node: NodeId, peer: NodeId, isStillCut: () => boolean): void {
     const { refreshMs, timeoutMs, forgetAfterMs } = this.#init.options
     if (refreshMs === undefined) return

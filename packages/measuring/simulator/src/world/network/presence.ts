@@ -20,7 +20,7 @@ export interface PresenceOptions {
   readonly forgetAfterMs: Millis
   /** The nodes that a node connects to: all, or only those in its routing table, which is for large worlds. Default: all. */
   readonly reach?: 'all' | 'near'
-  /** Nodes that announce an earlier version, with the latest form that each claims to read. */
+  /** Nodes that announce an earlier release of Halley, with the protocol level of each. */
   readonly forms?: Readonly<Record<NodeId, number>>
 }
 
@@ -136,8 +136,8 @@ export class Presence {
   }
 
   /**
-   * The links whose relay is gone break, and their ends dial each other through the next one. If that takes too long, each counts as lost to
-   * the other one. Otherwise the nodes notice nothing but the loss of messages.
+   * Breaks the links whose relay is gone. Their ends dial each other through the next relay. If that takes too long, each end may be told that the other is
+   * lost. Otherwise the nodes notice nothing but the loss of messages.
    */
   #replaceRelays(): void {
     const { nat } = this.#links

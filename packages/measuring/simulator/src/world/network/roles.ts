@@ -1,5 +1,5 @@
-// Carries the roles that simulated nodes declare to the nodes that they are connected to. Each node decides for itself
-// (membership/src/overlay/roles.ts).
+// Tells simulated nodes the roles of their peers: whether a peer stores copies or only visits, as it does during probation. Each node decides on its own
+// role with Halley's real code (membership/src/overlay/roles.ts).
 import { OwnRole } from '@halley/membership'
 import type { NodeId } from '@halley/model'
 import { membersOn } from '@halley/request-path'
@@ -54,7 +54,7 @@ export class Roles {
     if (role.isVisitor) host.take({ type: 'placement.role', node: id, stores: false })
   }
 
-  /** Executes `placement.declare`. */
+  /** Executes the effect `placement.declare`: tells the node and its peers whether it stores copies from now on. */
   declare(host: Host, stores: boolean): void {
     const { hosts, overlay, presence, neighbours, votes, agenda, roundTrip } = this.#init
     const { id, life } = host

@@ -1,4 +1,5 @@
-// Runs the vote on the quorum for each simulated node, as packages/dht/network/src/cluster/gate.ts does for a real one.
+// The nodes of a network have to use the same N, R and W. Each node counts the settings of its peers as votes, to find out whether it is outvoted.
+// This file runs that vote for each simulated node, as packages/dht/network/src/cluster/gate.ts does for a real one.
 import { type NodeId, type QuorumSettings, QuorumVote, quorumSettingsOf } from '@halley/model'
 import type { Host } from '../host.ts'
 import type { Overlay } from './overlay.ts'
@@ -10,7 +11,7 @@ interface Voter {
   /** The nodes that it dialled at its start. */
   readonly trusted: ReadonlySet<NodeId>
   readonly connected: Set<NodeId>
-  /** What its node was last told. */
+  /** The quorum that has outvoted the node's own, as the node was last told. */
   outvotedBy?: QuorumSettings | undefined
 }
 
