@@ -19,6 +19,7 @@ import {
 } from '@halley/model'
 import type { ReplicationCounts } from '../counts.ts'
 import type { Listing, Page } from '../effects.ts'
+import type { PreferenceLists } from '../preference-lists.ts'
 import { packSums, type Sum, unpackSums } from '../replica/hash-tree.ts'
 import { type Listings, pageIn } from '../replica/listings.ts'
 import type { Replica } from '../replica/replica.ts'
@@ -48,6 +49,7 @@ export interface ExchangesInit {
   readonly trees: Trees
   readonly listings: Listings
   readonly replica: Replica
+  readonly preferences: PreferenceLists
   readonly remote: RemoteCopies
   readonly roles: Roles
   readonly senders: Senders
@@ -294,7 +296,8 @@ export class Exchanges {
 
   /**
    * A peer that has not listed the key may hold a later version with a lower N, of which no exchange would tell this node. It fetches that
-   * version. If it is no home of it, and so may not read it, it drops its own.
+   * version. If it is no home of it, and so may not read it, it drops its own. A stand-in keeps its copy: the peer may refuse it
+   * merely because it sees fewer nodes down.
    */
   #followLowerN(
     { peer, n }: ExchangePlan,
@@ -302,10 +305,14 @@ export class Exchanges {
     record: ObjectRecord,
     done: (outcome: Transfer) => void
   ): void {
-    const { replica, rpcs, rpcDeadline } = this.#init
+    const { self, replica, preferences, rpcs, rpcDeadline, now } = this.#init
     const { key } = difference
     const given = (): void => done('given')
-    const drop = (): void => replica.write(key, { forget: record }, { stored: given, refused: given })
+    const drop = (): void =>
+      preferences.find(key, now(), (list) => {
+        if (!list.slice(0, n).includes(self)) given()
+        else replica.write(key, { forget: record }, { stored: given, refused: given })
+      })
     rpcs.ask(peer, rpcDeadline(), (id) => ({ type: 'versions', id, n, key }), {
       background: true,
       answered: (answer) => {
