@@ -39,7 +39,7 @@ export class BackgroundEvents {
       const turn = nextTurn()
       this.#byTurn.set(turn, { type: 'select' })
       const request = { op: 'select' as const, key, neighbors: list.slice(0, REPLICAS) }
-      // The lookup may have taken seconds. With the time from before the lookup, the CPU share would be refilled twice for that span.
+      // The lookup may have taken seconds, so the time is read again. With the old time, the handlers' CPU budget would be refilled twice for that span.
       objects.arrive(turn, request, { id: self }, this.#init.now())
     })
   }

@@ -8,7 +8,7 @@ import type { AnswerTo, GroupView, OrderEffect, Question } from '@halley/order'
 import type { ReplicationEffect } from '@halley/replication'
 import type { WatchCursor } from './watchers.ts'
 
-/** A core's effects for the outside world: those with a dot in their names. The node passes them on unchanged. */
+/** A core's effects for the driver: those with a dot in their names. The node passes them on unchanged. */
 type ForWorld<CoreEffect> = Extract<CoreEffect, { readonly type: `${string}.${string}` }>
 
 export type Effect =
@@ -34,5 +34,5 @@ export type Effect =
   | { readonly type: 'client.changed'; readonly id: number; readonly seen: WatchCursor }
   /** Answered by `placement.found`. */
   | ({ readonly type: 'placement.find'; readonly key: Key } & ClosestOptions)
-  /** The overdrafts of objects and owners have changed (dht/objects/src/budgets/debts.ts). Best effort. The next start gets them back by `storage.owed`. */
+  /** Stores the changed debts (overdrawn budgets, dht/objects/src/budgets/debts.ts). Best effort. The next start gets them back by `storage.owed`. */
   | { readonly type: 'storage.owe'; readonly debts: readonly Debt[] }

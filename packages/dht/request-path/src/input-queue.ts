@@ -21,14 +21,14 @@ export class InputQueue {
     }
   }
 
-  /** Adds what a node has to know before anything else when it starts. */
+  /** Adds inputs at the front of the queue: those that a starting node has to get before anything else. */
   prepend(inputs: readonly Input[]): void {
     this.#inputs.unshift(...inputs)
   }
 
   /** Removes the next input. */
   take(): Input | undefined {
-    // `shift` would give up the list's room with its last item.
+    // `pop` for the last item, because `shift` would make V8 free the array's storage.
     return this.#inputs.length > 1 ? this.#inputs.shift() : this.#inputs.pop()
   }
 }

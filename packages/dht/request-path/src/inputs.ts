@@ -66,7 +66,7 @@ export type Input =
   | { readonly type: 'peer.transferring'; readonly peer: NodeId }
   /** Answers may be late although the peer is well: they queue at a relay. Without a peer, this node itself is too slow to read them. */
   | { readonly type: 'peer.delayed'; readonly peer?: NodeId }
-  /** Cluster mismatch: for this reason, other nodes would not see this node's writes. Undefined if the mismatch is over. */
+  /** For this `reason`, other nodes would not see this node's writes; undefined if that is over. `outvotedBy`: the quorum settings that most homes have. */
   | {
       readonly type: 'cluster.misfit'
       readonly reason: string | undefined
@@ -80,7 +80,7 @@ export type Input =
   | { readonly type: 'placement.role'; readonly node: NodeId; readonly stores: boolean }
   /** This node is about to stop, and may not come back, or with `forGood` will not. Answered by `placement.left`. */
   | { readonly type: 'placement.leave'; readonly forGood?: boolean }
-  /** The neighbourhood, the index, and repairs that an operator asks for. */
+  /** Inputs for background repair: this node's neighbours, the index of its copies, and an operator's requests. */
   | BackgroundInput
   /** Answers `storage.load`. */
   | { readonly type: 'storage.loaded'; readonly key: Key; readonly copy: Copy }
@@ -99,7 +99,7 @@ export type Input =
   | { readonly type: 'storage.unwritten'; readonly id: number; readonly failure: Failure }
   /** A hint (a copy kept for a home that was down) that was stored before this start. */
   | { readonly type: 'storage.hinted'; readonly home: NodeId; readonly key: Key }
-  /** The overdrafts of objects and owners that were stored before this start. */
+  /** The debts (overdrawn budgets) of objects and owning nodes that were stored before this start. */
   | { readonly type: 'storage.owed'; readonly debts: readonly Debt[] }
   /** The first input if there is a ring: the stored membership and the operator's settings. */
   | { readonly type: 'membership.started'; readonly start: RingStart }

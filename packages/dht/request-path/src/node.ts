@@ -1,5 +1,5 @@
-// One node, as a switchboard. It decides nothing. It routes each input to a core (a deterministic state machine), and each effect of a core
-// to another core or to the driver.
+// Connects the cores (deterministic state machines) into one node. This file decides nothing. It routes each input to a core, and each effect of a core to
+// another core or to the driver.
 //
 //   client.request ──► intake ──► origin ──► coordinator, here or at a peer ──► objects ──read, commit──► replication
 //                                   ▲        (request/plan.ts has the ways)      │ └──invoke, resume──► the sandbox
@@ -95,7 +95,7 @@ export interface NodeInit {
    * nothing.
    */
   readonly disk?: OrderDisk
-  /** Read directly as well. If absent, this node sends all code whole. */
+  /** The stored sources of objects' code, which are read directly as well. If absent, messages always carry the whole code (source-exchange.ts). */
   readonly sources?: StoredSources
   /** The nodes that have to agree on the creation of the groups, outside a ring. */
   readonly electorate?: () => Electorate
@@ -103,7 +103,7 @@ export interface NodeInit {
   readonly classOf?: (key: Key) => ClassVersion | undefined
   /** Protects the classes that have an owner from the requests of strangers. */
   readonly classGuard?: ClassGuard
-  /** The indexes of all classes, from the same copy. */
+  /** The indexes of all classes, from this node's copy of the catalog. */
   readonly indexes?: () => IndexCatalog | undefined
 }
 
@@ -122,9 +122,9 @@ export class Node {
   readonly peers: Peers
   /** Undefined if keys are placed in the overlay. */
   readonly membership: Membership | undefined
-  /** Undefined in a ring. */
+  /** Tracks which nodes of the overlay are homes, visiting or on probation. Undefined in a ring. */
   readonly standing: Standing | undefined
-  /** The ways that requests have taken here since the start. The simulator checks that it covers all of them. */
+  /** The ways (request/plan.ts) that requests have taken here since the start. The simulator checks that it covers all of them. */
   readonly waysTaken = new Set<Way>()
   readonly #counts = new Counts(INVARIANT_COUNTS)
   readonly #intake: Intake
@@ -218,7 +218,7 @@ export class Node {
       wall,
       clockAhead,
       isClockWrong: () => this.clockAhead(this.#now, wall()) !== 0,
-      // With one copy, the node may well be alone.
+      // With N = 1 the node may well have no peer to compare its clock with, so it does not wait for one.
       isClockUnchecked: () => options.quorum.n > 1 && this.peers.clocks.isUnchecked(this.#now),
       classOf,
       classGuard,
@@ -244,7 +244,7 @@ export class Node {
       limits: digestOfLimits(options),
       isDown: (node: NodeId) => this.isDown(node),
       lendsLocks: (node: NodeId) => this.peers.versions.reads(node, FORMS.locks),
-      // A node that has announced nothing yet is sent no tagged fields at all.
+      // A node that has announced no version yet does not count as earlier. That is safe, because it is sent no tagged fields at all.
       isEarlier: (node: NodeId) => (this.peers.versions.of(node)?.forms ?? FORMS.locks) < FORMS.locks,
       permits: (client: number) => this.#origin.permits(client, self),
       broken: (message: string) => this.#emit({ type: 'invariant.broken', message }),
@@ -427,7 +427,7 @@ export class Node {
     return this.#ordered.order.groups
   }
 
-  /** The missing homes for whose sake this node does not say "not found". */
+  /** The number of missing homes that may have the only copy of a key, and so keep this node from answering "not found". */
   get missingHomes(): number {
     return this.#replication.background(this.#now).outages.missing
   }
@@ -514,7 +514,7 @@ export class Node {
       case 'placement.leave':
         return this.standing?.leave(input.forGood)
       case 'placement.neighbours':
-        // An old list would still count the forgotten nodes as homes, however long they are gone.
+        // If nodes were forgotten, the cached preference lists are outdated: they would count those nodes as homes for good.
         if (this.standing?.neighbours(input.neighbours)) replication.placementChanged()
         return replication.background(now).take(input)
       case 'storage.indexed':
@@ -599,7 +599,7 @@ export class Node {
   #roleDeclared(node: NodeId, stores: boolean): void {
     const wasHome = this.standing?.isHome(node) === true
     this.standing?.declared(node, stores)
-    // Most visiting nodes never were on a list.
+    // A visiting node changes the preference lists only if it was a home before.
     if (stores || wasHome) this.#replication.placementMoved()
     if (!stores && wasHome) this.#ordered.order.leaves(node)
   }
@@ -707,7 +707,10 @@ export class Node {
     else this.#emit(effect)
   }
 
-  /** Hands over what this node holds, and returns how much is left. Each turn in flight may still store one more copy here. */
+  /**
+   * Hands this node's data over to others, and returns how much is left: copies, memberships of groups, and turns in flight, which may each store one more
+   * copy.
+   */
   #vacate(): number {
     return this.#replication.vacate(this.#now) + this.#objects.size + this.#ordered.order.members
   }

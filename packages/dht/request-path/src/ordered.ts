@@ -46,7 +46,7 @@ export interface OrderedInit {
   readonly membership: () => Membership | undefined
   readonly proofs: Proofs
   readonly versions: PeerVersions
-  /** In a ring, its members replace the nodes of this. */
+  /** The nodes that have to agree on creating the groups. In a ring, the ring's members are used instead. */
   readonly electorate: () => Electorate
   readonly isMisfit: () => boolean
   readonly indexes: (() => IndexCatalog | undefined) | undefined
@@ -107,7 +107,7 @@ export class Ordered {
       electorate: () => {
         const electorate = init.electorate()
         if (membership() === undefined) return electorate
-        // With its database, a node has lost the members of its ring.
+        // A node that has lost its database has also lost the ring's member list, so the nodes that it has met count too.
         const met = electorate.mayHaveForgotten ? electorate.nodes.filter((node) => !hasLeft(node)) : []
         return { ...electorate, nodes: [...new Set([...this.#ringMembers, ...met])] }
       },

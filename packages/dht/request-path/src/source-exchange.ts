@@ -104,7 +104,7 @@ export class SourceExchange {
       case 'record':
         return this.#complete(from, message, now)
       case 'present': {
-        // Without the copy, the watcher's node reads the object.
+        // If a source is missing, the summary is delivered without the record. The watcher's node then reads the object.
         const { record: sent, ...summary } = message
         const record = sent && withSources(sent, this.#find)
         const isWhole = record !== undefined && omittedSources(record).length === 0

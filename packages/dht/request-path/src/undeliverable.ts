@@ -1,4 +1,4 @@
-// What the driver does with a message that the network has no room for.
+// Tells the driver what to do with a message that the network has no room for.
 import type { Failure, Message, NodeId } from '@halley/model'
 import type { Effect } from './effects.ts'
 import type { Input } from './inputs.ts'

@@ -62,7 +62,7 @@ interface Watcher {
   readonly caller: Caller
   /** Who is charged for it. */
   readonly source: Source
-  /** Gets that began before this one do not count: the client may have written since. */
+  /** The watcher's place in the sequence of watches and gets. Earlier gets cannot answer it: the client may have written since they began. */
   readonly since: number
   seen: WatchCursor | undefined
   isGone: boolean
@@ -178,7 +178,7 @@ export class Watchers {
     const watcher: Watcher = {
       client,
       request,
-      // A read is followed for a client, but the method sees only its reader.
+      // A watch of a read by another instance is charged to the client's address, but the method must see only the reading instance.
       caller: isRead(request) ? withoutAddress(caller) : caller,
       source,
       since: this.#sequence++,
@@ -400,7 +400,7 @@ const FULL: Failure = {
   details: { allowed: WATCHERS }
 }
 
-/** All that a handler can know about the watcher. Undefined before its first state, whose get may have effects. */
+/** The watcher's view: all that a handler can know about it, as text. Undefined before its first state, whose get may have effects. */
 function viewOf({ request: { payload, pin, instance }, caller, seen }: Watcher): string | undefined {
   if (seen === undefined) return undefined
   const { address, user, proof, login, object } = caller
@@ -409,8 +409,8 @@ function viewOf({ request: { payload, pin, instance }, caller, seen }: Watcher):
 }
 
 /**
- * The other watchers for whom the response to a get is valid too. They must have come before the get began. An outage concerns all of
- * them, a stored value those who ask for it in the same way, and the result of a handler none, because it may depend on the caller.
+ * The other watchers for whom the response to a get is valid too. They must have come before the get began. An outage is valid for all of them. A stored
+ * value is valid for those who ask for it in the same way. The result of a handler is valid for none, because it may depend on the caller.
  */
 function othersServedBy({ watched, watcher, order }: Get, response: ClientResponse): Watcher[] {
   if (!isFailing(response) && !ranNoHandler(response)) return []
@@ -446,7 +446,7 @@ function isFailing(response: ClientResponse): boolean {
   return !response.ok && isTemporary(response.failure.code)
 }
 
-/** Whether both show the same versions, or the same failure. Those of a method that reads other instances do not tell its result. */
+/** Whether both show the same versions, or the same failure. False for a method that reads other instances: its result can change without a new version. */
 function isSame(a: ClientResponse, b: ClientResponse): boolean {
   if (a === b) return true
   if ((readsOf(a) ?? readsOf(b)) !== undefined) return false

@@ -106,7 +106,7 @@ export class Admission {
   /**
    * The request was answered. Nothing happens if it was refused here.
    *
-   * @param refused whether another node refused it with BUSY. Then its time says nothing.
+   * @param refused whether another node refused it with BUSY. Then its latency is not recorded.
    */
   ended(id: number, now: Millis, refused: boolean): void {
     const request = this.#inFlight.get(id)

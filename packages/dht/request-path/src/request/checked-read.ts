@@ -1,5 +1,5 @@
-// A checked get (plan.ts), at the node that the client asked (the origin). A forwarded get takes two round trips, because the coordinator
-// reads another replica (home) before it runs onGet. Most handlers only reply, so the origin reads that home itself, in parallel:
+// The origin's part of a checked get (plan.ts), which saves a round trip. A forwarded get takes two, because the coordinator reads another home before it
+// runs onGet. Most handlers only reply, so the origin reads that second home itself, in parallel:
 //
 //   origin ──► coordinator: runs onGet on its own copy ──► answer ─┐
 //      └─────► second home ──► its copy ───────────────────────────┴──► the answer is valid if it covers that copy

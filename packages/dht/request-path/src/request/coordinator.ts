@@ -5,8 +5,8 @@
 //      └──► answered from memory, if it is a retry (receipts.ts)
 //      └──► locking (locks.ts) ──► reading ──► running handlers ──► asking for permission (permission.ts) ──► writing ──► answered
 //
-// Two ways of plan.ts restrict what the turn may do (dht/objects/src/events/direct.ts). They have no side effects that a retry or a second
-// coordinator could repeat, so they skip the memory of answers and do not ask for permission early.
+// The ways `direct` and `checked` (plan.ts) restrict what the turn may do (dht/objects/src/events/direct.ts). They have no side effects that a retry or a
+// second coordinator could repeat, so they skip the memory of answers and do not ask for permission early.
 import {
   type Caller,
   type ClientRequest,
@@ -54,7 +54,7 @@ export interface CoordinatorInit extends PermissionLink, LocksInit {
   readonly declines: (storesNothing?: boolean) => Failure | undefined
   /** The digest of this node's limits (declining.ts). */
   readonly limits: string
-  /** Whether the node has announced a release that would pass the mark of a decline on to its client. */
+  /** Whether the node runs an earlier release of Halley, which would show the mark of a decline (declining.ts) to its client. */
   readonly isEarlier: (node: NodeId) => boolean
   /** Reports a failed assertion. */
   readonly broken: (message: string) => void
@@ -67,14 +67,14 @@ export interface CoordinatorInit extends PermissionLink, LocksInit {
 /** The share of the capacity for peers' requests that one peer may use. */
 const SHARE_OF_ONE_PEER = 0.75
 
-/** Requests that may write and are remembered, so that a duplicated message is noticed. */
+/** How many recent requests that may write are remembered, so that a duplicated message is noticed. */
 const WRITES_REMEMBERED = 1_000
 
 /** A turn that has not been answered. */
 interface OpenTurn {
   readonly requester: Requester
   readonly request: ClientRequest
-  /** What it has begun. A call cannot be taken back, and `recalled` stands for whatever an earlier attempt has done. */
+  /** The side effect that the turn has begun. A network call cannot be taken back. `recalled`: it is a retry, answered with an earlier attempt's response. */
   effect: 'none' | 'write' | 'call' | 'recalled'
 }
 
@@ -158,7 +158,7 @@ export class Coordinator {
     objects.arrive(turn, { ...request, alone: true, restriction: 'no-side-effects' }, caller, now())
   }
 
-  /** A caller's N has the same limit as an object's. */
+  /** The quorum of the caller's node, with N capped as it is for an object. */
   #bounded(quorum: Quorum): Quorum {
     const { options } = this.#init
     const most = Math.max(options.replicasAtMost, options.quorum.n)
@@ -202,7 +202,7 @@ export class Coordinator {
 
   // ── reading ──
 
-  /** The turn reads its object. Versions that the origin has sent along save reading its copy. */
+  /** The turn reads its object. If the origin has sent the versions of its copy along, that copy need not be read. */
   read({ turn, key, scope }: ObjectsEffect & { type: 'read' }): void {
     const requester = this.#turns.get(turn)?.requester
     const sent =
@@ -210,7 +210,7 @@ export class Coordinator {
         ? { by: requester.peer, knows: requester.knows }
         : undefined
     const wanted = this.locks.followsAnother(turn) ? { ...scope, everyone: true } : scope
-    // The write takes its quorum from the read. A put's own numbers, and those of the object, come first.
+    // The write takes its quorum from the read: that of the put or of the object, or else the higher of this node's and the origin's.
     const theirs = requester !== undefined && 'peer' in requester ? requester.quorum : undefined
     const quorum = scope.quorum ?? raisedQuorum(this.#init.options.quorum, theirs)
     const raised = quorum === undefined ? wanted : { ...wanted, quorum }
@@ -280,7 +280,7 @@ export class Coordinator {
     let response: ClientResponse = isFromOwnCopy
       ? { ...outcome, alone: true }
       : this.repeats.ended(turn, outcome, now)
-    // A retry that is in doubt here would be so at the next node too.
+    // If the turn has done nothing, its failure may become a decline. OUTCOME_UNKNOWN does not: the next node would be in doubt about the retry too.
     if (
       !outcome.ok &&
       !response.ok &&
@@ -296,7 +296,8 @@ export class Coordinator {
     else this.#reply(requester.peer, requester.rpc, response)
   }
 
-  // The refusal of a checked get gives no permission back: if the message has arrived twice, the other turn may be using it.
+  // The refusal of a checked get is not marked as a decline, which would give the permission back. If the message arrived twice, the other turn may be using
+  // it.
   #refuse(to: NodeId, { id, request, via }: Message & { type: 'request' }, failure: Failure): void {
     const told = via === undefined ? this.#marked(request, failure) : failure
     this.#reply(to, id, { ok: false, failure: told })
@@ -312,16 +313,16 @@ export class Coordinator {
     if ('alone' in request) return told
     if (failure === SAME_LIMITS || this.#isLimit(request.key, failure))
       return declined(told, this.#init.limits)
-    // The predecessor of a pipelined call may have been declined.
+    // OUT_OF_TURN is declined too: the predecessor of this pipelined call may have been declined, and have run at the next node.
     return isNodesOwn(failure) || failure === OUT_OF_TURN ? declined(told, TROUBLE) : told
   }
 
   #isLimit(key: Key, failure: Failure): boolean {
     const { objects, options } = this.#init
     const { code, details } = failure
-    // The events of an object run one at a time, so a second node does not shorten its queue.
+    // A full queue of one object counts as a limit: its events run one at a time, so a second node would not help.
     if (code === 'BUSY') return details?.retryAfterMs === undefined && objects.eventsOf(key) > 0
-    // Among strangers, each node fills up by itself, and then refuses copies too.
+    // On an open network a full node is no shared limit: each node fills up by itself, and then refuses copies too.
     const isFull = code === 'STORAGE_EXCEEDED' && details?.allowed === options.storageBytes
     return isLimit(failure) && !(isFull && options.isOpenNetwork)
   }
@@ -346,7 +347,7 @@ function quorumFailure(quorum: Quorum | undefined): Failure | undefined {
   return { code: 'QUORUM_INVALID', message }
 }
 
-/** The origin reads `decides`, and redirects the request there. */
+/** The failure that makes the origin send the request to `first`, which it finds in the detail `decides`. */
 function redirectTo(first: NodeId): Failure {
   const message = `the nodes do not agree at the moment on who decides about the object, and ${first} does; try again`
   return { code: 'NO_REPLICA', message, details: { decides: first } }

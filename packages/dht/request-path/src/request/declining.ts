@@ -1,5 +1,5 @@
-// Tells the failures of one node from those of the request. A coordinator that has failed for a reason of its own, and has done nothing,
-// declines: it marks its failure, and the origin asks the next node, even if it had given this one permission to write.
+// Distinguishes failures of one node from failures of the request. A coordinator that has failed for a reason of its own, and has done nothing, "declines":
+// it marks its failure, and the origin asks the next node, even if it had given this one permission to write. Failures are of four kinds:
 //
 //   kind      for example                               the origin gives up
 //   ────────  ────────────────────────────────────────  ─────────────────────────────────────────────────────────────────────────────
@@ -15,7 +15,7 @@ import { causeOf } from '@halley/model/retries'
 import type { Allowances } from '@halley/order'
 import type { NodeOptions } from '../options.ts'
 
-/** The node coordinates no such request at the moment, whoever asks. */
+/** Codes which say that the node coordinates no such request at the moment, whoever asks. */
 export const OUT_OF_SERVICE: ReadonlySet<string> = new Set([
   'STORAGE_FAILED',
   'CLOCK_OFF',
@@ -27,7 +27,7 @@ const LIMIT_CODES = /_(EXCEEDED|TOO_LARGE|UNSUPPORTED)$|^(CODE|DURATION|QUORUM|T
 
 /** Whether the failure may be due to the settings or the release of the node. */
 export function isLimit({ code, details }: Failure): boolean {
-  // A method may throw any code. A worker that has not answered in time has met no setting.
+  // A method may throw any code, so its errors do not count. Nor does WALL_CLOCK_EXCEEDED: a late worker is not due to a setting.
   return details?.method === undefined && LIMIT_CODES.test(code) && code !== 'WALL_CLOCK_EXCEEDED'
 }
 
@@ -74,7 +74,7 @@ export function allowancesOf(options: NodeOptions): Allowances {
   })
 }
 
-/** Instead of a digest: the node's limits are not the reason. */
+/** The mark of a decline that is not due to the node's limits. */
 export const TROUBLE = ''
 
 /** @param mark the digest of this node's limits, or TROUBLE */

@@ -45,7 +45,10 @@ export class Intake {
   readonly counts = new Counts({ busyClients: ADMISSION_COUNTS.busyClients, ...REPLY_COUNTS })
   readonly replies: Replies
   readonly #init: IntakeInit
-  /** Each group has a limit of its own. Requests that wait for a lost majority would otherwise crowd out those for all other objects. */
+  /**
+   * One admission limit for each Raft group, and one for all always-writable objects. Otherwise requests that wait for a lost majority would crowd out all
+   * others.
+   */
   readonly #admissions = new Map<number | undefined, Admission>()
   readonly #largeWrites: LargeWrites
   readonly #unanswered = new TransitMap<number, Admission>()

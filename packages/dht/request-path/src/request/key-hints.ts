@@ -1,17 +1,17 @@
-// A cache of what earlier requests have shown about a key's handlers, such as that they have side effects. plan.ts uses it to choose a
-// request's way. These hints are unrelated to hinted handoff. One only saves a wasted attempt or a round trip: if it is wrong or has been
-// evicted, the request is slower, and its result is the same.
+// A cache of what earlier requests have shown about a key's handlers, such as that they have side effects. plan.ts uses it to choose how to route a request
+// (its way). These hints are unrelated to hinted handoff. A hint only saves a wasted attempt or a round trip: if it is wrong or has been evicted, the request
+// is slower, and its result is the same.
 import { type ClientRequest, isGetOrCall, type Key, LruMap } from '@halley/model'
 
 /** A bit for each hint. */
 const HINTS = {
-  // The direct way was declined. An object that decides about puts may still let any home answer gets, and any node those of watchers.
+  // The way `direct` was declined. Each kind of request has its own bit: an object whose puts need the coordinator may still let any home answer gets.
   'get declined': 1,
   'watch declined': 2,
   'put declined': 4,
   // The coordinator could not answer a checked get from its own copy.
   'check declined': 8,
-  // The last such request needed permission.
+  // The last such request needed the origin's permission to write (permission.ts).
   'get needs permission': 16,
   'put needs permission': 32,
   'delete needs permission': 64,

@@ -1,5 +1,5 @@
-// Keeps two coordinators that are both up from deciding about one object at the same time. Each node has a lock for each key, which one
-// node holds at a time, for any number of its turns.
+// Per-key locks that keep two coordinators that are both up from deciding about one object at the same time. Each node has a lock for each key, and can lend
+// it to a peer. One node holds a lock at a time, for any number of its turns (executions of events).
 //
 //   - A coordinator holds its own lock during every turn that may write.
 //   - If the request has conditions, or another node has refused it, the coordinator first borrows the lock of the first node of the key's
@@ -40,15 +40,15 @@ export interface LocksInit {
   readonly send: (to: NodeId, message: Message) => void
 }
 
-/** Why a turn borrows a lock. */
+/** Why a turn borrows a lock: its request has conditions, or another node has declined it. */
 export type Need = 'conditions' | 'refused'
 
-/** A turn of this node, or a peer's `lock` message. */
+/** A request for a lock: from a turn of this node, or from a peer's `lock` message. */
 interface Claim {
   readonly node: NodeId
   readonly id: number
   readonly granted: () => void
-  /** Present for a stranger: what is left of its WAITING. */
+  /** Present for a stranger: how long it may still keep others waiting (see WAITING). */
   readonly allowance?: TokenBucket | undefined
 }
 
@@ -58,7 +58,7 @@ interface Lock {
   allowance?: Claim['allowance']
   /** The ids of the holder's claims. */
   ids: Set<number>
-  /** From then on, the holder loses the lock to those that wait. */
+  /** The end of the holder's lease. From then on, it loses the lock to those that wait. */
   until: Millis
   waiting: Claim[]
   isWatched: boolean
@@ -70,7 +70,7 @@ interface Held {
   readonly key: Key
   readonly need: Need | undefined
   loan?: { readonly from: NodeId; readonly id: MessageId }
-  /** With conditions: the turn must not begin its write later, because the lender is about to take its lock back. */
+  /** For a request with conditions: the latest time to begin the write, because the lender takes its lock back soon after. */
   writesUntil?: Millis
 }
 
@@ -106,7 +106,10 @@ export class Locks {
 
   // ── for this node's turns ──
 
-  /** `release` has to follow. @param done gets the node that has to decide instead, if that one lends no lock */
+  /**
+   * Takes the turn's locks, then calls `done`. The caller must call `release`. @param done gets the node that has to decide instead, if that one lends no
+   * lock
+   */
   acquire(turn: number, key: Key, need: Need | undefined, done: (decider?: NodeId) => void): void {
     const { self, replication, now } = this.#init
     const held: Held = { key, need }
@@ -163,7 +166,7 @@ export class Locks {
     const passOver = (): void => this.#borrow(held, earlier.slice(earlier.indexOf(lender) + 1), need, done)
     if (!lendsLocks(lender)) {
       if (need === 'refused') return done()
-      // The answer also tells the release of a node that this one had not met.
+      // The answer also reveals the release of a node that this one had not met, so `lendsLocks` is asked again.
       const serves = (): void => (lendsLocks(lender) ? this.#borrow(held, earlier, need, done) : done(lender))
       return this.#probe(lender, held.key, serves, passOver)
     }

@@ -12,8 +12,8 @@
 // In the state `permitted`, the origin waits for its coordinator, and asks no other unless that one declines (permission.ts,
 // declining.ts).
 //
-// A coordinator that the origin has left behind may still make a write that needs no permission. A refusal by the next one then becomes a
-// TIMEOUT, because a refusal tells the client that nothing was written. Any other failure then says that the outcome is unknown.
+// A coordinator that the origin has given up on may still make a write that needs no permission. A refusal by the next one then becomes a TIMEOUT, because a
+// refusal tells the client that nothing was written. Any other failure then says that the outcome is unknown.
 import {
   type Caller,
   type Cancel,
@@ -83,7 +83,7 @@ interface Route extends Progress {
   refusal: Failure | undefined
   /** The coordinators that have refused it. */
   refusers: readonly NodeId[]
-  /** How many of them did so for a limit or for trouble (declining.ts), and the mark that the next one is told. */
+  /** How many of them declined for a limit or for trouble (declining.ts), and the mark that the next coordinator is sent. */
   declines: number
   mark: string | undefined
   /** A node that was asked earlier fell silent, or its disk failed after it may have sent copies. */
@@ -120,14 +120,14 @@ const ABANDONED: Failure = {
   message: 'the client has stopped waiting; a write may or may not have been made'
 }
 
-/** Whether a coordinator that the origin has left behind may still make the write. */
+/** Whether a coordinator that the origin has given up on may still make the write. */
 function isInDoubt({ mayHaveRun, request }: Route): boolean {
   return mayHaveRun && mayWriteUnasked(request)
 }
 
 /**
- * Whether a failure without a mark is the node's own, and has left nothing behind. A node of 0.4.0 marks none. It may answer any attempt
- * but the first from memory, with the failure of a handler that has called other nodes.
+ * Whether a failure without a mark can count as a decline: it is the node's own, and has had no effect. Nodes of release 0.4.0 mark no failures. Only a first
+ * attempt counts, because such a node may answer a retry from memory, with the failure of a handler that has called other nodes.
  */
 function isHarmless({ caller: { attempt } }: Route, failure: Failure): boolean {
   const mayHaveWritten = ['TIMEOUT', 'WRITE_QUORUM_UNMET'].includes(failure.code)
@@ -218,7 +218,7 @@ export class Origin {
   #tryNext(route: Route, after?: { readonly failure?: Failure; readonly redirect?: NodeId }): void {
     const { id, request } = route
     const { self, replication, serve, took } = this.#init
-    // A request begins with an old list while that is being refreshed.
+    // The request may have begun with an old preference list that was being refreshed, so the latest one is taken.
     if (after !== undefined) route.list = replication.latestNodesOf(request.key) ?? route.list
     const delivery = plan(route, this.#view, after?.redirect)
     const isHopeless =
@@ -300,7 +300,7 @@ export class Origin {
     return known
   }
 
-  // The coordinator judges a retry by its age (receipts.ts). Nothing tells how long a request has waited for the end of a pause.
+  // The caller, with the retry's age updated: the coordinator needs it (receipts.ts). After a pause of this node the age is unknown, and counts as infinite.
   #callerOf(route: Route): Caller {
     const { startedAt, mark } = route
     const mayHaveWaited = startedAt < this.#backlogUntil
@@ -321,7 +321,8 @@ export class Origin {
     })
   }
 
-  // Prompt homes get no ping: on a lossy link it would make them suspects, and the additional coordinators would write siblings.
+  // Pings the other homes, except those known to answer promptly. On a lossy link a lost ping would make them suspects, and the additional coordinators would
+  // write siblings.
   #pingHomes(route: Route): void {
     const { replication, options, self } = this.#init
     const { state, asked, list, tried } = route
@@ -376,7 +377,7 @@ export class Origin {
     const isValid = isCurrent(check)
     if (isValid === undefined || asked === undefined || route.check !== check) return
     route.check = undefined
-    // The counter of checked gets that held is `getsSeconded`.
+    // `getsSeconded` counts the checked gets whose answer was valid.
     this.#init.replication.counts.add(isValid ? 'getsSeconded' : 'getsRepeated')
     if (isValid) this.answered(id, asked, check.answer as GetResponse)
     else this.#forward(route, asked)

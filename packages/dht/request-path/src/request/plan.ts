@@ -1,4 +1,4 @@
-// The ways of a request, and the function that chooses among them. Start here.
+// Chooses how a request is routed. Each kind of route is called a way. This is the best file of the package to read first.
 //
 // Any node accepts a request from its client; that node is the request's origin. The key's homes are the first N nodes of its preference
 // list, and its coordinator is the first node of that list that is up. `plan` takes the first way in this table whose condition holds.
@@ -68,7 +68,7 @@ export interface OriginView {
   readonly quorum: Quorum
   /** Homes show their copies only to each other (replication/replica/roles.ts). */
   readonly isOpenNetwork?: boolean | undefined
-  /** The origin is a visiting node of the overlay for good. */
+  /** The origin is a permanent visiting node of the overlay, and so looks up only a key's homes. */
   readonly knowsOnlyHomes?: boolean | undefined
   readonly hints: Pick<KeyHints, 'has'>
   readonly isDown: (node: NodeId) => boolean

@@ -130,13 +130,13 @@ function decodePart(part: string): unknown {
   return JSON.parse(Buffer.from(part, 'base64url').toString())
 }
 
-/** Other members, such as `kid`, are ignored, unless `crit` forbids that (RFC 7515, section 4). */
+/** Whether the JWT's header is acceptable. Other members, such as `kid`, are ignored, unless `crit` forbids that (RFC 7515, section 4). */
 function isHeader(header: string): boolean {
   const { alg, typ = 'JWT', crit } = decodePart(header) as Record<string, unknown>
   return ALGORITHMS.includes(alg) && /^(application\/)?jwt$/i.test(String(typ)) && crit === undefined
 }
 
-/** An object among the claims would throw when it is compared. */
+/** Checks the types of the claims. A claim that is an object could throw when it is compared. */
 function isWellFormed({ iat, jti, aud, nbf, exp }: Claims): boolean {
   const isScalar = (claim: unknown): boolean => typeof claim !== 'object' || claim === null
   return Number.isFinite(iat) && isId(jti) && [aud, nbf, exp].flat().every(isScalar)

@@ -85,7 +85,7 @@ interface OpenRequest {
   isFollowed?: true
   /** The first side effect that it has begun. */
   effect?: 'write' | 'call'
-  /** For a get in doubt: whether its handler has tried to do more than answer. */
+  /** Set for a get in doubt. `acts`: its handler has tried to write or to call, and was stopped. Otherwise `reads`. */
   doubt?: 'reads' | 'acts'
   /** For a write with conditions: whether it has read a recent write of another node, which may be this very request's. */
   sawOtherWriter?: boolean
@@ -182,7 +182,8 @@ export class Repeats {
     return undefined
   }
 
-  // This node remembers the retries that it has run itself. So if no other one has written lately, a match is a coincidence.
+  // Whether the record has this request's receipt. This node remembers the retries that it has run itself, so if no other node has written lately, a match is
+  // a coincidence.
   #wasOvertaken({ caller, attempt }: OpenRequest, record: ObjectRecord, now: Millis): boolean {
     const fingerprints = fingerprintsIn(record, this.#init.wall())
     if (fingerprints.length === 0 || !this.#hasOtherWriter(record, now - REMEMBERED_MS, now)) return false
@@ -250,8 +251,8 @@ export function aged(caller: Caller, ms: Millis): Caller {
 }
 
 /**
- * A lasting refusal speaks for all attempts, unless an earlier one may still be on its way to a write. That one may reach a coordinator
- * that has room, or, if it needs no permission, one that finds other versions.
+ * Marks a failure as "outcome unknown" if an earlier attempt may still write. That attempt may reach a coordinator that has room, or, if it needs no
+ * permission, one that finds other versions. Any other lasting refusal holds for all attempts.
  */
 function withDoubt({ request, caller, firstSentAt }: OpenRequest, response: ClientResponse): ClientResponse {
   if (response.ok || (firstSentAt === undefined && caller.isInDoubt === undefined)) return response
@@ -277,7 +278,7 @@ function isFinal(
     const hasRun = doubt !== 'acts' && (response.ok || code === 'HANDLER_THREW')
     return hasRun && request.instance !== undefined && (attempt.elapsedMs !== 0 || isFollowed === true)
   }
-  // The next coordinator may have had higher limits.
+  // A failure due to a limit is not final, because another coordinator may have higher limits.
   return response.ok || (Object.hasOwn(FAILURES, code) && !isTemporary(code) && !isLimit(response.failure))
 }
 
