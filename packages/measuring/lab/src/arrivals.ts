@@ -1,5 +1,5 @@
-// When the requests of an experiment's workload arrive: evenly spaced if their number is given, and otherwise as a Poisson process. The
-// model of the overlay and the script for whole nodes share this.
+// When the requests of an experiment's workload arrive: evenly spaced if their number is given, and otherwise as a Poisson process. The overlay simulation
+// (overlay/workload.ts) and the other runners (script.ts) both use this.
 import type { Prng } from '@halley/model'
 import type { Phase } from './experiment/settings.ts'
 

@@ -88,7 +88,7 @@ export async function runExperiment(
   if (threads !== undefined && !(Number.isInteger(threads) && threads > 0))
     throw new RangeError(`threads is ${threads}; allowed: a whole number from 1`)
   if (on !== 'sim' && on !== 'local') throw new RangeError(`on is ${on}; allowed: sim or local`)
-  // Before `replace` deletes anything.
+  // Checked first, so that `replace` deletes nothing if the call is already aborted.
   signal.throwIfAborted()
   const { file, text } =
     typeof experiment === 'string'
@@ -102,7 +102,7 @@ export async function runExperiment(
   return { ...(await readResults(folder)), verdicts: verdictsOf(study) }
 }
 
-/** The lines of the text that was made from an object mean nothing to the caller. */
+/** Removes the line numbers from errors. They refer to YAML that was generated from the caller's object, and would mean nothing to the caller. */
 function withoutLines<T>(read: () => T): T {
   try {
     return read()

@@ -22,7 +22,7 @@ export type ClientOperation =
   | { readonly kind: 'lookup'; readonly draw: number; readonly node?: number }
   | { readonly kind: 'get' | 'put'; readonly object: number }
 
-/** A member that leaves a ring gracefully waits for homes that are down. After this time it is switched off. */
+/** A node that leaves a ring gracefully waits to hand its copies to homes that are down. After this time it is switched off. */
 export const HANDOVER_MS = 60_000
 
 /** Event kinds, with the meaning of their argument. */
@@ -34,6 +34,7 @@ const WORK = 3 // the phase
 export class Script {
   /** The nodes with which the run begins. */
   readonly first: readonly number[]
+  /** How long the run lasts, in milliseconds. */
   readonly lasts: number
   /** Objects that are stored before the run: 0, 1 and so on. */
   readonly objects: number

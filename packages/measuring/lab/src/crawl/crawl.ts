@@ -55,6 +55,7 @@ interface CrawledNode {
   visit?: Visit
 }
 
+/** Returns a runner that visits the nodes breadth first, with a row for each visit. At the end it adds a row for each routing table. */
 export function crawlBy(walker: Walker, { rate, limit, stopEarly }: CrawlOptions): Runner {
   return async (_settings, _seed, recorder, signal) => {
     const found = new Map<string, CrawledNode>()

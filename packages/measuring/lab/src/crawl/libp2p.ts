@@ -26,7 +26,7 @@ export interface KadDhtOptions {
 const TIMEOUT_MS = 10_000
 /** An answer names 20 nodes, each with a few addresses. */
 const ANSWER_BYTES = 262_144
-/** The number of a node's buckets to query. More are only populated in a network of a million nodes. */
+/** The most buckets of a node that are queried. Deeper ones have contacts only in a network of a million nodes. */
 const BUCKETS = 16
 /** After this many consecutive replies without a new node, the remaining buckets are assumed to be empty. */
 const EMPTY = 2
@@ -106,7 +106,7 @@ function idIn(address: string): string {
     const id = /\/p2p\/(\w+)$/.exec(multiaddr(address).toString())?.[1]
     if (id !== undefined) return peerIdFromString(id).toString()
   } catch {
-    // The message below says what is wrong.
+    // The error below says what is wrong.
   }
   throw new HalleyError(
     'BAD_MULTIADDR',

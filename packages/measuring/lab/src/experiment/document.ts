@@ -1,5 +1,5 @@
-// The YAML of an experiment file, and the faults that were found in it. Nothing here throws: a method that meets a fault notes it with its
-// line, and returns nothing. So one reading reports all faults of the file.
+// Parses the YAML of an experiment file, and collects its faults: the mistakes in the file. Nothing here throws. A method that meets a fault records it
+// with its line, and returns undefined, so that one reading reports all faults.
 import { isAlias, isMap, isScalar, isSeq, LineCounter, type Node, parseDocument, type YAMLMap } from 'yaml'
 import { joinWithOr } from './quantities.ts'
 
@@ -29,7 +29,7 @@ export class ExperimentDocument {
   /** For resolving YAML's aliases. */
   #parsed: ReturnType<typeof parseDocument> | undefined
 
-  /** Returns the entries at the top level. @param sections are named if the file is no mapping */
+  /** Returns the entries at the top level. @param sections the names that the error suggests if the file is not a mapping */
   parse(text: string, sections: readonly string[]): Entry[] | undefined {
     if (text.length > MAX_BYTES) return this.addFault(0, 'the file is longer than 1 MB')
     if (/[\0\uFFFD]/.test(text)) return this.addFault(0, 'the file is not text in UTF-8: save it as UTF-8')
@@ -55,7 +55,7 @@ export class ExperimentDocument {
 
   /**
    * The entries of a mapping. A dotted name, as in `a.b: 1`, stays one entry.
-   * @param what and `allowed` describe the mapping, for the fault that the node is none
+   * @param what names the mapping, and `allowed` its fields, for the error if the node is not a mapping
    */
   entries(node: unknown, what: string, allowed: readonly string[], line = 1): Entry[] | undefined {
     const map = this.#resolved(node)

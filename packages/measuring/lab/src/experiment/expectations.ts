@@ -39,7 +39,7 @@ export function readMeasure(entry: Entry | undefined, { document, metricFault }:
   })
 }
 
-/** @param hasSource whether the experiment names a source. If so, expectations are from there unless they say otherwise */
+/** @param hasSource whether the experiment names a source, such as a paper. If so, expectations count as published unless they say otherwise */
 export function readExpectations(
   entry: Entry | undefined,
   scope: Scope,

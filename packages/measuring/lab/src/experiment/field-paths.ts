@@ -21,7 +21,7 @@ export function childrenOf(fields: Fields, prefix: string): string[] {
 }
 
 /**
- * The fault for a name that is no field.
+ * The error message for a name that is not a field.
  * @param parent the path of the mapping that has the name, with a final dot. Empty at the top level
  * @param sections further names that are allowed at the top level
  */
@@ -61,7 +61,7 @@ export function unknownField(
   return `there is no field '${path}'; ${hint}`
 }
 
-/** The fault for a group of fields that was given a single value, as in `latency: 50 ms`. */
+/** The error message for a group of fields that was given a single value, as in `latency: 50 ms`. */
 export function valueForGroup(path: string, written: string, fields: Fields): string {
   const fitting = [...fields].filter(
     ([name, field]) => name.startsWith(`${path}.`) && !takesAnyText(field) && 'value' in field.read(written)

@@ -1,5 +1,5 @@
-// Reads the fields that one place of an experiment file sets: the top level, a variant, a value of a sweep, or a phase. They form a layer.
-// Each value is checked by itself here. resolve.ts puts the layers on top of each other, and checks how their values fit together.
+// Reads the layers of an experiment file. A layer is the fields that one place sets: the top level, a variant, a value of a sweep, or a phase. Each value
+// is checked by itself here. resolve.ts puts the layers on top of each other, and checks how their values fit together.
 import { dirname, resolve } from 'node:path'
 import { isScalar, isSeq, Scalar } from 'yaml'
 import { type Entry, type ExperimentDocument, scalarText } from './document.ts'
@@ -15,7 +15,7 @@ export interface LayerValue {
   readonly line: number
 }
 
-/** By the paths of the fields. */
+/** The values that one place of the file sets, by the paths of their fields. */
 export type Layer = ReadonlyMap<string, LayerValue>
 
 export class LayerReader {
@@ -25,7 +25,7 @@ export class LayerReader {
   /** Fields with invalid values. The fields that depend on them cannot be checked. */
   readonly invalid = new Set<string>()
   readonly #folder: string
-  /** Where files really are, by the paths that the experiment calls them. */
+  /** The section `files`: for a path as the experiment writes it, where the file really is. A result folder uses it for its copies. */
   readonly #locations = new Map<string, string | undefined>()
 
   /** @param files the section `files`, if there is one */

@@ -28,7 +28,7 @@ const ALTERNATIVES: Readonly<Record<string, string>> = {
   'cache.': 'an object whose program asks for more copies has them (docs/build/objects/copies.md)'
 }
 
-/** The routing tables that fit in memory. */
+/** The most routing tables that fit in memory. */
 const MAX_TABLES = 100_000
 const DEFAULT_COPIES = 3
 const MAX_NODES = { sim: 1_000, local: 300 } as const
@@ -153,7 +153,7 @@ const OF_WHOLE_NODES = [...fieldsByPath(FIELDS)].flatMap(([path, { only }]) =>
   only?.[0] === 'depth' ? path.replace(/distribution$/, '') : []
 )
 
-/** The fields that a simulated variant inherits in a file for both depths, but that only the other depth has. */
+/** The written fields that have no effect at a simulated variant's `depth`. They occur in a file that compares the overlay model with whole nodes. */
 export function findIgnored(settings: Settings, written: ReadonlySet<string>): string[] {
   const { depth, overlay } = settings
   const paths =

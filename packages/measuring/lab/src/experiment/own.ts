@@ -1,4 +1,4 @@
-// Checks an experiment against the users' protocols that it names: each file must load, and declare the parameters and metrics that the
+// Checks an experiment against the protocols that users have written for it: each file must load, and declare the parameters and metrics that the
 // experiment uses.
 import { findProtocol, type LoadedProtocol } from '../protocols/load.ts'
 import type { Parameter } from '../protocols/parameters.ts'
@@ -8,7 +8,7 @@ import { FIELDS } from './settings.ts'
 export class OwnProtocols {
   readonly #loaded = new Map<string, Outcome<LoadedProtocol>>()
 
-  /** @param name of a built-in protocol, or an absolute path */
+  /** @param name the name of a built-in protocol, or the absolute path of a file */
   load(name: string): Outcome<LoadedProtocol> {
     let outcome = this.#loaded.get(name)
     try {

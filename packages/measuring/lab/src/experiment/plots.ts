@@ -5,7 +5,7 @@ import type { Entry } from './document.ts'
 import { joinWithOr } from './quantities.ts'
 import { type Scope, selectVariants } from './variants.ts'
 
-/** The plots that are not of one metric against a swept field. */
+/** The plots that have a name. Any other plot shows one metric against a swept field, a setting that the experiment varies. */
 export const NAMED_PLOTS = [
   'lifetimes',
   'latency',

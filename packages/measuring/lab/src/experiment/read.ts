@@ -30,7 +30,7 @@ export interface Experiment {
   readonly labels?: Labels
   /** The absolute paths of the files that it names, by their paths as they are written. */
   readonly files?: ReadonlyMap<string, string>
-  /** By variant: the fields that have no effect at its depth, in a file for both depths. */
+  /** By variant: the fields that have no effect at its `depth`, in a file that compares the overlay model with whole nodes. */
   readonly ignored?: ReadonlyMap<string, readonly string[]>
 }
 

@@ -1,5 +1,5 @@
-// Turns the layers of a variant into the settings of its runs. Each field has its default, overridden by the top level of the file, the
-// variant, the sweep and the phase, in that order. This is also where values that do not fit together are found.
+// Turns the layers (layers.ts) of an experiment's variant into the settings of its runs. Each field has its default, overridden by the top level of the
+// file, the variant, the sweep and the phase, in that order. Values that do not fit together are reported here.
 import type { ExperimentDocument } from './document.ts'
 import { ALL_FIELDS, FIELDS_OF_PHASES, type Fields } from './field-paths.ts'
 import { type Layer, type LayerReader, type LayerValue, merge } from './layers.ts'
@@ -23,7 +23,7 @@ export class Resolver {
   readonly #invalid: ReadonlySet<string>
   readonly #protocols: OwnProtocols
   readonly #on: Place
-  /** A given value is a fault only if no variant uses it. This has the fault of each value so far, or undefined once a variant uses it. */
+  /** A value is a fault only if no variant uses it. For each value: its error message so far, or undefined once a variant uses it. */
   readonly #unused = new Map<LayerValue, string | undefined>()
 
   constructor({ document, invalid }: LayerReader, protocols: OwnProtocols, on: Place) {
@@ -65,7 +65,7 @@ export class Resolver {
     return { ...common, phases }
   }
 
-  /** Refuses the written fields that cannot be honoured where the experiment runs. */
+  /** Refuses the written fields that the runner does not support. Whole nodes ignore the values in `modelled` instead. */
   #checkSupport(settings: Settings, written: Layer, modelled: ReadonlySet<LayerValue>): void {
     const demanded = [...written].flatMap(([path, given]) =>
       settings.depth === 'nodes' && modelled.has(given) ? [] : path
@@ -74,7 +74,7 @@ export class Resolver {
       this.#document.addFault(written.get(path)?.line ?? 0, text)
   }
 
-  /** Loads the protocol. Its family is the built-in one whose fields and defaults it has; `Peer` has all fields. */
+  /** Loads the protocol. Its family is the built-in protocol whose fields and defaults it has. The family `Peer` has all fields. */
   #protocolOf(layer: Layer): { readonly family: string; readonly parameters: Settings['parameters'] } {
     const { value: name = FIELDS.overlay.protocol.fallback.value, line = 0 } =
       layer.get('overlay.protocol') ?? {}
@@ -90,7 +90,7 @@ export class Resolver {
       if (fallback === undefined) {
         const others = joinWithOr(Object.keys(declared))
         const text = `no protocol of this experiment has the parameter ${key}${others && `; there are ${others}`}`
-        // A fault that can name other parameters replaces an earlier one.
+        // A message that can list other parameters replaces an earlier message.
         if (!this.#unused.has(given) || (others && this.#unused.get(given))) this.#unused.set(given, text)
         continue
       }
@@ -104,7 +104,7 @@ export class Resolver {
 
   /**
    * The values of all fields, as nested objects.
-   * @param outer the layer around that of a phase
+   * @param outer for a phase: the layer of the variant around it
    */
   #values(fields: Fields, layer: Layer, protocol: string, outer: Layer = layer): object {
     const values = new Map<string, unknown>()
@@ -188,7 +188,7 @@ function bringsNewNodes({ churn: { sessions, rate, trace, identity }, joins }: P
   return joins > 0 || (identity === 'new' && hasChurn)
 }
 
-/** The values that tell the overlay model how nodes behave. Whole nodes in the same file decide that themselves, and do not refuse them. */
+/** The values that variants of the overlay model use for how nodes behave. Whole nodes in the same file ignore these instead of refusing them. */
 function modelledBy(variants: readonly Variant[]): Set<LayerValue> {
   const models = variants
     .map(({ layers }) => merge(layers))

@@ -1,5 +1,5 @@
-// The sections `variants`, `sweep` and `seeds` of an experiment file, which say how many runs it has, and `phases`, which divides each run.
-// A variant is one configuration to compare with the others. A sweep lists several values for a field, and gives one variant for each.
+// Reads the sections of an experiment file that define its runs: `variants`, `sweep` and `seeds`, and `phases`, which divides each run. A variant is one
+// configuration to compare with the others. A sweep lists several values for a field, and gives one variant for each.
 import { isSeq } from 'yaml'
 import { type Entry, type ExperimentDocument, scalarText } from './document.ts'
 import { ALL_FIELDS, childrenOf, FIELDS_OF_PHASES, fieldAt, unknownField } from './field-paths.ts'
@@ -123,7 +123,7 @@ function shortName(path: string): string {
   return parts.slice(isAlone ? -1 : -2).join('.')
 }
 
-/** The variants whose names have all these words. Without words, all variants. If there is none, `hint` ends the fault. */
+/** The variants whose names have all these words, or all variants without words. If none matches, it reports a fault that ends with `hint`. */
 export function selectVariants(
   { document, variants }: Scope,
   words: string | undefined,

@@ -26,10 +26,10 @@ export interface Distances {
   delivered(delayMs: number, lateMs: number): void
 }
 
-/** The factory of a transport of libp2p. */
+/** The factory of a libp2p transport. */
 export type Tcp = (components: Parameters<ReturnType<typeof tcp>>[0] & { peerId: PeerId }) => Transport
 
-/** Node announces each socket here while `net.connect` creates it. */
+/** Node.js publishes each socket on this diagnostics channel while `net.connect` creates it. */
 const NEW_SOCKETS = 'net.client.socket'
 
 /** libp2p's TCP, with the delays of `distances`. */
@@ -66,7 +66,7 @@ export function delayedTcp(distances: Distances): Tcp {
   }
 }
 
-/** @returns the delay of each direction */
+/** Patches the socket so that its traffic is delayed in both directions. @returns a function for each direction's delay */
 function delay(socket: Socket, self: string, peer: () => string | undefined, distances: Distances) {
   const incarnations = new Map<string, number | undefined>()
   const isGone = (node: string | undefined): boolean => {
@@ -76,6 +76,7 @@ function delay(socket: Socket, self: string, peer: () => string | undefined, dis
     return incarnations.get(node) !== incarnation
   }
   const isSilent = (): boolean => [self, peer()].some(isGone)
+  // The first call records the incarnations with which the connection begins.
   isSilent()
   const between = (from: string | undefined, to: string | undefined): number =>
     from === undefined || to === undefined ? 0 : distances.delayMs(from, to)
@@ -114,6 +115,7 @@ class DelayLine {
   readonly #delayMs: () => number
   readonly #isSilent: () => boolean
   readonly #delivered: Distances['delivered']
+  /** The packets in flight, oldest first. */
   readonly #under: { readonly at: number; readonly delayMs: number; readonly arrive: () => void }[] = []
   #last = 0
 

@@ -57,12 +57,14 @@ let folder = ''
 let seed = 0
 let latency: Latency
 let transport: Tcp
+/** The number of nodes added to the latency model so far. */
 let placed = 0
+/** Whether the latency emulation is on. */
 let isPartitioned = false
 let jitter = createPrng('jitter')
 
 const functions = {
-  /** Sets up the process and its latency emulation. @param where the folder for databases */
+  /** Sets up the process and its latency emulation. @param drawn the run's seed @param where the folder for databases */
   begin: async (chosen: Settings, drawn: number, where: string): Promise<void> => {
     settings = chosen
     folder = where

@@ -284,7 +284,7 @@ class Run {
     })
   }
 
-  /** Looks up a key, or the holders of an object. */
+  /** Looks up a key, or the holders of an object. The "aims" are the nodes that the lookup should find, by the runner's global knowledge. */
   async #lookUp(requester: Online, act: ScriptStep & { type: 'ask' }): Promise<Result | undefined> {
     const { overlay } = this.#settings
     const { workload } = this.#phase
@@ -331,6 +331,7 @@ class Run {
     }
   }
 
+  /** Sends a get or put to a real Halley node, and returns the columns of its row. */
   async #request(
     requester: Online,
     { from, kind, object }: ScriptStep & { type: 'ask'; kind: 'get' | 'put' }

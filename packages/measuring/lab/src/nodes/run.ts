@@ -51,7 +51,7 @@ const SILENT = {
   noticing: { leastMs: 5_000, spreadMs: 30_000, slowChance: 0, slowMs: 0 },
   forgetAfterMs: 60_000
 }
-/** The overlay runs without a secret. */
+/** With overlay placement, the nodes form an open network: they have no secret. */
 const OPEN_NETWORK = { placement: 'xor', limitsCopies: true, isOpenNetwork: true } as const
 /** How well relays connect nodes behind NAT, as measured on real nodes by `npm run nat`. */
 const RELAYS = { connects: 0.9, punches: 0.7 }
@@ -260,12 +260,13 @@ class Run {
     }
   }
 
-  /** Odd nodes are evenly spaced, and the first node is none. */
+  /** Whether the node differs from the others (the setting `odd`). Odd nodes are evenly spaced, and the first node is never one. */
   #isOdd(node: number): boolean {
     const share = this.#settings.odd?.share ?? 0
     return Math.floor((node + 1) * share) > Math.floor(node * share)
   }
 
+  /** With `odd.kind: one-address`, all odd nodes are on one machine, which now fails. */
   #failOddMachine(): void {
     for (const node of this.#online)
       if (this.#isOdd(node)) this.#execute({ at: 0, type: 'leave', node, isLost: true, isGraceful: false })
@@ -276,7 +277,7 @@ class Run {
     this.#dialled.delete(name)
     for (const peers of this.#dialled.values()) peers.delete(name)
     if (!isGraceful) return world.crash(name, isLost)
-    // A node that comes back keeps its place.
+    // A node that will come back hands nothing over.
     if (!isLost) return world.close(name, false)
     if (this.#settings.overlay.protocol !== 'ring') return world.depart(name)
     world.leave(name, name)
@@ -484,7 +485,7 @@ class Run {
     })
   }
 
-  /** Whether an acknowledged put is on no disk. That of a node which may come back counts. */
+  /** Whether an acknowledged put is on no disk. The disk of an offline node that may come back counts. */
   #isLost(key: string): boolean {
     const hosts = [...(this.#holders.get(key) ?? [])].map((node) => this.#world.host(node))
     const contexts = hosts.flatMap(({ gone, disk }) => (gone ? [] : [disk.copy(key).record.context]))

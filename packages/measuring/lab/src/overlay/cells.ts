@@ -20,7 +20,7 @@ export function readCells(path: string): Line[] {
   return readTable(path).lines
 }
 
-/** Like `readCells`, and the titles and comments above the table. */
+/** Like `readCells`, but also returns the titles and comments above the table. */
 export function readTable(path: string): { readonly lines: Line[]; readonly titles: string[] } {
   const bytes = readFileSync(path)
   const text = decodeText(bytes) ?? decodeText(bytes, 'windows-1252') ?? '\0'
@@ -81,7 +81,7 @@ const NUMBER = /^(\d(?:[\d.,'’]|\s(?=\d))*)((?:e[+-]?\d+)?\s*\p{L}*)$/iu
 const WITH_POINT = /^(?:\d+|[1-9]\d{0,2}(?:[,'’\s]\d{3})+)(?:\.\d*)?$/
 const WITH_COMMA = /^(?:\d+|[1-9]\d{0,2}(?:[.'’\s]\d{3})+)(?:,\d*)?$/
 
-/** `1,234` and `1.234` have two readings each. The other numbers of the file decide. */
+/** Removes thousands separators and decimal commas. `1,234` and `1.234` are ambiguous, so the file's other numbers decide. */
 function withPlainNumbers(lines: readonly Line[], path: string): Line[] {
   let [point, comma, either]: (string | undefined)[] = []
   for (const { number, cells } of lines)

@@ -30,7 +30,7 @@ export class Estimates {
     this.#coordinates[node] = learned.own
   }
 
-  /** The milliseconds that a round trip is expected to take. Infinity: one of the nodes has measured nothing yet. */
+  /** The milliseconds that a round trip is expected to take. Infinity if one of the nodes has measured nothing yet. */
   roundTrip(from: number, to: number): number {
     const isKnown = [from, to].every((node) => (this.#vivaldi[node] as Coordinates).samples > 0)
     return isKnown

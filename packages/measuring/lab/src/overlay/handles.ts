@@ -77,7 +77,7 @@ export class GlobalView implements Network {
 const MESSAGE = ['run', 'reply', 'timeout', 'lookup', 'bytes']
 const LOOKUP = ['purpose', 'via', 'partOf', 'state', 'done']
 
-/** A node that is offline sends nothing, even if another node's code tells it to. */
+/** One node's handle on the simulation. A node that is offline sends nothing, even if another node's code tells it to. */
 export class NodeHandle implements Seat {
   readonly id: number
   readonly network: Network
@@ -147,7 +147,7 @@ export class NodeHandle implements Seat {
     }
   }
 
-  /** @throws in the node's constructor, where a message or a timer would be lost without a trace */
+  /** Whether the node is online. @throws if called from the node's constructor, where a message or a timer would be lost silently */
   #isActive(): boolean {
     const { isOnline, session, state } = this.#host
     if (session === 0 && state === undefined)

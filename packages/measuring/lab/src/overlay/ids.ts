@@ -1,5 +1,5 @@
-// A set of node ids, kept as one sorted list. Routing tables and the lists of all nodes are such sets. Every kind of bucket is a range of
-// ids, so a table needs no other structure.
+// A set of node ids for the overlay simulation, kept as one sorted list. Routing tables and the lists of all nodes are such sets. Every kind of bucket is a
+// range of ids, so a table needs no other structure.
 import { inspect } from 'node:util'
 import type { Prng } from '@halley/model'
 import { firstFrom, GEOMETRIES, type Geometry, isPosition, SPACE } from './space.ts'
@@ -153,7 +153,7 @@ export class SortedIds implements IdSet {
   }
 }
 
-/** A view of a set that the simulation depends on. Types alone would not stop a protocol in JavaScript from changing it. */
+/** A read-only view of a set that the simulation depends on. Types alone would not stop a protocol in JavaScript from changing the set. */
 export function readOnly(ids: Ids): Ids {
   const view: IdSet = {
     get size() {

@@ -13,7 +13,7 @@ export class Judge {
   readonly #world: World
   readonly #objects: Objects
   readonly #recorder: Recorder
-  /** Whether a lookup ends at the node before the key, as in Chord. */
+  /** Whether a lookup ends at the node before the key, as in Chord. The key's owner is that node's successor. */
   readonly #endsBefore: boolean
 
   constructor(world: World, objects: Objects, recorder: Recorder) {
@@ -23,7 +23,7 @@ export class Judge {
     this.#endsBefore = world.protocol.space === 'predecessor'
   }
 
-  /** Determines the nodes responsible for the key. There are none if the lookup is meant to find all nearby nodes. */
+  /** Notes in the lookup which nodes are responsible for its key. Not for objects, nor for maintenance lookups that seek all nearby nodes. */
   setTargets(lookup: LookupState): void {
     if (lookup.object !== undefined || !(lookup.isRequest || lookup.endsWhenReached)) return
     const { members, phase } = this.#world
@@ -143,6 +143,7 @@ export class Judge {
     )
   }
 
+  /** Decides whether a lookup that has ended was a success, and reports its row. `isForOne` means that one responsible node is enough. */
   record(lookup: LookupState): void {
     const { workload } = this.#world.phase
     const isForOne = lookup.found === undefined && (lookup.mode !== 'iterative' || lookup.endsWhenReached)

@@ -1,7 +1,7 @@
 // Latency models for experiments: round-trip times between nodes, either generated or from a measured matrix.
 //
 // The generated world resembles an academic network, with sites in four regions. A round trip is the direct distance between the sites,
-// times a detour factor for this pair of sites (log-normal, an eighth), plus each node's access link (exponential). Because of the detours
+// times a detour factor for this pair of sites (log-normal, with σ = 1/8), plus each node's access link (exponential). Because of the detours
 // the triangle inequality does not hold, as in real networks.
 import type { Prng } from '@halley/model'
 import type { Settings } from '../experiment/settings.ts'
@@ -71,6 +71,7 @@ class Plane implements Latency {
   }
 }
 
+/** Places each node at a random site of a matrix, behind an access link of its own. */
 class Sites implements Latency {
   readonly #matrix: Matrix
   readonly #line: number

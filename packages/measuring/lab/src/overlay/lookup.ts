@@ -9,7 +9,7 @@ import type { StoredObject } from './objects.ts'
 import type { Shortlist } from './shortlist.ts'
 import type { Host, World } from './world.ts'
 
-/** Carries out what a protocol asks of a lookup. */
+/** Carries out what a protocol asks of a lookup. routing.ts implements it. */
 export interface Driver {
   iterate(lookup: LookupState, first: readonly number[]): void
   forward(lookup: LookupState): void
@@ -76,7 +76,7 @@ export class LookupState implements Lookup {
   hasMore = false
   /** Recursive: the current node's contacts that timed out. */
   silent: number[] = []
-  /** Own: how many requests have ended neither in an answer nor in a timeout at their sender. */
+  /** Own: how many of the protocol's requests have had neither an answer nor a timeout yet. */
   unfinished = 0
 
   // ── For the judge: the right answer by global knowledge, and the outcome ──
@@ -91,7 +91,7 @@ export class LookupState implements Lookup {
   owner: Host | undefined
   /** The responsible node that was reached in the fewest hops. */
   answerer: Host | undefined
-  /** The hops to the first responsible node or holder, or -1 if it has reached none. */
+  /** The hops to the first responsible node or holder of the object, or -1 if the lookup has reached none. */
   hops = -1
   /** What the protocol has declared as the result. */
   found: readonly number[] | undefined

@@ -54,14 +54,15 @@ export function readMatrix(path: string): Matrix {
   return { size, rtt }
 }
 
-/** Undefined if the lines are pairs. */
+/** Reads the lines as a matrix, after finding out whether its first row and column name the hosts. Undefined if the lines are pairs. */
 function asMatrix(lines: readonly Line[], titles: readonly string[], path: string): Matrix | undefined {
   const [first, ...rest] = lines as [Line, ...Line[]]
   const width = (lines.at(-1) as Line).cells.length
   // R writes no cell above the names of the rows.
   const columns = first.cells.slice(first.cells.length - rest.length).map(hostOf)
   const names = rest.map(({ cells }) => hostOf(cells[0]))
-  // A symmetric matrix without names also has its first row as its first column, but its corner is like the rest of its diagonal.
+  // A symmetric matrix without names also has its first row equal to its first column. Its top left cell tells it apart: that is like the rest of its
+  // diagonal.
   const [corner] = first.cells
   const hasCorner = !isTime(corner) || (corner === '' && (areNames(columns) || rest[0]?.cells[1] !== ''))
   const hasBothNames =
@@ -96,7 +97,7 @@ function asMatrix(lines: readonly Line[], titles: readonly string[], path: strin
     const row = hasBothNames ? columns.indexOf(names[at] as string) : at
     for (const [to, cell] of cells.entries()) rtt[row * size + to] = msOf(cell, unit, `${path}:${number}`)
   }
-  // Without its diagonal, half a matrix has lost an empty row and an empty column.
+  // If half a matrix has no diagonal, cells.ts has dropped its empty row and column, so the hosts would be shifted.
   const isEmptyAbove = table.every(({ cells }, at) => cells.slice(at + 1).every((cell) => cell === ''))
   const isEmptyBelow = table.every(({ cells }, at) => cells.slice(0, at).every((cell) => cell === ''))
   if (!hasDiagonal && !hasBothNames && (isEmptyAbove || isEmptyBelow))
@@ -114,7 +115,7 @@ function areNames(cells: readonly (string | undefined)[]): boolean {
   return cells.every((cell) => !isTime(cell)) || cells.every((cell, at) => cell === String(start + at))
 }
 
-/** Repeated measurements of a pair are averaged. */
+/** Reads the lines as pairs of hosts with their round trip. Repeated measurements of a pair are averaged. */
 function asPairs(lines: readonly Line[], titles: readonly string[], path: string): Matrix {
   const first = lines[0] as Line
   const hasHeader = first.cells.slice(1).every((cell) => !isTime(cell)) || first.cells.join() === '0,1,2'
@@ -145,7 +146,7 @@ function unitOf(titles: readonly string[], column: string, path: string): string
   if (own !== undefined) return own.toLowerCase()
   const named = titles
     .flatMap((title) => [...words(title).matchAll(UNIT_IN_TITLE)].map(([, unit]) => unit as string))
-    // The country is no unit.
+    // `US` is the country, not microseconds.
     .filter((unit) => unit !== 'US')
     .map((unit) => unit.toLowerCase())
   if (new Set(named.map((unit) => msOf('1', unit, path))).size > 1)
@@ -179,7 +180,7 @@ function isTime(cell = ''): boolean {
   return UNMEASURED.test(cell) || !Number.isNaN(Number(cell)) || 'value' in readTime(cell)
 }
 
-/** 0 if it was not measured. @param unit that of a bare number */
+/** The cell in milliseconds, or 0 if it was not measured. @param unit the unit of a number that has none */
 function msOf(cell: string, unit: string, where: string): number {
   if (UNMEASURED.test(cell)) return 0
   const bare = Number(cell)

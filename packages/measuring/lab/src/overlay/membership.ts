@@ -1,5 +1,5 @@
-// Who is in the network of the overlay simulation: the first nodes, churn, failures, and the joins and departures that the protocol then
-// carries out. A Sybil is an adversary that chooses its id.
+// Decides which nodes are in the network of the overlay simulation: the first nodes, churn and failures. The protocol then carries out the joins and
+// departures. A Sybil is an adversary that chooses its id.
 import type { Phase } from '../experiment/settings.ts'
 import { JOIN_AGAIN_MS, type Network, type Peer } from '../protocols/peer.ts'
 import { createDraw, createSessions, type Draw, drawFirst, readTrace, type Session } from './churn.ts'
@@ -11,6 +11,7 @@ import type { Host, World } from './world.ts'
 
 /** The interval between the joins of the initial nodes. */
 const JOIN_GAP_MS = 20
+/** After this many arrivals without one completed join, the protocol's `join` is probably faulty. */
 const MANY_ARRIVALS = 10
 
 /** A network recorded from real nodes, used instead of a random one to validate the model. */
@@ -51,7 +52,7 @@ export class Membership {
     this.#seen = seen
   }
 
-  /** Makes the first network, and sets the clock. It pauses after each node. @param readyAt when the tables have to be complete */
+  /** Creates the initial network, and sets the clock. It yields after each node. @param readyAt when the tables have to be complete */
   *populate(readyAt: number): Generator<void> {
     const world = this.#world
     const { overlay, nat } = world.settings
@@ -122,7 +123,7 @@ export class Membership {
       }
   }
 
-  /** @param beside the id of a Sybil */
+  /** @param beside for a Sybil: its id, which is next to a key */
   #create(beside?: number): Host {
     const world = this.#world
     const { ids } = world.random

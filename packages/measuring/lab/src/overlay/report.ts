@@ -52,7 +52,7 @@ export class Report {
     if (this.isMeasuring) this.#node(host, Math.min(this.#world.now, this.#world.endsAt))
   }
 
-  /** Reports the nodes that are online at the end. It pauses after each. */
+  /** Reports the nodes that are online at the end. It yields after each. */
   *finish(): Generator<void> {
     const world = this.#world
     const { members, online, protocol } = world

@@ -11,7 +11,7 @@ import type { Host, World } from './world.ts'
 
 /** The minimum capacity of a lookup's shortlist. */
 const CANDIDATES = 64
-/** A recursive lookup that is late after this many hops is taken to be in a loop. */
+/** A recursive lookup that is past its timeout after this many hops is taken to be in a loop. */
 const MANY_HOPS = 64
 
 export class Routing implements Driver {
@@ -24,9 +24,10 @@ export class Routing implements Driver {
   readonly #judge: Judge
   readonly #hasPreference: boolean
   #measured = 0
-  /** The running lookups that the protocol carries out itself, the oldest first; and whether it has ever ended one. */
+  /** The running lookups that the protocol carries out itself, the oldest first. */
   readonly #own = new Set<LookupState>()
   #isWatching = false
+  /** Whether such a lookup has ever ended properly. If none has, one that never ends is reported as a bug of the protocol. */
   #hasEndedOwn = false
 
   constructor(world: World, objects: Objects, judge: Judge) {
@@ -56,7 +57,7 @@ export class Routing implements Driver {
     if (!this.#isWatching) this.#watch()
   }
 
-  /** Ends the protocol's own lookups that are late. One timer serves them all, since a timer each would keep them in memory. */
+  /** Ends the protocol's own lookups when they time out. One timer serves them all, since a timer for each would keep them in memory. */
   #watch(): void {
     const world = this.#world
     this.#isWatching = true
@@ -106,6 +107,7 @@ export class Routing implements Driver {
     )
   }
 
+  /** Passes the result to the origin, and to the lookup that this one is a part of (`whole`). */
   #deliver(lookup: LookupState): void {
     const { whole, from, hops, depth } = lookup
     if (whole?.isRunning) {
@@ -347,11 +349,11 @@ export class Routing implements Driver {
     const at = isOneWay ? to : from
     if (lookup?.isRunning !== true || !at.isOnline) return run()
     const ms = this.#world.now - sentAt
-    // A message beside a lookup that the simulation carries out does not move that lookup.
+    // If the simulation routes the lookup, an extra message of the protocol counts for it, but does not advance it.
     const isMoved = lookup.mode === 'own'
     lookup.unfinished--
     if (isMoved) this.#reach(lookup, to, depth, at)
-    // The receiver of a one-way message may end the lookup, and its steps come before its row.
+    // The receiver of a one-way message may end the lookup, so the step is recorded first: steps have to precede the lookup's row.
     if (isOneWay) this.#judge.recordStep(lookup, to, ms, from)
     const reply = isOneWay ? undefined : run()
     if (!isOneWay) this.#judge.recordReply(lookup, to, ms, reply)

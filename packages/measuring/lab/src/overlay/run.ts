@@ -8,7 +8,7 @@ import type { Runner } from '../rows.ts'
 import { Simulation } from './simulation.ts'
 
 const BATCH_MS = 100
-/** The clock is read after this many events. A protocol of a user's may be slow. */
+/** The real clock is read after this many events. They are few, because a user's protocol may be slow. */
 const EVENTS = 10
 
 export const runOverlay: Runner = async (settings, seed, recorder, signal) => {
@@ -25,7 +25,7 @@ export const runOverlay: Runner = async (settings, seed, recorder, signal) => {
   }
   while (done < 1) {
     signal.throwIfAborted()
-    // A single event can make most nodes fail, so a large network gets a millisecond for each.
+    // The guard ends a protocol that hangs. One event can make most nodes fail, so a large network is allowed a millisecond for each node.
     guard(batch, () => simulation.now, Math.max(HANG_MS, settings.nodes))
     recorder.progress(done)
     await setImmediate()

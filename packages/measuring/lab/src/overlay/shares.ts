@@ -1,5 +1,5 @@
-// Load balance: the fraction of the key space that each node is responsible for. It is computed exactly, not sampled, so the nodes'
-// positions are the only source of randomness.
+// Computes the fraction of the key space that each node is responsible for, which an experiment reports as load balance. It is exact, not sampled, so the
+// nodes' positions are the only source of randomness.
 import { BITS, clockwise, firstFrom, SPACE } from './space.ts'
 
 /**

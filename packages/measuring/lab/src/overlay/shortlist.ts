@@ -143,7 +143,7 @@ export class Shortlist {
     return (this.#marks[at] as number) & STATE
   }
 
-  /** In a space of a user's, several ids may be equally far away. They are then ordered by id. */
+  /** Binary search for a candidate's place. With a user's distance function, several ids may be equally far away. They are then ordered by id. */
   #indexOf(id: number, distance: number): number {
     const { ids, distances } = this
     let low = 0

@@ -142,7 +142,7 @@ function nearestOnCircle(list: Int32Array, size: number, key: number, count: num
   return found
 }
 
-/** For a distance of unknown shape: looks at every position. */
+/** For a user's distance function, about which nothing is known: looks at every position. */
 function nearestByScan(list: Int32Array, size: number, key: number, count: number, of: Distance): number[] {
   const found: number[] = []
   const distances: number[] = []

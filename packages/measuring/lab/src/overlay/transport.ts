@@ -15,7 +15,7 @@ export abstract class Request implements Event {
   /** How long the answer takes once there is a connection. */
   declare trip: number
   declare isAnswered: boolean
-  /** The receiver of a node's last message does not add that node to its table. */
+  /** Whether the sender is leaving. The receiver then does not add it to its table. */
   declare readonly isLast: boolean
 
   // The fields are assigned here, because V8 defines the fields of a class with several subclasses slowly.
@@ -77,6 +77,7 @@ export abstract class Request implements Event {
     from.received += bytes
   }
 
+  /** Lets both ends learn of each other, and the sender of the round trip. */
   protected introduce(): void {
     const { world, from, to } = this
     const { isFrozen } = world

@@ -9,14 +9,14 @@ import { createLatency, type Latency } from './latency.ts'
 import { Queue } from './queue.ts'
 import { Directory, type Geometry, geometryOf } from './space.ts'
 
-/** A machine: what the simulation knows of a node, and the protocol cannot change. */
+/** A simulated machine: what the simulation knows of a node. The protocol cannot change it. */
 export class Host {
   /** The host's number in the results. */
   readonly node: number
   readonly id: number
   readonly isBehindNat: boolean
   readonly isAdversary: boolean
-  /** Undefined once it has left for good, and for a forged node. */
+  /** The protocol's node on this machine. Undefined once it has left for good, and for a node that an adversary has invented. */
   state: Peer | undefined
   isOnline = false
   /** Whether the host has completed its join. Until then it is responsible for no keys. */
@@ -47,6 +47,7 @@ export class Host {
     return this.state as Peer
   }
 
+  /** Whether the host can be responsible for keys. */
   get answersForKeys(): boolean {
     return !this.isBehindNat && !this.isAdversary
   }

@@ -20,7 +20,7 @@ export class Chord extends Peer {
   /** In the order of `spans`. */
   fingers: (number | undefined)[] = []
 
-  /** How far after the node each finger starts, in rising order. */
+  /** The start of each finger interval, as a distance from the node, in rising order. */
   spans(): readonly number[] {
     const { base } = this.settings.overlay
     const known = spansByBase.get(base)
@@ -72,7 +72,7 @@ export class Chord extends Peer {
     this.relink()
   }
 
-  /** Contacts that precede the node itself lead away from the key. */
+  /** Only contacts between the node and the key count. The others would lead away from the key. */
   override closest(key: number, count: number): number[] {
     const own = clockwise(this.id, key)
     return super.closest(key, count).filter((id) => clockwise(id, key) < own)
@@ -199,7 +199,7 @@ export class Chord extends Peer {
     this.handOver(() => successors.slice(0, this.settings.overlay.replicas))
   }
 
-  /** What a node has said in its answer to a lookup. */
+  /** The successors of a node, which stand for the list that it would have sent in its answer. */
   #successorsOf(id: number): readonly number[] {
     return this.network.peer(id)?.successors ?? []
   }

@@ -8,6 +8,7 @@ import type { Lookup } from './peer.ts'
 export class Halley extends Kademlia {
   /** Until the table is filled: the nodes to fill it from. */
   #all: Ids | undefined
+  /** Halley's record of whether recent lookups have met lying nodes. */
   readonly #wariness = new Wariness()
   /** Whether the node began with a table, and has yet to make the lookup of its join. */
   #lacksJoin = false
@@ -27,7 +28,7 @@ export class Halley extends Kademlia {
     super.onContact(id)
   }
 
-  /** A refresh is a walk on one path, which ends when its bucket has enough contacts. */
+  /** Runs Halley's lookup. A refresh uses only one path, and ends when its bucket has enough contacts. */
   override route(lookup: Lookup): void {
     const { k, paths, replicas, timeout } = this.settings.overlay
     const { key, via, purpose } = lookup
@@ -78,7 +79,7 @@ export class Halley extends Kademlia {
     })
   }
 
-  /** Looks up the node's own id, without time or messages, so that it has seen as much of liars as a node that has joined. */
+  /** Simulates the lookup of the node's join, without time or messages, so that the node has met as many liars as one that really joined. */
   #makeUpJoin(first: Lookup): void {
     const { k, paths } = this.settings.overlay
     const core = this.#begin(this.id, k, paths)

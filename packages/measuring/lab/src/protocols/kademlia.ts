@@ -21,11 +21,11 @@ export class Kademlia extends Peer {
   readonly #prefix: number | undefined = this instanceof KadDht ? this.#overlay.prefix : undefined
   /** Unanswered requests in a row, by contact. */
   #failures: Map<number, number> | undefined
-  /** When it last looked something up in each bucket. Undefined if it never refreshes. */
+  /** When the node last looked something up in each bucket. Undefined if it never refreshes. */
   #lastLookupAt: Float64Array | undefined
   #stopRefresh: (() => void) | undefined
 
-  /** The stamp of a contact is the second in which it was last heard from. */
+  /** The contacts. The number attached to each (its stamp) is the second in which it was last heard from. */
   get #table(): SortedIds {
     return this.contacts as SortedIds
   }
@@ -284,13 +284,13 @@ export class Kademlia extends Peer {
     // Kademlia, section 2.3: a new node refreshes all buckets further away than its nearest neighbour.
     if (!isFirst) this.#refresh(() => true)
     this.#planRefresh(now)
-    // The second number is unused. Without it, every seed would give other results than in earlier versions.
+    // The second random number is unused. It is still drawn, because every seed would otherwise give other results than in earlier versions.
     const [share = 1] = isFirst ? [random.next(), random.next()] : []
     if (stabilize > 0 && siblings > 0)
       this.every(stabilize, () => this.#askSibling(), now + share * stabilize)
   }
 
-  /** The bucket of the nearest contact. Pastry's neighbours on both sides of the circle may differ in theirs. */
+  /** The bucket of the nearest contact. The two nearest count, because in Pastry they may lie on both sides of the node, in different buckets. */
   #deepest(): number {
     return Math.max(-1, ...this.contacts.nearest(this.id, 2).map((id) => this.bucketOf(id)))
   }

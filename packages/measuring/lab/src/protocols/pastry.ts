@@ -1,4 +1,5 @@
-// Pastry: Kademlia's buckets with digits of b bits, and a leaf set. A key belongs to the node with the nearest number.
+// Pastry for the overlay simulation: Kademlia's buckets with digits of b bits, and a leaf set, the nodes with the nearest ids. A key belongs to the node
+// whose id is numerically nearest.
 import type { Ids } from '../overlay/ids.ts'
 import { clockwise, type Space, sharedBits } from '../overlay/space.ts'
 import { Kademlia } from './kademlia.ts'
@@ -18,7 +19,7 @@ export class Pastry extends Kademlia {
     return leaves
   }
 
-  /** Counts the contacts between the two, on the shorter way around the circle. */
+  /** Whether a node belongs in the leaf set: counts the contacts between it and this node, on the shorter way around the circle. */
   override isSibling(id: number): boolean {
     const { contacts } = this
     const [from, to] = clockwise(this.id, id) <= clockwise(id, this.id) ? [this.id, id] : [id, this.id]
@@ -43,7 +44,7 @@ export class Pastry extends Kademlia {
 
   override onLookupStart(lookup: Lookup): void {
     super.onLookupStart(lookup)
-    // The nearest node that it reaches may not have the key in its leaf set.
+    // The nearest node that the lookup reaches may not have the key in its leaf set, so several nodes are asked.
     if (lookup.isRequest && this.settings.overlay.end === 'reached')
       lookup.width = Math.max(lookup.width, ALTERNATIVES)
   }

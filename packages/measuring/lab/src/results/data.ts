@@ -16,7 +16,7 @@ interface Copy {
   readonly hash: string
 }
 
-/** By the paths of the originals. Any value of a setting can be looked up. */
+/** The copies, by the paths of the originals. The key type is `unknown`, so that any value of a setting can be looked up. */
 export type Data = ReadonlyMap<unknown, Copy>
 
 const FOLDER = 'data'
@@ -46,7 +46,7 @@ async function contentOf(path: string, isProtocol: boolean): Promise<Uint8Array>
   }
 }
 
-/** The reader has made the paths of files absolute. No other value of a setting looks like one. */
+/** The files that the settings name. The experiment's reader has made their paths absolute, and no other value looks like such a path. */
 function filesOf(settings: Settings): string[] {
   const found: string[] = []
   JSON.stringify(settings, (name, value) => {

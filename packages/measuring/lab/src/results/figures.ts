@@ -110,7 +110,7 @@ function againstSweep(
   const { unit, factor } = unitFor(metric, Math.max(...means.map(Math.abs)))
   const across = path === 'variant' ? undefined : sweptAxis(variants, labels, path)
   const placeOf = across?.placeOf ?? ((variant: Labelled) => variants.indexOf(variant))
-  // Not by the experiment's labels: it may give two series the same one.
+  // Grouped without the experiment's own labels, because those may be the same for two series.
   const groups = Map.groupBy(variants, (one) => across && variantLabels(one, new Map(), across.path).join())
   const series = [...groups.values()].map((unsorted): Series => {
     const parts = across ? variantLabels(unsorted[0] as Variant, labels, across.path) : []
@@ -148,7 +148,7 @@ function pointOf(x: number, found: Estimate, metric: string, factor: number): Po
   return { x, y, low: low * factor, high: high * factor }
 }
 
-/** The tolerance of a value is ours and not the paper's, so it is not drawn. */
+/** An expected value is drawn without its tolerance, because the paper did not publish that. */
 function expectedAt(x: number, { value, low, high, isPublished }: Expectation, factor: number): Expected {
   if (value !== undefined) return { x, y: value * factor, isPublished }
   return {
@@ -274,7 +274,7 @@ function distribution(
   const { unit, factor } = unitFor(`${curve}.max`, largest)
   const series = seriesOf(variants, (variant) => quantiles(variant).map(({ x, y }) => ({ x: x * factor, y })))
   const values = series.flatMap(({ points }) => points.slice(5).map(({ x }) => x))
-  // Counts are interpolated, and averaged over the seeds. Below one they stand for nodes without requests.
+  // Loads are interpolated, and averaged over the seeds. Those below one stand for nodes without requests, so the axis stays linear.
   const scale = curve === 'load' && Math.min(...values) < 1 ? 'linear' : scaleFor(values)
   const x: Axis = { label: axisLabel(quantity, unit), scale, isWhole: curve === 'load' }
   const y: Axis = { label: `CDF of ${counted} (%)`, from: 0, to: 100 }

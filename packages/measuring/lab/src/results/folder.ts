@@ -116,7 +116,7 @@ export async function runExperiment(experiment: Experiment, options: RunOptions)
   return study
 }
 
-/** Real processes would disturb each other, so there is one run at a time. */
+/** Runs the tasks in this thread, one at a time, because runs with real nodes would disturb each other. */
 async function runHere(
   tasks: readonly Task[],
   watcher: Watcher,

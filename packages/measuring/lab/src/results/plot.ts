@@ -65,6 +65,7 @@ type Place = readonly [across: number, down: number]
 /** Where a value is drawn. @param aside points by which it is moved along the x axis */
 type Placer = (x: number, y: number, aside?: number) => Place
 
+/** Returns the figure as SVG. It chooses the scales, lays out the legend and the frame, and then draws axes, series and expected values. */
 export function draw(figure: Figure): string {
   const { x, y, kind, title } = figure
   // A logarithmic axis cannot show zero.
@@ -209,7 +210,7 @@ function bracket(isLower: boolean, isRows: boolean): string {
   return isRows ? `m${arm}-4.5h${-arm}v9h${arm}` : `m-4.5 ${-arm}v${arm}h9v${-arm}`
 }
 
-/** Above the plot. Each group of entries begins a row. One series needs no entry, unless others' values are beside it. */
+/** The legend, above the plot. Each group of entries begins a row. A single series has no entry, unless expected values are drawn beside it. */
 function legend(series: readonly Series[], groups: readonly Group[], kind: Figure['kind']) {
   const expected = series.flatMap((one) => one.expected ?? [])
   const signs = new Map(

@@ -1,4 +1,4 @@
-// Animated diagrams of single lookups for the report: the key space as a circle, and the requests that cross it.
+// Animated diagrams of single lookups for an experiment's report (report.ts): the key space as a circle, and the requests that cross it.
 //
 // The key is at the top. A circle drawn to scale would show nothing, because a lookup quickly halves its distance ten times. So the scale is
 // logarithmic. Distance is the protocol's own: XOR, or clockwise for Chord and the ring.

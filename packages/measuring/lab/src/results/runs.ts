@@ -106,7 +106,7 @@ export function failureOf({ variant, seed }: Task, error: unknown): LabError {
   )
 }
 
-/** The stored result of a run, or undefined. If other metrics were requested at the time, they are computed from its rows. */
+/** The stored result of a run, or undefined. If the experiment now asks for other metrics than it did then, they are computed from the run's rows. */
 export async function findFinished(task: Task): Promise<Finished | undefined> {
   const text = await readFile(join(task.folder, `${task.id}.json`), 'utf8').catch(() => undefined)
   if (text === undefined) return undefined
@@ -131,7 +131,7 @@ export async function* readRows<Row>(files: readonly string[]): AsyncGenerator<R
   }
 }
 
-/** Thousandths of a millisecond are enough, and keep the lines short. */
+/** Rounds milliseconds to three decimals, which are enough, and keep the lines short. */
 function micros(ms: number): number {
   return Math.round(ms * 1_000) / 1_000
 }

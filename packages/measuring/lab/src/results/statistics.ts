@@ -37,7 +37,7 @@ export function quantile(sorted: ArrayLike<number>, share: number): number {
 
 export function estimate(runs: readonly number[]): Estimate {
   if (runs.length < 2) return { mean: mean(runs) }
-  // Summing would round: the mean of three times 0.1 is above 0.1.
+  // Equal values are returned as they are, because summing would round: the mean of 0.1, 0.1 and 0.1 comes out above 0.1.
   if (runs.every((one) => one === runs[0])) return { mean: runs[0] as number, within: 0 }
   return { mean: mean(runs), within: halfWidth(deviation(runs), runs.length) }
 }

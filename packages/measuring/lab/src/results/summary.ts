@@ -107,8 +107,8 @@ export interface Verdict {
   /** Whether the whole interval is within the bounds. With one seed: whether its value is. */
   readonly isMet: boolean
   /**
-   * If it is undecided: the seeds in all that would decide it, if mean and deviation stay as they are. After one seed, those that give an
-   * interval at all. Undefined if the mean is too near to a bound for any number that the lab runs.
+   * If it is undecided: how many seeds in all would decide it, if mean and deviation stay as they are. After one seed: how many give an interval at all.
+   * Undefined if the mean is too near to a bound for any number of seeds that the lab runs.
    */
   readonly seedsNeeded?: number
 }

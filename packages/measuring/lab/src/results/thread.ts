@@ -10,6 +10,7 @@ export type Message =
   | { readonly finished: Finished }
   | { readonly error: unknown }
 
+/** The least time between two reports of progress. */
 const SHARES_MS = 100
 
 pinProtocols(workerData)

@@ -1,5 +1,5 @@
-// Finds the reasons not to trust the results of an experiment: a metric that still drifts, a percentile of too few values, settings that
-// differ between the depths, and what the runners have reported, such as a busy machine.
+// Finds the reasons not to trust the results of an experiment: a metric that still drifts, a percentile of too few values, settings that differ between the
+// overlay model and whole nodes (the two "depths"), and what the runners have reported, such as a busy machine.
 import { copiesOf } from '../experiment/limits.ts'
 import type { Plot } from '../experiment/plots.ts'
 import type { Phase, Settings } from '../experiment/settings.ts'
@@ -16,9 +16,9 @@ export interface Warning {
   readonly text: string
 }
 
-/** A drift is reported if it exceeds this many standard errors, and this share of the metric: for `success`, of all lookups. */
+/** A drift is reported if it exceeds `errors` standard errors, and also `share` of the metric's mean. For `success`, the second bound is absolute. */
 const DRIFT = { errors: 4, share: 0.1, success: 0.02 }
-/** With fewer parts that have lookups, noise cannot be estimated. */
+/** With fewer parts of a phase (timeline.ts) that have lookups, noise cannot be estimated. */
 const MIN_PARTS = 12
 /** A percentile needs this many values beyond it: 500 values for p99. */
 const MIN_TAIL = 5

@@ -126,7 +126,7 @@ export function explainLookup({ number, row, steps, wanted, isOneEnough }: Looku
 const NO_HOLDER =
   'No honest node that is online holds the object: its holders have left, or its put reached none.'
 
-/** All of them, because the list of requests may be cut short. */
+/** Lists all adversaries that the lookup asked, because the list of requests may be cut short. */
 function explainAdversaries(steps: readonly StepRow[]): string[] {
   const asked = new Set(steps.map(({ to }) => to))
   const adversaries = new Set(steps.filter(({ isAdversary }) => isAdversary).map(({ to }) => to))
