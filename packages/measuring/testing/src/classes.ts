@@ -1,6 +1,6 @@
-// Connects classes (packages/ordered/classes/src/classes) to a node of the simulated test network. Their background work takes simulated time, but
-// does not make it pass: only a test that waits does. The announcement of a deploy arrives at once, even across a partition; reading the
-// catalog of classes then goes through the simulated network.
+// Connects classes (packages/ordered/classes/src/classes) to a node of the simulated test network. Their background work takes simulated time, but time
+// passes only while the test waits for something (time.ts). The announcement of a deploy arrives at once, even across a partition. Reading the catalog of
+// classes then goes through the simulated network.
 import {
   EMPTY_RECORD,
   liveSiblings,
@@ -39,7 +39,7 @@ export function testClasses(
 ): NodeClasses {
   const cached = new Map<string, string>()
   const wall = (): number => simulation.clock(parts.self)
-  // With no more nodes than copies, each node is a home of every key.
+  // Whether the node may list the copies of all nodes: it may export them, or there are so few nodes that each is a home of every key.
   const listsAll = (): boolean =>
     mayExport(parts.trust, parts.self) || simulation.nodes.length <= parts.quorum.n
   return new NodeClasses({
@@ -75,9 +75,9 @@ export function testClasses(
       const peers = simulation.nodes.filter((node) => node !== parts.self)
       return new Map(peers.map((peer) => [peer, simulation.reaches(parts.self, peer)]))
     },
-    // The story shows the requests that failed.
+    // Warnings are dropped, because `network.story()` shows the requests that failed.
     warn: () => {},
-    // Closing the network stops its time, and so all waits.
+    // This signal never fires. Closing the network stops its time, and with it all background work.
     stopping: new AbortController().signal,
     steady: () => simulation.now,
     wall,

@@ -1,4 +1,4 @@
-// The options of a node that joins a test network, which may differ from the others in the ways that a stranger's node does.
+// The options of a node that joins a test network later. It may have its own quorum, limits, clock and link, as a stranger's node on an open network does.
 import { checkDuration, type ObjectLimits, parseQuorum, type Quorum } from '@halley/model'
 import { type OptionNames, optionWarnings, warnOnce } from '@halley/model/spelling'
 import type { Limits } from '@halley/sandbox'
@@ -39,7 +39,7 @@ const OPTION_NAMES: OptionNames<JoinOptions> = {
   ...{ clockAheadMs: true, delayMs: true, address: true, behindNat: true }
 }
 
-/** Checks the options, and translates them for the simulation. The limits are left to the caller, who has the sandboxes. */
+/** Checks the options, and translates them for the simulation. The caller applies `limits`, because they need a sandbox of their own. */
 export function newcomerOf(
   wanted: JoinOptions,
   nodes: readonly TestNode[],

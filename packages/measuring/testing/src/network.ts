@@ -60,8 +60,8 @@ export interface TestNetworkOptions {
   /** With a ring: only the homes of an object count towards R and W, as with `halley start --strict`. Default: false. */
   readonly strict?: boolean
   /**
-   * Whether the nodes follow the rules of an open network, which has no secret and which strangers can reach: all code has the limits of a
-   * stranger's, and a node shows its copies only to their other homes. Default: false.
+   * Whether the nodes follow the rules of an open network, which has no secret and which strangers can reach. All code then has the limits of untrusted
+   * code, and a node shows a copy only to the object's other homes. Default: false.
    */
   readonly open?: boolean
   /**
@@ -91,9 +91,9 @@ export interface TestNetworkOptions {
   readonly limits?: Partial<Limits & ObjectLimits>
   /** Public keys of operators. Code that they signed may address other objects: see `createOperatorKey` and `signCode`. Default: none. */
   readonly operatorKeys?: readonly string[]
-  /** The destinations of webhooks by name, which the test plays. Default: none. */
+  /** The destinations of webhooks, by name. The test supplies their responses. Default: none. */
   readonly webhooks?: Readonly<Record<string, TestDestination>>
-  /** The destinations of the `fetch` of workflows by their URLs, which the test plays. Default: none. */
+  /** The destinations of `fetch` in workflows, by URL. The test supplies their responses. Default: none. */
   readonly servers?: Readonly<Record<string, TestServer | TestServer['fetch']>>
 }
 
@@ -149,8 +149,8 @@ export interface TestNetwork extends AsyncDisposable {
   /** What the handlers of an object logged at all nodes, and why they failed, in order of time. */
   logs(key: string): readonly (LogLine & { readonly node: string })[]
   /**
-   * The same views of an ordered object. Its replicas are what the members of its group have in their logs, so one at a leader that is cut
-   * off may show a change that is never committed.
+   * `replicas` and `logs` for ordered objects. A replica is what a member of the group has in its log. So the replica of a leader that is cut off may show
+   * a change that is never committed.
    */
   readonly ordered: Pick<TestNetwork, 'replicas' | 'logs'>
   /** All events so far, one per line, to find out why a test fails. */
@@ -198,7 +198,7 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
     // The real CPU time of a handler is dropped, because it would make each run different.
     return [{ ...outcome, micros: 0 }, behind && later.map((one) => ({ ...one, micros: 0 }))]
   })
-  // The source of a class may take simulated time to fetch, and time stands still once a handler runs.
+  // A class's source is resolved before the handler is queued, because fetching it may take simulated time, which stops while a handler runs.
   const handle: Handle = (id, invocation, yielded, behind) => {
     const found = 'chain' in invocation ? invocation : made.get(id)!.classes.sources.resolve(invocation)
     if (!(found instanceof Promise)) return time.handle(id, found, yielded, behind)
@@ -348,7 +348,7 @@ const OPTION_NAMES: OptionNames<TestNetworkOptions> = {
   probationMs: true
 }
 
-/** With such a mistake, a test may pass without the faults or the restrictions that its author has asked for. */
+/** Warnings about wrong options. With such a mistake, a test may pass without the faults or restrictions that its author has asked for. */
 function mistakesIn(options: TestNetworkOptions): string[] {
   const mistakes = optionWarnings('createTestNetwork', options, OPTION_NAMES)
   const { placement = 'xor', webhooks = {}, servers = {} } = options
@@ -388,7 +388,7 @@ async function handlersWith(given: Partial<Limits & ObjectLimits>): Promise<Hand
   return { sandbox, limits, deployedLimits }
 }
 
-/** The sandbox checks the others. */
+/** The limits of objects. Only `codeBytes` is validated here, because the sandbox validates the others. */
 function objectLimits(given: Partial<ObjectLimits>): ReturnType<typeof limitsByAuthor> {
   const all = limitsByAuthor(
     Object.fromEntries(Object.entries(given).filter(([name]) => name in HIGHEST_OBJECT_LIMITS))

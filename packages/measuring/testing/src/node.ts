@@ -62,7 +62,7 @@ export interface TestNode
    */
   crash(options?: { readonly forGood?: boolean }): void
   /**
-   * Stops the node in good order, like one with a data folder. With `leave` it first hands over what it holds, and never comes back.
+   * Stops the node gracefully. It keeps its disk, like a node with a data folder. With `leave` it first hands over its data, and never comes back.
    * @throws HalleyError HANDOVER_INCOMPLETE if other nodes have not taken everything. The node has stopped, and can restart.
    * @throws Error if a ring does not let the node leave
    */
@@ -94,6 +94,7 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
   let signed = 0
   let connections = 0
   const now = (): number => simulation.clock(id)
+  // Waits until `isOver`, or gives up after ANSWER_MS. Meanwhile the request counts as in flight, so no time is skipped.
   const answered = (wait: Wait, isOver: () => boolean, waitMs = 0): Promise<void> => {
     time.requests++
     const answer = time[wait](isOver, Math.max(simulation.now, awakeAt) + waitMs + ANSWER_MS)
@@ -101,6 +102,7 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
     return answer
   }
 
+  // Signs the request if it has a user: `signer`, or the one that the placeholder UNSIGNED names.
   const prove = (request: ClientRequest, caller: Caller, signer: string | undefined): Caller => {
     const user = caller.proof?.startsWith(UNSIGNED) ? caller.proof.slice(UNSIGNED.length) : signer
     if (user === undefined) return caller
@@ -117,6 +119,7 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
     return { ...caller, proof: sign(request, signing) }
   }
 
+  // A client of this node. `inSpace` marks a key as ordered, or leaves it as it is.
   const clientOf = (inSpace: (key: Key) => Key, user?: string, wait: Wait = 'wait'): Client => {
     const asked: Asked = {
       now,
@@ -135,12 +138,12 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
         for (;;) {
           const signedAt = now()
           const watch = simulation.watch(id, request, prove(request, caller, user), seen)
-          // A node follows the reads of a watch also while the test does not wait for its next result.
+          // If an object's read is being watched, the node keeps following it in the background, even while the test does not wait for the next result.
           await time[caller.object === undefined ? 'wait' : wait](
             () => watch.seen !== undefined || watch.broken || signal?.aborted === true
           )
           watch.end()
-          // A real client signs again when its signature has expired. One that is refused at once shows a wrong clock.
+          // Like a real client, this one signs again when its signature has expired. A signature that expires at once shows a wrong clock, and is reported.
           const { response } = watch.seen ?? {}
           const hasExpired = response?.ok === false && response.failure.code === 'PROOF_EXPIRED'
           const isOwn = user !== undefined || caller.proof?.startsWith(UNSIGNED)
@@ -265,7 +268,7 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
   return { node, classes }
 }
 
-/** Stands in for the proof of a call, which can be signed only when the classes have made its request. */
+/** A placeholder for the proof (signature) of a call, followed by the user's name. The call can be signed only once its request has been built. */
 const UNSIGNED = 'to be signed by '
 
 type Wait = 'wait' | 'waitInBackground'
@@ -290,14 +293,14 @@ function methodsOf(client: Client, fixed: Pick<GetOptions, 'actAs'> = {}): TestO
   }
 }
 
-/** Much longer than a node takes for any answer, also for an error: in simulated milliseconds. */
+/** The simulated milliseconds after which a request is given up. A node takes far less for any answer, even an error. */
 const ANSWER_MS = 600_000
 
 function describe({ op, key }: ClientRequest): string {
   return `${op} of ${bareKey(key)}`
 }
 
-// A node always answers, so this is a bug in Halley and not of the test. The cause is usually an exception in the node.
+// A node always answers, so a missing answer is a bug in Halley, not in the test. The cause is usually an exception in the node.
 function unanswered(id: string, what: string, { events }: Simulation): Error {
   const thrown = events.find((event) => event.type === 'threw')
   const why = thrown === undefined ? '' : `; ${thrown.node} failed: ${thrown.error}`

@@ -28,7 +28,7 @@ export type Run = (
 /** Largest step in which time advances if nobody waits for a certain moment, in milliseconds. */
 const STEP_MS = 60_000
 
-/** By then, what a handler has done is on the disks. */
+/** This long after a handler has run, its effects are on the disks. */
 const SETTLED_MS = 5_000
 
 export class Time {
@@ -42,7 +42,7 @@ export class Time {
   #invoked: Parameters[] = []
   readonly #tasks: (() => void)[] = []
   #isAdvancing = false
-  /** When a handler has last run for anything but a read, or time was last skipped. */
+  /** When a handler last had side effects, or time was last skipped. */
   #busyAt = 0
 
   constructor(run: Run) {
@@ -54,12 +54,12 @@ export class Time {
     this.#invoked.push(invoked)
   }
 
-  /** Stops time for asynchronous work of the simulation, until that waits for something else than a resolved promise. */
+  /** Runs asynchronous work of the simulation while time is stopped. Time continues once the task waits for more than resolved promises. */
   interrupt(task: () => void): void {
     this.#tasks.push(task)
   }
 
-  /** @param simulation made with `handle` */
+  /** @param simulation a simulation that was created with this object's `handle` */
   begin(simulation: Simulation): void {
     this.#simulation = simulation
   }
@@ -86,7 +86,7 @@ export class Time {
     })
   }
 
-  /** Skips idle time, at most until then. A workflow may sleep for weeks, and simulating an idle hour takes half a second. */
+  /** Skips idle time, at most until `until`. A workflow may sleep for weeks, and simulating an idle hour takes half a second. */
   skip(until: number): void {
     const simulation = this.#simulation as Simulation
     if (this.requests > 0 || simulation.now < this.#busyAt + SETTLED_MS || !this.maySkip()) return

@@ -1,4 +1,4 @@
-// Lets a test play the destinations of webhooks and of `fetch`. No request leaves the process.
+// Lets a test stand in for the destinations of webhooks and of a workflow's `fetch`. No request leaves the process.
 import { wallMs } from '@halley/clock'
 import { encodeValue, SEND_BYTES, STREAM_BYTES, urlOf, type Value } from '@halley/model'
 import type { Outside } from '@halley/simulator'
@@ -13,8 +13,8 @@ export interface TestDestination {
   /** How long an attempt may take: milliseconds, or text such as `90s`. Default: 15 s. */
   readonly timeout?: number | string
   /**
-   * Called for each attempt at a webhook. Returning nothing answers 200. Throwing plays a connection that fails, and a promise that never settles a
-   * destination that hangs. Simulated time continues while the promise is pending.
+   * Called for each attempt at a webhook. Returning nothing answers 200. Throwing simulates a failed connection, and a promise that never settles simulates
+   * a destination that hangs. Simulated time continues while the promise is pending.
    */
   // biome-ignore lint/suspicious/noConfusingVoidType: a function that returns nothing accepts the request
   receive(request: TestWebhook): TestResponse | void | Promise<TestResponse | void>
@@ -29,8 +29,8 @@ export interface TestServer {
   /** Signs the requests, as the `secret` of a real destination does. A server of steps needs that. */
   readonly secret?: string
   /**
-   * Called for each attempt at a workflow's `fetch`. Throwing plays a connection that fails, and a promise that never settles a destination
-   * that hangs. The body of the response may be a stream. The signal of the request tells when the node has closed the connection.
+   * Called for each attempt at a workflow's `fetch`. Throwing simulates a failed connection, and a promise that never settles simulates a destination that
+   * hangs. The body of the response may be a stream. The request's signal is aborted when the node closes the connection.
    */
   fetch(request: Request): Response | Promise<Response>
 }
@@ -104,7 +104,7 @@ export async function respond(
     for await (const chunk of response.body ?? []) {
       report({ chunk: Buffer.from(chunk) })
       bytes += chunk.length
-      // A stream that never waits would keep the node from running, and so from closing it.
+      // An endless stream that never waits would keep the node from running, and so from closing it. So reading stops after STREAM_BYTES.
       if (signal.aborted || bytes > STREAM_BYTES) return
     }
     report({ isEnd: true })
@@ -133,7 +133,7 @@ function parsed(body: Uint8Array, contentType: string): unknown {
   try {
     return contentType.startsWith('application/json') ? JSON.parse(text) : text
   } catch {
-    // The handler has given its own text this type. The test sees what a server would get.
+    // The handler has labelled its own text as JSON, but it is not. The test sees the text, as a server would.
     return text
   }
 }

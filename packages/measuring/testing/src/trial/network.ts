@@ -1,5 +1,5 @@
-// A stub network for `halley try` and the console: answers a handler's calls as a single node would. Calls are validated as at a real node
-// (objects/calls.ts). Other keys are empty until the handler puts something there.
+// A stub network for a trial, which runs one event without a node (run-event.ts). It answers a handler's network calls as a single node would. Calls are
+// validated as at a real node (objects/calls.ts). Other keys are empty until the handler puts something there.
 import type { Value } from '@halley/model'
 import { callRefusal } from '@halley/objects'
 import type { Call, CallResult, Failed, Finished, Invocation, PlainObject, Sandbox } from '@halley/sandbox'
@@ -13,7 +13,7 @@ export interface AnsweredCall {
 }
 
 export interface Ended {
-  /** If the handler has changed rows: all that there are now. */
+  /** If the handler has changed rows: all of the object's rows afterwards. */
   readonly rows?: PlainObject
   readonly outcome: Finished | Failed
   /** The calls of the handler, in order. */

@@ -54,7 +54,7 @@ export async function runOrdered(
   return { outcome, calls: [], rows: Object.fromEntries(after.map(({ key, value }) => [key, value])) }
 }
 
-/** Fails a trial whose messages or webhooks a node would refuse. Its destinations are unknown here. */
+/** Fails a trial whose messages or webhooks a node would refuse. Their destinations are not checked, because a trial knows none. */
 export function checkSends(ended: Ended, isOrdered: boolean): Ended {
   const { outcome } = ended
   try {

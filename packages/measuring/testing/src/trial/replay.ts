@@ -1,5 +1,5 @@
-// Replays the journal of a run against a workflow's code, without a node, for `halley run replay`. The runtime that the nodes use shows the
-// function one entry after the other, and compares its steps with the recorded ones (sandbox/src/guest/workflows/replay.js). Nothing is sent.
+// Replays the journal of a workflow's run against its code, without a node, for `halley run replay`. The nodes' own runtime feeds the entries to the
+// workflow one at a time, and compares its steps with the recorded ones (sandbox/src/guest/workflows/replay.js). Nothing is sent.
 import {
   decodeValue,
   encodeValue,
@@ -28,7 +28,7 @@ export interface Replayed {
   readonly end?: { readonly state: 'completed' | 'cancelled'; readonly result?: Value }
 }
 
-/** @param sandbox with the options TRIAL_SANDBOX @param key of the run: `WORKFLOW/ID` */
+/** @param sandbox one with the options TRIAL_SANDBOX @param key the run's key: `WORKFLOW/ID` */
 export async function* replayJournal(
   sandbox: Sandbox,
   code: string,

@@ -89,7 +89,7 @@ export function trialLimits(code: string, limits: ObjectLimits, deployed = false
   return { ...lowered, steps, sourceBytes }
 }
 
-/** @param name of the file, for the positions in errors */
+/** Runs the trial. @param name the name of the code's file, for the positions in errors */
 export async function runEvent(
   sandbox: Sandbox,
   code: string,
@@ -133,7 +133,7 @@ export async function runEvent(
   })
 }
 
-/** The parser is loaded only here, so that commands which need none start faster. */
+/** Lints the code. The parser is loaded only here, so that commands which do not need it start faster. */
 export async function warningsAbout(code: string, { handlers }: Finished): Promise<Warning[]> {
   // Most of a large bundle is packages, and checking them would take seconds.
   if (isBundle(code) && isLargeCode(code)) return []
