@@ -22,7 +22,7 @@ export interface KeySpace {
   /** The key whose copies are shown. */
   readonly key?: {
     readonly name: string
-    /** Absent if the key has no place on the circle, as in a ring of partitions. It is drawn in the middle. */
+    /** Absent if the key has no place on the circle, as with ring placement. The key is then drawn in the middle. */
     readonly position?: number
     /** Ids of the nodes that hold a copy. */
     readonly holders: readonly string[]
@@ -83,7 +83,7 @@ type Point = readonly [x: number, y: number]
 
 const CENTRE: Point = [WIDTH / 2, HEIGHT / 2]
 
-/** Where a position is on a circle: 0 is at the top, and they grow clockwise up to 1. */
+/** Where a position is on a circle. Position 0 is at the top, and positions grow clockwise up to 1. */
 export function pointAt(position: number, radius: number, [x, y] = CENTRE): Point {
   const angle = 2 * Math.PI * position
   return [round(x + radius * Math.sin(angle)), round(y - radius * Math.cos(angle))]
@@ -141,7 +141,7 @@ function round(length: number): number {
   return Math.round(10 * length) / 10
 }
 
-/** The page animates a dot along the hops, in order. */
+/** One hop of a request, with a dot that the page's CSS moves along it. `order` delays the dot, so that the hops play in turn. */
 function drawHop(from: Point | undefined, to: Point | undefined, order: number): SvgElement {
   if (from === undefined || to === undefined) return element('g', {})
   const way = curve(from, to)

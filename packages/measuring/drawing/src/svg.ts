@@ -15,7 +15,7 @@ export function element(
   return { name, attributes, children }
 }
 
-/** The drawing as text, for a file or a page. What it shows is escaped. */
+/** The drawing as text, for a file or a page. Texts and attribute values are escaped. */
 export function svgText({ name, attributes, children }: SvgElement): string {
   const given = Object.entries(
     name === 'svg' ? { xmlns: 'http://www.w3.org/2000/svg', ...attributes } : attributes
