@@ -1,4 +1,4 @@
-// The part of a class's page that shows its failures and the use of its methods, summed over all nodes.
+// The part of a class's page in the console that shows its failures and the calls of its methods, summed over all nodes.
 import type { ClassSummary, ClassView, FailureGroup, MethodSummary } from 'halley'
 import { ask } from './api.ts'
 import { linkTo, useLoaded } from './hooks.ts'

@@ -28,9 +28,10 @@ interface RequestParts {
   readonly json?: string
 }
 
-/** The address of the node. The page is at `console` below it, and a proxy may put a path in front. */
+/** The address of the node. The page's own address is this plus `/console`. A proxy may add a path in front. */
 export const NODE = new URL('.', location.href).href.slice(0, -1)
 
+/** The token's key in sessionStorage. */
 const KEPT = 'halley-token'
 let token = sessionStorage.getItem(KEPT) ?? undefined
 let client: Client | undefined
@@ -48,7 +49,7 @@ export function hasToken(): boolean {
   return token !== undefined
 }
 
-/** The states of an object. The client connects on first use. */
+/** Yields each time the object changes. The client connects on first use. */
 export function watch(name: string, signal: AbortSignal): AsyncIterable<unknown> {
   client ??= createClient({ nodes: NODE, ...(token !== undefined && { token }) })
   return (isOrdered(name) ? client.ordered : client).watch(bareKey(name), { signal })
@@ -93,7 +94,7 @@ export function objectPath(name: string, rest = ''): string {
 }
 
 /**
- * The text itself if it is JSON, because reading and writing it would round large numbers.
+ * Turns what the user typed into JSON. Valid JSON is returned as it is, because parsing it would round large numbers. Other text becomes a string.
  * @throws ApiError if it begins like JSON but is invalid
  */
 export function jsonOf(text: string): string {
@@ -106,10 +107,10 @@ export function jsonOf(text: string): string {
   }
 }
 
-/** What `exportOf` gives if an open network keeps the object from this node. */
+/** What `exportOf` returns if the nodes of an open network do not show the object to this node. */
 export const WITHHELD = Symbol('withheld')
 
-/** The object's state and code, undefined if there is none, or WITHHELD. This runs no handler, and creates no groups. @throws ApiError */
+/** The object's state and code, undefined if there is no object, or WITHHELD. It runs no handler, and creates no Raft groups. @throws ApiError */
 export async function exportOf(name: string): Promise<Json> {
   const query = `key=${encodeURIComponent(bareKey(name))}${isOrdered(name) ? '&ordered=true&rows=false' : ''}`
   try {
@@ -121,17 +122,18 @@ export async function exportOf(name: string): Promise<Json> {
   }
 }
 
+/** The rights (scopes) of tokens. Each includes those before it. */
 const RIGHTS = ['none', 'monitor', 'read', 'write', 'operate']
 
 /** What the node lets this page do. */
 export interface Access {
-  /** Undefined if the node wants a token, or does not know this one. */
+  /** Undefined if the node requires a token, and has got none that it knows. */
   readonly right: string | undefined
-  /** This address serves only objects. The one of `--http-admin` serves the rest. */
+  /** Whether this address serves only objects. The address of `--http-admin` then serves the rest. */
   readonly isPublic: boolean
 }
 
-/** Listing keys needs the highest right, and its error names the right that the token has. */
+/** Finds the token's right by listing keys. That needs the highest right, and its error names the right that the token has. */
 export async function findAccess(): Promise<Access> {
   try {
     await ask('GET', '/v1/keys?limit=1')
@@ -147,7 +149,7 @@ export async function findAccess(): Promise<Access> {
   }
 }
 
-/** The node checks the token's right before it checks the address. So this requests the status, which needs only the `monitor` right. */
+/** Whether this address serves only objects. The node checks the right before the address, so this asks for the status, which needs only `monitor`. */
 async function isOnlyForObjects(): Promise<boolean> {
   try {
     await ask('GET', '/v1/status')

@@ -39,7 +39,7 @@ function latestOf({ versions }: ClassView): number {
   return versions.at(-1)?.version ?? 0
 }
 
-/** `version 3 for 10 %, upgrading` */
+/** A class's state in a few words: `version 3 for 10 %, upgrading`. */
 export function summaryOf(view: ClassView): string {
   const { percent, state } = view
   return `version ${latestOf(view)}${percent < 100 ? ` for ${percent} %` : ''}${view.isPaused ? ', paused' : ''}${state === 'current' ? '' : `, ${state}`}`
@@ -220,6 +220,7 @@ function Progress({ status }: { readonly status: ClassStatus }) {
   )
 }
 
+/** Says that instances may be missing, because nodes have not answered or an open network hides them. */
 function Silent({ silent, isPartial }: Pick<InstancesPage, 'silent' | 'isPartial'>) {
   if (isPartial) return <PartialView lacks="all instances" />
   if (silent.length === 0) return null

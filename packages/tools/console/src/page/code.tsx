@@ -31,7 +31,7 @@ function limitsOfNode(): Promise<NodeLimits> {
   return limits
 }
 
-/** For each event: its handler, its input, and what happens without the handler. */
+/** For each event: its handler, its input (the trial's property, and its label), and what happens without the handler. */
 const EVENTS: Readonly<
   Record<string, { handler: string; takes?: readonly [string, string]; without: string }>
 > = {
@@ -88,7 +88,7 @@ export function Code({ access, chosen }: { readonly access: Access; readonly cho
       setDraft({ key: chosen, code })
       setBegin(tried)
     }, setError)
-    // A reload keeps the changes that are made from here on.
+    // The key is removed from the address, so that a reload keeps the draft instead of loading the object's code again.
     history.replaceState(null, '', linkTo('code'))
   }, [chosen, access])
   const { code, key } = draft

@@ -1,4 +1,5 @@
-// The part of an instance's page that shows who has joined it. Presence changes without the instance, so it is polled by itself.
+// The part of an instance's page in the console that shows the connections to its room. They are polled separately, because their presence data changes
+// while the instance does not.
 import { ask, type Json, segmentOf } from './api.ts'
 import type { Instance } from './class.tsx'
 import { useLoaded } from './hooks.ts'

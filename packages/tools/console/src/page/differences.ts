@@ -43,8 +43,8 @@ function isRecord(value: unknown): value is Record<string, unknown> {
 }
 
 /**
- * The items of each list, by index, without those that all lists have. So one inserted item does not show as a change of all after it. If the
- * shared items are not in the same order, the lists are compared index by index.
+ * The items of each list, by index, without those that all lists have. So one inserted item does not show as a change of all later items. If the shared
+ * items are not in the same order, the lists are compared index by index.
  */
 function unshared(lists: readonly (readonly unknown[])[]): Map<number, unknown>[] {
   const texts = lists.map((list) => list.map((item) => JSON.stringify(item)))

@@ -1,4 +1,4 @@
-// The code editor as a part of the page. The editor itself (code-mirror.ts) is loaded when one is shown.
+// The console's code editor as a component. The editor itself (code-mirror.ts) is loaded only when one is shown.
 import { useEffect, useRef } from 'preact/hooks'
 import type { CodeEditor, Fault } from './code-mirror.ts'
 
@@ -37,7 +37,7 @@ export function Editor({ text, version, label, onChange, fault }: EditorProps) {
       editor.current?.destroy()
     }
   }, [label])
-  // What the user types comes back as `text`, but late. Showing it then would undo the next characters.
+  // What the user types comes back as `text`, but late, and would undo the characters typed since. So only a new `version` replaces the text.
   const shown = onChange === undefined ? text : version
   useEffect(() => editor.current?.setText(given.current.text), [shown])
   useEffect(() => editor.current?.mark(fault), [fault])

@@ -47,7 +47,7 @@ export interface Loaded<T> {
   reload(): Promise<void>
 }
 
-/** A costly load is followed by a pause this many times as long, so that an open page takes a tenth of a node's time at most. */
+/** After a costly load, polling pauses for this multiple of the load's duration. So an open page takes at most a tenth of a node's time. */
 const PAUSE_FACTOR = 9
 
 /**

@@ -1,5 +1,5 @@
-// The indexes of a class: the progress of their builds, and their entries, a page at a time. Reading them runs no code of the class, and
-// needs the `operate` right.
+// The part of a class's page in the console that shows its indexes: the progress of their builds, and their entries, a page at a time. Reading them runs no
+// code of the class, and needs the `operate` right.
 import type { ClassStatus } from 'halley'
 import { useState } from 'preact/hooks'
 import { ask, type Json, jsonOf } from './api.ts'
@@ -25,7 +25,7 @@ export function Indexes(props: Props) {
     [className],
     RELOAD_MS
   )
-  // An earlier definition serves until the new one is built.
+  // While a changed index is being built, its earlier definition serves the queries. `silent` lists the groups that this node cannot see.
   const serving = all.filter(({ state, silent }) => state !== 'building' && silent === undefined)
   const unseen = all[0]?.silent?.length
   const index = serving.find(({ name }) => name === chosen) ?? serving[0]
@@ -94,7 +94,7 @@ export function Indexes(props: Props) {
 
 function Entries({ className, linkTo, index }: Props & { readonly index: Index }) {
   const { key, with: carried = [] } = index.definition
-  // `cursors` has the `after` of each page up to the current one, except the first.
+  // `cursors` has the parameter `after` of each page up to the current one, except the first. `sent` counts the queries, to reload on each.
   const [query, setQuery] = useState({ form: new FormData(), cursors: [] as readonly string[], sent: 0 })
   const { form, cursors, sent } = query
   const after = cursors.at(-1)

@@ -1,4 +1,4 @@
-// The list beside the selected object: the classes, and the other keys grouped by prefix (listing.ts).
+// The list in the console's Objects section: the classes, and the other keys grouped by prefix (listing.ts).
 import type { ClassView } from 'halley'
 import { useState } from 'preact/hooks'
 import { ask, NODE } from './api.ts'
@@ -30,7 +30,7 @@ export function ClassList(props: {
   )
 }
 
-/** The entries of one key space. The spaces load separately, so that a group without a majority does not hold up the other keys. */
+/** Loads the ordered or the always-writable keys. The two load separately, so that a Raft group without a majority does not delay the other keys. */
 function useEntries(isOrdered: boolean, prefix: string, pages: number) {
   const read = async (after: string) =>
     (

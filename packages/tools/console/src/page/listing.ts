@@ -15,7 +15,7 @@ export interface KeysPage {
   readonly keys: readonly Listed[]
   /** Keys whose stored copy is damaged. */
   readonly unread: readonly string[]
-  /** The groups that an open network keeps from this node. */
+  /** The Raft groups whose keys an open network does not show to this node. */
   readonly silent?: readonly string[]
   readonly next?: string
 }

@@ -34,7 +34,7 @@ function Console() {
     async () => mayMonitor && (await ask('GET', '/v1/tracker')).body.running,
     [mayMonitor]
   )
-  // Only a tracker can fail to answer this, and its section then shows why.
+  // Only a node that runs a tracker can fail to answer `/v1/tracker`. The Tracker section then shows the error.
   const isTracker = tracker.value === true || (tracker.error !== undefined && section === 'tracker')
   if (access === undefined)
     return (

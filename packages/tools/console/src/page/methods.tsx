@@ -12,7 +12,7 @@ export function Methods(props: { readonly instance: Instance; readonly onCalled:
   const [chosen, setChosen] = useState<string>()
   const [got, setGot] = useState<{ readonly body?: Json; readonly error?: ApiError }>({})
   const [isSending, setSending] = useState(false)
-  // This one takes only requests at /v1/http.
+  // `http.onRequest` cannot be called as a method. It takes only requests at /v1/http.
   const methods = of.methods.filter(({ name }) => name !== 'http.onRequest')
   const method = methods.find(({ name }) => name === chosen) ?? methods[0]
   if (method === undefined) return null

@@ -227,6 +227,7 @@ function hopsOf(
   return [...first, ...rest]
 }
 
+/** What to do about a node that is gone for good. */
 const FOR_GOOD = 'If one never comes back, the others make new copies by themselves.'
 const FOR_GOOD_IN_RING =
   'If one never comes back, remove it with halley leave and its id, and the others make new copies.'
@@ -311,6 +312,7 @@ function RequestRoute(props: {
   )
 }
 
+/** How many of its Raft groups the node leads: `leads 2 of 5`. */
 function seatsOf(id: string, groups: readonly Group[]): string {
   const own = groups.filter(({ members }) => members.some(({ node }) => node === id))
   return own.length === 0 ? '' : `leads ${own.filter(({ leader }) => leader === id).length} of ${own.length}`

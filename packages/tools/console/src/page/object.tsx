@@ -64,8 +64,8 @@ export function ObjectView(props: {
   const { name, access } = props
   const { value, error, reload } = useLoaded(() => load(name, access), [name, access.right])
   const isMissing = error?.code === 'NOT_FOUND'
-  // Every instance has an onGet, also one that does not exist yet.
-  // An outbox changes without its object, so it has to be polled as well.
+  // An object with an onGet is polled instead of watched. So is every instance, even one that does not exist yet, because all have an onGet. So is an
+  // object with an outbox, which changes while the object does not.
   useChanges(
     name,
     value?.inspection.outbox?.size ? ['onGet'] : (value?.handlers ?? (props.instance && ['onGet'])),
@@ -119,7 +119,7 @@ export function ObjectView(props: {
   )
 }
 
-/** The code of an instance only names a version of its class (model/src/instance.ts). */
+/** Matches the stub that an instance has as its code. It only names a version of the class (model/src/instance.ts). */
 const STUB = /^throw 'version (\d+) of a class /
 
 interface ShownPart extends Part {
@@ -195,7 +195,7 @@ function Details({ name, access, shown: { inspection, isActive } }: ShownPart) {
 
 /** @throws ApiError NOT_FOUND if there is no object */
 async function load(name: string, access: Access): Promise<ObjectState> {
-  // An inspection would create the groups in a cluster that has none.
+  // The export comes first, because inspecting an ordered key would create the Raft groups in a cluster that has none.
   if (isOrdered(name) && may(access, 'operate') && (await exportOf(name)) === undefined)
     throw new ApiError({ code: 'NOT_FOUND', message: 'there is no object' })
   const { body: inspection, context } = await ask('GET', objectPath(name, '/inspect'))
@@ -211,7 +211,7 @@ async function load(name: string, access: Access): Promise<ObjectState> {
   return { ...about, versions: body.siblings ?? [body] }
 }
 
-/** Loads the object again when it changes. */
+/** Loads the object again when it changes. It polls if `handlers` has `onGet`, which a watch would run, and otherwise watches. */
 function useChanges(
   name: string,
   handlers: readonly string[] | undefined,

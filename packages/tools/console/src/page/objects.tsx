@@ -134,7 +134,7 @@ function OpenKey() {
   )
 }
 
-/** Which part of all keys this node holds. Other nodes are not asked for theirs. */
+/** Says what share of all keys this node holds, since the list shows only those. */
 function Share({ access }: { readonly access: Access }) {
   const { value } = useLoaded(findShare, [access.right], 6 * REFRESH_MS)
   if (value === undefined) return null

@@ -31,7 +31,7 @@ export function Problem({ error }: { readonly error: ApiError | undefined }) {
   )
 }
 
-/** Marks what an open network keeps from this node. That is no fault, so it does not look like one. */
+/** Says that an open network does not show something to this node. That is not an error, so it is not styled as one. */
 export function PartialView({ lacks }: { readonly lacks: string }) {
   return (
     <p class="quiet">
@@ -191,7 +191,7 @@ export function OpenById({ placeholder, linkOf }: { placeholder: string; linkOf:
   )
 }
 
-/** A form that stays on the page. */
+/** A form that calls `onSubmit` instead of loading another page. */
 export function Form(props: {
   readonly class: string
   readonly onSubmit: (form: FormData) => void

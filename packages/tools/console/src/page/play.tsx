@@ -108,6 +108,7 @@ export function Play() {
         )}
       </>
     )
+  // Unless the user has edited the value, each put prepares the next word.
   const put = (node: string) => {
     void act({ do: 'put', node, value })
     if (value === putOf(puts.current)) setValue(putOf(++puts.current))

@@ -1,4 +1,4 @@
-// The rows of an ordered object, a page at a time. Listing them runs no handler, and needs the `operate` right.
+// The part of an ordered object's page in the console that shows its rows, a page at a time. Listing them runs no handler, and needs the `operate` right.
 import { useState } from 'preact/hooks'
 import { ask, type Json, objectPath } from './api.ts'
 import { useLoaded } from './hooks.ts'
@@ -12,7 +12,7 @@ const PAGE = 20
 const LINES = 6
 
 export function Rows({ name, revision }: { readonly name: string; readonly revision: number }) {
-  // `cursors` has the `after` of each page up to the current one, except the first.
+  // `cursors` has the parameter `after` of each page up to the current one, except the first.
   const [{ prefix, cursors }, setQuery] = useState({ prefix: '', cursors: [] as readonly string[] })
   const after = cursors.at(-1)
   const query = new URLSearchParams({ prefix, limit: String(PAGE), ...(after !== undefined && { after }) })

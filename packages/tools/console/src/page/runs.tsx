@@ -1,4 +1,4 @@
-// The console's view of workflows: the runs of one by their state, and a run as a timeline, with buttons to signal, cancel and resume it.
+// The console's pages for workflows: a workflow's runs by their state, and one run as a timeline, with buttons to signal, cancel and resume it.
 import { wallMs } from '@halley/clock'
 import type { ListedRun, RunCounts, RunError, RunState, RunStatus, RunsPage } from 'halley'
 import type { ComponentChildren } from 'preact'
@@ -15,7 +15,7 @@ import './runs.css'
 const REFRESH_MS = 2_000
 const PAGE = 25
 
-/** The order in which a state is chosen at first: what needs a person comes first. */
+/** The first of these states that has runs is shown at first. Failed runs come first, because they need a person. */
 const STATES: readonly RunState[] = ['failed', 'running', 'waiting', 'completed', 'cancelled']
 
 function linkToRun(workflow: string, id: string): string {
@@ -37,7 +37,7 @@ export function Runs({ workflow, access }: { readonly workflow: string; readonly
     { isCostly: true }
   )
   const state = chosen ?? STATES.find((one) => counts?.[one])
-  // The list would otherwise jump to another state while it is read.
+  // The first choice is kept. Otherwise the list would jump to another state while the user reads it.
   if (chosen === undefined && state !== undefined) setChosen(state)
   return (
     <Card title="Runs">
@@ -271,9 +271,10 @@ function Outcome({ status }: { readonly status: RunStatus }) {
   )
 }
 
+/** How many items of a timeline are shown at first. */
 const SHOWN = 200
 
-/** Reading it takes the whole journal, so it is read again only when the run has changed, and not while the last reading is in flight. */
+/** A run's timeline. Loading it reads the whole journal, so it is reloaded only when the run has changed, and not while a load is in flight. */
 function Timeline({ path, status }: { readonly path: string; readonly status: RunStatus }) {
   const [limit, setLimit] = useState(SHOWN)
   const stage = ({ updatedAt, state, steps }: RunStatus) => `${updatedAt} ${state} ${steps}`
@@ -350,7 +351,7 @@ function Field({
   )
 }
 
-/** A button that asks before it sends. */
+/** A button that opens a dialog, and sends the request when the user confirms. */
 function Action(props: {
   readonly verb: string
   readonly isDanger?: boolean

@@ -1,4 +1,5 @@
-// Formats untrusted text from users and peers for display. Invisible characters and bidirectional overrides are escaped.
+// Formats texts, ids, numbers and times for the console. In untrusted text from users and peers, invisible characters and bidirectional overrides are
+// escaped.
 import { wallMs } from '@halley/clock'
 
 /** Control characters, bidirectional marks and overrides, and zero-width characters. */
@@ -28,6 +29,7 @@ export function withShortIds(text: string): string {
   return printable(text).replace(/\b12D3KooW\w{44}\b/g, (id) => `node ${shortId(id)}`)
 }
 
+/** A whole number with thousands separators. */
 export function grouped(count: number): string {
   return count.toLocaleString('en-US', { maximumFractionDigits: 0 })
 }

@@ -12,7 +12,7 @@ const LINES = 300
 const ENTRIES = 100
 const CHARACTERS = 500
 
-/** @param lines how many may be unfolded at first */
+/** @param lines how many lines may be unfolded at first */
 export function Value({ value, lines = LINES }: { readonly value: unknown; readonly lines?: number }) {
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: so that the keyboard can scroll it
@@ -27,7 +27,7 @@ interface PartProps {
   readonly name: string
   readonly indent: string
   readonly lines: number
-  /** The value is the content of `$object`, so it is plain data whatever it looks like. */
+  /** Whether the value is the content of `$object`. It is then plain data, even if it looks like the JSON form of another type. */
   readonly isWrapped?: boolean
 }
 
@@ -44,7 +44,7 @@ function Part(props: PartProps) {
   )
 }
 
-/** What a lone `$object` holds: the type and content of a Date, a Map or a Set, or an object that looks like a form. */
+/** What the JSON form `{ $object }` holds: the type and content of a Date, a Map or a Set, or a plain object that would itself look like such a form. */
 function contentOf(value: object): unknown {
   return '$object' in value && Object.keys(value).length === 1 ? value.$object : undefined
 }
@@ -144,7 +144,7 @@ function More({ onClick, children }: { readonly onClick: () => void; readonly ch
   )
 }
 
-/** Differences that are shown. Ask `differences` for this many. */
+/** The most differences that are shown. Callers pass this to `differences`. */
 export const MAX_DIFFERENCES = 50
 /** Lines that are unfolded of each value in a difference. */
 const DIFFERENCE_LINES = 8

@@ -13,10 +13,10 @@ declare const self: {
 
 const NODES = 5
 
-/** The nodes on the smaller side of a split, which are enough for a write quorum. */
+/** The number of nodes on the smaller side of a split. They are enough for a write quorum. */
 const MINORITY_SIZE = 2
 
-/** How often the page is shown the copies while time passes. */
+/** How many times the page is sent the copies during one `pass` command. */
 const STEPS = 24
 
 let network: TestNetwork | undefined
@@ -86,10 +86,10 @@ function objectsAt(node: TestNode, { user, claims }: PlayRequest): TestObjects {
   return isOrdered ? client.ordered : client
 }
 
-/** Keys that are tried. Most groups have their majority on the larger side. */
+/** How many keys `putObject` tries at most. Few are needed, since most groups have their majority on the larger side. */
 const KEYS = 16
 
-/** An ordered object gets a key whose group has its majority on the larger side of a split, as people expect. */
+/** Creates the object. An ordered one gets a key whose group has its majority on the larger side of a split, as users expect. */
 async function putObject(world: TestNetwork, request: PlayRequest): Promise<void> {
   const first = world.nodes[0] as TestNode
   const put = () => objectsAt(first, request).put(key, { code: request.code ?? '' })

@@ -4,7 +4,7 @@ import { Buffer } from 'buffer'
 const { from, prototype } = Buffer
 const { toString: write } = prototype
 
-// Each caller gives `from` other arguments, which are passed on as they are.
+// The arguments of `from` differ between its overloads, and are passed on as they are.
 Buffer.from = ((...given: Parameters<typeof from>) => {
   const [text, encoding] = given as unknown as [string, string | undefined]
   return encoding === 'base64url'

@@ -39,7 +39,7 @@ export function verify(_: null, data: Data, publicKey: Uint8Array, signature: Ui
   return ed25519.verify(signature, bytesOf(data), publicKey, { zip215: false })
 }
 
-/** The package takes no instances of subclasses. */
+/** The data as a plain Uint8Array, because the hash library refuses subclasses such as Buffer. */
 function bytesOf(data: Data): Uint8Array {
   if (typeof data === 'string') return new TextEncoder().encode(data)
   return new Uint8Array(data.buffer, data.byteOffset, data.byteLength)
@@ -60,7 +60,7 @@ function refuse(): never {
 
 export { refuse as createPrivateKey, refuse as generateKeyPairSync, refuse as sign }
 
-/** Only the cursors of indexes need these, and the worker runs no queries. */
+/** Only the encrypted cursors of index queries need these functions, and the worker runs no queries. */
 function unsupported(): never {
   throw new Error('the console cannot seal cursors')
 }

@@ -1,7 +1,7 @@
 // Browser shims for the Node.js globals that the cores and the sandbox use. bin/build.js injects them into the modules that use them.
 export { Buffer } from './buffer.ts'
 
-/** A timeout would wait for at least four milliseconds. */
+/** Uses a MessageChannel, because `setTimeout` would wait for at least four milliseconds. */
 export function setImmediate(callback: () => void): void {
   const { port1, port2 } = new MessageChannel()
   port1.addEventListener('message', () => {

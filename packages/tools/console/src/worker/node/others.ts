@@ -1,7 +1,7 @@
 // Browser shims for the few other Node.js functions that the sandbox imports. bin/build.js substitutes them.
 import { setImmediate as soon } from './globals.ts'
 
-/** `node:util`. No page can tell whether an object is a proxy. Only values that the console made itself get here. */
+/** `node:util`. A browser cannot tell whether an object is a proxy. That is harmless, because only the console's own values are checked. */
 export const types = { isProxy: () => false }
 
 /** `node:timers/promises` */
@@ -19,7 +19,7 @@ export function availableParallelism(): number {
   return 1
 }
 
-/** bin/build.js names the file. */
+/** The path of the sandbox's WebAssembly binary, which bin/build.js injects. */
 declare const INTERPRETER: string
 
 /** The engine of the sandbox (sandbox/src/wasm/engine.ts). The node serves the same binary beside this script. */
@@ -54,7 +54,7 @@ export function receiveMessageOnPort(): undefined {
  * is refused.
  */
 export class Pool {
-  /** @param answer as for the threads of a node */
+  /** @param answer receives the reply, as with the real pool */
   run(_request: object, _fairness: string, answer: (reply: object) => void): void {
     const message = 'the code is nested too deeply for a browser; `halley try` has more stack'
     answer({
@@ -67,7 +67,7 @@ export class Pool {
   async close(): Promise<void> {}
 }
 
-/** Only a sandbox with worker threads has one. */
+/** Replaces sandbox/src/pool/long-pool.ts, which only a sandbox with worker threads uses. */
 export const LongPool = Pool
 
 /** Replaces the host's side of `crypto.subtle` (sandbox/src/web/subtle.ts). A browser's own is asynchronous, and handlers cannot wait for it. */
