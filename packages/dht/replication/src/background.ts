@@ -127,7 +127,7 @@ export class Background {
   readonly #vigil: Vigil
   #ranges: Ranges | undefined
   #isVacating = false
-  /** The last record that `Absence` has made. */
+  /** The last uptime record that `Absence` has made. */
   #uptime: UptimeRecord | undefined
   readonly #withDeadlines: Parameters<typeof earliestOf>[0]
 
@@ -419,7 +419,7 @@ export class Background {
     return isOld(record, this.#init.options.graceMs, this.#init.wall())
   }
 
-  /** Whether this node may have acknowledged one of the versions while it was alone. That no home knows it then proves nothing. */
+  /** Whether this node may have acknowledged one of the versions while it was alone. If no home knows such a version, that does not prove a deletion. */
   #mayBeOnlyCopy(record: ObjectRecord): boolean {
     const { options, replica } = this.#init
     if ((ownQuorum(record) ?? options.quorum).w > 1) return false

@@ -60,7 +60,7 @@ export const REPLICATION_DEFAULTS: ReplicationOptions = {
   hintsAtMost: 100_000,
   // A quarter of the total, so hints for a fifth home are refused only if four homes are permanently gone.
   hintsOfOneHomeAtMost: 25_000,
-  // Three of Comet's intervals, so that a lease survives one missed round.
+  // Three times the default interval at which an object chooses its replicas, so that a lease survives one missed renewal.
   leaseMs: 1_800_000,
   leasesAtMost: 10_000,
   leaseBytes: 256 * 1024 * 1024,

@@ -8,7 +8,7 @@ import { type Key, LruMap, type Millis, type NodeId, type Quorum, REPLICAS, Tran
 /** The nodes responsible for a key, nearest first. */
 export type PreferenceList = readonly NodeId[]
 
-/** What the overlay's membership knows of the nodes on the lists (membership/overlay/standing.ts). */
+/** What the membership core knows about the nodes on the lists, such as which are new, leaving or visiting (membership/overlay/standing.ts). */
 export interface Standings {
   /** Whether the node stores nothing. */
   isVisitor(node: NodeId): boolean
@@ -34,7 +34,7 @@ export interface Standings {
   wasMember?(node: NodeId): boolean
 }
 
-/** In a ring, an operator has chosen the members. */
+/** The standings in a ring, where an operator has chosen the members: none is new or visiting, and all are expected to stay. */
 export const TRUSTED_MEMBERS: Standings = {
   isVisitor: () => false,
   isNew: () => false,

@@ -51,7 +51,7 @@ type FailedRpc = Pick<PendingRpc, 'to' | 'askedAt' | 'isRequest'> & { late: RpcC
 /** A late answer is awaited for this multiple of `slowMs`. Its caller may hold a large record. */
 const LATE_FACTOR = 4
 
-/** How many failed RPCs, and how many nodes' last answers, are remembered. */
+/** How many failed RPCs are remembered, and for how many nodes whether their last answer was late. */
 const REMEMBERED = 256
 
 export interface RpcsInit {

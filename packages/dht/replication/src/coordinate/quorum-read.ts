@@ -10,12 +10,10 @@
 // answers and the other reads would be wasted. The remaining homes are spares: they are asked when one of the first is late or silent, and
 // when the answers differ or know nothing.
 //
-// Objects that seem not to exist. If no node knows the object, more nodes are asked, and R homes have to confirm it: fallbacks may know
-// nothing of an object that exists. So may new homes, and then R of the former ones have to confirm it too, unless all homes are
-// early: they came before anything was stored, so there are no former ones. A node that withholds its copy
-// has one, and while W nodes are leaving, an object may be on its way between them and its homes. A node that has seen all homes go
-// (repair/outages.ts) says so.
-// A put needs no such confirmation, since its version becomes a sibling of whatever exists.
+// Objects that seem not to exist. If no node knows the object, more nodes are asked, and R homes have to confirm its absence, because fallbacks may know
+// nothing of an object that exists. New homes may not know it either, so R of the former homes have to confirm too. That is skipped if all homes are "early":
+// they came before anything was stored. The absence is never confirmed if a node withholds its copy, if W nodes are leaving (the object may be on its way to
+// its homes), or if a node has seen all homes go (repair/outages.ts). A put needs no confirmation, since its version becomes a sibling of whatever exists.
 //
 // Full nodes. A home that refuses copies still answers reads, while fallbacks keep the writes for it. So its answer is merged, but R other
 // homes have to answer too. If there are fewer, the read asks the whole list and waits for all, and then every answer counts.
@@ -71,7 +69,7 @@ export class QuorumRead {
   #spareHomes: NodeId[] = []
   #widened = false
   #asksFormerHomes = false
-  /** Nodes that became homes before their neighbours held any copy. A node is added before its answer. */
+  /** The early nodes: those that became homes before their neighbours held any copy. The caller adds a node before it passes on the node's answer. */
   readonly early = new Set<NodeId>()
   /** A node has a copy, but does not take the reader for a home. */
   isWithheld = false
@@ -231,7 +229,7 @@ export class QuorumRead {
       .every((home) => (this.#answers.has(home) ? this.early.has(home) : isPending(home)))
   }
 
-  /** The homes before some nodes came. Undefined if fewer than N others are known. */
+  /** The homes that the key would have without the nodes that came later. Undefined if fewer than N other nodes are known. */
   #homesWithout(isLater: (node: NodeId) => boolean): NodeId[] | undefined {
     const former = [...this.#plan.list, ...this.#displaced]
       .filter((node) => !isLater(node))

@@ -8,7 +8,7 @@
 // keeps a copy with a hint: it stands in for that home, and hands the copy over later. W durable copies acknowledge the write. The
 // coordinator's own has to be durable as well, because the object's next event reads it.
 //
-// If all homes run on one machine, the write also waits until a node elsewhere has stored a copy or has failed to. That one is not among the W.
+// If all homes run on one machine, the write also waits until a node elsewhere (the outsider) has stored a copy or failed to. That copy is not among the W.
 import type { Failure, NodeId, Quorum } from '@halley/model'
 import { Fallbacks, type PreferenceList } from '../preference-lists.ts'
 import { WITNESSES } from '../repair/survey.ts'
@@ -73,9 +73,8 @@ export class QuorumWrite {
   }
 
   /**
-   * If an acknowledged write has reached no other home: the homes that other nodes stand in for. The coordinator keeps a copy for them
-   * too. After a long absence, only a hint for every home tells a write that they never got from one that they have deleted
-   * (repair/survey.ts).
+   * If an acknowledged write has reached no other home: the homes that other nodes stand in for. The coordinator keeps a hint for them too. After a long
+   * absence, a hint for every home is the only proof that the homes never got the write, rather than deleted it (repair/survey.ts).
    */
   get bypassed(): NodeId[] {
     if (this.phase !== 'done' || this.#homes.some((home) => this.#stored.has(home))) return []
@@ -123,7 +122,7 @@ export class QuorumWrite {
     this.#fallbacks.drop()
   }
 
-  /** These nodes get a later version instead. */
+  /** Stops waiting for these nodes, which get a later version instead (late-copies.ts). */
   spare(recipients: readonly Recipient[]): void {
     for (const { node } of recipients) this.#pending.delete(node)
     this.#updatePhase()

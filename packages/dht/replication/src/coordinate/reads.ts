@@ -81,7 +81,7 @@ interface Read {
   readonly origin: OriginKnowledge | undefined
   /** Present once the preference list is known. */
   quorumRead?: QuorumRead
-  /** Present among strangers. */
+  /** Checks the answers of nodes that are no replicas (screening.ts). Present only on an open network. */
   screening?: Screening
   list: PreferenceList
   /** This node's own copy. It is read even if this node is not a home, for its replica-local state. */
@@ -124,7 +124,7 @@ export class Reads {
       key,
       scope,
       until,
-      // The origin does not say whether it is full. That matters only if this node is full too.
+      // A full node may have missed writes, and the origin does not say whether it is full. So its versions are ignored if this node is full too.
       origin: isNarrow && !replica.isFull ? origin : undefined,
       list: [],
       isAnswered: false,
@@ -283,8 +283,8 @@ export class Reads {
   }
 
   /**
-   * Among strangers, a node that is no home and came after all homes cannot claim that an object may exist. The homes have seen all that it
-   * has, and would have said the same without it.
+   * Whether to ignore the node's claim that an object may exist. On an open network it is ignored if the node is no home and came after all homes. The homes
+   * have seen all that it has seen, and would make the claim themselves.
    */
   #hasNoSay({ screening, quorumRead, list }: Read, node: NodeId): boolean {
     if (screening === undefined) return false

@@ -1,6 +1,6 @@
-// Screens the answers to one read, among strangers. A read also asks nodes that are no replicas of the key, such as former homes, and any of
-// them could answer with a record that supersedes the object. So such an answer waits until all nearer nodes have answered, and counts
-// only if it passes the test of replica/senders.ts against what they know.
+// On an open network, decides which answers to one read may be merged. A read also asks nodes that are no replicas of the key, such as former homes, and any
+// of them could forge a record that supersedes the object. So such an answer waits until all nearer nodes have answered. It counts only if it passes the test
+// of replica/senders.ts against what those nodes know.
 import { isEmptyRecord, type Millis, merge, type NodeId, type ObjectRecord } from '@halley/model'
 import { isAmongFirst, type PreferenceList } from '../preference-lists.ts'
 import { judge } from '../replica/senders.ts'
@@ -76,7 +76,10 @@ export class Screening {
     return undefined
   }
 
-  /** Whether the reader is no replica, and a home has said so. What other nodes know of the object is then out of date, or nothing. */
+  /**
+   * Whether the reader is no replica, and a replica has withheld its copy for that reason. The other answers are then out of date or empty, so the read must
+   * fail.
+   */
   isShutOut(n: number, reader: NodeId): boolean {
     const isReplica = (node: NodeId): boolean => isAmongFirst(n, this.#list, node, this.#isDown)
     return this.#withholding.some(isReplica) && !isReplica(reader)

@@ -13,9 +13,9 @@
 //
 // Copies older than the grace time, for which tombstones are kept. The object may have been deleted and its tombstone purged, so a handoff
 // could bring it back. The hint is dropped instead, and the homes are asked what they know before they get the copy (repair/vouching.ts).
-// The exception is a copy with a hint for every home. As far as this node knows, no home ever received it. It may be the only copy, so it
-// is handed over. The coordinator's copy gets these hints at once if the write reached no other home. Any other copy gets them if all its
-// homes are down when it is half that old, and this node hears from others: it was probably written on this side of a long partition.
+// The exception is a copy with a hint for every home. As far as this node knows, no home ever received it. It may be the only copy, so it is handed over. The
+// coordinator's copy gets these hints at once if the write reached no other home. Any other copy gets them at half the grace time, if all its homes are down
+// while this node hears from other nodes: it was probably written on this side of a long partition.
 //
 // No room. A fallback without room for the hint refuses the copy (BUSY) before anything is stored, and the coordinator asks the next
 // fallback. If none is left, the coordinator keeps a hinted copy itself. If it has no room either, there is no hint: the write
@@ -77,7 +77,7 @@ export interface HintsState {
 
 const MAX_SHOWN = 100
 
-/** Keys whose copies are remembered as late. Each attempt notes them again. */
+/** How many keys are remembered whose copy a home has refused as late (see `wasLate`). Each delivery attempt records them again. */
 const LATE_KEYS = 1_024
 
 /** The counter for the reason why a hint was dropped. */

@@ -57,7 +57,7 @@ interface Holder {
   digest: string
 }
 
-/** Objects whose holders are remembered. The least recently used one is evicted. */
+/** How many objects' holders are remembered. The least recently used object is evicted. */
 const OBJECTS_REMEMBERED = 10_000
 
 export class ExtraCopies {

@@ -34,8 +34,9 @@ export function notAWriter({ author }: SignedEntry): Failure {
 }
 
 /**
- * Why the put cannot be stored as a whole, even if it is authentic. Forged rules among its entries gain nothing: their signature is next.
- * @param held what the key has
+ * Why the put cannot be stored as a whole, even if it is authentic. Rules among its entries are believed here. Forging them gains nothing, because their
+ * signature is checked next.
+ * @param held the entries that the key has
  */
 export function refusalOfPut(
   key: Key,

@@ -64,7 +64,7 @@ export class OwnedCopies implements OwnedRecords {
     this.#replica.read(key, { onCopy, refused })
   }
 
-  /** A record of this node's own may have several versions, which it has read from the homes. */
+  /** The entries that a record offers to the copy. A record from this node itself may have several versions, read from the homes, which are joined first. */
   *#offerOf(
     key: Key,
     record: ObjectRecord,

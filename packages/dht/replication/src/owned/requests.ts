@@ -87,7 +87,7 @@ export class OwnedRequests {
   start(request: ClientRequest, from: string | undefined, answer: Answer): void {
     const { op: _, key, ...terms } = request
     const hasOnly = (...names: string[]): boolean => Object.keys(terms).every((name) => names.includes(name))
-    // A liar can answer quickly with an old version. A watcher's get follows the report of a newer one, which it must not miss.
+    // A lying node can answer quickly with an old version. So a watcher's get, which follows the report of a newer one, waits for all homes.
     if (request.op === 'get' && hasOnly('everyHome', 'watching')) this.#get(key, !hasOnly(), from, answer)
     else if (request.op === 'put' && (hasOnly('value') || request.restored !== undefined))
       this.#put(request, from, answer)
@@ -163,7 +163,10 @@ export class OwnedRequests {
     })
   }
 
-  /** Homes do not learn the client's address, so this node's storage stands for theirs. */
+  /**
+   * Charges the growth to the client's share of the storage. Homes do not learn the client's address, so this node's own storage is checked instead of
+   * theirs.
+   */
   #charge(address: string | undefined, before: ObjectRecord, after: ObjectRecord): Failure | undefined {
     if (address === undefined) return undefined
     const growth = difference({ record: before, local: null }, { record: after, local: null })
@@ -253,7 +256,7 @@ function crowdedOut(
   { held }: Joined,
   { concurrent }: Put
 ): Failure | undefined {
-  // Concurrent rules that ban the author are no matter of room. The homes apply them.
+  // Concurrent rules are left out: whether they ban the author is not a question of room, and the homes apply them.
   const others = concurrent.filter(({ kind }) => kind !== 'rules')
   return others.length === 0 ? undefined : refusalForRoom(key, [...held, ...others], entries)
 }

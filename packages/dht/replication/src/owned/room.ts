@@ -25,7 +25,7 @@ export class Room {
   readonly #left: Record<keyof typeof ENTRY_ROOM, number> = { ...ENTRY_ROOM }
   readonly #slots = new Map<string, SignedEntry>()
 
-  /** @param held take their room in this order, as far as they fit */
+  /** @param held the entries that the key has. They take their room in this order, as far as they fit */
   constructor(key: Key, rules: SignedRules, held: readonly SignedEntry[] = []) {
     this.#key = signedKey(key)
     this.#rules = rules
@@ -71,7 +71,7 @@ export class Room {
     return this.ordered(entries).filter((entry) => !this.take(entry))
   }
 
-  /** The rules, then the entries that need no room and may free some, then the others. */
+  /** The entries in the order in which they take room: the rules, then those that need no room and may free some, then the others. */
   ordered(entries: readonly SignedEntry[]): SignedEntry[] {
     const rank = (entry: SignedEntry): number =>
       entry.kind === 'rules' ? 0 : this.growthBy(entry) > 0 ? 2 : 1

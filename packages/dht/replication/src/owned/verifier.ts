@@ -66,7 +66,7 @@ export interface Asker {
   readonly isLate?: () => boolean
 }
 
-/** What another node's record has for a copy. */
+/** The entries that another node's record can add to this node's copy. */
 export interface Offer {
   /** The entries are authentic. */
   readonly entries: readonly SignedEntry[]
@@ -109,7 +109,7 @@ export class EntryVerifier {
   readonly #refused = new LruMap<string, string>(CACHED_REFUSALS)
   /** Valid states by their hashes, each with the only key that its signatures fit. */
   readonly #valid = new LruMap<string, { readonly key: Key; readonly writtenAt: number }>(CACHED)
-  /** The driver bounds their number, by answering with a fault. */
+  /** Computations that wait for a validator. The driver bounds their number, by answering with a fault. */
   readonly #waiting = new TransitMap<number, (verdict: Verdict) => void>()
   #nextQuestion = 0
 
@@ -190,7 +190,8 @@ export class EntryVerifier {
     const held = versions.flat()
     const entries = [...held, ...more]
     const rules = rulesOf(entries)
-    // Other keys can push verdicts out of the cache. The guests of a valid version with this validator need none.
+    // Guests' entries in a valid version with the same validator are not validated again. The cache is not enough for that, since other keys can evict its
+    // verdicts.
     const accepted = new Set(versions.flatMap((version) => acceptedIn(key, version, rules.validator)))
     const dropped = new Map<string, Failure>()
     const permitted: SignedEntry[] = []
@@ -358,7 +359,7 @@ function isSame(entry: SignedEntry, rival: SignedEntry | undefined): boolean {
   return rival?.kind === entry.kind && rival.body === entry.body && compareEntries(rival, entry) === 0
 }
 
-/** Until the rules are known to be authentic, the standing of all other entries is only a claim. */
+/** Sorts the rules first, so that they are checked first. Until they are known to be authentic, the standing of all other entries is only a claim. */
 function rulesFirst(entries: readonly SignedEntry[]): SignedEntry[] {
   return entries.toSorted((a, b) => Number(b.kind === 'rules') - Number(a.kind === 'rules'))
 }

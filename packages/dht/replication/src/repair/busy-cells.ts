@@ -1,8 +1,9 @@
-// Tells copies that follow a busy object from copies that are stale, for the count of copies (count-copies.ts).
+// For the count of missing copies (count-copies.ts): distinguishes stale copies from those that only lag behind a busy object. A cell is a small part of the
+// key space, and its sum is a hash of the copies in it.
 //
-// An object that changes many times a second differs between its homes at every moment, so the sums of its cell never agree. The sums cannot
-// show whether a stale copy hides beside it, but the keys can. A write carries the whole record, so a copy that has changed between two
-// listings is at most that interval behind. A key is stuck if its copies differ in both listings, and one of them has not changed.
+// An object that changes many times a second differs between its homes at every moment, so the sums of its cell never agree. The sums cannot show whether the
+// cell also has a stale copy, but a listing of its keys can. A write carries the whole record, so a copy that has changed between two listings is at most
+// that interval behind. A key is "stuck" if its copies differ in both listings, and one of them has not changed.
 import {
   COMPARED_REGIONS,
   type Key,
@@ -30,7 +31,7 @@ export interface BusyCellsInit {
 /** A count lists cells with at most this many objects in all, so that it stays cheap during a large repair. */
 const MAX_OBJECTS = 50_000
 
-/** @param done gets the cells that all their homes have listed */
+/** Lists the keys of the cells at all their homes. @param done gets the differing keys of each cell that all its homes have listed */
 export function listBusyCells(
   init: BusyCellsInit,
   cells: readonly Cell[],

@@ -107,7 +107,7 @@ function listKeys(
   })
 }
 
-/** Paging by a faulty list that is out of order would skip objects. */
+/** Whether a node's page is sorted and follows `after`. Paging by a faulty list that is out of order would skip objects. */
 function isInOrder({ keys }: Page, after: Key | undefined): boolean {
   const positions = [...(after === undefined ? [] : [after]), ...keys.map(({ key }) => key)].map(positionOf)
   return positions.slice(1).every((position, at) => compareBits64(positions[at] as Bits64, position) <= 0)

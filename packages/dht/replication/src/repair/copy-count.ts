@@ -17,7 +17,7 @@ export interface CopyCount {
   readonly lacksHomes: boolean
 }
 
-/** A cell, for the objects with N = `n`. All cells have the same size. */
+/** A cell, which is one of 4,096 equal parts of the key space, for the objects with N = `n`. */
 export interface Cell {
   readonly region: Region
   readonly n: number
@@ -33,7 +33,7 @@ export type Differing = ReadonlyMap<Key, ReadonlyMap<NodeId, string>>
 export interface ShortCell extends Cell {
   /** The sum of each home, unless it is down or silent. */
   readonly sums: readonly (Sum | undefined)[]
-  /** How many copies each of the N homes lacks, also those that there are too few nodes for. */
+  /** How many copies each of the N homes lacks. If there are fewer than N nodes, the absent homes lack all. */
   readonly gaps: readonly number[]
   /** Absent unless the cell has been listed. */
   readonly differing?: Differing | undefined

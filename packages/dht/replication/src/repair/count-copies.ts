@@ -7,8 +7,8 @@
 //
 //   cell 0x6a3    A: 12 copies    B: 12 copies    C: 9 copies    ──► 3 objects lack one copy
 //
-// Writes in flight look like missing copies as well. So the caller passes on the count of a moment ago, and only what is still missing
-// is counted. Where all homes have been written meanwhile, the keys decide, which takes one more count (busy-cells.ts).
+// Writes in flight look like missing copies as well. So the caller passes on the count of a moment ago, and only what is still missing is counted. If the
+// lacking homes of a cell have been written meanwhile, its keys are compared one by one, which takes one more count (busy-cells.ts).
 import { COMPARED_REGIONS, type NodeId, type Range, type Ranges, type Region, regionOf } from '@halley/model'
 import { packSums, partsOf, type Sum, sameSum, unpackSums } from '../replica/hash-tree.ts'
 import type { Trees } from '../replica/trees.ts'

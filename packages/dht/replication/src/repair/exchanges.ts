@@ -295,9 +295,9 @@ export class Exchanges {
   }
 
   /**
-   * A peer that has not listed the key may hold a later version with a lower N, of which no exchange would tell this node. It fetches that
-   * version. If it is no home of it, and so may not read it, it drops its own. A stand-in keeps its copy: the peer may refuse it
-   * merely because it sees fewer nodes down.
+   * Handles an object that may have lowered its N. The peer may then hold a later version under the lower N, which no exchange would show to this node. So
+   * this node asks the peer, and fetches that version. If the peer withholds it, this node is no longer a home, and drops its copy. A stand-in keeps its
+   * copy: the peer may refuse it merely because it sees fewer nodes down.
    */
   #followLowerN(
     { peer, n }: ExchangePlan,

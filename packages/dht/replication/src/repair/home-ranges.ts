@@ -41,7 +41,9 @@ export interface HomeRangesOptions {
   readonly standInAfterMs: number
 }
 
-/** The time that replaces `standInAfterMs` for a node that may vanish, and between two pings of it (vigil.ts). */
+/**
+ * A fifth of `standInAfterMs`. It replaces that time for a node that is likely to leave for good (`mayVanish`), and is the interval of its pings (vigil.ts).
+ */
 export function quickly({ standInAfterMs }: HomeRangesOptions): Millis {
   return Math.ceil(standInAfterMs / 5)
 }
@@ -256,7 +258,7 @@ export class XorRanges implements Ranges {
     return found
   }
 
-  /** The nodes of each machine that could be all `n` homes of a key, although there are other machines. */
+  /** The nodes of each machine (a crowd) that has enough of them to be all `n` homes of a key. Empty if there is only one machine. */
   #crowds(n: number): ReadonlySet<NodeId>[] {
     const machines = Map.groupBy(this.#machines.keys(), (id) => this.#machines.get(id))
     if (n < 2 || machines.size < 2) return []

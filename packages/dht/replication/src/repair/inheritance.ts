@@ -1,9 +1,10 @@
-// Passes the doubts of outages.ts on to new homes, which have never met the missing ones and would say "not found".
+// Tells new homes which keys may still exist at nodes that are missing. outages.ts calls that a doubt. A new home has never met the missing nodes, and would
+// otherwise answer "not found" for those keys.
 //
-// A node tells each neighbour its doubts: which nodes are missing, since when, and which keys they held. Among strangers, it is believed
-// only for the keys of which it is a home, or was one before the newcomers came. It could make those fail anyway.
+// A node tells each neighbour its doubts: which nodes are missing, since when, and which keys they held. On an open network, the teller is believed only for
+// the keys of which it is a home, or was one before the newcomers came. It could make requests for those keys fail anyway.
 //
-// Nodes that join together cannot see which of their neighbours are newcomers too. So a newcomer that is told a doubt says that it is new.
+// Nodes that join together cannot see which of their neighbours are newcomers too. So a newcomer that is told a doubt tells its neighbours that it is new.
 import {
   type Deadline,
   type Failure,
@@ -39,7 +40,7 @@ export interface Placed {
   readonly word: Word
 }
 
-/** A doubt that a stranger has told. */
+/** A doubt that an untrusted node has told. `#judge` cuts it down to the keys for which that node is believed. */
 interface Claim {
   readonly teller: Placed
   readonly doubt: Doubt
@@ -70,7 +71,10 @@ export const HOMES_MISSING: Failure = {
     'no node that answered knows the object, but nodes that may hold it have stopped and are not back yet. Start one of them, or run "halley recover" if they are gone for good'
 }
 
-/** A notice is a `failed` that answers nothing, which every release of Halley ignores (docs/internals/wire.md). */
+/**
+ * A notice about outages. It is sent as a `failed` message with the id 0, which answers no RPC, so earlier releases of Halley ignore it
+ * (docs/internals/wire.md).
+ */
 export function notice(
   kind: 'left' | 'lost' | 'ask' | 'tell' | 'doubt' | 'new' | 'volatile',
   details?: Failure['details']
@@ -91,10 +95,10 @@ const CLAIM_MS = 30_000
 /** A node says that it is new for this long. */
 const NEW_MS = 600_000
 
-/** The doubts that are taken from one node. */
+/** The maximum number of doubts that are accepted from one node. */
 export const DOUBTS_OF_A_NODE = 16
 
-/** The spans that fit into a detail of a failure. */
+/** The maximum number of spans in a doubt: as many as fit into a detail of a failure. */
 export const SPANS = 250
 
 /** Neighbours whose claims, or whose word that they are new, are remembered. */
@@ -116,7 +120,7 @@ export class Inheritance {
     this.#init = init
   }
 
-  /** @param near those of the homes that are told this node's doubts */
+  /** The homes that are up have changed. @param near those of them that are told this node's doubts */
   update(present: readonly Placed[], near: readonly Placed[]): void {
     const { self, now, send } = this.#init
     const others = near.filter(({ id }) => id !== self)
@@ -127,7 +131,7 @@ export class Inheritance {
     this.#heirs = new Map(others.map(({ id }) => [id, this.#heirs.get(id) ?? { cameAt: now(), told: [] }]))
   }
 
-  /** This node has doubts. */
+  /** Schedules the passing on of this node's doubts. */
   wake(): void {
     this.#passAt ??= this.#init.now() + SETTLING_MS
   }
@@ -137,7 +141,7 @@ export class Inheritance {
     return this.#claims.some(({ doubt, isJudged }) => !isJudged && covers(doubt.spans, key))
   }
 
-  /** @param word undefined if this node has not known the sender as a home */
+  /** A node has told a doubt. @param word undefined if this node has not known the sender as a home */
   claimed(from: NodeId, word: Word | undefined, details: Failure['details']): void {
     const { options, standings, isRestarted, isNews, inherit, now, wall, send } = this.#init
     const doubt = readDoubt(details, wall())
@@ -174,7 +178,7 @@ export class Inheritance {
     this.passOn(SETTLING_MS)
   }
 
-  /** @param settledMs younger doubts and neighbours wait for the next time */
+  /** Tells each neighbour the doubts that it has not been told. @param settledMs younger doubts and neighbours wait for the next time */
   passOn(settledMs: Millis): void {
     const { now, wall, send } = this.#init
     const doubts = this.#init.doubts(settledMs)

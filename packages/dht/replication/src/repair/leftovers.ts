@@ -9,13 +9,13 @@
 //   1. Does a hint or a lease protect it? Then it stays.
 //   2. Which nodes are its homes, and are all of them up?
 //   3. Does each of them vouch for it, that is, confirm that it durably knows all that the copy knows (vouching.ts)?
-//   4. Have they proved that they stay? If not, the copy is kept in case they go. But one that they have superseded is not, since it could
+//   4. Are the homes likely to stay (`hasProved`)? If not, the copy is kept in case they go, unless they have superseded it: then it could
 //      bring back a deleted object.
 //   5. Are the same nodes still its homes?
 // Then the copy is dropped, in one write with its index entry.
 //
-// The additional copies of an outsider (home-ranges.ts) are checked as seldom as purgeable ones, and stay unless they are superseded. Homes
-// that do not know of the outsider would never send it a deletion.
+// An outsider keeps an additional copy if all homes share a machine (home-ranges.ts). Such copies are checked as seldom as purgeable ones, and stay unless
+// they are superseded. They need the check, because homes that do not know of the outsider would never send it a deletion.
 //
 // A node that leaves the overlay cannot wait for any of that. All its copies are leftovers, and go to the nearest nodes that are up.
 import {
@@ -234,7 +234,7 @@ export class Leftovers {
     const { preferences, leases, handoff, isDown, isVisitor, self, now } = this.#init
     const { key, n, isPurgeable } = candidate
     this.#checking++
-    // A leased copy that knows more than the homes is checked nevertheless, so that they learn it. So is a late one. Neither is dropped.
+    // A protected copy is still checked, though not dropped, if the homes lack its versions: a leased copy that is ahead, or a hinted one refused as late.
     if (this.#isProtected(key) && !leases.isAhead(key) && !handoff.wasLate(key)) return this.#done()
     preferences.find(key, now(), (list) => {
       const homes = this.#homesOn(list, n)

@@ -158,7 +158,8 @@ export class Absence {
     if (knowsHomes || this.#heardAt === undefined) this.#doubt = undefined
   }
 
-  // A node that is cut off is the home of every key, which must not count. So it has to hear from another one between two such records.
+  // Updates `#homeOfAllAt`. A node that is cut off is the home of every key, which must not count. So it has to hear from another node between two uptime
+  // records without leftovers.
   #recordLeftovers(wall: Millis): void {
     const since = this.#tidyAt
     this.#tidyAt = this.#init.hasLeftovers() ? undefined : wall

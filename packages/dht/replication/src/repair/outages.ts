@@ -1,8 +1,8 @@
-// Remembers when all homes of some keys went away together, so that this node does not confirm that those keys are free. The overlay
-// forgets a silent node within a minute, and a node that restarts knows only those that it has met since.
+// Remembers when all homes of some keys went away together (an outage), so that this node does not answer "not found" for those keys. Such keys are "in
+// doubt". The overlay cannot tell: it forgets a silent node within a minute, and a node that restarts knows only those that it has met since.
 //
-// At each change of its neighbours, the node keeps the former homes as a view. The view is open until the node has caught up, that is, until
-// it has compared its copies with the new homes. A home that goes meanwhile may have passed nothing on, and is missing from that view:
+// At each change of its neighbours, the node keeps the list of the former homes, called a view. The view is open until the node has caught up, that is, until
+// it has compared its copies with the new homes. A home that goes meanwhile may not have passed its copies on. Each home in a view has a fate:
 //
 //   stayed ──goes while the view is open──► missing ──returns──► returned, and the view opens again
 //                                              └──has handed over, or a neighbour knows better──► replaced
@@ -10,16 +10,18 @@
 // A key is in doubt while all its N homes in some view are missing, and the outsider too if they share a machine (home-ranges.ts).
 // So nodes that fail one after the other leave no doubt.
 //
-// After a restart, all homes of the last view are missing. Any W of them may have outlasted this node and acknowledged writes, so at first W
-// missing nodes near a key are enough for a doubt. So are W of its homes in a view that was open at the stop: the others may lack a write.
+// After a restart, all homes of the last view count as missing. Any W of them may have kept running longer than this node, and acknowledged writes. So at
+// first W missing nodes near a key are enough for a doubt. The same holds for W of a key's homes in a view that was open when the node stopped ("wary"),
+// because the other homes may lack a write.
 //
-// A node that was off or cut off cannot tell which of its missing homes were replaced meanwhile. It asks the neighbours that were not with it.
+// A node that was off or cut off cannot tell which of its missing homes were replaced meanwhile. It asks the neighbours that it was apart from (advisers).
 //
 // A new home has no view of those before it, so it inherits their doubts (inheritance.ts): as views that cover only some keys.
 //
-// Nobody waits for nodes of a private cluster that have no data folder. They say so when they meet, because they hand nothing over.
+// Missing nodes of a private cluster that have no data folder ("volatile") cause no doubt, since their copies cannot return. They announce this when they
+// meet a node, because they hand nothing over.
 //
-// An operator can give the missing homes up. The notice of that is believed only from a node that may bypass handlers anyway.
+// An operator can declare the missing homes lost. The notice of that is believed only from a node that may bypass handlers anyway.
 import {
   type Deadline,
   earliest,
@@ -98,9 +100,9 @@ interface View {
   closesAt: Millis | undefined
   /** If the node stopped while the view was open: until when W missing homes are enough for a doubt. */
   readonly waryUntil?: Millis
-  /** Whether the view was open at the last change, so that only the nodes that have gone since can be news to it. */
+  /** Whether the view was open at the last change of neighbours. Then only the nodes that have gone since have to be checked. */
   isFollowing?: boolean
-  /** Whether this node had met all its neighbours, so that any other has come later, and knows no better. */
+  /** Whether this node had met all its neighbours when the view began. Any node outside the view has then come later, and cannot advise. */
   readonly isComplete?: boolean
   /** Only in an inherited view: the keys that it covers, and the node that told of it first. */
   spans?: readonly Span[]
@@ -124,23 +126,23 @@ const TOGETHER_MS = 250
 /** How often an open view is checked, and for how long. Under constant churn a node may never catch up. */
 const OPEN_MS = { every: 1_000, most: 600_000, handover: 60_000 }
 
-/** Slow neighbours come and go every second, and keep all views changing. So a store of more than a few is followed by a pause. */
+/** Slow neighbours come and go every second, and keep all views changing. So after storing more than a few views, the node pauses before the next store. */
 const FEW_VIEWS = 4
 const STORE_MS_PER_VIEW = 100
 
 /** For this long after a restart, W missing nodes are enough for a doubt. */
 const RESTART_MS = 600_000
 
-/** Only the nearest neighbours are asked, because they have known the same nodes. */
+/** How many of the nearest neighbours are asked for advice. Only the nearest have known the same nodes. */
 const ADVISERS = 10
 
 /** The homes that fit into a detail of a failure, which is cut off after 4,096 characters. */
 const TOLD_HOMES = 372
 
-/** A neighbour must have been there this much longer than a view, since its answer takes time. */
+/** A neighbour's advice counts only if it has been in touch this much longer than the view's age, since its answer takes time. */
 const TRANSIT_MS = 1_000
 
-/** The sender has handed over all that it held. */
+/** The notice with which a leaving node says that it has handed over all its copies. */
 export const LEFT_NOTICE = notice('left')
 
 export class Outages {
@@ -149,7 +151,7 @@ export class Outages {
   #views: View[] = []
   /** The homes that are up, the nearest first. Undefined until the first report. */
   #present: readonly Placed[] | undefined
-  /** The nodes of recent views. A node that leaves is no neighbour any more when it says so. */
+  /** The names (words) of the nodes of recent views. They are remembered because a node is no neighbour any more when its `left` notice arrives. */
   readonly #words = new LruMap<NodeId, Word>(4 * VIEW_NODES)
   /** The machines of the nodes in the views. */
   readonly #machines: Map<Word, string>
@@ -483,7 +485,10 @@ export class Outages {
     return view.doubt.doubt
   }
 
-  /** A node that was a home by then has seen for itself what became of the nodes that it knew. But it may have come just after their crash. */
+  /**
+   * Whether a doubt may tell this node something new. A node that was a home at that time has seen for itself what became of the nodes that it knew. But it
+   * may have come just after the crash of nodes that it never knew.
+   */
   #isNews({ at, missing }: Doubt): boolean {
     const known = new Set(this.#words.values())
     const unnoticedMs = missing.every((word) => known.has(word)) ? 0 : OPEN_MS.most
@@ -513,7 +518,7 @@ export class Outages {
 
   // ── asking the neighbours ──
 
-  /** A node that has stayed throughout has seen no more than this one. */
+  /** Whether the node may know more about the view's missing homes. A node that has stayed throughout has seen no more than this one. */
   #mayAdvise(word: Word, view: View): boolean {
     const fate = view.homes.get(word)
     return this.#isDoubtful(view) && (fate === undefined ? !view.isComplete : fate !== 'stayed')
@@ -530,12 +535,12 @@ export class Outages {
     return this.#inTouchAt === undefined ? 0 : this.#init.now() - this.#inTouchAt
   }
 
-  /** Names the homes that this node has or misses. It has seen all others replaced, or they went before it came. */
+  /** Answers `ask` with the homes that this node has or misses. Any other home was replaced, or went before this node came. */
   #tell(to: NodeId): void {
     this.#noteInTouch()
     if (this.#inTouchAt === undefined) return
     const homes = new Set([...this.#views.flatMap(({ missing }) => [...missing]), ...this.#homes])
-    // The asker would take those that are cut off for replaced.
+    // A truncated list is not sent: the asker would take the omitted homes for replaced.
     if (homes.size > TOLD_HOMES) return
     this.#init.send(to, notice('tell', { inTouchMs: this.#inTouchMs, homes: [...homes].join(' ') }))
   }

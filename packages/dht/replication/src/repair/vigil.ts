@@ -1,5 +1,6 @@
-// Pings the neighbours that may vanish at any moment, so that their copies are restored within seconds. An object is lost when all its homes
-// fail within that time, so the risk falls with its square. The network's own heartbeats would take half a minute to notice a silent node.
+// On an open network, pings the neighbours that may leave at any moment, so that their copies are restored within seconds. An object is lost when all its
+// homes fail before that repair, so the risk falls with the square of the repair time. The network's own heartbeats would take half a minute to notice a
+// silent node.
 //
 // On a slow link a ping waits behind large messages. So a late answer only makes a stand-in fetch the node's copies. The node does not count
 // as down, which would fail the requests that wait for it.
@@ -40,7 +41,7 @@ export class Vigil {
     const { self, n, standings, isDown } = this.#init
     const homes = new Set(views.flatMap((ranges) => ranges.of(n + 1).flatMap((range) => range.homes)))
     this.#watched = [...homes].filter((node) => node !== self && standings.mayVanish(node))
-    // From now on only the failure detector judges a node that is out of sight.
+    // A silent node that is no longer watched is counted as up again. From now on only the failure detector judges it.
     for (const node of this.#silent)
       if (!homes.has(node) && this.#silent.delete(node) && !isDown(node)) this.#init.homeRanges.up(node, now)
   }

@@ -5,11 +5,12 @@
 // A home that misses versions receives the copy, and is asked again. If it still does not vouch, it has pruned entries of the version
 // vector that this copy still has. This node then merges that home's copy and prunes the same entries, so that the next attempt succeeds.
 //
-// Among strangers, the former homes of an object that has lowered its N refuse outdated copies. So a home beyond the default N that refuses
-// the copy need not vouch, if another home is ahead.
+// On an open network, the former homes of an object that has lowered its N refuse outdated copies. So a home beyond the default N that refuses the copy need
+// not vouch, if another home knows of later writes.
 //
-// All homes may refuse the copy as late (replica/senders.ts), although it has the only trace of a write. Its unknown versions are then
-// written again as a rival of the object: with new dots and another incarnation, so that they supersede nothing, and meet onMerge.
+// All homes may refuse the copy as "late", because this node has not been a replica lately (replica/senders.ts). If the copy has the only trace of a write,
+// its unknown versions are written again as a separate object under the same key (a rival): with new dots and another incarnation id. So they supersede
+// nothing, and onMerge can merge them.
 //
 // A record that may be purged (replica/grace.ts) counts as no record. So a home that has dropped it already, or never had it, vouches.
 //
@@ -107,7 +108,7 @@ export class Vouching {
     })
   }
 
-  /** A deletion cannot be a rival, so a copy with nothing else stays as it is. */
+  /** Writes the versions that no home knows again, as a rival. A deletion cannot be a rival, so a copy with only unknown tombstones stays as it is. */
   #makeRival(key: Key, record: ObjectRecord, known: readonly VersionVector[], done: () => void): void {
     const { replica, counts } = this.#init
     const unknown = record.siblings.filter(({ dot }) => !known.some((context) => covers(context, dot)))

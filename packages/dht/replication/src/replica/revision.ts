@@ -35,10 +35,10 @@ export interface VectorOptions {
 export interface RevisionRules {
   /** The actor that issues the dots of the first epoch, until the node stops or its disk refuses a store (see model/record/version.ts). */
   readonly actor: Actor
-  /** The database's own name. The first release issues dots under it, and may open the database again. Default: `actor`. */
+  /** The database's own name. Halley's first release issues dots under it, and may open the database again after a downgrade. Default: `actor`. */
   readonly database?: Actor | undefined
   readonly vectors: VectorOptions
-  /** Whether a record is not worth keeping where there is none (see grace.ts). */
+  /** Whether a record's tombstones may be purged (grace.ts). A node without a copy of the key does not store such a record. */
   readonly isPurgeable: (record: ObjectRecord) => boolean
   readonly now: () => Millis
 }

@@ -86,7 +86,7 @@ export class Roles {
         ? region
         : shared.filter((other) => contains(region, other))
     )
-    // An export asks for everything, and must not take a part for the whole.
+    // An export asks for everything. It is refused unless the peer may list all copies here, because it would take a partial list for the whole.
     if (!regions.includes(EVERYWHERE) || (trees.ready && !trees.nValues.includes(n))) return allowed
     const count = (some: readonly Region[]): number =>
       some.reduce((sum, one) => sum + trees.tree(n).sum(one).count, 0)
@@ -117,7 +117,7 @@ export class Roles {
       // The sender of a hint may see more nodes down than this one does.
       const standsIn = hint !== undefined && list.includes(self) && list.slice(0, SLACK * n).includes(hint)
       if (standsIn || isAmongFirst(SLACK * n, list, self, this.#init.isDown)) return decided()
-      // A former home has to learn that the object has changed.
+      // A node that has a copy already, such as a former home, accepts the write, so that it learns that the object has changed.
       replica.read(key, {
         onCopy: (copy) => decided(isEmptyRecord(copy.record) ? this.#refused(NOT_HELD_HERE) : undefined),
         refused: decided

@@ -1,5 +1,5 @@
-// Among strangers, only an object's replicas may change it without its handlers. This file decides whose records this node merges, on every
-// path: writes, hints, handovers, leftovers, read repair and anti-entropy. coordinate/screening.ts does the same for the answers to reads.
+// On an open network, only an object's replicas may change it without its handlers. This file decides whose records this node merges, on every path: writes,
+// hints, handovers, leftovers, read repair and anti-entropy. coordinate/screening.ts does the same for the answers to reads.
 //
 // A replica is one of the first N nodes of the key's list that are up. Its records are always merged. Any other node may hold an
 // acknowledged write too, as a former home or stand-in, so its record is judged by what it would do to the live versions with code:
@@ -11,10 +11,11 @@
 //   beside     supersedes none, and adds an object of its own                   as `unguarded`, if a partition can explain that object
 //   forged     supersedes one without naming its incarnation                    never
 //
-// The incarnation (`born`) is 64 random bits that only copies contain. So it proves that the sender has had one. But the record is
-// late if the object guards itself, and the sender has not been one of its replicas lately (tenures.ts).
+// The incarnation id (`born`) is 64 random bits that only copies contain. So it proves that the sender has had a copy. But the record is "late" if the object
+// has an onUpdate or an onDelete, and the sender has not been one of its replicas lately (tenures.ts).
 //
-// A refused record stays with its sender, which offers it again. One that is late for all homes becomes a rival (../repair/vouching.ts).
+// A refused record stays with its sender, which offers it again. If all homes refuse it as late, it becomes a separate object (a rival,
+// ../repair/vouching.ts).
 import {
   EMPTY_RECORD,
   type Failure,
@@ -101,7 +102,7 @@ type Decided = (refusal?: Failure) => void
 /** Nodes that are remembered as having stored, and as having been down. */
 const PEERS = 4_096
 
-/** Offers about which other nodes are asked at a time. */
+/** The maximum number of offers that are being checked with other nodes at a time. */
 const INQUIRIES = 256
 
 /** Clocks may differ by this much before the nodes notice it. */
@@ -110,7 +111,7 @@ const CLOCK_SKEW_MS = 60_000
 export class Senders {
   readonly #init: SendersInit
   readonly #haveStored = new LruMap<NodeId, true>(PEERS)
-  /** Whether each is still down. */
+  /** The nodes that have been down, and whether each still is. */
   readonly #missed = new LruMap<NodeId, boolean>(PEERS)
   /** Until then, an object may have been created by nodes that were out of this one's reach. */
   #apartUntil: Millis | undefined
@@ -171,7 +172,8 @@ export class Senders {
   }
 
   /**
-   * Whether the node has lost its right to change the known object. Any client could replace or delete one that has no guard.
+   * Whether the node has lost its right to change the known object. Never true for an object without onUpdate and onDelete, which any client could replace or
+   * delete anyway.
    * @param absent nodes that are up, but take no copies
    */
   isLate(node: NodeId, key: Key, known: ObjectRecord, absent?: ReadonlySet<NodeId>): boolean {
@@ -184,13 +186,13 @@ export class Senders {
     return isGuarded && !mayExport(options, node) && tenures.isOver(node, key, this.#nOf(known), isAbsent)
   }
 
-  /** The N of an offered record is only its sender's claim, so this takes the known one. */
+  /** The N of the known record, but at least the default. The N of an offered record is only its sender's claim, and is not used. */
   #nOf(known: ObjectRecord): number {
     return Math.max(ownQuorum(known)?.n ?? 0, this.#init.standings.largerQuorum?.n ?? this.#init.n)
   }
 
-  // A home reads the other homes, because it may lack the object itself. The sender of a request's write may have been the first to notice
-  // that nodes are down, so all nodes before it are asked too, in less time than it waits.
+  // Asks other nodes before judging an offer. A home reads the other homes, because it may lack the object itself. The sender of a request's write may have
+  // been the first to notice that nodes are down, so all nodes before it on the list are asked too, with half the sender's timeout.
   #inquire(offer: Offer, own: ObjectRecord, list: PreferenceList, n: number, decided: Decided): void {
     const { self, options, rpcs, isDown, counts, now } = this.#init
     const { from, key, background = false } = offer

@@ -1,7 +1,7 @@
-// Decides whether a node has lately been one of a key's homes or stand-ins, in the overlay (senders.ts). It has not if N nodes that are
-// nearer to the key have been up throughout the last ten minutes.
+// Decides whether a node has lately been one of a key's homes or stand-ins in the overlay. senders.ts refuses changes to a guarded object from a node that
+// has not. A node has not if N nodes that are nearer to the key have been up throughout the last ten minutes.
 //
-// A node that was away could hand nothing over. So for the grace time, it is judged as of when it went.
+// A node that was away could hand nothing over. So if it went within the grace time, it is judged by the situation when it went.
 import { type Key, LruMap, type Millis, type NodeId, positionOf } from '@halley/model'
 import { firstWord, type Neighbour } from '../repair/home-ranges.ts'
 
@@ -56,7 +56,7 @@ export class Tenures {
     this.#up = up
   }
 
-  /** @param isAbsent whether a node that is up takes no copies */
+  /** Whether the node has not been a home or stand-in of the key lately. @param isAbsent whether a node that is up takes no copies */
   isOver(node: NodeId, key: Key, n: number, isAbsent: (node: NodeId) => boolean): boolean {
     const now = this.#init.now()
     const tenure = this.#tenures.peek(node)
