@@ -18,7 +18,7 @@ export const MEMBERSHIP_DEFAULTS: MembershipOptions = {
   ...LIVENESS_DEFAULTS,
   ...COORDINATES_DEFAULTS,
   ...GOSSIP_DEFAULTS,
-  // Programs that join for one job are gone by then. With the session lengths of real networks, most others stay much longer.
+  // Ten minutes. Programs that join for one job are gone by then. With the session lengths of real networks, most other nodes stay much longer.
   probationMs: 600_000,
   // With up to a hundred nodes, their shares differ by at most 15 %. There are still few enough partitions to compare one by one
   // (docs/operate/ring.md).

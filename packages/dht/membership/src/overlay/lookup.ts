@@ -18,7 +18,7 @@ export const PATHS = 4
 /** A request is late after this part of its timeout. */
 export const LATE_AFTER = 1 / 2
 
-/** Kademlia's α: the most requests that a path sends at a time on its way. */
+/** Kademlia's α: the most requests that a path has in flight while it approaches the target. */
 const ALPHA = 4
 
 /** How many nodes of one address range may answer before all of them are distrusted. */
@@ -27,7 +27,7 @@ const PER_RANGE = 2
 /** A node is taken for a liar if it hides this many neighbours. An honest one may have lost one. */
 const HIDDEN = 2
 
-/** How many suspects a lookup asks again. While many nodes join at once, most answers are soon out of date. */
+/** The most suspected liars that a lookup asks a second time. While many nodes join at once, most answers are soon out of date, and look suspicious. */
 const SUSPECTS = 3
 
 /** How many probes each path may send beyond the k nearest nodes. */
@@ -43,7 +43,7 @@ export const WARY_MS = 3_600_000
 const REQUESTS_PER_PATH = 2
 
 /**
- * What the owner knows of a node.
+ * What the node that runs the lookup knows of another node.
  *
  *   home     It has answered before, and is probably still there.
  *   other    It has answered lately, but stores nothing, like a plain kad-dht node.
@@ -63,13 +63,14 @@ export interface LookupInit<Id> {
   readonly paths: number
   /** The size of an honest answer. */
   readonly k: number
-  /** What `Wariness` says. */
+  /** How many probes each path may send beyond the k nearest nodes, from `Wariness.farProbes`. */
   readonly farProbes: number
 }
 
 /**
- * What a node has seen of liars. A lookup that meets only liars looks like any other, so a node cannot wait for evidence: its first lookup
- * probes a little, to find an honest node that exposes them. After it has caught a liar, all its lookups probe much for an hour.
+ * Decides how many extra probes a node's lookups send, from what the node has seen of liars. A lookup that meets only liars looks like any other, so a node
+ * cannot wait for evidence. Its first lookup sends a few probes, to find an honest node that exposes them. After it has caught a liar, all its lookups send
+ * many for an hour.
  */
 export class Wariness {
   #hasLooked = false
@@ -176,10 +177,10 @@ export class Lookup<Id> {
     const candidate = this.#byId.get(id)!
     candidate.state = 'answered'
     candidate.acquaintance = isHome ? 'home' : 'other'
-    // A path that has nobody to ask branches off here, as when a node joins through a single contact.
+    // A path that has nobody to ask also takes this answer. That happens when a node joins through a single contact.
     let heardBy = candidate.askedBy!.bit
     for (const path of this.#paths) if (!this.#candidates.some((one) => isOn(path, one))) heardBy |= path.bit
-    // kad-dht may add the node whose id is the key.
+    // An answer may have k + 1 nodes, because libp2p's kad-dht may add the node whose id is the key.
     const answer = named.slice(0, this.#init.k + 1)
     candidate.named = answer
     for (const other of answer) {
@@ -214,7 +215,7 @@ export class Lookup<Id> {
     return this.#candidates.slice(0, this.#init.k).map(({ id }) => id)
   }
 
-  /** Whether it has heard of k nodes. In a smaller network nobody can be caught lying. */
+  /** Whether the lookup has heard of k nodes. In a smaller network nobody can be caught lying. */
   get isLarge(): boolean {
     return this.#candidates.length >= this.#init.k
   }
@@ -225,7 +226,7 @@ export class Lookup<Id> {
     if (candidate.state === 'asked' || candidate.state === 'late') candidate.state = state
   }
 
-  /** The candidates whose answers the path needs next. None: it has arrived. */
+  /** The candidates whose answers the path needs next. Empty if the path has arrived: its nearest candidate has answered. */
   #headsOf(path: Path): Candidate<Id>[] {
     const heads: Candidate<Id>[] = []
     for (const candidate of this.#candidates) {
@@ -277,7 +278,7 @@ export class Lookup<Id> {
     const { k } = this.#init
     const last = this.#candidates[k - 1]
     if (last === undefined) return undefined
-    // For a node within the radius, all nodes beyond it share a bucket, which may be full.
+    // An honest home within this radius may omit nodes beyond it: for that home they all share one bucket, which may be full.
     const radius = 2 ** Math.floor(Math.log2(last.distance))
     const homes = this.#candidates.slice(0, k).filter((one) => one.named && one.acquaintance === 'home')
     const names = (one: Candidate<Id>, other: Candidate<Id>): boolean => one.named!.includes(other.id)

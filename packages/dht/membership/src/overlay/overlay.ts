@@ -60,19 +60,22 @@ export interface OverlayInit {
 }
 
 export interface ClosestOptions {
-  /** Makes a lookup in any case, which takes no node for granted. */
+  /** Forces a lookup, which also asks the nodes that are known already. */
   readonly isFull?: true
   /** How many of the nearest nodes must be exact, if fewer than usual will do. */
   readonly exact?: number
 }
 
-/** This part of the k nearest nodes is exact. The rest are the nearest that are known. */
+/** The fraction of the k nearest nodes that `closest` finds exactly. The rest of its list are the nearest that are known. */
 export const EXACT = 1 / 2
 
 /** Each bucket needs this many contacts that were seen within `CONTACT_MS`, which is the refresh interval of the Kademlia paper. */
 export const BUCKET_CONTACTS = 2
 const CONTACT_MS = 3_600_000
-/** Finding a key in bucket b takes 2^(b + 1) hashes. With a million nodes, the k nearest fill all further buckets. */
+/**
+ * The most buckets that a node fills by lookups. Finding a key in bucket b takes 2^(b + 1) hashes. With a million nodes, the k nearest fill all further
+ * buckets.
+ */
 const FILLED_BUCKETS = 16
 
 /** Lookups that renew regions start only while fewer than this many run, so that they do not delay those that a caller waits for. */
@@ -99,7 +102,7 @@ interface Search {
   readonly isPatient?: boolean
   /** Checked when the search leaves the queue, because an earlier one may have made it unnecessary. */
   readonly isNeeded?: () => boolean
-  /** Makes it a walk: a single path that proves nothing about a region, and ends as soon as this is true. */
+  /** If present, the search follows a single path, makes no region known, and ends as soon as this returns true. */
   readonly until?: () => boolean
 }
 
@@ -121,7 +124,7 @@ export class Overlay {
     OUTSIDERS
   )
   readonly #bucketTargets = new Map<number, Target | undefined>()
-  /** Each join ends the checks of the one before. */
+  /** Counts the calls of `join`. A new call ends the periodic checks that the previous one started. */
   #joins = 0
   readonly #wariness = new Wariness()
   /** Whether any node has answered a request. */
@@ -278,7 +281,8 @@ export class Overlay {
       distanceOf: (id) => roughDistance(target.position, positionOf(id)),
       acquaintanceOf: (id) => {
         if (isFull) return undefined
-        // Otherwise each of the k neighbours of a new node would ask it once, on a stream of its own.
+        // In a lookup of this node's own position, connected homes count as known. Otherwise each of a new node's k neighbours would ask it once, on a stream
+        // of its own.
         return target === this.#own && roster.get(id)?.connected ? 'home' : this.#acquaintanceOf(id)
       },
       width,
@@ -292,7 +296,8 @@ export class Overlay {
       if (isEnded) return
       isEnded = true
       done(bits)
-      // The only contact may be too slow for a lookup. This node would then never learn of any other.
+      // If no node has ever answered, the only contact may be too slow. The lookup is repeated with a long timeout, or this node would never learn of any
+      // other.
       if (!this.#isAnswered && !isPatient && lookup.heard.length > 0)
         this.#search({ target: this.#own, width: options.k, isFull: true, isPatient: true })
     }
@@ -343,8 +348,8 @@ export class Overlay {
       if (peer === undefined)
         this.#outsiders.set(id, { at: now(), is: named === undefined ? 'silent' : 'other' })
       else peer.hasAnswered ||= named !== undefined
-      // A first dial may fail because a machine is busy, or a relay is not ready. Without the node, this one would take other nodes for
-      // the homes of some keys than everybody else does, and miss their writes. Nodes of the roster are redialled anyway.
+      // A first dial may fail because a machine is busy, or a relay is not ready, so it is retried. Without that node, this one would disagree with all
+      // others about the homes of some keys, and miss their writes. Nodes of the roster are redialled anyway.
       const [pauseMs, ...later] = retries
       if (peer === undefined && named === undefined && pauseMs !== undefined)
         after(

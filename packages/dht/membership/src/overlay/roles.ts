@@ -1,10 +1,11 @@
-// Tells which nodes are only visiting: they take part in the network, but are the home of no key. All nodes have to agree on the homes, so no
-// node judges another. Each declares its own role in its greeting, and greets again when that changes.
+// Decides which nodes are only visiting: they take part in the network, but are the home of no key. All nodes have to agree on the homes, so no node judges
+// another. Each declares its own role in its greeting (the handshake of a connection), and greets again when that changes.
 //
-// A node that holds nothing greets as a newcomer, until the first answer decides: it is a visiting node if the network is established or has
-// agreed on another quorum, and otherwise a home. Both ends read that from the same two greetings, so a visiting node is never a home for a moment.
+// A node that holds nothing greets as a newcomer, until the first answer decides. It becomes a visiting node if the network is established (has had N homes
+// for a while, standing.ts) or has agreed on another quorum, and otherwise a home. Both ends derive that from the same two greetings, so a visiting node is
+// never taken for a home, even briefly.
 //
-// Version 0.3.0 ignores roles. But it makes no node without an address a home, so a visiting node tells it none (network/src/libp2p/identify.ts).
+// Release 0.3.0 ignores roles, but takes no node without an address for a home. So a visiting node tells it no address (network/src/libp2p/identify.ts).
 import { type NodeId, type QuorumSettings, quorumsDiffer } from '@halley/model'
 
 export interface RoleOptions {
@@ -42,7 +43,10 @@ export class OwnRole {
   readonly #onChange: () => void
   #isVisitor: boolean
   #isDecided: boolean
-  /** A visiting node passes this on, because others may join through it before it can judge for itself. */
+  /**
+   * Whether a peer has said that the network is established. A visiting node passes that on, because others may join through it before it can judge for
+   * itself.
+   */
   #wasToldEstablished = false
 
   /** @param isKnownHome whether this node counts the peer among the homes already */
@@ -63,7 +67,7 @@ export class OwnRole {
     return this.#isDecided
   }
 
-  /** A home that has merely restarted does not wait again. */
+  /** What this node says in its greeting to the peer. A known home is not told to wait, because it has merely restarted. */
   claimFor(peer: NodeId): RoleClaim {
     const { isNewcomer, isEstablished } = this.#options
     const role = this.#isVisitor ? 'visitor' : !this.#isDecided && isNewcomer() ? 'newcomer' : undefined

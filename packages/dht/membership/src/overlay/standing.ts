@@ -1,6 +1,6 @@
-// The standing of nodes in the overlay: which are visiting nodes, how long the homes have been there, and what this node itself is. A visiting node
-// takes part, but is the home of no key and the member of no group. Most nodes of an open network stay only briefly, and would take their
-// objects along.
+// Tracks the standing of nodes in the overlay: which are visiting nodes, how long each home has been there, and this node's own role. A visiting node takes
+// part, but is the home of no key and the member of no group. That role exists because most nodes of an open network stay only briefly, and their objects
+// would be lost with them. This node's roles:
 //
 //   probation ──► home ──► leaving
 //   visitor
@@ -10,9 +10,8 @@
 //   leaving     A visiting node again, while it hands over what it holds.
 //   visitor     Its operator has said so.
 //
-// Placement follows only the roles that nodes declare (roles.ts), because all nodes have to agree on it. How
-// long this node has known another decides only what it may decide alone: when to drop an old copy, when to move a group that it leads,
-// and how many nodes to ask before it says that an object does not exist.
+// Placement follows only the roles that nodes declare (roles.ts), because all nodes have to agree on it. How long this node has known another affects only
+// its local decisions: when to drop an old copy, when to move a group that it leads, and how many nodes to ask before it says that an object does not exist.
 import {
   type Deadline,
   HANDOVER_AT_MOST_MS,
@@ -63,7 +62,7 @@ interface Neighbour {
   readonly wasEmpty?: boolean
 }
 
-/** A network is established once N homes have been there for this part of `probationMs`. Nodes that start together need no probation. */
+/** A network is established once N homes have been there for this fraction of `probationMs`. Nodes that start together need no probation. */
 const ESTABLISHED_AFTER = 1 / 5
 
 /** A home that has been there for this multiple of `probationMs` is treated like a node of a private cluster. */
@@ -76,8 +75,8 @@ const FIXTURE_AFTER = 6
 const RESERVE = 2
 
 /**
- * How long a shortage of homes has to last before it ends a probation. A node that has waited longer reacts sooner, so the others usually
- * see that it has, and keep waiting.
+ * How long a shortage of homes has to last before it ends a probation. A node that has been on probation longer reacts sooner. So the others usually see it
+ * become a home, and keep waiting.
  */
 const SHORTAGE_MS = { least: 2_000, most: 12_000 }
 
@@ -91,8 +90,8 @@ const ARRIVAL_MS = 5_000
 const EXPLORE_MS = { short: 1_000, usual: 30_000 }
 
 /**
- * A handover is given up when nothing has moved for `stalled`, or for `lonely` without N other homes, or after `most` in all. One that the
- * operator has asked for may take any time, and stall for `most`.
+ * The timing of a leaving node's handover, which is checked at the interval `every`. It is given up when nothing has moved for `stalled` (for `lonely` if
+ * there are fewer than N other homes), or after `most` in all. A handover that the operator has asked for may take any time, and stall for `most`.
  */
 const HANDOVER_MS = { every: 100, lonely: 4_000, stalled: 10_000, most: HANDOVER_AT_MOST_MS }
 
@@ -101,7 +100,10 @@ const VISITORS = 8_192
 
 const NOBODY: readonly NodeId[] = []
 
-/** Successors may know no node but the one that leaves. It stays for their second lookup, by which they find each other. */
+/**
+ * A leaving node stays this long after a successor has become a home. Successors may know no other node, and find each other through it by their second
+ * lookup.
+ */
 const INTRODUCTION_MS = 2_000
 
 interface Handover {
@@ -236,7 +238,7 @@ export class Standing {
     return before.keys().some((node) => !this.#since.has(node) && isDown(node))
   }
 
-  /** Whether a node that already held copies is met on arrival, or later among the nearest. */
+  /** Whether a newly met home already holds copies. Just after this node's arrival any home counts, and later only the nearest ones. */
   #meetsCopies(neighbours: readonly Neighbour[]): boolean {
     const { self, now } = this.#init
     const own = neighbours.find(({ id }) => id === self)
@@ -246,7 +248,7 @@ export class Standing {
     return nearestTo(own.position, neighbours, ({ position }) => position, BUCKET_SIZE + 1).some(holds)
   }
 
-  /** A node has declared its role. If this one has become a visiting node without asking, the network has found itself established. */
+  /** A node has declared its role. If that is this node, and it became a visiting node without asking, the network is established: its probation begins. */
   declared(node: NodeId, stores: boolean): void {
     const { self, options, now } = this.#init
     if (node !== self) return this.#peerDeclared(node, stores)
@@ -364,7 +366,8 @@ export class Standing {
   get #homeAt(): Millis {
     const [endsAt, shortSince] = [this.#probationEndsAt, this.#shortSince]
     const { least, most } = this.#leaving.size > 0 ? SUCCESSION_MS : SHORTAGE_MS
-    // After all others that wait, and in the order of their hashes, so that no more step in than are needed.
+    // An outvoted node steps in after all other waiting nodes. Outvoted nodes are ordered by the hashes of their ids, so that no more step in than are
+    // needed.
     if (this.#outvotedBy !== undefined) {
       const share = Number.parseInt(sha256(this.#init.self).slice(0, 4), 16) / 0x10000
       return Math.ceil((shortSince ?? Number.POSITIVE_INFINITY) + most + share * (most - least))

@@ -21,10 +21,10 @@ const DOUBT_MS = 600_000
 /** A doubt ends after this time if its only reason is the first peer that answered, which may be the one that is wrong. */
 const FIRST_DOUBT_MS = 60_000
 
-/** For how long a node waits for the first time of a peer. */
+/** For how long a node that has just started waits for the first clock reading from a peer. */
 const UNCHECKED_MS = 5_000
 
-/** A ping that measures only the clock has this id plus the time of its sending. So any number of them can be in flight. */
+/** A ping that measures only the clock has this id plus the time at which it was sent. So any number of them can be in flight. */
 const CLOCK_PING = 2 * TIMED_PING
 
 /** Peers whose samples are kept. */
@@ -35,7 +35,7 @@ export class PeerClocks {
   readonly samples = new Map<NodeId, ClockSample>()
   readonly #ping: (peer: NodeId, id: number) => void
   readonly #askedAt = new LruMap<NodeId, Millis>(PEERS)
-  /** The peers whose samples a jump has discarded, and that are not asked again yet. */
+  /** The peers whose samples were discarded when the wall clock jumped, and that have not been asked again yet. */
   #unasked: NodeId[] = []
   /** The last offset that there was reason to trust, and for how long it overrules the wall clock. */
   #holdover: { readonly offset: Millis; readonly forMs: Millis } | undefined

@@ -99,7 +99,7 @@ export class RoundTrips {
     if (this.#peers.size === 0) this.#dueAt = undefined
   }
 
-  /** A peer sent a ping. A node that has measured nothing yet answers with the origin. Otherwise no node could ever begin. */
+  /** A peer sent a ping. A node that has measured nothing yet answers with its initial coordinate, at zero. Otherwise no node could ever begin. */
   answer(to: NodeId, id: number): void {
     const { send, wall } = this.#init
     const time = id < TIMED_PING ? {} : { wall: wall() }

@@ -1,4 +1,4 @@
-// The one answer to "can the others read this?". A release that adds formats of messages or records has a new protocol
+// Tracks the protocol level of each peer, to decide which formats the other nodes can read. A release that adds formats of messages or records has a new
 // level (dht/model/src/peer-version.ts). A node sends these formats to a peer that `reads` them, and stores them once `readByAll` has that level.
 //
 // A node counts with the level that it announced last, so a downgrade lowers it. The members' levels are stored, so neither their being
@@ -124,7 +124,7 @@ export class PeerVersions {
     const stored = new Map<NodeId, PeerVersion>()
     let readByAll = OWN_FORMS
     for (const [node, version] of this.#members) {
-      // An older node is refused, so a member that returns has at least this level. One that was never met may have no more.
+      // A member counts as at least OLDEST_PEER, because an older node would be refused. One that was never met counts as exactly that.
       readByAll = Math.min(readByAll, Math.max(version?.forms ?? 0, OLDEST_PEER.forms))
       if (version !== undefined && this.#init.cluster !== 'open overlay') stored.set(node, version)
     }

@@ -117,7 +117,7 @@ export class Gossip {
     if (this.#dueAt === undefined || now < this.#dueAt) return
     const { options, prng } = this.#init
     const partner = this.#nextUnasked() ?? this.#choosePartner()
-    // The answer of the last partner has to come before the next one is asked.
+    // While outsiders wait to be asked, rounds are eight times as frequent. They are not simultaneous, because only the last partner's answer is awaited.
     const everyMs = this.#unasked.size > 0 ? options.gossipEveryMs / 8 : options.gossipEveryMs
     this.#dueAt = now + Math.ceil(everyMs * (0.75 + prng.next() / 2))
     if (partner !== undefined) this.#ask(partner)

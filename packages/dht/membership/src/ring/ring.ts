@@ -153,8 +153,8 @@ export class Ring implements Ranges {
   }
 
   /**
-   * The homes of the prefix, if all of its partitions have the same: an empty list if they are not wanted. Otherwise returns undefined,
-   * and the parts of the prefix are added to `found`.
+   * Joins the partitions below a prefix into ranges, recursively. If they all have the same homes, returns these (an empty list if they are not wanted).
+   * Otherwise adds the prefix's ranges to `found`, and returns undefined.
    */
   #join(
     prefix: number,
