@@ -16,7 +16,7 @@ export interface Code extends Extensible {
   readonly isOmitted?: true
   /** An operator has deployed the code in a private cluster (dht/objects/src/budgets/trust.ts). */
   readonly isDeployed?: true
-  /** For the code of a class: the fields that only the object's earlier code had (../upgrade.ts). */
+  /** For the code of a class: the fields that only the object's earlier code had (dht/objects/src/events/upgrade-plan.ts). */
   readonly removed?: RemovedFields
 }
 
