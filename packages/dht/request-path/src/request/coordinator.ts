@@ -27,7 +27,8 @@ import {
   type Quorum,
   type ReadObject,
   raisedQuorum,
-  TransitMap
+  TransitMap,
+  withUnknownOutcome
 } from '@halley/model'
 import type { Objects, ObjectsEffect, ObjectsOptions } from '@halley/objects'
 import type { Replication, ReplicationOptions } from '@halley/replication'
@@ -286,8 +287,12 @@ export class Coordinator {
       !response.ok &&
       response.failure !== OUTCOME_UNKNOWN &&
       hasDoneNothing(open, outcome.failure)
-    )
-      response = { ok: false, failure: this.#marked(open.request, outcome.failure, response.failure) }
+    ) {
+      // A store that the disk has refused may still be there after a crash.
+      const mayAppear = open.effect === 'write' && outcome.failure.code === 'STORAGE_FAILED'
+      const told = mayAppear ? withUnknownOutcome(response.failure) : response.failure
+      response = { ok: false, failure: this.#marked(open.request, outcome.failure, told) }
+    }
     this.#turns.delete(turn)
     this.permissions.ended(turn)
     this.#admission.ended(turn, now, isBusy(response))

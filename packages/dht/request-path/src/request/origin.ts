@@ -88,6 +88,8 @@ interface Route extends Progress {
   mark: string | undefined
   /** A node that was asked earlier fell silent, or its disk failed after it may have sent copies. */
   mayHaveRun: boolean
+  /** A node that declined has said that the request may take effect all the same. */
+  isOutcomeUnknown: boolean
   /** How often permission was granted, and not given back. It is counted apart from `state`, for assertions. */
   grants: number
   readonly cancelTimeout: Cancel
@@ -133,6 +135,15 @@ function isHarmless({ caller: { attempt } }: Route, failure: Failure): boolean {
   const mayHaveWritten = ['TIMEOUT', 'WRITE_QUORUM_UNMET'].includes(failure.code)
   const isFirst = attempt === undefined || attempt.elapsedMs === 0
   return isFirst && !mayHaveWritten && failure.details?.outcome === undefined && isNodesOwn(failure)
+}
+
+/** Whether a later node's failure tells the client more than the refusal of an earlier one. */
+function tellsMore(failure: Failure, earlier: Failure | undefined): boolean {
+  if (failure.code === HEDGE_DECLINED) return false
+  if (earlier === undefined || isLimit(failure)) return true
+  // If the homes are busy, the next node is no home, so they withhold their copies from it.
+  const isOfStranger = earlier.code === 'BUSY' && failure.details?.withheld !== undefined
+  return !isLimit(earlier) && !isOfStranger
 }
 
 export class Origin {
@@ -192,6 +203,7 @@ export class Origin {
       declines: 0,
       mark: undefined,
       mayHaveRun: false,
+      isOutcomeUnknown: false,
       grants: 0,
       cancelTimeout: this.#deadlines.set(until, 'request times out', { id, what: 'timeout' }),
       cancelPing: () => {}
@@ -408,6 +420,8 @@ export class Origin {
       route.state = 'asking'
     }
     if (failure.code === 'STORAGE_FAILED' && mark === undefined) route.mayHaveRun = true
+    if (failure.code === 'STORAGE_FAILED' && failure.details?.outcome !== undefined)
+      route.isOutcomeUnknown = true
     if (route.state === 'direct' && (mark !== undefined || DIRECT_FAILURES.has(failure.code))) {
       if (failure.code === HEDGE_DECLINED)
         this.#init.hints.set(route.request.key, declinedHint(route.request))
@@ -443,9 +457,7 @@ export class Origin {
   /** The node has done nothing, because of a limit or of trouble. declining.ts says how many more are asked. */
   #declined(route: Route, by: NodeId, failure: Failure, mark: string): void {
     const { self, limits, options } = this.#init
-    const isOverLimit = route.refusal !== undefined && isLimit(route.refusal)
-    // A limit tells the client more than the trouble of a later node, which may not even be a home.
-    if (failure.code !== HEDGE_DECLINED && (!isOverLimit || isLimit(failure))) route.refusal = failure
+    if (tellsMore(failure, route.refusal)) route.refusal = failure
     if (mark !== TROUBLE || route.mark === undefined) route.mark = mark
     const { refusal = this.#unreachable(route) } = route
     const most = Math.max(2, options.quorum.n) * (isLimit(refusal) ? 2 : 1)
@@ -536,7 +548,8 @@ export class Origin {
 
   #fail(route: Route, failure: Failure): void {
     if (this.#relocates(route, failure)) return
-    this.#finish(route, { ok: false, failure })
+    const isMisleading = route.isOutcomeUnknown && effectOf(failure) !== 'unknown'
+    this.#finish(route, { ok: false, failure: isMisleading ? withUnknownOutcome(failure) : failure })
   }
 
   #finish(route: Route, response: ClientResponse): void {
