@@ -397,8 +397,7 @@ function Get({ name, handlers, reload }: Part & { readonly handlers: readonly st
         {body !== undefined && (
           <p class="quiet">
             {handlers.includes('onGet') ? 'Its onGet ran' : 'Answered'} at node{' '}
-            <NodeName id={body.coordinator} />, with {grouped(body.usage.instructions)} of 100,000
-            instructions.
+            <NodeName id={body.coordinator} />, with {grouped(body.usage.instructions)} instructions.
           </p>
         )}
       </div>
