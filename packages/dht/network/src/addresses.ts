@@ -1,4 +1,5 @@
-// Validates multiaddrs before libp2p uses them: those from operators, so that a mistake gives one clear message, and those from peers.
+// Validates multiaddrs (libp2p's addresses, such as /ip4/10.0.0.1/tcp/4001) before libp2p uses them: those from operators, so that a mistake gives one clear
+// message, and those from peers.
 import type { PeerId, Transport } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { CODE_P2P, type Multiaddr, multiaddr } from '@multiformats/multiaddr'
@@ -41,7 +42,7 @@ export interface WebSocketEndpoint {
   readonly serverName: string | undefined
 }
 
-/** A host has no character that means something else in a URL. */
+/** The pattern allows no character in the host that has a special meaning in a URL. */
 const WEBSOCKET =
   /^\/(?:ip|dns)([46]?)\/([\w.:-]+)\/tcp\/(\d+)\/(ws|wss|tls(?:\/sni\/([\w.-]+))?\/ws)(?:\/p2p\/\w+)?$/
 
@@ -70,9 +71,8 @@ export function requireListenable(address: Multiaddr, transports: readonly Trans
 }
 
 /**
- * The addresses that a transport can dial. Others are left out if they belong to a peer with such an address, because a node's list of
- * addresses may include those of transports that only it has. Release 0.3.0 took any address with a /tcp port, so beside a usable address
- * such a one stays, and its dial fails.
+ * Returns the addresses that a transport can dial. An undialable address is tolerated if the same peer also has a dialable one, because a node may list
+ * transports that only it has. It is then left out, unless it has a /tcp port: release 0.3.0 accepted those, so it stays, and its dial fails.
  * @throws NetworkError BAD_MULTIADDR for any other address
  */
 export function requireDialable(

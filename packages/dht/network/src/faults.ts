@@ -2,7 +2,7 @@
 //
 // Code that meets an invalid message aborts its stream with the error; libp2p does the same when a protocol handler throws. One middleware
 // watches how every stream ends, so this covers libp2p's own protocols too. Timeouts, resets and lost connections are not faults.
-// Nor is anything that happens in the protocols of a program.
+// Nor is anything that happens in the protocols that the embedding program (the one that runs this node) has added.
 import type { Connection, Libp2p, MessageStream, StreamMessageEvent } from '@libp2p/interface'
 import { messageOf, NetworkError, type NetworkErrorCode } from './errors.ts'
 import { isOwnProtocol } from './protocol.ts'

@@ -24,7 +24,7 @@ export function identityFromBytes(privateKey: Uint8Array): Identity {
   return identityOf(parsePrivateKey(privateKey))
 }
 
-/** The identity for a key that a program brings. @throws NetworkError IDENTITY_INVALID if that is not an Ed25519 private key of libp2p */
+/** The identity for a key that the embedding program supplies. @throws NetworkError IDENTITY_INVALID if that is not an Ed25519 private key of libp2p */
 export function identityFromKey(key: PrivateKey): Identity {
   // Programs without types may pass anything, such as a public key, a peer id or bytes.
   if (typeof key?.sign !== 'function' || typeof key.type !== 'string')

@@ -1,7 +1,7 @@
 // The network over libp2p: implements the `Network` interface (port.ts) by putting these parts together.
 //
 //     cluster/   admits only nodes of the same cluster, and tells homes from visiting nodes
-//     libp2p/    the host: libp2p with Halley's settings, encryption, limits on inbound connections, and what a program adds
+//     libp2p/    the host: libp2p with Halley's settings, encryption, limits on inbound connections, and what the embedding program adds
 //     links/     sends frames, through one long-lived stream for each pair of nodes
 //     reach/     whether others can dial this node; relays for nodes that nobody can dial, and between IPv4 and IPv6
 //     peers/     presence: who is connected, and redials lost peers · directory: their addresses · idle: closes unused connections
@@ -61,7 +61,7 @@ const AGENT = 'halley'
 const REVISION_MS = 10_000
 /** How long a stop waits for the orderly end of connections, in milliseconds. */
 const CLOSE_MS = 300
-/** How long a peer has to answer the probe before it is asked again, in milliseconds. */
+/** How long a peer has to answer the probe (a test read, peers/probe.ts) before it is asked again, in milliseconds. */
 const PROBE_MS = 2_000
 /**
  * How long a node that restarts waits for its first lookup, in milliseconds. A silent peer delays the lookup for seconds. The node dials the
@@ -195,7 +195,7 @@ class Libp2pNetwork implements Network {
   #stopped: Promise<void> | undefined
   #firstJoin: (() => void) | undefined
   #hasMetOthers = false
-  /** Counts the changes of peers and addresses that the roster does not see. */
+  /** Counts the changes of peers and addresses that the roster does not see. It is part of `revision` (port.ts). */
   #changes = 0
 
   constructor(
@@ -268,7 +268,7 @@ class Libp2pNetwork implements Network {
       host.addEventListener(event, () => this.#changes++)
     this.#idle = new IdleConnections(host, tuning, {
       homes: () => this.#presence.connected().filter((peer) => this.#roster.has(peer)),
-      // The members of a ring watch each other. Others could not dial an unreachable node again, except through a relay.
+      // Members of a ring keep idle connections, because they watch each other. So does an unreachable node, which peers could redial only by a relay.
       mayPart: (peer) =>
         cluster?.placement === 'xor' && this.#presence.mayPart(peer) && !reachability.isClosed
     })
@@ -370,7 +370,7 @@ class Libp2pNetwork implements Network {
     this.#gate.declareRole()
     events.onRole?.(this.self, !isVisitor)
     if (isVisitor) return
-    // Nodes of 0.3.0 learn the addresses only now.
+    // A visiting node hides its addresses from nodes of 0.3.0 (libp2p/identify.ts), so it sends them now.
     void this.#host.services.push.push()
     void this.#overlay.join()
   }
@@ -387,7 +387,7 @@ class Libp2pNetwork implements Network {
     await host.handle(DIAL_BACK_PROTOCOL, (...from) => this.#dialBack.accept(host, ...from), few)
     await host.handle(MOVED_PROTOCOL, (...from) => this.#moves.accept(...from), few)
     await host.handle(PARTING_PROTOCOL, (...from) => this.#idle.accept(...from), few)
-    // How much this node relays says nothing about how many peers it reaches through another relay.
+    // The limit is not `relayConnections`, because it also applies to the streams by which this node reaches peers through another relay.
     const many = streamLimit(this.#tuning.maxConnections)
     if (this.#tuning.relayConnections > 0)
       await host.handle(RELAY_PROTOCOL, (...from) => this.#relay.accept(...from), many)

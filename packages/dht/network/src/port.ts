@@ -1,6 +1,6 @@
 // The interface through which the rest of Halley uses a network: a "port", in the sense of ports and adapters.
 //
-// There are two implementations, one over libp2p (`network.ts`) and one in memory for tests (`memory.ts`). Both pass the same tests
+// There are two implementations, one over libp2p (`network.ts`) and one in memory for tests (`test/memory.ts`). Both pass the same tests
 // (`test/conformance.ts`). The port is small on purpose. It sends frames of bytes to nodes, finds the nodes nearest to a key, and tells
 // which nodes are connected. Requests, deadlines and retries belong to the packages above.
 //
@@ -54,8 +54,8 @@ export interface Network {
   neighbours(): { id: NodeId; position: Uint8Array; machine?: string; wasEmpty?: boolean }[]
 
   /**
-   * Changes when the homes in `peers` or `neighbours` do, so that those who poll them can skip work. It also changes every ten seconds, for
-   * all else that these report. Absent for a network in memory.
+   * A number that changes when the homes in `peers` or `neighbours` do, so that a caller who polls those can skip work. It also changes every ten seconds, so
+   * that the caller sees changes of their other fields. Absent for a network in memory.
    */
   readonly revision?: number
 
@@ -168,7 +168,7 @@ export interface NetworkEvents {
   onBootstrapFailed?(address: string, reason: string): void
   /** A peer broke the protocol, and its connection was closed. */
   onFault?(fault: NetworkError): void
-  /** A handler or a topology of the program has thrown. The connection stays open. */
+  /** The embedding program's stream handler, or its topology (libp2p's listener for the peers of a protocol), has thrown. The connection stays open. */
   onHandlerFailed?(failure: NetworkError): void
   /** A peer's cluster settings do not match. Called once for each peer and reason, and again if the mismatch recurs after ten minutes. */
   onMismatch?(clash: ClusterClash): void

@@ -56,7 +56,7 @@ export function streamLimit(streams: number): { maxInboundStreams: number; maxOu
 /** The protocol by which a node asks another one to relay for it, or to connect it with a client of that relay (reach/relay.ts). */
 export const RELAY_PROTOCOL = '/halley/relay/1.0.0'
 
-/** The protocol by which a relay hands a connection to its client. */
+/** The protocol by which a relay hands a connection to its client, the unreachable node that it relays for. */
 export const RELAYED_PROTOCOL = '/halley/relayed/1.0.0'
 
 /** The protocol by which two nodes behind NAT coordinate hole punching (reach/punch.ts). */

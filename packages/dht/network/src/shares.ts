@@ -1,4 +1,4 @@
-// Tells who is charged for a connection, when a limited resource is divided into shares.
+// Tells who is charged for a connection when limited slots, such as those of a relay, are shared fairly. The "holders" are its peer and its IP address.
 import { isIPv6 } from 'node:net'
 import type { Holder } from '@halley/membership'
 import type { Connection } from '@libp2p/interface'

@@ -6,7 +6,7 @@ import { violation } from '../faults.ts'
 import { encodeFrames, readFrames } from '../links/frames.ts'
 
 const MESSAGE_BYTES = 8_192
-/** The most messages of one side: its greeting, and its proofs of the secret. */
+/** The maximum number of messages from one side: its greeting, and its proofs of the secret. */
 const MESSAGES = 2
 
 export class Exchange {

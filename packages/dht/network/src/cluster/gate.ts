@@ -9,7 +9,7 @@
 // All other streams wait until both sides have agreed. If the peer is refused, they fail and the connection is closed. Only libp2p's
 // identify protocol is open to everybody. Pings wait too, because the overlay adds any peer that answers one to its routing table.
 //
-// The protocols of a program wait only if the node requires a secret. Without one, any plain libp2p peer is admitted anyway.
+// The protocols that the embedding program adds wait only if the node requires a secret. Without one, any plain libp2p peer is admitted anyway.
 //
 // Admission only opens the streams. A peer influences this node's cluster id and settings only after it has introduced itself
 // or answered the probe, which shows that it is a node (`enrol`, introduction.ts, ../peers/probe.ts, dht/model/src/quorum-vote.ts).
@@ -18,7 +18,10 @@
 // this node for a member. A libp2p peer without the handshake is admitted as a stranger, unless this node requires a secret.
 //
 // When this node's cluster id changes, it repeats the handshake with its peers. So the nodes of a new cluster converge on one id, in
-// whatever order they start. It does the same when its role changes (roles.ts).
+// whatever order they start. It does the same when its role, home or visiting node, changes (membership/src/overlay/roles.ts).
+//
+// A founder is a node that was there when its cluster id was generated. If it founded that cluster only because it had lost its data folder, a node of its
+// former cluster can "reclaim" it: the founder then adopts the former id (greeting.ts).
 import { randomBytes } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
@@ -123,7 +126,7 @@ export class Gate {
   readonly #role: OwnRole
   readonly #introductions: Introductions
   readonly #keys: readonly Uint8Array[]
-  /** Undefined if the node has no quorum. */
+  /** The peers' vote on N, R and W (dht/model/src/quorum-vote.ts). Undefined if the node has no quorum settings. */
   readonly #vote: QuorumVote | undefined
   readonly #peerStates = new WeakMap<Connection, PeerState>()
   /** The recent mismatches by peer and kind, and when each last occurred. */
@@ -131,7 +134,7 @@ export class Gate {
   /** The peers that were found at bootstrap addresses, by address. */
   readonly #bootstrapPeers = new Map<string, NodeId>()
   #stored: StoredCluster
-  /** Is kept with `#stored`, but its changes concern no handshake in progress. */
+  /** The bootstrap addresses at which this node has met its cluster. They are saved with `#stored`, but held apart: a change of that restarts handshakes. */
   #metAt: readonly string[]
   #founding: NodeJS.Timeout | undefined
   #foundedAt = Number.NEGATIVE_INFINITY
@@ -172,7 +175,7 @@ export class Gate {
     // One middleware serves all protocols, because a program's `use(protocol, …)` replaces the middleware of that protocol.
     this.#host.use(async (stream, connection, next) => {
       if (!this.#guards(stream.protocol)) return next(stream, connection)
-      // A stream that nobody reads would buffer 4 MB.
+      // A waiting stream is paused, because it would otherwise buffer up to 4 MB.
       const mustWait = this.#stateOf(connection).verdict !== true && stream.readStatus === 'readable'
       if (mustWait) stream.pause()
       await this.passed(connection)
@@ -346,7 +349,7 @@ export class Gate {
     await this.#handshake(stream, connection, 0)
   }
 
-  /** @param side 0 if this node started the handshake */
+  /** Exchanges greetings and proofs, admits or refuses the peer, and then updates the roles and the cluster id. @param side 0 if this node started it */
   async #handshake(
     stream: Stream,
     connection: Connection,
@@ -389,7 +392,7 @@ export class Gate {
       if (comparison.is === 'waiting') return this.#wait(other.founder)
       peerState.decide(true)
       if (!this.#role.isDecided && own.role === 'newcomer') {
-        // Before the role changes, so that even the shortest probation does not end.
+        // The vote comes before the role is set below. A node with the wrong quorum must stay a visiting node, however short its probation is.
         this.#vote?.joined(other.agreed)
         this.#checkExclusion()
       }
@@ -408,7 +411,7 @@ export class Gate {
     }
   }
 
-  /** A stranger that runs 0.4.0 or earlier would coordinate with its own quorum, and does not step back by itself. */
+  /** Whether the peer is untrusted, runs 0.4.0 or earlier, and has another quorum than the agreed one. As a home it would coordinate with its own. */
   #isUnfitAsHome(peer: NodeId, { quorum, abstains }: Greeting): boolean {
     return abstains === undefined && quorumsDiffer(quorum, this.#vote?.agreed) && !this.#isTrusted(peer)
   }
@@ -432,7 +435,7 @@ export class Gate {
     const isJoining = id === undefined || direction === 'outbound' || isEmpty()
     // A node that was upgraded from Halley's first release has no id, and follows a node that it knew before.
     const isFollowing = id === FIRST_RELEASE_CLUSTER_ID && known.has(remotePeer.toString())
-    // A node that cannot say so is taken to reclaim this one if it dials soon after the founding.
+    // An older peer cannot send `reclaims`. It counts as reclaiming this node if it dials soon after this node has founded its cluster.
     const isRedialled =
       direction === 'inbound' &&
       this.#stateOf(connection).cannotReclaim === true &&

@@ -76,7 +76,7 @@ export interface Greeting {
   readonly former: readonly string[]
   /** Whether the node is willing to adopt the peer's id. */
   readonly isFree: boolean
-  /** Whether the node is willing if the peer `reclaims` it: it has founded its cluster, perhaps only because it has lost its folder. */
+  /** Whether the node would adopt the id of a peer that `reclaims` it. Set by a founder, which may have begun a cluster only because it lost its folder. */
   readonly isReclaimable?: true
   /** Whether the node used to meet its own cluster at the bootstrap address where it has now found the peer. */
   readonly reclaims?: true
@@ -90,7 +90,10 @@ export interface Greeting {
   readonly quorum?: QuorumSettings
   /** In an open network: the quorum that the homes have agreed on, if any (dht/model/src/quorum-vote.ts). */
   readonly agreed?: QuorumSettings
-  /** Whether `quorum` is no vote. Absent up to 0.4.0, whose nodes heed neither `agreed` nor the quorum of a caller. */
+  /**
+   * Whether the node abstains from the vote on the quorum, so that its `quorum` does not count. Absent up to 0.4.0, whose nodes heed neither `agreed` nor the
+   * quorum of a caller.
+   */
   readonly abstains?: boolean
   /** Whether the node knows a secret, and what it expects of others. */
   readonly secret?: 'optional' | 'required'
@@ -98,7 +101,7 @@ export interface Greeting {
   readonly founder?: string
   /** For a node with a cluster id: the node that generated it, if known. */
   readonly maker?: string
-  /** Absent: the node is a home (roles.ts). */
+  /** Absent: the node is a home (membership/src/overlay/roles.ts). */
   readonly role?: 'visitor' | 'newcomer'
   /** Whether the peer has to wait before it becomes a home, if it is a newcomer. */
   readonly isEstablished?: true

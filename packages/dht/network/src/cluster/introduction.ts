@@ -1,10 +1,10 @@
-// The introduction, with which two nodes begin their handshake (gate.ts). It says what libp2p's identify would, and saves two streams, two
-// signatures and their checks, and four updates of the peer store.
+// The introduction, with which two nodes begin their handshake (gate.ts). It carries what libp2p's identify protocol would, such as the node's addresses and
+// protocols. That saves two streams, two signatures and their checks, and four updates of the peer store.
 //
 //   A ── opens /halley/meeting/2.0.0 ──► B
 //   A ◄──────── introductions ─────────► B        both at once; the greetings follow on the same stream
 //
-// Identify is still used with a peer that lacks this protocol, and if either node runs protocols of a program, whose services may need all
+// Identify is still used with a peer that lacks this protocol, and if either node runs protocols of an embedding program, whose services may need all
 // that identify tells.
 import type { Connection, IdentifyResult, Stream } from '@libp2p/interface'
 import { CODE_P2P, multiaddr } from '@multiformats/multiaddr'
@@ -90,7 +90,8 @@ export class Introductions {
       if (hasMore || other.hasMore) return { stream, exchange, identified: undefined }
       const identified = { ...other.told, peerId: connection.remotePeer, connection }
       this.#host.services.events.safeDispatchEvent('peer:identify', { detail: identified })
-      // A visitor has left this peer out of a push so far (libp2p/identify.ts).
+      // The addresses have changed since the introduction was sent. A visiting node's push skipped this peer, which was not identified yet
+      // (libp2p/identify.ts).
       if (this.#ownAddresses().join() !== addresses.join()) void this.#host.services.push.push()
       return { stream, exchange, identified }
     } finally {

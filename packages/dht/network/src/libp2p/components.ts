@@ -1,5 +1,5 @@
-// Changes what one service of libp2p sees of its host. A service reaches the host only through the components that its factory is given,
-// so this needs no private member.
+// Replaces parts of the libp2p instance (the host) for a single service, such as identify or kad-dht. A service reaches the host only through the components
+// that its factory is given, so this needs no private member.
 import type { StreamHandler, StreamHandlerOptions } from '@libp2p/interface'
 import type { Components } from './types.ts'
 

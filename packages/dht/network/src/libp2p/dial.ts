@@ -3,7 +3,7 @@ import { memoize } from '@halley/model'
 import type { AbortOptions, Connection, Libp2p, PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 
-/** Each request of a lookup needs its peer's id several times. Few are kept, because each keeps a pooled buffer alive. */
+/** A cache of parsed peer ids. Each request of a lookup needs its peer's id several times. Few are kept, because each keeps a pooled buffer alive. */
 export const parsedPeerId = memoize(64, (id: string) => peerIdFromString(id))
 
 /**

@@ -72,7 +72,7 @@ export function encrypter(components: Components): ConnectionEncrypter {
   }
 }
 
-/** Noise gets the messages of the handshake, and nothing that follows them. */
+/** Gives Noise the messages of the handshake, and nothing that follows them. */
 async function passOn(
   messages: number,
   from: ByteStream<MessageStream>,
@@ -86,7 +86,7 @@ async function passOn(
 }
 
 class EncryptedStream extends Layer {
-  /** That of the transport, by which muxer.ts knows a connection. */
+  /** The transport's own `timeline` object, which muxer.ts uses as the key of a connection. */
   override readonly timeline = this.below.timeline
   readonly #sending: Cipher
 
@@ -119,7 +119,7 @@ class EncryptedStream extends Layer {
       const message = this.#sending.encrypt(data.subarray(at, Math.min(at + PLAIN_BYTES, data.byteLength)))
       pieces.push(Uint8Array.of(message.length >> 8, message.length), message)
     }
-    // TCP would report a drain after each piece. Unsent bytes would then collect there, where the limit misses them.
+    // One write for all pieces. TCP would report a drain after each, and unsent bytes would collect in the socket, where UNSENT_BYTES misses them.
     return { sentBytes: data.byteLength, canSendMore: this.below.send(Buffer.concat(pieces)) }
   }
 }

@@ -2,7 +2,7 @@
 //
 // libp2p's own monitor opens a stream for each ping, which takes a dozen messages and two updates of the peer store. And it pings all
 // connections at once, which stalls a node with twenty peers for a tenth of a second. These pings are single frames of the stream
-// multiplexer (yamux), and each connection has its own phase.
+// multiplexer (yamux), and each connection begins at a random time.
 import { setTimeout as pause } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import type { Connection, Libp2p, StreamMessageEvent } from '@libp2p/interface'
@@ -12,7 +12,7 @@ import { hangUp } from '../faults.ts'
 import type { NetworkTuning } from '../options.ts'
 import { byTimeline } from './muxer.ts'
 
-/** A node with more connections than this leaves out three of four pings where other bytes arrive, such as the peer's own pings. */
+/** A node with more connections than this skips three of four pings on a connection that receives other bytes, such as the peer's own pings. */
 const FEW_CONNECTIONS = 20
 const MEASURED_EVERY = 4
 
@@ -26,7 +26,8 @@ export function sendHeartbeats(host: Libp2p, tuning: NetworkTuning): void {
     const giveUp = (error: unknown): void => hangUp(connection, `no answer to a ping: ${messageOf(error)}`)
     const isCrowded = (): boolean => host.getConnections().length > FEW_CONNECTIONS
     beat(connection, tuning, isCrowded, closed.signal).catch(giveUp)
-    // yamux widens the windows of its streams only once it knows the round trip. Each widening is a message, which few connections need.
+    // A connection with bulk data gets an early ping, because yamux widens its flow-control windows only once it knows the round trip. Other connections do
+    // not, since each widening costs a message.
     let bytes = 0
     const stopCounting = onBytesOf(connection, ({ data }) => {
       bytes += data.byteLength

@@ -67,7 +67,7 @@ export interface HostSettings {
   /** The bootstrap addresses that end in a peer id. */
   readonly bootstrap: readonly string[]
   readonly mdns: boolean
-  /** The transports that a program brings. */
+  /** The transports that the embedding program adds. */
   readonly transports?: readonly TransportFactory[]
   readonly services?: ProgramServices
   readonly hooks?: RegistrarHooks
@@ -80,7 +80,7 @@ const ADDRESSES = 8
 const WINDOW_BYTES = 2 ** 21
 const PUSH_MS = 50
 
-/** Streams of a connection besides the relayed ones, of which there may be one for each connection of the node. */
+/** The allowance for a connection's streams that are not relayed. It may also carry one relayed stream for each connection that the node may have. */
 const OTHER_STREAMS = 2 * KAD_STREAMS
 /** libp2p tries only 100 dials at a time. The redialer alone may have 256 that hang, at addresses that a hostile peer has named. */
 const PARALLEL_DIALS = 512
@@ -152,7 +152,7 @@ export async function createHost(settings: HostSettings): Promise<Host> {
     connectionManager: {
       maxConnections: tuning.maxConnections,
       inboundConnectionThreshold: tuning.maxInboundPerSecond,
-      // inbound.ts keeps them below `maxHalfOpen`, and sees only those that libp2p lets through.
+      // inbound.ts enforces `maxHalfOpen`. libp2p's limit is higher, because inbound.ts sees only the connections that libp2p lets through.
       maxIncomingPendingConnections: 2 * tuning.maxHalfOpen,
       maxParallelDials: PARALLEL_DIALS,
       maxDialQueueLength: 2 * PARALLEL_DIALS,
@@ -212,7 +212,7 @@ export async function startHost(host: Host, listen: readonly string[]): Promise<
   }
 }
 
-/** Tells the peers when the program has added or removed a handler. Their topologies would not learn of it otherwise. */
+/** Tells the peers when the program has added or removed a handler. Their topologies (listeners for a protocol's peers) would not learn of it otherwise. */
 function pushProtocols(host: Host): void {
   host.addEventListener('self:peer:update', ({ detail: { peer, previous } }) => {
     if (host.status === 'started' && peer.protocols.join() !== previous?.protocols.join())

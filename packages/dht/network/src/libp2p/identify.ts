@@ -1,7 +1,7 @@
 // libp2p's identify and identify push, which tell peers the addresses of this node.
 //
 // A node of 0.3.0 ignores roles (membership/src/overlay/roles.ts), and takes every peer with an address for a home. So a visiting node tells
-// its addresses only to peers that it has identified as something else. A peer that asks sooner gets an answer without addresses, and a push later.
+// its addresses only to peers that it has identified, and that do not run 0.3.0. A peer that asks sooner gets an answer without addresses, and a push later.
 import { FORMS, parsePeerVersion } from '@halley/model'
 import {
   type IdentifyComponents,

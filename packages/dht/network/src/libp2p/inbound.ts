@@ -12,7 +12,7 @@ import { type Holder, holdersOf, Shares, sourceOf } from '../shares.ts'
 
 /** How long a connection may stay pending: twice the time for which new nodes wait for their cluster's id, by default. */
 const PENDING_MS = 60_000
-/** The streams of a pending connection are paused, so an honest peer sends at most two flow-control windows: half of this. */
+/** The streams of a pending connection are paused, so an honest peer sends at most two flow-control windows, which is half of this limit. */
 const PENDING_BYTES = 2 ** 20
 
 interface Pending {

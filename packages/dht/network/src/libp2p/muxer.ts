@@ -1,8 +1,8 @@
 // The stream multiplexer: libp2p's yamux, with fewer window updates and fewer writes.
 //
 // After every frame that it receives, yamux tells the sender that there is room for more, which doubles the number of messages. Here the
-// updates of a stream are added up until they reach an eighth of the smallest window. The sender can always continue, since it has the rest.
-// That saves 22 % of the CPU time of a lone client's call on three nodes, and about 20 % with 64 clients.
+// updates of a stream are added up until they reach an eighth of the smallest window. The sender can always continue, since it still has the rest of the
+// window. That saves 22 % of the CPU time of a lone client's call on three nodes, and about 20 % with 64 clients.
 //
 // The package has its own copy of yamux in this module (build.js), so that its streams are those of the `@libp2p/utils` that Halley names.
 import type { AbortOptions, MessageStream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface'
@@ -33,7 +33,10 @@ export const byTimeline = new WeakMap<MessageStream['timeline'], Multiplexed>()
 /** The encrypted connections that lead through a relay. */
 export const relayedConnections = new WeakSet<MessageStream>()
 
-/** The smallest window. All that the windows allow queues at a throttled relay, in front of Halley's messages. */
+/**
+ * Relayed streams keep the smallest flow-control window. All the data that their windows allow would queue at a throttled relay, in front of Halley's
+ * messages.
+ */
 const RELAYED_WINDOW_BYTES = 256 * 1024
 
 export function muxer(init: YamuxMuxerInit): () => StreamMuxerFactory {

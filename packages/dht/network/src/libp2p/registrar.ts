@@ -1,4 +1,5 @@
-// Adapts libp2p's registrar, which keeps the handlers and topologies of all protocols, for the protocols of a program:
+// Adapts libp2p's registrar, which keeps the stream handlers and topologies of all protocols. A topology is a listener for the peers that speak a protocol.
+// For the protocols that the embedding program adds, three things change:
 //
 //   - An error of a handler is reported. libp2p would only reset the stream.
 //   - A topology hears only of peers that may use its protocol (cluster/gate.ts).

@@ -1,7 +1,7 @@
-// Adds a program's services to the built-in ones, and keeps their failures from breaking the host.
+// Adds the embedding program's libp2p services to the built-in ones, and keeps their failures from breaking the host.
 //
 // libp2p starts and stops all its components at once, and gives up at the first error. A service that throws would leave the others half
-// started, or keep the sockets from being closed. So its error is held back until the host has finished the step.
+// started, or keep the sockets from being closed. So its error is held back until the host has finished the step, that is, its start or its stop.
 import { isStartable } from '@libp2p/interface'
 import { messageOf, NetworkError } from '../errors.ts'
 import type { Components, ServiceFactories } from './types.ts'

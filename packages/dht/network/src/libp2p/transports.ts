@@ -1,4 +1,4 @@
-// Combines the transports that a program brings with the built-in ones.
+// Combines the transports that the embedding program supplies with the built-in ones.
 import type { Transport } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { messageOf, NetworkError } from '../errors.ts'
@@ -46,7 +46,7 @@ function transportOf(create: TransportFactory, components: Components): Transpor
   throw new Error('it is not a factory of a libp2p transport, such as the result of memory()')
 }
 
-/** Leaves to the preferred transports the addresses that they listen on. */
+/** Makes `transport` skip the addresses on which a preferred transport listens. */
 function after(preferred: readonly Transport[], transport: Transport): Transport {
   const listenFilter = transport.listenFilter.bind(transport)
   const isLeft = (address: Multiaddr): boolean =>

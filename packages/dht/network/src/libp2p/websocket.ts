@@ -52,7 +52,7 @@ class WebSocketListener extends TypedEventEmitter<ListenerEvents> implements Lis
     this.#upgrader = upgrader
     this.#logger = logger
     this.#tuning = tuning
-    // Each handshake in progress listens.
+    // Each handshake in progress adds a listener to this signal, so their number has no limit.
     setMaxListeners(0, this.#closing.signal)
   }
 

@@ -241,7 +241,7 @@ export class Link {
 
   async #readToEnd(channel: Channel): Promise<void> {
     const { stream } = channel
-    // Not earlier: a stream keeps what arrives only while it has no listener at all.
+    // This listener must not be added before the reading begins: a stream buffers what arrives only while it has no listener at all.
     if (this.#parent.isLowPriority)
       stream.addEventListener('message', () => this.#parent.onProgress(this.peer))
     try {

@@ -178,7 +178,7 @@ export class Links implements LinkParent {
       throw new Error('no address is known, and there is nobody to ask')
     }
     let connection = await this.#connect(peer, signal)
-    // A stream that is opened earlier would wait for this, while the peer writes to it already. Frames could then overtake each other.
+    // Admission comes first. A stream opened before it would be held up here, while the peer already writes to it. Frames could then overtake each other.
     await this.#admitted(connection)
     // The peer may have opened a stream while this node dialled.
     if (link.hasStream) return

@@ -13,7 +13,7 @@ import { decodeRequest, decodeResponse, encodeMessage, encodePeer, TYPES } from 
 import { type NamedNodes, peerIdOf } from './named-nodes.ts'
 import type { RoutingTable } from './routing-table.ts'
 
-/** A request has one key. */
+/** The limit on the size of a request, which holds only one key. */
 const REQUEST_BYTES = 16 * 1024
 const RESPONSE_BYTES = 512 * 1024
 
@@ -135,7 +135,7 @@ async function peerWithId(
   table: RoutingTable,
   { peerId, peerStore, addressManager }: Components
 ): Promise<Uint8Array[]> {
-  // Most keys are not ids, which saves their parsing.
+  // A peer id's second byte is the length of the rest. Most keys fail this test, and need not be parsed.
   if (key[1] !== key.length - 2) return []
   try {
     const peer = peerIdOf(key)

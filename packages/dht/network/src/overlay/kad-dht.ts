@@ -73,7 +73,7 @@ export function overlayDht(tuning: NetworkTuning, named: NamedNodes): (component
     }
     const dht = withHandler(
       (inner) => {
-        // Without a topology, kad-dht does not try to add every peer that connects.
+        // This registrar ignores kad-dht's listener for new peers, so kad-dht does not try to add every peer that connects.
         const registrar = { ...inner.registrar, register: async () => '', unregister: () => {} }
         const manager = inner.connectionManager
         const connectionManager: Partial<typeof manager> = {
@@ -91,7 +91,7 @@ export function overlayDht(tuning: NetworkTuning, named: NamedNodes): (component
     const table = new RoutingTable(routingTable)
     routingTableRefresh.afterStart = () => {}
     parts.set(dht, { table, ask: askOnOpenStreams(components, named, timeoutMs) })
-    // In libp2p's `contentRouting`, a program's puts would seem to succeed.
+    // The overlay stores no records, so it is kept out of libp2p's `contentRouting`. There, the embedding program's puts would seem to succeed.
     return Object.defineProperty(dht, contentRoutingSymbol, { value: undefined })
   }
 }

@@ -1,5 +1,5 @@
-// The addresses of the nodes that responses have named. Most of these nodes are never dialled, and an update of libp2p's peer store costs
-// more than a whole response. So an address enters the store only when its node is dialled.
+// A cache of the addresses of the nodes that responses to Kademlia lookups have named. Most of these nodes are never dialled, and an update of libp2p's peer
+// store costs more than a whole response. So an address enters the store only when its node is dialled.
 import { LruMap } from '@halley/model'
 import type { PeerId, PeerStore } from '@libp2p/interface'
 import { peerIdFromMultihash } from '@libp2p/peer-id'
@@ -8,7 +8,7 @@ import { isUsable, PEER_ADDRESSES, withinLimit } from '../addresses.ts'
 import type { NodeId } from '../port.ts'
 import type { NamedPeer } from './kad-messages.ts'
 
-/** The responses of several lookups in a row. A node with one address takes about 300 bytes. */
+/** Enough for the responses of several lookups in a row. A node with one address takes about 300 bytes. */
 const MAX_NODES = 2_048
 
 /** Bytes are kept as Latin-1 text, because a view would keep its whole message alive. */

@@ -11,7 +11,7 @@ import type { AskNearest } from './find-node.ts'
 import { nodePosition } from './nearest.ts'
 import type { RoutingTable } from './routing-table.ts'
 
-/** Most of a lookup's time is spent waiting for other nodes. */
+/** The limit on concurrent lookups. Most of a lookup's time is spent waiting for other nodes. */
 const LOOKUPS_AT_ONCE = 16
 
 interface Contact {
@@ -73,7 +73,7 @@ export class Overlay {
     this.#core.onNewNode(id)
   }
 
-  /** kad-dht's table has no useful limit of its own. */
+  /** The roster has dropped a node to make room. The node leaves kad-dht's table too, which has no useful limit of its own. */
   onEvicted(id: NodeId): void {
     this.#core.onEvicted(id)
     void this.#init.table.remove(parsedPeerId(id))

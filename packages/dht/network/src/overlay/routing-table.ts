@@ -3,7 +3,7 @@
 // kad-dht keeps the buckets, but only Halley adds and removes nodes (peers/presence.ts). kad-dht would dial and ping every node that any
 // response names, add visiting nodes, and keep a node that is gone until 20 others compete for its place.
 //
-// Each entry is kept in the form in which responses name it. kad-dht would read it from the peer store every time, with a lock.
+// Each entry is kept encoded, ready for a response to a lookup. kad-dht would read it from the peer store every time, with a lock.
 
 import { nearestTo } from '@halley/membership'
 import type { PeerId } from '@libp2p/interface'
@@ -13,7 +13,7 @@ import type { RangeBound } from './address-ranges.ts'
 import { encodePeer } from './kad-messages.ts'
 import { nodePosition } from './nearest.ts'
 
-/** kad-dht's table. It asks `RoutingTable.wants` where it would ping a node. */
+/** kad-dht's table. Before it adds a node it would ping it; kad-dht.ts replaces that ping with `RoutingTable.wants`. */
 export interface Buckets {
   add(peer: PeerId): Promise<void>
   remove(peer: PeerId): Promise<void>

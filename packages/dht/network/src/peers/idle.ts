@@ -1,7 +1,7 @@
 // Closes idle connections, so that their number grows only with the logarithm of the network's size.
 //
 // A node with more than `keptConnections` offers to close those that it has not used for `idleMs`, except those to its k nearest neighbours
-// and to two nodes at each greater distance. The peer agrees if it does not need the connection either. Both then know that the other is
+// and to two nodes at each greater distance. The peer agrees if it does not need the connection either. The two have then "parted": both know that the other is
 // not down, and dial again when they have something to send.
 //
 //     A ── {} ──► B        A ◄── {} or { refusal } ── B        A closes the connection
@@ -34,7 +34,7 @@ export class IdleConnections {
   readonly #host: Libp2p
   readonly #tuning: NetworkTuning
   readonly #parent: IdleParent
-  /** The peers that were used since the last sweep, and before it. Sets cost each frame less than a clock would. */
+  /** The peers that were used in the current period, and in the one before. Adding to a set for each frame is cheaper than reading the clock. */
   #used = new Set<NodeId>()
   #usedBefore = new Set<NodeId>()
   #sweptAt = steadyMs()

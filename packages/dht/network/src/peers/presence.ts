@@ -2,8 +2,8 @@
 //
 // A new peer counts as connected when it has reported its protocols and addresses, and belongs to the same cluster (cluster/gate.ts). One that
 // has not introduced itself (cluster/introduction.ts) must also answer a test read (probe.ts). A peer without addresses can send and receive
-// frames, but it does not enter the roster (roster.ts), the list of nodes that may store objects, because nobody could dial it. Nor does a visiting node
-// (membership/src/overlay/roles.ts).
+// frames, but it does not enter the roster (membership/src/overlay/roster.ts), the list of nodes that may store objects, because nobody could dial it. Nor
+// does a visiting node (membership/src/overlay/roles.ts).
 //
 // A lost peer is redialled by both nodes: at once by the node with the smaller id, and a moment later by the other one. So a short
 // interruption does not lead to two connections. A peer whose connection was closed as idle (idle.ts) has parted, and is not lost: it stays
@@ -204,8 +204,8 @@ export class Presence {
   }
 
   /**
-   * Asks a new peer for its protocols, and whether it belongs to the cluster, then adds it to the routing table of the overlay. libp2p
-   * tries each of them only once. A peer on a busy machine may miss that, and would stay unknown for as long as it is connected.
+   * Asks a new peer for its protocols, and whether it belongs to the cluster, then adds it to the routing table of the overlay. Each step is retried, whereas
+   * libp2p would try it only once. A peer on a busy machine may miss that attempt, and would stay unknown for as long as it is connected.
    */
   async #greet(connection: Connection): Promise<void> {
     const { remotePeer } = connection
@@ -330,7 +330,7 @@ export class Presence {
     return true
   }
 
-  /** A relayed peer counts as expected until it is refused. It would be refused again, and so both would dial each other forever. */
+  /** Keeps a relayed peer in `#expected` unless it is refused. Otherwise it would be redialled and refused again, forever. */
   async #expectAdmitted(relayed: Connection): Promise<void> {
     const id = relayed.remotePeer.toString()
     this.#expected.add(id)

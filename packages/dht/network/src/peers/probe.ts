@@ -2,8 +2,7 @@
 // a replica, and get a vote on settings and clocks. So a new peer is first sent a read (the probe), and counts as a node once it has
 // answered.
 //
-// The code that created the network supplies the frames, because the network does not read messages. The probe
-// is answered here, not by that code:
+// The code that created the network supplies the frames, because the network does not read messages. But probes are answered in this file, not by that code:
 // nodes that start together would otherwise wait for each other.
 import type { ProbeFrames } from '../cluster/greeting.ts'
 import type { NodeId } from '../port.ts'

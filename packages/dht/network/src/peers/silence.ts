@@ -7,7 +7,7 @@ import { hangUp } from '../faults.ts'
 import { ping } from '../libp2p/heartbeats.ts'
 import type { NodeId } from '../port.ts'
 
-/** Silence is counted in ticks. A timer that a stall of this node has made late counts once, so the peer is not blamed for that. */
+/** Silence is counted in ticks, ten to a timeout. A tick that is late because this node stalled counts only once, so the peer is not blamed. */
 const TICKS = { ping: 2, hangUp: 9, perTimeout: 10 }
 
 export class Silence {
@@ -24,7 +24,7 @@ export class Silence {
     host.addEventListener('connection:open', ({ detail }) => this.#opened(detail))
   }
 
-  /** The first frame after one from the peer is probably its answer, to which nothing will come back. */
+  /** Starts counting the peer's silence. The first frame sent after one was received does not: it is probably a response, which gets no reply. */
   sent(peer: NodeId): void {
     const ticks = this.#ticks.get(peer) ?? HEARD
     if (ticks < 0) this.#set(peer, ticks === ASKED ? HEARD : 0)
@@ -89,5 +89,8 @@ export class Silence {
 
 const SILENT = 'no answer to frames or to a ping'
 
-/** These mark a peer until the next tick. Deleting it for each frame would make the map rehash all the time. */
+/**
+ * Marks in `#ticks`, until the next tick. HEARD: nothing is awaited from the peer. ASKED: the peer has sent a frame, which this node may answer. Deleting the
+ * entry for each frame would make the map rehash all the time.
+ */
 const [HEARD, ASKED] = [-1, -2]

@@ -4,7 +4,7 @@
 //     A ── { to: B } ──► bridge ── { from: A } ──► B (IPv6)               the bridge dials B first, if the two are not connected
 //
 // A node tries bridges only after a dial has failed, and only if the peer has an IP version in which this node has no connection. So B needs
-// neither a reservation nor further addresses, and a direct route is always preferred.
+// neither to be a client of the relay nor to have further addresses, and a direct route is always preferred.
 import { steadyMs } from '@halley/clock'
 import { type Connection, isPeerId, type Libp2p, type PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
@@ -24,7 +24,7 @@ type Dial = Libp2p['dial']
 
 /** How many bridges one dial tries. */
 const BRIDGES = 3
-/** How long a bridge dials for another node, which waits for five seconds, and for how many at a time. */
+/** How long a bridge dials on behalf of another node, which itself waits five seconds. MAX_DIALS limits how many such dials run at a time. */
 const DIAL_MS = 3_000
 const MAX_DIALS = 64
 /** How long a dial that found no bridge is reported. */

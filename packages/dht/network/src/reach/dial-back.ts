@@ -35,7 +35,7 @@ export class DialBack {
   /** The peers whose dial this node expects, each with the connection on which it has asked. */
   readonly #expected = new Map<NodeId, Connection>()
 
-  /** Ends a dial at both ends when the identities are proved. As a connection, it would be given streams in the moment before its end. */
+  /** Ends a dial-back on both sides as soon as the peer ids are proved. If it became a connection, libp2p would put streams on it just before it ends. */
   readonly gater: ConnectionGater = {
     denyInboundEncryptedConnection: (peer) => {
       const asked = this.#expected.get(peer.toString())

@@ -6,7 +6,7 @@ import { LruMap } from '@halley/model'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Endpoint } from './messages.ts'
 
-/** As many as a node usually may have connections. */
+/** The size of the cache `#towards`: a node's usual limit on connections. */
 const CACHED = 1_024
 
 export class OwnNetworks {

@@ -32,7 +32,7 @@ const OPEN_MS = 600_000
 const CLOSED_MS = 60_000
 const CHECK_MS = 5_000
 
-/** A peer that has tried to dial this node. */
+/** The result of one peer's attempt to dial this node. */
 export interface DialBackResult {
   readonly isOpen: boolean
   /** Where this node was dialled back. */
@@ -114,7 +114,8 @@ export class Reachability {
       return isEarly && this.#eligible.areLocal ? undefined : verdict
     }
     if (this.#directAddresses().length === 0) return false
-    // Nobody can dial back at a proxy, or with a transport of the program. Peers come through a proxy from an address that is near.
+    // No dial-back is possible behind a proxy, or with the embedding program's own transport, so an inbound connection is the proof. It must come from
+    // another network, unless the operator has announced an address: connections through a proxy seem to be local.
     const isProof = ({ direction, remoteAddr }: Connection): boolean =>
       direction === 'inbound' && (this.#announced.length > 0 || !this.#isNear(remoteAddr))
     return [...this.#peers.keys()].some(isProof) || undefined

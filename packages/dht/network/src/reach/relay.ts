@@ -160,7 +160,7 @@ export class Relay {
     from.addEventListener('message', ({ data }) =>
       guarded(() => {
         if (to.writeStatus !== 'writable') return
-        // A paused stream hands over its whole window at once. Forwarding that would be followed by seconds of silence.
+        // Data is forwarded in pieces. A resumed stream delivers its whole window at once, and the throttle would follow that with seconds of silence.
         const rest = new Uint8ArrayList(data)
         while (rest.byteLength > 0 && from.readStatus !== 'paused') {
           const piece = cut(rest, PIECE_BYTES)
@@ -173,7 +173,7 @@ export class Relay {
         if (rest.byteLength > 0) from.unshift(rest)
       })
     )
-    // Unlike `remoteCloseWrite`, this follows the bytes that a paused stream still holds. A stream that was cut off also ends.
+    // Unlike `remoteCloseWrite`, `end` comes after the bytes that a paused stream still holds. It also comes for a broken stream, hence the check.
     from.addEventListener('end', () => from.status === 'open' && end())
     return new Promise((resolve) => {
       const closed = (error?: Error): void => {
@@ -182,7 +182,7 @@ export class Relay {
         setTimeout(() => to.abort(new Error('the other end is gone')), RELAY_ANSWER_MS).unref()
         resolve()
       }
-      // Events from the time of the handover do not come again.
+      // A stream may have closed during the handover, before these listeners were added.
       if (from.remoteWriteStatus === 'closed') closed(new Error('the peer has left during the handover'))
       else from.addEventListener('close', ({ error }) => closed(error))
     })

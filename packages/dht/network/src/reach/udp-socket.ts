@@ -67,7 +67,7 @@ export class UdpSocket {
   /**
    * Sends to all these addresses until the peer answers at one of them. Undefined if a router blocks all of them.
    *
-   * Each node has a token of its own. The peer's private address may be that of this node as well, and it must not answer itself.
+   * Each node has a token of its own, so that this node does not answer its own probes. It may have the same private address as the peer.
    */
   async probe(
     addresses: readonly Endpoint[],
