@@ -1,10 +1,14 @@
 // Tells new homes which keys may still exist at nodes that are missing. outages.ts calls that a doubt. A new home has never met the missing nodes, and would
 // otherwise answer "not found" for those keys.
 //
-// A node tells each neighbour its doubts: which nodes are missing, since when, and which keys they held. On an open network, the teller is believed only for
-// the keys of which it is a home, or was one before the newcomers came. It could make requests for those keys fail anyway.
+// Each node sends its doubts to its neighbours (its "heirs"): which nodes are missing, since when, and which ranges of keys ("spans") they held.
 //
-// Nodes that join together cannot see which of their neighbours are newcomers too. So a newcomer that is told a doubt tells its neighbours that it is new.
+// In a private cluster the receiver believes a doubt at once. On an open network the sender (the "teller") may lie, so its doubt is only a claim. The
+// receiver believes a claim only for the keys of which the teller is a home, or was one before newer nodes joined. A lie about those keys gains nothing,
+// because their home could make requests for them fail anyway.
+//
+// To judge a claim, the receiver must therefore know which neighbours are newer than the teller. Nodes that join together cannot see that of each
+// other. So a newcomer that receives a claim tells its neighbours that it is new.
 import {
   type Deadline,
   type Failure,
@@ -73,7 +77,8 @@ export const HOMES_MISSING: Failure = {
 
 /**
  * A notice about outages. It is sent as a `failed` message with the id 0, which answers no RPC, so earlier releases of Halley ignore it
- * (docs/internals/wire.md).
+ * (docs/internals/wire.md). The kinds: `left`, the sender has handed over its copies; `lost`, an operator has given up the missing nodes;
+ * `ask` and `tell`, a request for advice and its response (outages.ts); `doubt`, one doubt; `new`, the sender is a newcomer; `volatile`, it has no data folder.
  */
 export function notice(
   kind: 'left' | 'lost' | 'ask' | 'tell' | 'doubt' | 'new' | 'volatile',
@@ -86,10 +91,10 @@ export function notice(
   }
 }
 
-/** A node meets its neighbours within this time, and their advice ends its mistaken doubts. */
+/** How long a node waits before it sends doubts or judges claims. By then it has met its neighbours, and their advice has ended mistaken doubts. */
 const SETTLING_MS = 5_000
 
-/** A claim is judged again for this long, as neighbours say that they are new. */
+/** A claim is judged again for this long, because more neighbours may say that they are new. */
 const CLAIM_MS = 30_000
 
 /** A node says that it is new for this long. */
@@ -101,7 +106,7 @@ export const DOUBTS_OF_A_NODE = 16
 /** The maximum number of spans in a doubt: as many as fit into a detail of a failure. */
 export const SPANS = 250
 
-/** Neighbours whose claims, or whose word that they are new, are remembered. */
+/** The limit on remembered claims, and on remembered neighbours that have said that they are new. */
 const TELLERS = 256
 
 export class Inheritance {
@@ -112,7 +117,7 @@ export class Inheritance {
   #heirs = new Map<NodeId, { readonly cameAt: Millis; told: readonly string[] }>()
   #passAt: Millis | undefined
   #claims: Claim[] = []
-  /** Until when each neighbour counts as new by its own word. */
+  /** Until when each neighbour counts as new, because it has said so. */
   readonly #newcomers = new LruMap<NodeId, Millis>(TELLERS)
   #saysNew = false
 
@@ -131,7 +136,7 @@ export class Inheritance {
     this.#heirs = new Map(others.map(({ id }) => [id, this.#heirs.get(id) ?? { cameAt: now(), told: [] }]))
   }
 
-  /** Schedules the passing on of this node's doubts. */
+  /** Schedules the next `tick`, which judges the claims and sends this node's doubts. */
   wake(): void {
     this.#passAt ??= this.#init.now() + SETTLING_MS
   }
@@ -141,7 +146,10 @@ export class Inheritance {
     return this.#claims.some(({ doubt, isJudged }) => !isJudged && covers(doubt.spans, key))
   }
 
-  /** A node has told a doubt. @param word undefined if this node has not known the sender as a home */
+  /**
+   * Handles a `doubt` notice: inherits the doubt from a trusted node, and otherwise keeps it as a claim.
+   * @param word undefined if this node has not known the sender as a home
+   */
   claimed(from: NodeId, word: Word | undefined, details: Failure['details']): void {
     const { options, standings, isRestarted, isNews, inherit, now, wall, send } = this.#init
     const doubt = readDoubt(details, wall())
@@ -159,6 +167,7 @@ export class Inheritance {
     this.#judge(this.#claims.slice(-1))
   }
 
+  /** Handles a `new` notice. Tellers may then count as former homes of more keys, so the claims are judged again. */
   saidNew(node: NodeId): void {
     if (!this.#heirs.has(node) || this.#newcomers.get(node) !== undefined) return
     this.#newcomers.set(node, this.#init.now() + NEW_MS)
@@ -196,6 +205,7 @@ export class Inheritance {
     }
   }
 
+  /** Inherits the part of each claim that lies in the teller's own ranges. Those are computed without the nodes that joined after the teller. */
   #judge(claims: readonly Claim[]): void {
     const { self, standings, n, inherit, now } = this.#init
     if (this.#isWithin(SETTLING_MS)) return
@@ -233,6 +243,7 @@ function readDoubt(details: Failure['details'], wall: Millis): Doubt | undefined
 
 // ── spans ──
 
+/** The key ranges that `self` would be a home of, if these were all nodes. */
 export function rangesAmong(self: NodeId, nodes: readonly (Placed & { machine?: string })[]): XorRanges {
   const bytesOf = (word: Word) => Uint8Array.of(word >>> 24, word >>> 16, word >>> 8, word)
   return new XorRanges(

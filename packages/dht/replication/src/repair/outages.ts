@@ -1,27 +1,28 @@
-// Remembers when all homes of some keys went away together (an outage), so that this node does not answer "not found" for those keys. Such keys are "in
-// doubt". The overlay cannot tell: it forgets a silent node within a minute, and a node that restarts knows only those that it has met since.
+// Keeps this node from answering "not found" for a key whose copies are all on nodes that are down.
 //
-// At each change of its neighbours, the node keeps the list of the former homes, called a view. The view is open until the node has caught up, that is, until
-// it has compared its copies with the new homes. A home that goes meanwhile may not have passed its copies on. Each home in a view has a fate:
+// Example: A, B and C are the homes of a key, and lose power together (an outage). This node becomes a home in their place, but has no copy. It must
+// answer that the key may exist (HOMES_MISSING): the key is "in doubt". The overlay cannot tell this, because it forgets a silent node within a minute,
+// and a restarted node knows only the nodes that it has met since. So this file remembers the former homes.
+//
+// Views. Whenever its neighbours change, the node saves the list of the homes before the change, called a view. The view is open until the node has
+// caught up, that is, compared its copies with the new homes. A home that goes while the view is open may not have passed its copies on. Each home in
+// a view is named by the first 32 bits of its position (a `Word`), and has a fate:
 //
 //   stayed ──goes while the view is open──► missing ──returns──► returned, and the view opens again
 //                                              └──has handed over, or a neighbour knows better──► replaced
 //
-// A key is in doubt while all its N homes in some view are missing, and the outsider too if they share a machine (home-ranges.ts).
-// So nodes that fail one after the other leave no doubt.
+// The rule. A key is in doubt while all its N homes in some view are missing. If those homes share a machine, the nearest node on another machine has
+// a copy too (home-ranges.ts), and must be missing as well. Nodes that fail one after the other cause no doubt, because each view closes in between.
 //
-// After a restart, all homes of the last view count as missing. Any W of them may have kept running longer than this node, and acknowledged writes. So at
-// first W missing nodes near a key are enough for a doubt. The same holds for W of a key's homes in a view that was open when the node stopped ("wary"),
-// because the other homes may lack a write.
-//
-// A node that was off or cut off cannot tell which of its missing homes were replaced meanwhile. It asks the neighbours that it was apart from (advisers).
-//
-// A new home has no view of those before it, so it inherits their doubts (inheritance.ts): as views that cover only some keys.
-//
-// Missing nodes of a private cluster that have no data folder ("volatile") cause no doubt, since their copies cannot return. They announce this when they
-// meet a node, because they hand nothing over.
-//
-// An operator can declare the missing homes lost. The notice of that is believed only from a node that may bypass handlers anyway.
+// Special cases:
+// - Restart. All homes from before the restart count as missing until they are seen again. Any W of them may have outlived this node, and acknowledged
+//   writes. So for the first ten minutes, W missing nodes near a key put it in doubt.
+// - A view that was open when this node stopped is "wary": W missing homes of a key are enough there too, because its other homes may lack a write.
+// - Advice. A node that was off or cut off cannot tell which missing homes were replaced meanwhile. It asks the neighbours that it was apart from.
+// - A new home never saw the former homes. Its neighbours send it their doubts (inheritance.ts), which it keeps as "inherited" views of some keys.
+// - In a private cluster, a node without a data folder ("volatile") causes no doubt, since its copies cannot return. It tells each new neighbour that
+//   it is volatile, because it hands nothing over when it leaves.
+// - An operator can declare the missing homes lost (`giveUp`). The notice of that is accepted only from a node that may bypass handlers anyway.
 import {
   type Deadline,
   earliest,
@@ -100,30 +101,33 @@ interface View {
   closesAt: Millis | undefined
   /** If the node stopped while the view was open: until when W missing homes are enough for a doubt. */
   readonly waryUntil?: Millis
-  /** Whether the view was open at the last change of neighbours. Then only the nodes that have gone since have to be checked. */
+  /** Whether the view was open at the last change of neighbours. Then `#follow` has to check only the nodes that have gone since. */
   isFollowing?: boolean
   /** Whether this node had met all its neighbours when the view began. Any node outside the view has then come later, and cannot advise. */
   readonly isComplete?: boolean
-  /** Only in an inherited view: the keys that it covers, and the node that told of it first. */
+  /** Only in an inherited view: the ranges of keys that it covers. `teller` is the node that first sent the doubt. */
   spans?: readonly Span[]
   readonly teller?: NodeId
   /** The last result of `#doubtOf`, and the missing homes that it was computed for. */
   doubt?: { readonly of: string; readonly doubt: Doubt }
 }
 
-/** A view has this many nodes, the nearest to this one. Readers ask it only for keys near it. */
+/** A view has at most this many nodes, the nearest to this node. That is enough, because reads come here only for keys near this node. */
 const VIEW_NODES = 64
 
-/** The most views of this node's own. It keeps as many inherited ones. */
+/** The limit on the views that this node has saved itself, and separately on inherited views. */
 const VIEWS = 64
 
-/** A node has met all its neighbours after this time. Two nodes notice the same outage within it. */
+/** A node has met all its neighbours after this time. Two reports of the same outage differ by less than this time. */
 const MEETING_MS = 60_000
 
-/** Changes within this time share a view. */
+/** Changes of neighbours within this time share a view. */
 const TOGETHER_MS = 250
 
-/** How often an open view is checked, and for how long. Under constant churn a node may never catch up. */
+/**
+ * `every`: how often an open view is checked. `most`: when it closes anyway, since under constant churn a node may never catch up. `handover`: how long an
+ * inherited view stays open after a home has returned, so that the home can hand over its copies.
+ */
 const OPEN_MS = { every: 1_000, most: 600_000, handover: 60_000 }
 
 /** Slow neighbours come and go every second, and keep all views changing. So after storing more than a few views, the node pauses before the next store. */
@@ -136,10 +140,10 @@ const RESTART_MS = 600_000
 /** How many of the nearest neighbours are asked for advice. Only the nearest have known the same nodes. */
 const ADVISERS = 10
 
-/** The homes that fit into a detail of a failure, which is cut off after 4,096 characters. */
+/** The most homes in a `tell` notice. A notice is sent as a failure (inheritance.ts), and each detail of that is cut off after 4,096 characters. */
 const TOLD_HOMES = 372
 
-/** A neighbour's advice counts only if it has been in touch this much longer than the view's age, since its answer takes time. */
+/** A neighbour's advice counts only if it has been a home (`#inTouchAt`) since before the view began. This margin allows for the message's travel. */
 const TRANSIT_MS = 1_000
 
 /** The notice with which a leaving node says that it has handed over all its copies. */
@@ -149,7 +153,7 @@ export class Outages {
   readonly #init: OutagesInit
   readonly #inheritance: Inheritance
   #views: View[] = []
-  /** The homes that are up, the nearest first. Undefined until the first report. */
+  /** The homes that are up, the nearest first. Undefined until the first `update`. */
   #present: readonly Placed[] | undefined
   /** The names (words) of the nodes of recent views. They are remembered because a node is no neighbour any more when its `left` notice arrives. */
   readonly #words = new LruMap<NodeId, Word>(4 * VIEW_NODES)
@@ -161,7 +165,7 @@ export class Outages {
   readonly #volatile = new LruMap<NodeId, NodeId>(4 * VIEW_NODES)
   /** The homes before the restart, until a neighbour shows that the network has kept running. */
   #restart: View | undefined
-  /** Since when this node has been a home among others, without the doubts of a restart. */
+  /** Since when this node has been "in touch": a home that sees other homes, and is past the doubts of its restart. */
   #inTouchAt: Millis | undefined
   /** When an operator last gave the missing homes up, by the wall clock. */
   #givenUpAt = Number.NEGATIVE_INFINITY
@@ -183,7 +187,7 @@ export class Outages {
   }
 
   /**
-   * The homes that are up have changed.
+   * Called when the set of homes that are up has changed. Opens a view of the former homes, updates the fates in all views, and asks new neighbours for advice.
    * @param settledAt when a stand-in begins to take the place of a node that has just gone
    */
   update(neighbours: readonly Neighbour[], settledAt: Millis): void {
@@ -227,7 +231,7 @@ export class Outages {
     this.#store()
   }
 
-  /** Whether an object under this key may exist at nodes that are missing. */
+  /** Whether an object under this key may exist at nodes that are missing. Checks the restart, then neighbours' unjudged claims, then each view. */
   doubts(key: Key): boolean {
     const { n } = this.#quorum
     const listOf = ({ homes }: View): Word[] =>
@@ -245,7 +249,9 @@ export class Outages {
       if (!this.#isOutage(view)) return false
       const list = listOf(view)
       const machine = this.#machines.get(list[0] as Word)
+      // The nearest node on another machine than the first home. If it is not among the first N, it has an extra copy.
       const elsewhere = n > 1 ? list.findIndex((word) => this.#machines.get(word) !== machine) : -1
+      // A returned node that is no longer a home of the key has yet to hand over its copy.
       const isAwaited = (word: Word): boolean =>
         isMissing(word) || (returning(view).includes(word) && !this.#isHomeOf(key, word))
       return list.every((word, at) => (at >= n && at !== elsewhere) || isAwaited(word))
@@ -281,7 +287,7 @@ export class Outages {
     for (const view of this.#views) for (const word of view.missing) setFate(view, word, 'replaced')
   }
 
-  /** Returns false if the message is no notice about outages. */
+  /** Handles a notice about outages (see `notice` in inheritance.ts for the kinds). Returns false for any other message. */
   receive(from: NodeId, message: Message): boolean {
     if (message.type !== 'failed' || message.id !== 0 || message.failure.code !== HOMES_MISSING.code)
       return false
@@ -301,7 +307,7 @@ export class Outages {
     return true
   }
 
-  /** Undefined before the first report of neighbours. */
+  /** What to keep on disk. Undefined before the first `update`. */
   get stored(): StoredOutages | undefined {
     if (this.#present === undefined) return undefined
     return {
@@ -342,6 +348,7 @@ export class Outages {
 
   // ── views ──
 
+  /** After a restart: loads the stored views, and adds one in which all former homes are missing. */
   #restore(closesAt: Millis): void {
     const { stored } = this.#init
     if (stored === undefined) return
@@ -353,6 +360,7 @@ export class Outages {
     this.#views.push(this.#restart)
   }
 
+  /** Adds a view of these former homes, or extends the latest view if it has only just begun. At the limit, an old view is dropped. */
   #open(homes: readonly Word[], closesAt: Millis): void {
     const own = this.#views.filter(({ spans }) => spans === undefined)
     const latest = own.at(-1)
@@ -367,6 +375,7 @@ export class Outages {
     this.#views.splice(this.#views.indexOf(harmless ?? (own[0] as View)), 1)
   }
 
+  /** Updates the fates of a view. @param up the homes that are up now @param gone those that went at this change */
   #follow(view: View, up: ReadonlySet<Word>, gone: readonly Word[]): void {
     const isOpen = view.closesAt !== undefined
     if (isOpen)
@@ -384,13 +393,14 @@ export class Outages {
     }
   }
 
-  /** Whether enough homes are missing that some key may have lost all. */
+  /** Whether enough homes are missing that some key may have lost all its copies. */
   #isOutage(view: View): boolean {
     const awaited = [...view.missing, ...returning(view)]
     const isRecent = awaited.length >= this.#quorum.n && this.#ageOf(view) < this.#init.options.outageMs
     return isRecent && this.#durable(awaited).length > 0
   }
 
+  /** These nodes, without the volatile ones. */
   #durable(words: readonly Word[]): Word[] {
     const volatile = new Set([...this.#volatile.values()].map((id) => this.#words.peek(id)))
     return words.filter((word) => !volatile.has(word))
@@ -400,7 +410,10 @@ export class Outages {
     return this.#init.standings.largerQuorum ?? this.#init.options.quorum
   }
 
-  /** How many missing nodes may have taken a write since this one stopped. With R + W <= N, the operator has accepted that reads miss writes. */
+  /**
+   * How many missing nodes cause a doubt after a restart: W, which is enough to have taken a write. With R + W <= N it is N, because the operator has
+   * accepted that reads miss writes.
+   */
   get #enoughMissing(): number {
     const { n, r, w } = this.#quorum
     return r + w > n ? w : n
@@ -453,6 +466,7 @@ export class Outages {
 
   // ── inheriting ──
 
+  /** The doubts to send to new homes, counting only nodes that have been gone for `ageMs`. Undefined if there is no outage at all. */
   #doubtsOlderThan(ageMs: Millis): Doubt[] | undefined {
     const outages = this.#views.filter((view) => this.#isOutage(view))
     if (outages.length === 0) return undefined
@@ -486,8 +500,8 @@ export class Outages {
   }
 
   /**
-   * Whether a doubt may tell this node something new. A node that was a home at that time has seen for itself what became of the nodes that it knew. But it
-   * may have come just after the crash of nodes that it never knew.
+   * Whether a neighbour's doubt may be new to this node. If this node was already in touch when the doubt began, it saw for itself what became of the nodes
+   * that it knew. A margin applies if the doubt names unknown nodes, which may have crashed just before this node came.
    */
   #isNews({ at, missing }: Doubt): boolean {
     const known = new Set(this.#words.values())
@@ -495,6 +509,7 @@ export class Outages {
     return this.#inTouchMs <= this.#init.wall() - at + unnoticedMs && at > this.#givenUpAt
   }
 
+  /** Keeps a neighbour's doubt as an inherited view, or adds its keys to the view of the same outage. */
   #inherit({ at, missing, spans }: Doubt, teller: NodeId): void {
     if (spans.length === 0 || at <= this.#givenUpAt) return
     const inherited = this.#views.filter((view) => view.spans !== undefined && this.#isOutage(view))
@@ -535,7 +550,7 @@ export class Outages {
     return this.#inTouchAt === undefined ? 0 : this.#init.now() - this.#inTouchAt
   }
 
-  /** Answers `ask` with the homes that this node has or misses. Any other home was replaced, or went before this node came. */
+  /** Answers `ask` with the homes that are up or missing, as this node sees them. Any other home was replaced, or went before this node came. */
   #tell(to: NodeId): void {
     this.#noteInTouch()
     if (this.#inTouchAt === undefined) return
@@ -545,6 +560,7 @@ export class Outages {
     this.#init.send(to, notice('tell', { inTouchMs: this.#inTouchMs, homes: [...homes].join(' ') }))
   }
 
+  /** Takes a neighbour's advice: a missing home that the neighbour does not list has been replaced. */
   #told(by: Word, inTouchMs: Millis, homes: readonly Word[]): void {
     for (const view of this.#views) {
       if (!this.#mayAdvise(by, view) || !(inTouchMs > this.#ageOf(view) + TRANSIT_MS)) continue
@@ -555,7 +571,7 @@ export class Outages {
   }
 }
 
-/** The homes of an inherited view that have just returned. Newcomers may have displaced them, and have yet to get their copies. */
+/** The homes of an inherited view that have just returned. New homes may have taken their place, and have yet to receive the copies from them. */
 function returning({ spans, closesAt, homes }: View): Word[] {
   if (spans === undefined || closesAt === undefined) return []
   return [...homes.keys()].filter((word) => homes.get(word) === 'returned')
