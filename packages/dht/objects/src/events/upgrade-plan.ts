@@ -1,9 +1,11 @@
 // Plans the upgrade of an instance to a new version of its class: which fields are new, renamed or lost. The node makes the plan, and the compiled class
 // applies it. This file also has the types that the two exchange.
 //
-// A field that is absent from a state may be new, and need its initial value. Or it may be "used up": a method has deleted it, or set it to undefined. The
-// state cannot tell which. So the node runs the constructors of both versions (trials) to learn their fields. An instance also remembers the fields that its
-// earlier versions had (`removed`).
+// A field that is absent from a state may be new, and need its initial value. Or it may be "used up": a method has deleted it, or set it to undefined, so
+// it must stay absent. The state cannot tell which. So the node learns the fields of both versions from a dry run of each constructor (a "trial").
+//
+// An instance also remembers the fields that earlier upgrades took out of its class (`removed`). Example: version 1 has `balance = 100`, version 2 drops
+// the field, and version 3 declares it again. Treating `balance` as new would silently reset it to 100, so the plan lists it as `lost`.
 import {
   classNameOf,
   decodeValue,
@@ -28,15 +30,15 @@ export function isEarlierClass(code: string): boolean {
 export interface ClassFields {
   /** The fields that get an initial value. */
   readonly valued: readonly string[]
-  /** The fields that are declared without one. */
+  /** The fields that are declared without an initial value. */
   readonly empty: readonly string[]
-  /** The fields that the source shows may be absent. */
+  /** The fields that may be absent, according to the source of the class. */
   readonly optional: readonly string[]
   /** The accessors that have a setter. They keep a value somewhere else, such as in a row. */
   readonly setters?: readonly string[]
   /** Whether the author has written an onUpgrade or a migration. */
   readonly hasOnUpgrade?: boolean
-  /** Why there are no initial values. */
+  /** Why the trial yielded no initial values, if it failed. */
   readonly failure?: string
 }
 
@@ -44,7 +46,7 @@ export interface ClassFields {
 export type UpgradePlan = {
   /** All fields of the new version. */
   readonly fields: string[]
-  /** The fields that get their initial values. */
+  /** The new fields, which get their initial values. */
   readonly added: string[]
   readonly renamed: [from: string, to: string][]
   /** The fields that are declared again after an earlier upgrade removed their values. The upgrade fails unless onUpgrade sets them. */
@@ -52,8 +54,8 @@ export type UpgradePlan = {
   /** The fields that were accessors in the former version. The upgrade fails unless onUpgrade sets them. */
   readonly converted: string[]
   /**
-   * The fields in `lost` and `converted` whose old value cannot be in another field. Unless it may be in a row, they get their initial values, with a
-   * warning.
+   * The fields in `lost` and `converted` whose old value cannot have moved to another field, because no field leaves the class. If the instance has no rows
+   * either, these do not fail the upgrade: they get their initial values, with a warning.
    */
   readonly unkept: string[]
 }
@@ -84,8 +86,8 @@ export function classFieldsOf(reply: EncodedValue | undefined): ClassFields | un
 }
 
 /**
- * The `this` of the upgrade: the initial values of the new fields, and for an onUpgrade a copy of the previous state. The sandbox does not
- * charge for its input, whereas a handler that copied a large state would run out of instructions.
+ * The `this` of the upgrade: the initial values of the new fields, and for an onUpgrade a copy of the previous state. The node makes that copy, because the
+ * sandbox does not charge for its input. A handler that copied a large state would run out of instructions.
  */
 export function upgradeInput(
   previous: Readonly<Record<string, unknown>>,
@@ -101,6 +103,7 @@ export function upgradeInput(
   return both !== undefined && both.length <= HIGHEST_OBJECT_LIMITS.stateBytes ? both : encoded(fresh)
 }
 
+/** The name without the `#` or `_` that marks it as private. */
 const bare = (field: string): string => field.replace(/^[#_]/, '')
 
 /**
@@ -118,10 +121,11 @@ export function renamedFields(former: readonly string[], next: readonly string[]
 }
 
 /**
- * The plan, and the removed fields that the instance remembers afterwards. Three phases: find the renamed fields; classify each other field that has an
+ * Returns the plan, and the removed fields that the instance remembers afterwards. Three phases: find the renamed fields; classify each other field that has an
  * initial value as added, lost, converted or left alone; then update the list of removed fields.
  * @param stored the names in the instance's state
- * @param former undefined if the code of the instance's version is gone. A field then counts as new unless it is optional.
+ * @param former the fields of the instance's present version. Undefined if the code of that version is gone. A field then counts as new unless it
+ * is optional.
  */
 export function planUpgrade(
   stored: readonly string[],
@@ -129,17 +133,18 @@ export function planUpgrade(
   former: ClassFields | undefined,
   next: ClassFields
 ): { readonly plan: UpgradePlan; readonly removed: RemovedFields | undefined } {
+  // For each removed field: whether it had a value when it left the class, or was used up.
   const hadValues = new Map(removed?.fields.map(({ name, hadValue }) => [name, hadValue]))
   const fields = [...next.valued, ...next.empty]
   const formerFields = former === undefined ? stored : [...former.valued, ...former.empty]
-  // Of two names that fit, one that the instance has had before keeps its own value.
+  // Phase 1. If a renamed value fits two names, `renamedFields` takes the later. So names that the instance has had come first, and keep their own values.
   const returning = fields.filter((field) => stored.includes(field) || hadValues.has(field))
   const targets = [...returning, ...fields.filter((field) => !returning.includes(field))]
   const renamed = renamedFields(formerFields, targets).filter(
     ([from]) => stored.includes(from) || former?.valued.includes(from)
   )
   const [formerSetters, setters] = [former?.setters ?? [], next.setters ?? []]
-  // A new setter also takes the value of a field that had another visibility.
+  // A stored field may also be renamed to a new setter, as from `_count` to `set count`.
   const left = formerFields.filter(
     (field) => stored.includes(field) && !renamed.some(([from]) => from === field)
   )
@@ -147,7 +152,7 @@ export function planUpgrade(
   renamed.push(...renamedFields(left, [...fields, ...newSetters]).filter(([, to]) => newSetters.includes(to)))
   const goneSetters = formerSetters.filter((name) => !setters.includes(name)).map(bare)
   const plan: UpgradePlan = { fields, added: [], renamed, lost: [], converted: [], unkept: [] }
-  // A field that leaves the class may hold the value of one that returns, as in a rollback after a rename.
+  // A field that leaves the class may hold the value of one that returns. Example: an onUpgrade moved `name` to `title`, and this upgrade rolls that back.
   const isAnyLeaving =
     former === undefined ||
     [...stored, ...formerFields].some(
@@ -162,24 +167,29 @@ export function planUpgrade(
     field,
     ...['', '#', '_'].map((prefix) => prefix + bare(field)).filter((name) => !fields.includes(name))
   ]
+  // Phase 2: classify the fields that have an initial value.
   for (const field of next.valued) {
     const isPresent =
       formerFields.includes(field) || stored.includes(field) || renamed.some(([, to]) => to === field)
+    // The name under which the field may have been removed earlier.
     const was = (isPresent ? undefined : namesOf(field).find((name) => hadValues.has(name))) ?? field
     if (was !== field && stored.includes(was)) renamed.push([was, field])
     const hadValue = hadValues.get(was)
     hadValues.delete(was)
+    // The field keeps its value, or stays used up.
     if (stored.includes(field) || former?.valued.includes(field) || renamed.some(([, to]) => to === field))
       continue
     const isOptional = next.optional.includes(field)
     const wasDeclared = former?.empty.some((name) => namesOf(field).includes(name))
     if (hadValue && !isOptional && !wasDeclared) returns(field, plan.lost)
+    // A field that was removed earlier is not new. Nor is an optional one, unless the former version is known to have lacked it.
     if (hadValue !== undefined || (isOptional && wasDeclared !== false)) continue
     if (goneSetters.includes(bare(field))) returns(field, plan.converted)
     // The Bloom filter of removed names from release 0.3.0 has false positives, so the author has to decide, in onUpgrade.
     else if (mayHave(removed?.filter, field)) plan.lost.push(field)
     else plan.added.push(field)
   }
+  // Phase 3: remember the fields that lose their initial value or leave the class.
   const moved = new Map(renamed)
   for (const from of moved.keys()) hadValues.delete(from)
   for (const field of former?.valued ?? []) {
