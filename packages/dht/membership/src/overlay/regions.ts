@@ -132,7 +132,7 @@ export class Regions {
     }
   }
 
-  /** A node at `position` was dropped from the roster, so the regions around it are unknown again. */
+  /** A node at `position` was dropped from the roster (the nodes that this one knows, roster.ts), so the regions around it are unknown again. */
   drop(position: Uint8Array): void {
     this.#smallNetworkAt = Number.NEGATIVE_INFINITY
     this.#allKnownAt = Number.NEGATIVE_INFINITY
@@ -156,9 +156,10 @@ export class Regions {
     return undefined
   }
 
-  // The first part of a region that is not fresh, as the largest region that fits in there.
+  // Skips the fresh regions at the start of the given region. Returns the largest region that begins there and ends before the next fresh one.
   #firstGap(length: number, prefix: number, nowMs: number): Region {
     const [start, end] = [prefix * sizeOf(length), (prefix + 1) * sizeOf(length)]
+    // The fresh regions inside: for each start, the size of the largest.
     const fresh = new Map<number, number>()
     for (const [bits, known] of this.#knownAt.entries()) {
       if (bits <= length) continue
@@ -172,6 +173,7 @@ export class Regions {
     for (let size = fresh.get(from); size !== undefined; size = fresh.get(from)) from += size
     const next = Math.min(end, ...[...fresh.keys()].filter((other) => other > from))
     let bits = length
+    // A region begins at a multiple of its size. Halve the size until that holds, and the region fits into the gap.
     while (from % sizeOf(bits) !== 0 || from + sizeOf(bits) > next) bits++
     return { length: bits, prefix: from / sizeOf(bits) }
   }
