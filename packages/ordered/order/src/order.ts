@@ -15,7 +15,7 @@
 //   group set  a cluster's groups, which are created together and once: an id, and their number
 //   member     a node's part in one group, with its Raft state. A node that loses its disk becomes a new member, never the old one.
 //   epoch      the number of a group's forced recoveries. Terms are compared only within one epoch.
-//   receipt    the stored answer to a request, for its retries
+//   receipt    the stored response to a request, for its retries
 
 import {
   type Caller,

@@ -1,10 +1,10 @@
-// The key layout of the Raft groups' data on disk, and the formats of its small records. order.ts defines group set, member and epoch.
+// The key layout of the Raft groups' data on disk, and the formats of its small records. The group set is all groups of the cluster.
 //
 //   F                     the group set: its id, and the number of groups
 //   P                     this node's pledge to a candidate for creating the groups
-//   G group s             this node's member in the group, and the group's epoch
+//   G group s             this node's id as a member of the group, and the group's epoch, which rises with each forced recovery
 //   G group v             Raft's current term, and the vote in it
-//   G group c             the checkpoint, and the position after which the log begins
+//   G group c             the checkpoint (how far the log is applied to the stored state), and the last entry that was dropped from the log
 //   G group l index       an entry of the log
 //   G group d key         the state (objects/format.ts)
 //
@@ -39,7 +39,8 @@ export class Damaged extends Error {
 
 /**
  * Markers that a Raft snapshot carries in place of a value with a wrong checksum. No format can decode them.
- * `SUSPECT`: another member may still have the value. It is sent only if the leader needs this follower's vote to remove itself.
+ * `SUSPECT`: another member may still have the value. A leader with such damage tries to leave the group. It sends this marker to a follower only if it needs
+ * that follower for the majority that lets it leave.
  * `LOST`: no member has the value.
  */
 export const SUSPECT = new Uint8Array([0xfe])
@@ -105,7 +106,10 @@ export const MAX_GROUPS = 1_024
 /** The number of a group. */
 export const GROUP = whole(0, MAX_GROUPS - 1)
 
-/** With more groups than this, a node checks each less often. Also, releases before 0.3.0 cannot open a folder with more groups. */
+/**
+ * With more groups than this, a node saves work (groups/local-groups.ts): it caches the groups' storage counters, and searches less often for a missing
+ * leader. Also, releases before 0.3.0 cannot open a folder with more groups.
+ */
 export const FEW_GROUPS = 64
 
 /** The record of the creation of a cluster's groups. Its id tells them apart from the groups of any other creation. */
@@ -123,7 +127,7 @@ export const MEMBER = stored(struct({ epoch: whole(), member: optional(MEMBER_ID
 
 export const VOTE = stored(struct({ term: whole(), votedFor: orUndefined(MEMBER_ID) }))
 
-/** The checkpoint, and the position after which the log begins. */
+/** The checkpoint, and the last entry that was dropped from the log (`base`). The log begins after that entry. */
 export const LOG_START = stored(struct({ checkpoint: CHECKPOINT, base: POSITION }))
 
 export const ENTRY = stored(LOG_ENTRY)

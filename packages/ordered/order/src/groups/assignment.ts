@@ -30,7 +30,10 @@ const SLACK = 1.15
 /** Rather than exceed this multiple, a group takes its leader from outside its list. */
 const MOST_LEADS = 1.5
 
-/** Whether a group may have one member from outside its preference list. Each majority then still has a member on the list, which names the others. */
+/**
+ * Whether a group may have one member from outside its preference list. Every majority still includes a node of the list. A lookup finds that node, which
+ * tells where the other members are.
+ */
 export function mayHaveOutsider(n: number): boolean {
   return n > 1
 }
@@ -46,6 +49,7 @@ export function assign(lists: Lists, n: number, sites: ReadonlyMap<NodeId, Site>
   const groups = lists.map((list) => ({
     list,
     members: [] as NodeId[],
+    // The zones in which the group still needs a member, once for each such member.
     openZones: list.slice(0, n).map((node) => siteOf(node).zone)
   }))
   const nodes = [...new Set(lists.flat())]
@@ -88,6 +92,7 @@ export function assign(lists: Lists, n: number, sites: ReadonlyMap<NodeId, Site>
   }
 
   const weightOf = (some: readonly NodeId[]): number => some.reduce((sum, id) => sum + siteOf(id).weight, 0)
+  // For each zone, one item for each member that the groups need there.
   const places = Map.groupBy(
     groups.flatMap(({ openZones }) => openZones),
     (zone) => zone
@@ -145,7 +150,7 @@ export class Assignment {
     if (this.#isReading || now() - this.#readAt < intervalMs) return
     this.#isReading = true
     const { length } = this.#nodes
-    // In a small cluster each list names all nodes, so one list shows whether any has changed.
+    // With fewer nodes than one lookup finds (REPLICAS, which is 20), each list names all nodes, so one list shows whether any has changed.
     if (this.#isSteady && length < REPLICAS && this.#lists.every((list) => list.length === length))
       placement.list(0, (list) =>
         sameNodes(list, this.#lists[0]) ? this.#take(this.#lists) : this.#readAll()

@@ -107,7 +107,7 @@ const UNCHANGED: Checked = { growth: 0, newKeys: [] }
 /** The keys that a write may change besides entries: the totals of the index, and two counts of its census. */
 const COUNTS_CHANGED = 3
 
-/** What one step of a build or a sweep reads at most. It takes a few milliseconds. */
+/** What one step reads at most, when an index is built or a dropped one is removed. It takes a few milliseconds. */
 const STEP = { instances: 200, keys: 1_000, bytes: 256 * 1024 }
 
 const CACHED = { pages: 4, entries: 8 }

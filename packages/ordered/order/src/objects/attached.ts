@@ -20,7 +20,7 @@ const TOTALS_OF = '\0'
 /** What the format of an attachment adds to its value. */
 const TAG_BYTES = 1
 
-/** Keys that one entry sweeps, and the bytes of values that finding them may read. */
+/** Keys that one entry of the garbage collection removes, and the bytes of values that finding them may read. */
 const SWEEP = { keys: 1_000, bytes: 4 * 1024 * 1024 }
 
 function lifeKey(born: string): string {

@@ -1,14 +1,14 @@
 // Makes a request with an id take effect exactly once (Raft dissertation, section 6.3). The entry that carries the request's changes also
-// carries a receipt with its answer. So every later leader knows it, and a retry gets that answer instead of being run.
+// carries a receipt with its response. So every later leader knows it, and a retry gets that response instead of being run.
 //
-// An answer without a change gets a receipt as well, if another attempt may be on its way. Otherwise the client could be told "refused",
+// A response without a change gets a receipt as well, if another attempt may be on its way. Otherwise the client could be told "refused",
 // and the late attempt could succeed afterwards. Only the first attempt at a get that changes nothing needs none, so plain reads write
-// nothing. A large answer without a change is stored only while there is plenty of room. Otherwise its receipt only says that the request
+// nothing. A large response without a change is stored only while there is plenty of room. Otherwise its receipt only says that the request
 // has no effect. A retry then runs again, and fails if it would have one.
 //
 // Receipts are stored in generations: periods of `receiptMs` on the group's `age` clock (group-clock.ts). The current and the previous generation are
 // consulted, and older ones are removed. receipt-room.ts bounds their size.
-// A request may be numbered within a session instead. The session then keeps its answer, only until the sender has it (sessions.ts).
+// A request may be numbered within a session instead. The session then keeps its response, only until the sender has it (sessions.ts).
 import {
   type Attempt,
   awaitsLateReply,
@@ -55,7 +55,7 @@ export interface IdentifiedRequest {
 /** Receipts that one entry removes. */
 const SWEEP_BATCH = 1_000
 
-/** Stands in a receipt for an answer that was not kept. */
+/** Stands in a receipt for a response that was not kept. */
 const NOT_KEPT: ClientResponse = {
   ok: false,
   failure: { ...OUTCOME_UNKNOWN, details: { ...OUTCOME_UNKNOWN.details, answer: 'dropped' } }
@@ -138,7 +138,7 @@ export class Receipts {
     return this.#room.bytes > RESERVED_BYTES
   }
 
-  /** The answer to the request, if it must not be run. @throws Damaged */
+  /** The response to the request, if it must not be run. @throws Damaged */
   find(identified: IdentifiedRequest): ClientResponse | undefined {
     const { caller, attempt, numbered } = identified
     const { elapsedMs = 0 } = attempt
@@ -165,8 +165,8 @@ export class Receipts {
   }
 
   /**
-   * Records the answer for the next entry, which has to include `changes`. `find` and `isInTurn` know it from now on.
-   * @returns whether the answer needed a record; undefined if it has no room
+   * Records the response for the next entry, which has to include `changes`. `find` and `isInTurn` know it from now on.
+   * @returns whether the response needed a record; undefined if it has no room
    */
   record(identified: IdentifiedRequest, response: ClientResponse, hasEffect: boolean): boolean | undefined {
     const { request, caller, attempt, numbered } = identified

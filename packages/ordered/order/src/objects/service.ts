@@ -6,8 +6,8 @@
 //      └──► event: read ──► handlers ──► changes and receipt: one entry ───────┤ until the entry is committed
 //                              └──► nothing to write ──────────────────────────┘ until a majority has confirmed the leader
 //
-// The event ends as soon as its changes are in an entry, so the object's next event does not wait for the commit. Its answer and its later
-// replies do wait. If the term ends before, they are dropped, and the client's node asks the next leader. A receipt is the stored answer to
+// The event ends as soon as its changes are in an entry, so the object's next event does not wait for the commit. Its response and its later
+// replies do wait. If the term ends before, they are dropped, and the client's node asks the next leader. A receipt is the stored response to
 // a request, for its retries (receipts.ts).
 
 import {
@@ -88,14 +88,14 @@ interface Voters extends Pick<ReadObject, 'quorum' | 'list'> {
 
 const NO_COPIES: ReadObject['answers'] = new Map()
 
-/** Answers and uncommitted bytes beyond which requests are refused. They pile up while the majority is slow or out of reach. */
+/** Responses and uncommitted bytes beyond which requests are refused. They pile up while the majority is slow or out of reach. */
 const HELD_ANSWERS = 2_000
 const UNCOMMITTED_BYTES = 16 * 1024 * 1024
 
 /** A watch is answered after this time, even if nothing has changed. */
 export const POLL_MS = 5_000
 
-/** Watches that wait. Further ones get no answer, so that their nodes read the object every few seconds. */
+/** Watches that wait. Further ones get no response, so that their nodes read the object every few seconds. */
 const POLLS = 20_000
 
 export class Service {
@@ -112,7 +112,7 @@ export class Service {
   readonly #inbox: Inbox
   readonly #askers = new TransitMap<number, Requester>()
   readonly #byName = new TransitMap<string, Run>()
-  /** Attempts whose answer is recorded, and waits for the majority, by the names of their request. */
+  /** Attempts whose response is recorded, and waits for the majority, by the names of their request. */
   readonly #repeats = new Map<
     string,
     { readonly requester: Requester; readonly response: ClientResponse }[]
@@ -303,7 +303,7 @@ export class Service {
     for (const requester of [...this.#askers.values()]) this.#redirect(requester)
   }
 
-  /** Whether the leader serves, and its backlog of uncommitted entries and held answers allows more. */
+  /** Whether the leader serves, and its backlog of uncommitted entries and held responses allows more. */
   get #hasRoom(): boolean {
     const { leader, log } = this.#init
     const { commit, held } = leader
@@ -362,7 +362,7 @@ export class Service {
 
   /**
    * Answers a retry from its receipt, once the leadership is confirmed. While the majority is slow, each gateway that the client has tried sends the
-   * request again and again. These attempts share one place among the held answers, or a few hundred requests would fill them all.
+   * request again and again. These attempts share one place among the held responses, or a few hundred requests would fill them all.
    */
   #repeat(requester: Requester, { names }: IdentifiedRequest, response: ClientResponse): void {
     // The outcome is part of the name: an attempt that was too old to run may be followed by one that has run, and whose entry comes later.
@@ -550,7 +550,7 @@ export class Service {
     if (failure !== undefined) return failure
     run.draft = draft
     run.indexed = checked.size
-    // The answer to a call takes nothing from the new record but its dot.
+    // The response to a call takes nothing from the new record but its dot.
     return { record: request.op === 'call' ? base : this.#store.recordOf(version), dots: [version.dot] }
   }
 
@@ -617,7 +617,7 @@ export class Service {
     return draft === undefined || keepsCode(draft.before, draft.after)
   }
 
-  /** Ends an event: records its receipt and its sends, logs its changes, and holds its answer until the commit or the leader's confirmation. */
+  /** Ends an event: records its receipt and its sends, logs its changes, and holds its response until the commit or the leader's confirmation. */
   #conclude(run: Run, response: ClientResponse | undefined): void {
     const { request, requester, identified, isRerun, draft, outboxEvent, sent } = run
     if (sent && identified && response) {
@@ -647,7 +647,7 @@ export class Service {
       (response && outboxEvent?.conclude(response, sent !== undefined, draft !== undefined)) ?? []
     const receipt = this.#receipts.changes()
     const changes = [...receipt, ...(added?.changes ?? []), ...concluded]
-    // With nothing to log, the leader is confirmed first. A room's event waits for earlier commits instead: an emitted call has no answer that could be
+    // With nothing to log, the leader is confirmed first. A room's event waits for earlier commits instead: an emitted call has no response that could be
     // stale, and its broadcasts must keep their place among those of writes.
     if (draft === undefined && changes.length === 0) {
       if (room === undefined) return leader.afterConfirmation(release)
@@ -698,7 +698,7 @@ export class Service {
     return isLocal && this.#init.damaged() ? ELSEWHERE : DAMAGED
   }
 
-  // ── answers ──
+  // ── responses ──
 
   #confirm(requester: Requester, result: Result): void {
     this.#init.leader.afterConfirmation(() => this.#answer(requester, result))

@@ -1,16 +1,16 @@
-// A session is one sender's series of numbered requests (dht/model/src/sessions.ts). This file keeps their answers until the sender has them, which
-// receipts.ts uses in place of one receipt for each request. Each request carries a mark: the sender needs no answer below that number.
+// A session is one sender's series of numbered requests (dht/model/src/sessions.ts). This file keeps their responses until the sender has them, which
+// receipts.ts uses in place of one receipt for each request. Each request carries a mark: the sender needs no response below that number.
 //
-// The answers that one entry gives to a session form a page, which also has the session's mark. A page is stored in a numbered slot, and
-// the next page replaces one whose answers are all below the mark:
+// The responses that one entry gives to a session form a page, which also has the session's mark. A page is stored in a numbered slot, and
+// the next page replaces one whose responses are all below the mark:
 //
-//   slot 0   mark 0, answers 0 1 2      ──►   mark 3, answers 5 6       number 2 is refused from now on
-//   slot 1   mark 0, answers 3 4              (unchanged)
+//   slot 0   mark 0, responses 0 1 2      ──►   mark 3, responses 5 6       number 2 is refused from now on
+//   slot 1   mark 0, responses 3 4              (unchanged)
 //
-// So one change drops answers and stores the mark that refuses their numbers. A busy session rewrites a few keys, and removes none. Slots
+// So one change drops responses and stores the mark that refuses their numbers. A busy session rewrites a few keys, and removes none. Slots
 // belong to a generation, and expire with it like receipts.
 //
-// A session that outgrows its slots continues with ordinary receipts. A page without answers records that, and is never replaced.
+// A session that outgrows its slots continues with ordinary receipts. A page without responses records that, and is never replaced.
 import { type Caller, LruMap, type Numbered, type Source, sourceOf } from '@halley/model'
 import { type Change, numberKey } from '../disk/journal.ts'
 import { Damaged } from '../disk/layout.ts'
@@ -23,13 +23,13 @@ export const SESSION_SLOTS = 1_024
 const SESSION_BYTES = 2 * 1024 * 1024
 
 /**
- * Slots and answers that the leaders of all groups keep track of in memory, at about 100 bytes each. A session itself counts as several.
+ * Slots and responses that the leaders of all groups keep track of in memory, at about 100 bytes each. A session itself counts as several.
  * Other sessions are read from the state again.
  */
 const CACHED_ITEMS = 500_000
 const SESSION_ITEMS = 8
 
-/** At most what the mark of a page takes, or the number and the length of an answer. */
+/** At most what the mark of a page takes, or the number and the length of a response. */
 const NUMBER_BYTES = 12
 
 interface Page {
@@ -46,21 +46,21 @@ interface Page {
 class Session {
   /** Lower numbers are refused. */
   mark = 0
-  /** Some of its answers may be in ordinary receipts. */
+  /** Some of its responses may be in ordinary receipts. */
   hasReceipts = false
-  /** A page cannot be read, so a missing answer proves nothing. */
+  /** A page cannot be read, so a missing response proves nothing. */
   damage: Damaged | undefined
   readonly #view: Readable
   readonly #prefix: string
   readonly #pageOf = new Map<number, Page>()
-  /** The pages with answers that may be needed, oldest first, and those whose slots can be reused. */
+  /** The pages with responses that may be needed, oldest first, and those whose slots can be reused. */
   readonly #needed: Page[] = []
   readonly #free: Page[] = []
   #slots = 0
   #bytes = 0
-  /** Whether the current generation has the page without answers. */
+  /** Whether the current generation has the page without responses. */
   #isOutgrown = false
-  /** The page of the next entry, and its answers. */
+  /** The page of the next entry, and its responses. */
   #open: Page | undefined
   readonly #answers: (readonly [number, Uint8Array])[] = []
 
@@ -90,7 +90,7 @@ class Session {
     return undefined
   }
 
-  /** Adds an answer to the page of the next entry. */
+  /** Adds a response to the page of the next entry. */
   add(
     { number, mark }: Numbered,
     answer: Uint8Array,
@@ -126,7 +126,7 @@ class Session {
     return 'added'
   }
 
-  /** An answer goes into an ordinary receipt. Returns the changes that record this. */
+  /** A response goes into an ordinary receipt. Returns the changes that record this. */
   outgrow(): Change[] {
     if (this.#isOutgrown) return []
     this.hasReceipts = this.#isOutgrown = true

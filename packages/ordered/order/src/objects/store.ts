@@ -1,5 +1,7 @@
 // The ordered objects of one Raft group, as its leader reads and writes them. Each write has an entry of the log, whose position gives the object's
 // revision (revisions.ts). Calls share the open entry (open-entry.ts) until it is sealed, that is, appended to the log.
+// A write begins as a `Draft`. The caller checks that it has room (`roomFailure`), and then logs it in an entry of its own (`append`) or in the open entry
+// (`join`). Reads go through the `view`, which has the changes of uncommitted entries too.
 // An object's life lasts from its creation to its deletion, and has the id `born`. Methods that read throw Damaged.
 
 import { hasConnections, hasExportedRows } from '@halley/class-model'
@@ -64,9 +66,9 @@ export interface StoreInit extends GroupClockInit {
   readonly visitors: StorageShares
   /** Why the members' disks cannot take these changes, if so. */
   readonly diskFailure: (changes: readonly Change[], shrinks: boolean) => Failure | undefined
-  /** The changes that store the answers which were recorded since the last entry. */
+  /** The changes that store the receipts (receipts.ts) of the requests since the last entry. */
   readonly recorded: () => Change[]
-  /** An entry is about to change these attachments. */
+  /** An entry is about to change these attachments: keyed values beside the object's state, such as its rows. */
   readonly changing: (version: Sibling, changes: readonly AttachmentChange[]) => void
   /** The former values that an entry with these changes has to save for consistent snapshots. */
   readonly preserve: (changes: readonly Change[]) => readonly Change[]
@@ -85,7 +87,7 @@ export interface Draft {
   readonly after: Sibling | undefined
   /** Changes of the attachments of `after`. */
   readonly attached?: readonly AttachmentChange[] | undefined
-  /** A hidden object that is removed, and whose life `after` continues (imports.ts). */
+  /** An import collects rows in a hidden object (imports.ts). The draft removes that object, and `after` takes over its id and its rows. */
   readonly staged?: { readonly key: Key; readonly version: Sibling } | undefined
 }
 
@@ -117,7 +119,10 @@ export class Store {
     this.clock = new GroupClock(init, stored ?? { time: 0, age: this.#ageOfReceipts() })
   }
 
-  /** Stands in for a damaged age. Beginning at 0 again would hide all receipts, and retries would run twice. */
+  /**
+   * Estimates the group's age (how long it has had leaders, group-clock.ts) from the newest receipt, if the stored age is damaged. Beginning at 0 again would
+   * hide all receipts, and retries would run twice.
+   */
   #ageOfReceipts(): Millis {
     let generation = 0
     for (const [key] of this.view.scan(under(KEYS.receipt)))
@@ -155,7 +160,7 @@ export class Store {
     return version === undefined ? NO_ATTACHMENTS : attachmentsIn(this.view, version.born)
   }
 
-  /** Removes some attachments of objects that are gone. Returns whether more may be left. */
+  /** Collects garbage: removes some attachments of objects that are gone. Returns whether more may be left. */
   sweep(): boolean {
     const next = this.#mayHaveGarbage ? nextSweep(this.view) : undefined
     if (next !== undefined) this.append(next)
@@ -185,6 +190,7 @@ export class Store {
   raise(revision: number): number {
     if (revision > this.revisionOf(undefined).revision) {
       this.seal()
+      // A revision is twice the position, plus 1 if the object is absent.
       this.#positions.raise(this.#init.log.last.index, Math.ceil(revision / 2))
       this.append([])
     }
@@ -233,6 +239,7 @@ export class Store {
   #append(changes: Change[], objects: readonly Draft[], draft?: Draft): void {
     const { leader, log, index, preserve, changing } = this.#init
     changes.unshift([KEYS.clocks, CLOCKS.encode({ time: this.time, age: this.age })])
+    // The anchor records the offset between log indexes and positions. Only some entries have to store it (revisions.ts).
     const anchor = this.#positions.change(log.last.index + 1)
     if (anchor !== undefined) changes.splice(1, 0, anchor)
     for (let at = 0; at < objects.length; at++) index(changes, objects[at] as Draft)
@@ -254,7 +261,7 @@ export class Store {
 
   readonly #announce = ({ key, after }: Draft): void => this.#init.changed(key, wakeTime(after))
 
-  /** The size of an entry after the draft is added to it, without indexes and snapshots. */
+  /** The size of an entry after the draft is added to it, without indexes and consistent snapshots. */
   sizeWith(draft: Draft | undefined, before: EntrySize): EntrySize {
     if (draft === undefined) return before
     return sizeOf([this.#objectChange(draft.key, draft.after), ...this.#changes(draft)], before)
@@ -266,12 +273,12 @@ export class Store {
   }
 
   /**
-   * Like `append`, but the call joins the open entry, or opens one. There must be no snapshot.
+   * Like `append`, but the call joins the open entry, or opens one. Not allowed while the group keeps a consistent snapshot.
    *
-   * @param draft from `next`. It keeps the object and its code. A call that opens the entry needs one
+   * @param draft has its version from `next`, and must neither delete the object nor change its code. Required for the entry's first call
    * @param committed is called when the entry is committed
    * @param recordedBytes what the call adds to `recorded`
-   * @param indexed the most that it changes in indexes
+   * @param indexed the most that the call changes in indexes
    */
   join(draft: Draft | undefined, committed: () => void, recordedBytes: number, indexed?: EntrySize): void {
     this.#open ??= new OpenEntry()
@@ -295,6 +302,7 @@ export class Store {
     const { leader, recorded } = this.#init
     const { held } = open
     this.#open = undefined
+    // Each call of one instance needs its own revision, and so its own log index. Empty entries fill the earlier indexes (open-entry.ts).
     for (let empty = 1; empty < open.length; empty++) leader.append([])
     const changes = recorded()
     if (open.changes !== undefined) for (const change of open.changes) changes.push(change)
@@ -436,7 +444,7 @@ export class Store {
     const bytes = this.view.read(KEYS.object + name)
     const version = bytes === undefined ? undefined : readVersion(this.#codes, bytes)
     this.#cache.set(key, version)
-    // Restores a missing key for the object's wake time. A recovery may have continued from a partial snapshot, which had only the object.
+    // Restores a missing key for the object's wake time. A recovery may have continued from a partial Raft snapshot, which had only the object.
     const due = wakeTime(version)
     const wake = due === undefined ? undefined : KEYS.timer + numberKey(due) + name
     if (wake !== undefined && this.view.read(wake) === undefined) {

@@ -30,7 +30,7 @@ export interface GroupView {
   readonly revision: number
   /** The node with that log. A recovery continues from there. */
   readonly survivor?: NodeId
-  /** Rises with each recovery. */
+  /** The group's epoch, which rises with each forced recovery. The API calls it `era`. */
   readonly era: number
   /** Present if messages or webhooks wait. */
   readonly outbox?: Backlog
@@ -85,6 +85,7 @@ export class StatusPoll {
     if (this.#waiting.push(done) === 1) this.#restart()
   }
 
+  /** The groups have just been created, so a running poll starts again with all of them. */
   created(): void {
     if (this.#waiting.length > 0) this.#restart()
   }
@@ -93,6 +94,7 @@ export class StatusPoll {
     const poll = this.#polls.get(message.group)
     if (poll === undefined || poll.answers.size >= ANSWERS) return
     poll.answers.set(from, message)
+    // A leader is "fresh" once it has heard from each follower, or waited for it, since the group was last quiescent (idle, without heartbeats).
     if (message.status?.leading?.isFresh === false)
       this.#repeatsAt = Math.min(this.#repeatsAt, this.#init.now() + STALE_MS)
     this.#endIfComplete(message.group, poll)
@@ -107,7 +109,7 @@ export class StatusPoll {
     }
   }
 
-  // Without a group set, the nodes of the first group are enough: they would know it.
+  // If this node knows of no groups yet, it asks only the nodes of group 0, which would know if the groups exist.
   #restart(): void {
     const { groupSet, now } = this.#init
     this.#endsAt = now() + this.#limitMs
@@ -186,7 +188,7 @@ function viewOf(group: number, poll: Poll): GroupView {
   const best = reports.find(({ status }) => status.leading !== undefined) ?? reports[0]
   if (best === undefined) return { group, state: 'lost', members: [], revision: 0, era: 0 }
   const { leading, last } = best.status
-  // Only members vote, and they go by their own logs, even if a node without a member has a longer one.
+  // Without a leader, the list of members comes from a node that is still in the group. A former member may have a longer log, but has no vote.
   const { members } = (leading ? best : (reports.find(({ status }) => status.member !== undefined) ?? best))
     .status
   const stateOf = (member: string): MemberState => {
