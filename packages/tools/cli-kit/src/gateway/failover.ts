@@ -1,9 +1,9 @@
 // Lets a command use all nodes of its settings file. Its requests go to one node until that fails, and then to the next.
 //
 // 1. A node is probed before it gets its first request, so no write is sent to a node that is paused already.
-// 2. A failed request is sent to the next node only if it is idempotent, or cannot have run. A request with an id that may have run is
-//    retried by its sender (objects.ts). Any other fails, and its error says that the outcome is unknown.
-// 3. While a request that can be repeated waits, its node is probed again, so a pause costs seconds instead of the request's timeout.
+// 2. A failed request is sent to the next node only if it is idempotent, or cannot have run. A request with an id (`attempt`) that may have run is retried by
+// its sender (objects.ts). Any other fails, and its error says that the outcome is unknown. 3. While a request that can be repeated waits, its node is probed
+// again, so a pause costs seconds instead of the request's timeout.
 import { setTimeout } from 'node:timers/promises'
 import { causeOf, effectOf } from '@halley/model/retries'
 import { CliError } from '../errors.ts'
@@ -106,7 +106,10 @@ function at<T extends Target>(target: T, node: string): T {
   return { ...target, node, failover: undefined }
 }
 
-/** Whether the error may concern only this node, so that another may succeed. A node that is cut off from the others misses their replicas and leaders. */
+/**
+ * Whether the error may concern only this node, so that another may succeed. A node that is cut off from the others misses their replicas and leaders.
+ * Overload counts too, except BUSY: that may be a limit of the object, which another node would meet as well.
+ */
 function mayBeLocal(error: unknown): error is CliError {
   if (!(error instanceof CliError)) return false
   const cause = causeOf(error)
@@ -145,7 +148,10 @@ async function firstToAnswer(target: Target, nodes: readonly string[]): Promise<
   throw new CliError(code, `${message}; nor at ${nodes.slice(1).join(', ')}`, details, cause)
 }
 
-/** Asks /healthz, which needs no token, and resolves to the failure, if any. /readyz is avoided, because it would make the node drain when it stops. */
+/**
+ * Asks /healthz, which needs no token, and resolves to the failure, if any. It avoids /readyz: a node that was lately asked for that assumes a load balancer,
+ * and delays its shutdown by 10 s (`--drain`).
+ */
 async function probe({ node, ca }: Target, signal?: AbortSignal): Promise<CliError | undefined> {
   try {
     await ask({ node, ...(ca && { ca }) }, { method: 'GET', path: '/healthz', silenceMs: PROBE_MS, signal })
