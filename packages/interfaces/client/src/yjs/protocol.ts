@@ -3,7 +3,7 @@
 // The document is a log of Yjs updates. Each entry has a key, which sorts after all earlier ones and ends with random digits. So a client
 // can name its position, and the document can tell whether that position is part of its history, even after a restore from a backup.
 
-/** A larger update is cut into parts. A call could carry twice as much, but would then count as a heavy request of a visitor. */
+/** A larger update is cut into parts. A call could carry twice as much, but nodes throttle visitors' calls of that size (docs/reference/fair-shares.md). */
 export const PART_BYTES = 32_000
 
 /** The largest update has 25 MB. */
@@ -35,7 +35,7 @@ export interface Entry {
 export interface Page {
   readonly entries: readonly Entry[]
   readonly isLast: boolean
-  /** On the last page, if the class has a `canWrite` of its own. Absent with the class of 0.3.0. */
+  /** Whether this client may edit. Present only on the last page, and only if the class overrides `canWrite`. Absent with the class of 0.3.0. */
   readonly canWrite?: boolean
 }
 
