@@ -591,7 +591,7 @@ const ANTI_ENTROPY: readonly Mutation[] = [
   },
   {
     what: 'drops its copy before the last home has answered',
-    caughtBy: 'sent-to-a-sleeper.txt',
+    caughtBy: 5,
     file: 'dht/replication/src/repair/vouching.ts',
     find: '< homes.length) return',
     replace: '!== Math.max(1, homes.length - 1)) return'
