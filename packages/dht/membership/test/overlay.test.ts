@@ -252,6 +252,22 @@ it('many keys at once share their lookups', () => {
   assert.ok(asked.length < 400, `${asked.length} requests`)
 })
 
+for (const stores of [false, true])
+  it(`a ${stores ? 'home' : 'visitor'} soon ignores the nodes that a peer makes up for each response`, () => {
+    const network = new Network(8)
+    let made = 0
+    network.odd.set('node 7', () => Array.from({ length: K }, () => `made up ${made++}`))
+    const { asked, overlay } = network.add('newcomer', { stores })
+    if (stores) network.pass(OPTIONS.lookupTimeoutMs)
+    const found = new Map<string, string[]>()
+    for (const key of keys(18)) overlay.closest(key, 10, {}, (list) => found.set(key, list))
+    network.pass(OPTIONS.askTimeoutMs + 100)
+    assert.deepEqual(found, new Map(keys(18).map((key) => [key, network.truth(key)])))
+    network.pass(30_000)
+    const dials = asked.filter((id) => id.startsWith('made up')).length
+    assert.ok(dials < 10 * K, `${dials} dials`)
+  })
+
 it('a node that omits its neighbours is a liar only if it does so again', () => {
   // Ids are distances. Every node knows all others, except node 1.
   const all = Array.from({ length: K + 1 }, (_, at) => at + 1)

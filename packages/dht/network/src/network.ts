@@ -517,9 +517,13 @@ class Libp2pNetwork implements Network {
 
   neighbours(): ReturnType<Network['neighbours']> {
     return [...this.#roster.homes()].map(({ id, position }) => {
-      const { machine = machineOf(this.addresses()), wasEmpty = false } = this.#roster.get(id) ?? {}
-      return { id, position, machine, wasEmpty }
+      const { machine = machineOf(this.addresses()), metAs } = this.#roster.get(id) ?? {}
+      return { id, position, machine, metAs }
     })
+  }
+
+  get unmet(): number {
+    return this.#overlay.unmet
   }
 
   stop(): Promise<void> {

@@ -49,9 +49,12 @@ export interface Network {
 
   /**
    * The nodes from which `closest` chooses, this one included. A position has 32 bytes, which the caller must not change. `machine` is the
-   * same for nodes at one address, and absent for a network in memory. `wasEmpty`: the node had no objects when this one met it.
+   * same for nodes at one address, and absent for a network in memory. `metAs` is what the node said of itself when this one met it.
    */
-  neighbours(): { id: NodeId; position: Uint8Array; machine?: string; wasEmpty?: boolean }[]
+  neighbours(): { id: NodeId; position: Uint8Array; machine?: string; metAs?: 'empty' | 'late' | undefined }[]
+
+  /** How many neighbours this node has heard of in its join, but not reached. Absent for a network in memory. */
+  readonly unmet?: number
 
   /**
    * A number that changes when the homes in `peers` or `neighbours` do, so that a caller who polls those can skip work. It also changes every ten seconds, so

@@ -109,7 +109,7 @@ describe('a cluster', () => {
     const b = await start([a])
     const c = await start([a])
     await connected(a, b, c)
-    const empty = c.network.neighbours().flatMap(({ id, wasEmpty }) => (wasEmpty ? id : []))
+    const empty = c.network.neighbours().flatMap(({ id, metAs }) => (metAs === 'empty' ? id : []))
     assert.deepEqual(empty, [b.network.self])
   })
 

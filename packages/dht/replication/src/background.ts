@@ -56,7 +56,11 @@ import { Throttle } from './throttle.ts'
 /** Inputs that concern only the background work. */
 export type BackgroundInput =
   /** With XOR placement: the known nodes near this one, including itself. They determine which keys this node is a home of. */
-  | { readonly type: 'placement.neighbours'; readonly neighbours: readonly Neighbour[] }
+  | {
+      readonly type: 'placement.neighbours'
+      readonly neighbours: readonly Neighbour[]
+      readonly unmet?: number
+    }
   /** The stored index at the start, in order, in batches. `last`: there are no more. */
   | { readonly type: 'storage.indexed'; readonly entries: readonly IndexEntry[]; readonly last: boolean }
   /** A page of the index: answers the effect `storage.list`. */

@@ -20,6 +20,8 @@ export interface Standings {
   cameAfter(node: NodeId, other: NodeId): boolean
   /** Whether this node is new, but became a home before its neighbours held any copy. False if `reader` could not be told so. */
   isEarly(reader: NodeId): boolean
+  /** Whether this node has yet to reach neighbours that may have the only copies of a key. */
+  readonly isJoining?: boolean
   /** Former homes that are handing over their copies. They are on no list. */
   readonly leaving: readonly NodeId[]
   /** The network's quorum, if its N is larger than this node's. That N then decides which nodes are the replicas of a key. */

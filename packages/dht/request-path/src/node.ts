@@ -188,6 +188,7 @@ export class Node {
         self,
         options,
         isDown: (node) => this.isDown(node),
+        isFresh: uptime === undefined,
         readsEarly: (node) => this.peers.versions.reads(node, FORMS.locks),
         now: () => this.#now,
         emit: (effect) => this.#onStanding(effect)
@@ -515,7 +516,7 @@ export class Node {
         return this.standing?.leave(input.forGood)
       case 'placement.neighbours':
         // If nodes were forgotten, the cached preference lists are outdated: they would count those nodes as homes for good.
-        if (this.standing?.neighbours(input.neighbours)) replication.placementChanged()
+        if (this.standing?.neighbours(input.neighbours, input.unmet)) replication.placementChanged()
         return replication.background(now).take(input)
       case 'storage.indexed':
       case 'storage.listed':

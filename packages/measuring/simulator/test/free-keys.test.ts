@@ -53,4 +53,21 @@ for (const isOpenNetwork of [true, false]) {
     const replies = askAll(simulation, get).map((one) => one.ok && one.op === 'get' && one.replies.length)
     assert.deepEqual(new Set(replies), new Set([1]))
   })
+
+  for (const fault of ['fall silent', 'are out of reach'])
+    test(`when nodes join ${kind} together, and most old ones ${fault}, no key seems free`, () => {
+      const simulation = createSimulation({ nodes: 5, options, bytes: false })
+      askAll(simulation, set)
+      const [, ...others] = simulation.nodes
+      if (fault === 'are out of reach') for (const old of others) simulation.stall(old, 20_000)
+      for (let at = 5; at < 24; at++) simulation.join(`n${at}`, { via: 'n0' })
+      if (fault === 'fall silent') for (const old of others) simulation.stall(old, 20_000)
+      const newcomers = simulation.nodes.slice(5)
+      const calls = KEYS.map((key, at) => simulation.ask(newcomers[at % newcomers.length]!, get(key)))
+      const answers = calls.map((call) => simulation.answer(call))
+      assert.deepEqual(
+        answers.filter((one) => one.ok && one.op === 'get' && one.replies.length === 0),
+        []
+      )
+    })
 }

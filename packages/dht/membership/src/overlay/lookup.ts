@@ -63,6 +63,8 @@ export interface LookupInit<Id> {
   readonly paths: number
   /** The size of an honest answer. */
   readonly k: number
+  /** Whether the node has named so many dead nodes that its word alone is no reason to ask another. */
+  readonly isDiscredited?: ((id: Id) => boolean) | undefined
   /** How many probes each path may send beyond the k nearest nodes, from `Wariness.farProbes`. */
   readonly farProbes: number
 }
@@ -103,6 +105,8 @@ interface Candidate<Id> {
   acquaintance: Acquaintance
   /** The bits of the paths that have heard of it. */
   heardBy: number
+  /** The nodes that have named it. */
+  readonly namers: Id[]
   /** Whether a node that is nearer to the target has named it. */
   isConfirmed?: true
   isProbed?: true
@@ -150,6 +154,7 @@ export class Lookup<Id> {
         if (candidate.state === 'asked' || candidate.state === 'late') this.isOver = false
       }
     }
+    this.#dropRumours()
     this.isOver = true
     const arrived: Path[] = []
     for (const path of this.#paths) {
@@ -185,7 +190,9 @@ export class Lookup<Id> {
     candidate.named = answer
     for (const other of answer) {
       const one = this.#hear(other, heardBy)
-      if (one !== undefined && one.distance > candidate.distance) one.isConfirmed = true
+      if (one === undefined) continue
+      if (!one.namers.includes(id)) one.namers.push(id)
+      if (one.distance > candidate.distance) one.isConfirmed = true
     }
     if (range === undefined) return
     candidate.range = range
@@ -218,6 +225,26 @@ export class Lookup<Id> {
   /** Whether the lookup has heard of k nodes. In a smaller network nobody can be caught lying. */
   get isLarge(): boolean {
     return this.#candidates.length >= this.#init.k
+  }
+
+  /** The nodes that have named this one. */
+  namersOf(id: Id): readonly Id[] {
+    return this.#byId.get(id)?.namers ?? []
+  }
+
+  /** Gives up on the strangers that only discredited nodes have named. */
+  #dropRumours(): void {
+    const { isDiscredited, seeds } = this.#init
+    if (!isDiscredited || !this.#candidates.some(({ id, named }) => named && isDiscredited(id))) return
+    for (const one of [...this.#candidates]) {
+      const isKnown = one.named !== undefined || one.acquaintance === 'home' || seeds.includes(one.id)
+      if (isKnown || !one.namers.every(isDiscredited)) continue
+      if (one.askedBy !== undefined) one.state = 'failed'
+      else {
+        this.#candidates.splice(this.#candidates.indexOf(one), 1)
+        this.#byId.delete(one.id)
+      }
+    }
   }
 
   #setBack(id: Id, state: 'late' | 'failed'): void {
@@ -308,7 +335,7 @@ export class Lookup<Id> {
     }
     const [distance, acquaintance] = [distanceOf(id), acquaintanceOf(id)]
     const state = acquaintance === 'silent' ? 'failed' : 'new'
-    const candidate: Candidate<Id> = { id, distance, state, acquaintance, heardBy }
+    const candidate: Candidate<Id> = { id, distance, state, acquaintance, heardBy, namers: [] }
     this.#candidates.splice(
       this.#candidates.findLastIndex((one) => one.distance <= distance) + 1,
       0,

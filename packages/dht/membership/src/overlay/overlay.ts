@@ -89,6 +89,12 @@ const OUTSIDER_REFRESHES = 2
 /** The pauses before further dials of a node that has failed its first. They are few, because a hostile peer can name any address. */
 const REACH_AGAIN_MS = [1_000, 4_000, 16_000]
 
+/**
+ * A node is discredited for one refresh interval if `dead` of the strangers that it has named have failed, and `ratio` times as many as have
+ * answered. Made-up nodes cost nothing to name, and each takes a dial and a timeout.
+ */
+const DISCREDIT = { dead: 8, ratio: 4 }
+
 /** The pause before a node checks its own position. It grows by `factor` each time that the check finds no new neighbour. */
 const CHECK_MS = { first: 1_000, factor: 4, most: 600_000 }
 /** How often a check asks all k neighbours. That exposes the liars among them, before the node ceases to be wary. */
@@ -123,6 +129,9 @@ export class Overlay {
   readonly #outsiders = new LruMap<NodeId, { readonly at: Millis; readonly is: 'other' | 'silent' }>(
     OUTSIDERS
   )
+  /** For each node: how many strangers that it has named have lately answered or failed, and until when that counts. */
+  readonly #credit = new LruMap<NodeId, { alive: number; dead: number; until: Millis }>(OUTSIDERS)
+  #joinLookup: Lookup<NodeId> | undefined
   readonly #bucketTargets = new Map<number, Target | undefined>()
   /** Counts the calls of `join`. A new call ends the periodic checks that the previous one started. */
   #joins = 0
@@ -166,6 +175,13 @@ export class Overlay {
       answer()
       if (wasHere) renew()
     })
+  }
+
+  /** How many of the k nearest nodes that the last join has heard of have not answered so far. */
+  get unmet(): number {
+    const isMet = (id: NodeId): boolean =>
+      this.#init.roster.has(id) || this.#outsiders.peek(id)?.is === 'other'
+    return this.#joinLookup?.heard.filter((id) => !isMet(id)).length ?? 0
   }
 
   /** A node entered the roster. Unless a lookup found it, other new nodes may have joined with it, so its regions become stale. */
@@ -288,8 +304,11 @@ export class Overlay {
       width,
       paths: until === undefined ? options.paths : 1,
       k: options.k,
+      // A busy machine fails to reach honest nodes too, and must still find its neighbours.
+      isDiscredited: target === this.#own ? undefined : (id) => this.#isDiscredited(id),
       farProbes: this.#wariness.farProbes(now())
     })
+    if (target === this.#own && isFull) this.#joinLookup = lookup
     const timeoutMs = isPatient ? options.lookupTimeoutMs : options.askTimeoutMs
     let isEnded = false
     const end: OnSearched = (bits) => {
@@ -308,11 +327,17 @@ export class Overlay {
       if (lookup.isOver) return end(until === undefined ? this.#learn(target, lookup) : undefined)
       if (toAsk.length === 0) return
       for (const id of toAsk)
-        this.#ask(id, target, timeoutMs, (named) => {
-          if (named === undefined) lookup.failed(id)
-          else lookup.answered(id, named, roster.has(id), this.#init.rangeOf?.(id))
-          advance()
-        })
+        this.#ask(
+          id,
+          target,
+          timeoutMs,
+          () => lookup.namersOf(id),
+          (named) => {
+            if (named === undefined) lookup.failed(id)
+            else lookup.answered(id, named, roster.has(id), this.#init.rangeOf?.(id))
+            advance()
+          }
+        )
       after(LATE_AFTER * options.askTimeoutMs, () => {
         for (const id of toAsk) lookup.late(id)
         advance()
@@ -334,16 +359,19 @@ export class Overlay {
     id: NodeId,
     target: Target,
     timeoutMs: Millis,
+    namers: () => readonly NodeId[],
     done: (named: readonly NodeId[] | undefined) => void,
     retries = this.#outsiderOf(id) === 'silent' || this.#asking.has(id) ? [] : REACH_AGAIN_MS
   ): void {
     const { roster, ask, after, now } = this.#init
+    const isStranger = !roster.has(id) && !this.#asking.has(id) && this.#outsiders.peek(id) === undefined
     this.#asking.set(id, (this.#asking.get(id) ?? 0) + 1)
     const answered = (named: readonly NodeId[] | undefined): void => {
       this.#isAnswered ||= named !== undefined
       const others = this.#asking.get(id)! - 1
       if (others > 0) this.#asking.set(id, others)
       else this.#asking.delete(id)
+      if (isStranger) for (const namer of namers()) this.#charge(namer, named !== undefined)
       const peer = roster.get(id)
       if (peer === undefined)
         this.#outsiders.set(id, { at: now(), is: named === undefined ? 'silent' : 'other' })
@@ -352,13 +380,27 @@ export class Overlay {
       // others about the homes of some keys, and miss their writes. Nodes of the roster are redialled anyway.
       const [pauseMs, ...later] = retries
       if (peer === undefined && named === undefined && pauseMs !== undefined)
-        after(
-          pauseMs,
-          () => this.#isStopped || roster.has(id) || this.#ask(id, target, timeoutMs, () => {}, later)
-        )
+        after(pauseMs, () => {
+          if (this.#isStopped || roster.has(id)) return
+          const isRumour = namers().length > 0 && namers().every((namer) => this.#isDiscredited(namer))
+          if (target === this.#own || !isRumour) this.#ask(id, target, timeoutMs, namers, () => {}, later)
+        })
       done(named)
     }
     ask(id, target.bytes, answered, timeoutMs)
+  }
+
+  #charge(namer: NodeId, isAlive: boolean): void {
+    const { now, options } = this.#init
+    const before = this.#credit.get(namer)
+    const { alive = 0, dead = 0 } = before !== undefined && now() < before.until ? before : {}
+    const until = now() + options.refreshMs
+    this.#credit.set(namer, { alive: alive + Number(isAlive), dead: dead + Number(!isAlive), until })
+  }
+
+  #isDiscredited(id: NodeId): boolean {
+    const { alive = 0, dead = 0, until = 0 } = this.#credit.peek(id) ?? {}
+    return dead >= Math.max(DISCREDIT.dead, DISCREDIT.ratio * alive) && this.#init.now() < until
   }
 
   /**

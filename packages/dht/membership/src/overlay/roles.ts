@@ -15,6 +15,8 @@ export interface RoleOptions {
   readonly isNewcomer: () => boolean
   /** Whether newcomers have to wait. */
   readonly isEstablished: () => boolean
+  /** Whether this node is new, and came after its neighbours held copies. Default: no. */
+  readonly isLate?: () => boolean
 }
 
 /** The parts of a greeting that concern roles. */
@@ -23,6 +25,7 @@ export interface RoleClaim {
   readonly role?: 'visitor' | 'newcomer'
   /** Whether the peer has to wait before it becomes a home, if it is a newcomer. */
   readonly isEstablished?: true
+  readonly isLate?: true
   readonly quorum?: QuorumSettings
   /** In an open network: the quorum that the homes have agreed on, if any. */
   readonly agreed?: QuorumSettings
@@ -69,10 +72,11 @@ export class OwnRole {
 
   /** What this node says in its greeting to the peer. A known home is not told to wait, because it has merely restarted. */
   claimFor(peer: NodeId): RoleClaim {
-    const { isNewcomer, isEstablished } = this.#options
+    const { isNewcomer, isEstablished, isLate } = this.#options
     const role = this.#isVisitor ? 'visitor' : !this.#isDecided && isNewcomer() ? 'newcomer' : undefined
     return {
       ...(role && { role }),
+      ...(isLate?.() && { isLate: true }),
       ...(!this.#isKnownHome(peer) &&
         (isEstablished() || (this.#isVisitor && this.#wasToldEstablished)) && { isEstablished: true })
     }

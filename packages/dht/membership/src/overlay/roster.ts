@@ -38,8 +38,8 @@ export interface KnownPeer {
   addresses: readonly string[]
   machine: string
   connected: boolean
-  /** Whether the peer held no copy when it entered. The caller of `reached` sets this. */
-  wasEmpty: boolean
+  /** What the peer said of itself when it entered (standing.ts). The caller of `reached` sets this. */
+  metAs: 'empty' | 'late' | undefined
   /** Whether the peer has ever answered a lookup of this node. */
   hasAnswered: boolean
   /** When the node was connected last, in milliseconds. */
@@ -114,7 +114,7 @@ export class Roster {
       addresses,
       machine,
       connected: true,
-      wasEmpty: false,
+      metAs: undefined,
       hasParted: false,
       hasAnswered: false,
       lastSeenMs: nowMs,

@@ -48,7 +48,9 @@ export interface StandingInit {
   readonly self: NodeId
   readonly options: StandingOptions & PeerRules & { readonly quorum: Quorum; readonly isVisitor?: boolean }
   readonly isDown: (node: NodeId) => boolean
-  /** Whether the node can read the flag `early` of a record. */
+  /** Whether this node has started without any stored data. */
+  readonly isFresh: boolean
+  /** Whether the node says that it is empty or late, and can read the flag `early` of a record. */
   readonly readsEarly: (node: NodeId) => boolean
   readonly now: () => Millis
   readonly emit: (effect: StandingEffect) => void
@@ -58,8 +60,8 @@ interface Neighbour {
   readonly id: NodeId
   readonly position: Uint8Array
   readonly machine?: string
-  /** It held no copy when this node met it. */
-  readonly wasEmpty?: boolean
+  /** When this node met it, it held no copy, or said `isLate`. */
+  readonly metAs?: 'empty' | 'late' | undefined
 }
 
 /** A network is established once N homes have been there for this fraction of `probationMs`. Nodes that start together need no probation. */
@@ -85,6 +87,9 @@ const SUCCESSION_MS = { least: 200, most: 1_500 }
 
 /** The homes that this node meets within this time of the first one were there before it, or came with it. */
 const ARRIVAL_MS = 5_000
+
+/** A new node waits this long for the neighbours that it has heard of, but not reached. */
+const JOINING_MS = 60_000
 
 /** How often a visiting node looks for new homes: during the first part of a shortage, and otherwise. */
 const EXPLORE_MS = { short: 1_000, usual: 30_000 }
@@ -123,7 +128,9 @@ export class Standing {
   readonly #init: StandingInit
   /** The homes that this node knows, itself included, and since when. */
   #since = new Map<NodeId, Millis>()
-  #machines = new Map<NodeId, string | undefined>()
+  #neighbours = new Map<NodeId, Neighbour>()
+  /** How many neighbours this node has heard of in its join, but not reached. */
+  #unmet = 0
   readonly #visitors = new LruMap<NodeId, true>(VISITORS)
   /** Connected visiting nodes that were not homes before, and so may be on probation. */
   readonly #candidates = new Set<NodeId>()
@@ -131,7 +138,7 @@ export class Standing {
   readonly #leaving = new Map<NodeId, Millis>()
   #metHomesAt: Millis | undefined
   /** Whether copies may have been stored before this node became a home. */
-  #isLate = false
+  #mayLackCopies = false
   #probationEndsAt: Millis = 0
   #shortSince: Millis | undefined
   #homesNeeded = 0
@@ -163,10 +170,30 @@ export class Standing {
     return !this.#isKnownFor(node, this.#init.options.probationMs)
   }
 
-  /** Whether the node is new, and not merely because this one is. */
+  /** Whether the node is new, and not merely because this one is. A late node meets old and new nodes in any order, so it goes by their word. */
   isLatecomer(node: NodeId): boolean {
     const since = this.#since.get(node) ?? Number.POSITIVE_INFINITY
-    return this.isNew(node) && since > (this.#metHomesAt ?? since) + ARRIVAL_MS
+    if (!this.isNew(node)) return false
+    if (this.isLate && this.isHome(node)) {
+      if (node === this.#init.self || this.#neighbours.get(node)?.metAs !== undefined) return true
+      if (this.#init.readsEarly(node)) return false
+    }
+    return since > (this.#metHomesAt ?? since) + ARRIVAL_MS
+  }
+
+  /** Whether this node is new, and came empty to neighbours that held copies. */
+  get isLate(): boolean {
+    return this.#init.isFresh && this.#mayLackCopies && this.isNew(this.#init.self)
+  }
+
+  /** Whether this node is late, and has yet to reach so many neighbours that they alone may have acknowledged a write. */
+  get isJoining(): boolean {
+    return this.#missesQuorum && this.isLate
+  }
+
+  get #missesQuorum(): boolean {
+    const { options, now } = this.#init
+    return this.#unmet >= options.quorum.w && now() < (this.#metHomesAt ?? now()) + JOINING_MS
   }
 
   /** Whether the node became a home after the other. This node cannot tell for those that were there when it came. */
@@ -182,8 +209,8 @@ export class Standing {
    */
   isEarly(reader: NodeId): boolean {
     const { self, readsEarly } = this.#init
-    if (this.#isLate || this.#role !== 'home' || !this.isHome(self) || !this.isNew(self)) return false
-    return reader === self || readsEarly(reader)
+    if (this.#mayLackCopies || this.#role !== 'home' || !this.isHome(self) || !this.isNew(self)) return false
+    return !this.#missesQuorum && (reader === self || readsEarly(reader))
   }
 
   /** The other nodes that are handing over their copies. */
@@ -214,7 +241,7 @@ export class Standing {
 
   /** The name of the node's machine. Nodes that fail together have the same name. */
   machineOf(node: NodeId): string {
-    return this.#machines.get(node) ?? node
+    return this.#neighbours.get(node)?.machine ?? node
   }
 
   /** Whether a newcomer has to wait. A node on probation passes on what it was told, because others may join through it. */
@@ -226,12 +253,13 @@ export class Standing {
   }
 
   /** The homes that the overlay knows now. Returns whether it has forgotten one that is down. */
-  neighbours(neighbours: readonly Neighbour[]): boolean {
+  neighbours(neighbours: readonly Neighbour[], unmet = 0): boolean {
     const { self, now, isDown } = this.#init
-    this.#machines = new Map(neighbours.map(({ id, machine }) => [id, machine]))
-    const homes = [...this.#machines.keys()]
+    this.#neighbours = new Map(neighbours.map((one) => [one.id, one]))
+    this.#unmet = unmet
+    const homes = [...this.#neighbours.keys()]
     if (homes.some((node) => node !== self)) this.#metHomesAt ??= now()
-    this.#isLate ||= this.#meetsCopies(neighbours)
+    this.#mayLackCopies ||= this.#meetsCopies(neighbours)
     const before = this.#since
     this.#since = new Map(homes.map((node) => [node, before.get(node) ?? now()]))
     this.countHomes()
@@ -243,7 +271,7 @@ export class Standing {
     const { self, now } = this.#init
     const own = neighbours.find(({ id }) => id === self)
     if (own === undefined) return true
-    const holds = (one: Neighbour): boolean => one !== own && !one.wasEmpty && !this.isHome(one.id)
+    const holds = (one: Neighbour): boolean => one !== own && one.metAs !== 'empty' && !this.isHome(one.id)
     if (now() <= (this.#metHomesAt ?? now()) + ARRIVAL_MS) return neighbours.some(holds)
     return nearestTo(own.position, neighbours, ({ position }) => position, BUCKET_SIZE + 1).some(holds)
   }
@@ -254,7 +282,7 @@ export class Standing {
     if (node !== self) return this.#peerDeclared(node, stores)
     if (stores || this.#role !== 'home') return
     this.#role = 'probation'
-    this.#isLate = true
+    this.#mayLackCopies = true
     this.#probationEndsAt = now() + options.probationMs
     this.countHomes()
   }

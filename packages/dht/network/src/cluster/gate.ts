@@ -295,9 +295,10 @@ export class Gate {
     return this.#host.getConnections(peer).some((connection) => this.#stateOf(connection).isVisitor)
   }
 
-  /** Whether the peer had no objects at its last greeting. */
-  isEmpty(connection: Connection): boolean {
-    return this.#stateOf(connection).greeting?.isEmpty === true
+  /** What the peer has said in its last greeting, if it cannot be a former home of any key. */
+  metAs(connection: Connection): 'empty' | 'late' | undefined {
+    const { isEmpty, isLate } = this.#stateOf(connection).greeting ?? {}
+    return isEmpty ? 'empty' : isLate && 'late'
   }
 
   /** Tells this node's role to the peers that believe otherwise. */

@@ -84,6 +84,8 @@ export interface Greeting {
   readonly hasGroups?: true
   /** Whether the node has no objects. Absent up to 0.4.0. */
   readonly isEmpty?: true
+  /** Whether the node is new, and came after its neighbours held copies. Absent up to 0.4.0. */
+  readonly isLate?: true
   readonly name?: string
   /** How keys are assigned to nodes, such as `xor` or `ring 4096`. */
   readonly placement: string
@@ -272,6 +274,7 @@ export function readGreeting(text: string): Greeting {
     ...(parsed.reclaims === true ? { reclaims: true } : {}),
     ...(parsed.hasGroups === true ? { hasGroups: true } : {}),
     ...(parsed.isEmpty === true ? { isEmpty: true } : {}),
+    ...(parsed.isLate === true ? { isLate: true } : {}),
     placement: readName(parsed.placement) ?? '',
     ...(isQuorum(quorum) ? { quorum } : {}),
     ...(isQuorum(agreed) ? { agreed } : {}),

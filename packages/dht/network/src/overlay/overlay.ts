@@ -69,6 +69,10 @@ export class Overlay {
     return new Promise((resolve) => this.#core.closest(key, count, options, resolve))
   }
 
+  get unmet(): number {
+    return this.#core.unmet
+  }
+
   onNewNode(id: NodeId): void {
     this.#core.onNewNode(id)
   }

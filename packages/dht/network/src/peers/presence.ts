@@ -325,7 +325,7 @@ export class Presence {
     const isHome = addresses.length > 0 && !this.#gate.isVisitor(connection.remotePeer)
     const isNew = isHome && this.#roster.reached(id, addresses, steadyMs(), source)
     if (!isNew) return false
-    this.#roster.get(id)!.wasEmpty = this.#gate.isEmpty(connection)
+    this.#roster.get(id)!.metAs = this.#gate.metAs(connection)
     this.#parent.onNewNode(id)
     return true
   }

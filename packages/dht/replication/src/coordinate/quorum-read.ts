@@ -42,6 +42,8 @@ export interface ReadPlan {
   readonly standings: Pick<Standings, 'isNew' | 'isLatecomer'>
   /** The nodes that are handing over their copies when the read begins. */
   readonly leaving: readonly NodeId[]
+  /** The list may lack the nodes that have the object. */
+  readonly isJoining?: boolean | undefined
   /** All homes that this node knows, the nearest to the key first. */
   readonly around: () => readonly NodeId[]
   /** Wait for every node that is asked, not just for R. */
@@ -213,8 +215,8 @@ export class QuorumRead {
 
   /** How many homes have confirmed that there is no object, or how many former ones if that is fewer. */
   get #confirmations(): number {
-    const { standings, leaving } = this.#plan
-    if (this.isWithheld || this.isDoubted || leaving.length >= this.#quorum.w) return 0
+    const { standings, leaving, isJoining } = this.#plan
+    if (isJoining || this.isWithheld || this.isDoubted || leaving.length >= this.#quorum.w) return 0
     if (this.#mayAllBeEarly) return this.#homesAnswered
     const former = this.#homesWithout((node) => standings.isLatecomer(node))
     const confirming = former?.filter((node) => this.#answers.has(node))

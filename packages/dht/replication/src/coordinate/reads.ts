@@ -223,6 +223,7 @@ export class Reads {
       isDown,
       standings,
       leaving: standings.leaving,
+      isJoining: standings.isJoining,
       around: () => this.#init.around(read.key),
       everyone,
       maybeNew,

@@ -32,8 +32,8 @@ export interface Neighbour {
   readonly position: Uint8Array
   /** The name of the machine, which nodes that fail together share. Absent: the node has a machine to itself. */
   readonly machine?: string
-  /** It held no copy when this node met it. */
-  readonly wasEmpty?: boolean
+  /** See membership/overlay/standing.ts. */
+  readonly metAs?: 'empty' | 'late' | undefined
 }
 
 export interface HomeRangesOptions {

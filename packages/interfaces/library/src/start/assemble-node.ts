@@ -328,7 +328,8 @@ async function connect(
   const role = {
     stores: !settings.isVisitor,
     isNewcomer: () => standing !== undefined && trust.isOpenNetwork && countHeld() === 0,
-    isEstablished: () => standing?.isEstablished === true
+    isEstablished: () => standing?.isEstablished === true,
+    isLate: () => standing?.isLate === true
   }
   const onRole = (id: string, stores: boolean): void => {
     if (id === identity.id && standing?.role !== 'leaving')

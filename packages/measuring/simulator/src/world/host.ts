@@ -40,7 +40,7 @@ export interface NodeLike {
   /** The number of groups of ordered objects, if the node knows of their founding. */
   readonly groups?: number | undefined
   readonly counts?: Readonly<Record<string, number>>
-  readonly standing?: Pick<NonNullable<Node['standing']>, 'isEstablished' | 'role'> | undefined
+  readonly standing?: Pick<NonNullable<Node['standing']>, 'isEstablished' | 'isLate' | 'role'> | undefined
   readonly waysTaken?: ReadonlySet<Way>
   readonly peers?: {
     readonly coordinates: { readonly own: Coordinate | undefined }
@@ -147,6 +147,12 @@ export class Host {
   /** Whether the node considers the network established, and so puts newcomers on probation. */
   get isEstablished(): boolean {
     return this.#node?.standing?.isEstablished === true
+  }
+
+  /** What the node says of itself in a greeting. */
+  get greetsAs(): 'empty' | 'late' | undefined {
+    if (this.disk.state.keys === 0) return 'empty'
+    return this.#node?.standing?.isLate ? 'late' : undefined
   }
 
   get counts(): NodeLike['counts'] {

@@ -169,7 +169,7 @@ export class World {
       agenda,
       roundTrip,
       visitorsOf: (id) => this.presence.visitorsOf(id),
-      isEmpty: (id) => this.hosts.get(id)?.disk.state.keys === 0,
+      greetsAs: (id) => this.hosts.get(id)?.greetsAs,
       onMet: (a, b) => this.presence.met(a, b)
     })
     this.#neighbours = new Neighbours(this.overlay, agenda, this.hosts)

@@ -34,14 +34,15 @@ export class Neighbours {
   }
 
   check(): void {
-    const neighbours = this.#network.neighbours()
+    const [neighbours, unmet] = [this.#network.neighbours(), this.#network.unmet ?? 0]
     const found = neighbours
       .map(({ id, machine }) => `${id} ${machine}`)
       .sort()
+      .concat(String(unmet))
       .join(' ')
     if (found === this.#reported) return
     this.#reported = found
-    this.#feed({ type: 'placement.neighbours', neighbours })
+    this.#feed({ type: 'placement.neighbours', neighbours, unmet })
   }
 }
 

@@ -37,8 +37,9 @@ export class Neighbours {
     const homes = this.#overlay.isVisitor(host.id) ? [...contacts] : [host.id, ...contacts]
     const neighbours = homes
       .sort()
-      .map((id) => ({ ...this.#neighbour(id), wasEmpty: this.#overlay.wasEmpty(host.id, id) }))
-    if (host.isUp) host.take({ type: 'placement.neighbours', neighbours })
+      .map((id) => ({ ...this.#neighbour(id), metAs: this.#overlay.metAs(host.id, id) }))
+    if (host.isUp)
+      host.take({ type: 'placement.neighbours', neighbours, unmet: this.#overlay.unmet(host.id) })
     return contacts
   }
 

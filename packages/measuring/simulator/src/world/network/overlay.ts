@@ -44,7 +44,7 @@ export interface OverlayInit {
   readonly roundTrip: RoundTrip
   /** The visiting nodes that are connected to this node. */
   readonly visitorsOf: (node: NodeId) => readonly NodeId[]
-  readonly isEmpty: (node: NodeId) => boolean
+  readonly greetsAs: (node: NodeId) => 'empty' | 'late' | undefined
   /** A lookup has brought two nodes together that did not know each other. */
   readonly onMet: (node: NodeId, peer: NodeId) => void
 }
@@ -105,7 +105,7 @@ export class Overlay {
   stop(node: NodeId): void {
     const member = this.#member(node)
     member.core = undefined
-    for (const peer of member.roster.all()) peer.wasEmpty = false
+    for (const peer of member.roster.all()) peer.metAs = undefined
   }
 
   join(node: NodeId): void {
@@ -130,7 +130,7 @@ export class Overlay {
     const member = this.#member(node)
     if (node === peer || this.isVisitor(peer) || !member.roster.reached(peer, [], this.#init.agenda.now))
       return
-    member.roster.get(peer)!.wasEmpty = this.#init.isEmpty(peer)
+    member.roster.get(peer)!.metAs = this.#init.greetsAs(peer)
     member.listed = undefined
     member.core?.onNewNode(peer)
   }
@@ -169,8 +169,12 @@ export class Overlay {
     member.listed = undefined
   }
 
-  wasEmpty(node: NodeId, peer: NodeId): boolean {
-    return this.#member(node).roster.get(peer)?.wasEmpty === true
+  metAs(node: NodeId, peer: NodeId): 'empty' | 'late' | undefined {
+    return this.#member(node).roster.get(peer)?.metAs
+  }
+
+  unmet(node: NodeId): number {
+    return this.#member(node).core?.unmet ?? 0
   }
 
   knows(node: NodeId, peer: NodeId): boolean {
