@@ -200,7 +200,7 @@ export function show({ bareConnectionMs, networks }: JoinsResult): string {
     .filter(({ size, started }) => started < size)
     .map(
       ({ system, size, started, seconds }) =>
-        ` ${system} had started ${started} nodes after ${count(seconds)} s, and would not have reached ${size} within ${FULL.limitMs / 1_000} s.`
+        ` ${system} had started ${started} nodes after ${count(seconds)} s, and then failed or was too slow to reach ${size} within ${FULL.limitMs / 1_000} s.`
     )
   const seconds = FULL.aftermathMs / 1_000
   return [
