@@ -2,12 +2,14 @@
 // (docs/build/indexes.md).
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { INDEX_LIMITS, type IndexQuery } from '@halley/class-model'
 import { FORMS, isInShare, sha256 } from '@halley/model'
 import { createTestNetwork, type TestNode } from '@halley/testing'
 import { PeerVersions } from '../../packages/dht/membership/src/peers/versions.ts'
 import { Catalog } from '../../packages/ordered/classes/src/classes/catalog.ts'
-import { LISTED } from '../../packages/ordered/classes/src/classes/index-copies.ts'
+import { IndexCopies, LISTED } from '../../packages/ordered/classes/src/classes/index-copies.ts'
 import { Indexes } from '../../packages/ordered/classes/src/classes/indexes.ts'
+import { LARGE_CLASS } from '../../packages/ordered/classes/src/classes/shapes.ts'
 import { classCode } from '../support/class-code.ts'
 
 const NOTES = 20
@@ -54,10 +56,10 @@ async function start(t: TestContext) {
   return { network, node, other, deploy, list, swept }
 }
 
-const idsOf = async (node: TestNode, limit: number) => {
+const idsOf = async (node: TestNode, limit: number, query: IndexQuery = {}) => {
   const ids: string[] = []
   for (let after: string | undefined; ; ) {
-    const { items, next } = await node.classes.query('note', 'all', { limit, reverse: true, after })
+    const { items, next } = await node.classes.query('note', 'all', { ...query, limit, reverse: true, after })
     ids.push(...items.map(({ id }) => id))
     if (next === undefined) return ids.reverse()
     after = next
@@ -119,15 +121,127 @@ test('a class that is too large to copy answers without its failed upgrades, and
   await assert.rejects(list(), { code: 'INDEX_BUILDING', message: /version 3 may change rank/ })
 })
 
-test('a large class is not copied if the trial of the deploy has changed no entry', async (t) => {
-  const { node, deploy } = await start(t)
-  await Promise.all(
-    Array.from({ length: 1_000 }, (_, at) => node.classes.call('note', `m${at}`, 'save', [1]))
+const MARKS = "fate = ''; mark(fate: string) { this.fate = fate }"
+const [MARKED, FATED] = await Promise.all([
+  note('isPrivate', MARKS),
+  note(
+    'isPrivate',
+    `${MARKS}
+    onUpgrade() {
+      if (this.fate === 'fail') throw new Error('no')
+      if (this.fate === 'refuse') return null
+      if (this.fate === 'hide') this.isPrivate = true
+      if (this.fate === 'move') this.rank -= 2.5
+    }`
   )
-  const code = await note('isPrivate', "theme = ''; onUpgrade() { Object.assign(this, { theme: 'dark' }) }")
-  assert.deepEqual((await deploy(code, 1)).warnings, [])
+])
+
+/** A class that is too large to copy, with a share whose trial has seen no change. */
+async function startLarge(t: TestContext) {
+  const started = await start(t)
+  const { node, deploy, swept } = started
+  await deploy(MARKED)
+  await swept()
+  t.mock.property(LARGE_CLASS, 'instances', NOTES)
+  assert.deepEqual((await deploy(FATED, SHARE)).warnings, [])
+  await swept()
   t.mock.property(LISTED, 'instances', 5)
-  assert.equal(await node.classes.count('note', 'all'), NOTES + 1_000)
+  const mark = (fate: string, ...ids: string[]) =>
+    Promise.all(ids.map((id) => node.classes.call('note', id, 'mark', [fate])))
+  return { ...started, mark }
+}
+
+const SHARE = 10
+const OUTSIDE = ALL.filter((id) => !isInShare(`note/${id}`, SHARE))
+/** The notes with an odd number are public. */
+const PUBLIC = ALL.filter((_, at) => at % 2 === 1)
+const ONLY_PUBLIC = { filter: { isPrivate: false } }
+
+test('a large class shows nothing that its upgrade hides, although the trial has not seen that', async (t) => {
+  const { network, node, other, list, mark } = await startLarge(t)
+  await using watch = node.classes.watchQuery('note', 'list')
+  assert.deepEqual((await watch.next()).value, { value: publicNotes({ isPrivate: false }) })
+  const [hidden, failing, refusing] = PUBLIC.filter((id) => OUTSIDE.includes(id)) as [string, string, string]
+  await Promise.all([mark('hide', hidden), mark('fail', failing), mark('refuse', refusing)])
+  const shown = PUBLIC.filter((id) => ![hidden, failing, refusing].includes(id))
+  const value = shown.map((id) => ({ rank: ALL.indexOf(id) + 1, isPrivate: false }))
+  assert.deepEqual(await list(other), value)
+  await network.advance('2s')
+  assert.deepEqual((await watch.next()).value, { value })
+
+  const left = ALL.filter((id) => id !== failing && id !== refusing)
+  for (const limit of [1, 3, 100]) {
+    assert.deepEqual(await idsOf(other, limit), left)
+    assert.deepEqual(await idsOf(other, limit, ONLY_PUBLIC), shown)
+  }
+  assert.deepEqual(await node.classes.countEntries('note', 'all'), { count: NOTES - 2, unindexed: 2 })
+  assert.equal(await node.classes.count('note', 'all', ONLY_PUBLIC), shown.length)
+  const where = { rank: ALL.indexOf(refusing) + 1 }
+  assert.deepEqual(await node.classes.query('note', 'all', { where }), { items: [], unindexed: 1 })
+
+  const { items, next } = await node.classes.query('note', 'all', { ...ONLY_PUBLIC, limit: 3 })
+  assert.deepEqual(
+    items.map(({ id }) => id),
+    shown.slice(0, 3)
+  )
+  const live = await node.classes.query('note', 'all', { ...ONLY_PUBLIC, limit: 3, after: `.${next}` })
+  assert.deepEqual([live.items, live.next], [items, next])
+})
+
+test('a checked page keeps its order if an upgrade or a call moves an entry', async (t) => {
+  const { node, mark } = await startLarge(t)
+  const moved = OUTSIDE[5] as string
+  const at = ALL.indexOf(moved)
+  await mark('move', moved)
+  const order = ALL.toSpliced(at, 1).toSpliced(at - 2, 0, moved)
+  assert.deepEqual(await idsOf(node, 100), order)
+  assert.deepEqual(await node.classes.query('note', 'all', { where: { rank: at + 1 } }), { items: [] })
+
+  const { entriesOf } = IndexCopies.prototype
+  const { mock } = t.mock.method(IndexCopies.prototype, 'entriesOf')
+  mock.mockImplementationOnce(async function (this: IndexCopies, ...args) {
+    await node.classes.call('note', 'n19', 'save', [99])
+    return entriesOf.apply(this, args)
+  })
+  const { items } = await node.classes.query('note', 'all', { limit: 2, reverse: true })
+  assert.deepEqual(
+    items.map(({ fields }) => fields.rank),
+    [99, 19]
+  )
+})
+
+test('the cursor of a page that ends among hidden entries does not show them', async (t) => {
+  const { node, mark } = await startLarge(t)
+  await mark('fail', ...OUTSIDE)
+  t.mock.property(INDEX_LIMITS as { scanned: number }, 'scanned', 2)
+  const where = { rank: { in: OUTSIDE.map((id) => ALL.indexOf(id) + 1) } }
+  const { next, ...page } = await node.classes.query('note', 'all', { where, limit: 1 })
+  assert.deepEqual(page, { items: [], isPartial: true, unindexed: 3 })
+  assert.match(next ?? '', /^s/)
+  await assert.rejects(node.classes.query('note', 'all', { where, ...ONLY_PUBLIC, after: next }), {
+    code: 'REQUEST_INVALID'
+  })
+  assert.deepEqual(
+    await idsOf(node, 1),
+    ALL.filter((id) => !OUTSIDE.includes(id))
+  )
+})
+
+test('checks cost a page, and nothing without an onUpgrade or an outdated instance', async (t) => {
+  const { node, deploy, list, swept } = await startLarge(t)
+  const { mock } = t.mock.method(IndexCopies.prototype, 'entriesOf')
+  const fetched = () => mock.calls.flatMap((call) => call.arguments[1]).length
+  await node.classes.query('note', 'all', { ...ONLY_PUBLIC, limit: 3 })
+  assert.equal(fetched(), 4)
+  const page = t.mock.property(INDEX_LIMITS as { page: number }, 'page', NOTES - 1)
+  assert.equal(await node.classes.count('note', 'all'), NOTES)
+  page.mock.restore()
+  await deploy(FATED)
+  await swept()
+  await list()
+  await deploy(MARKED, SHARE)
+  assert.deepEqual(await list(), publicNotes({ isPrivate: false }))
+  assert.equal(fetched(), 4)
 })
 
 test('a class that is too large to copy answers without more failed upgrades than the catalog names', async (t) => {

@@ -79,7 +79,7 @@ export interface QueryPage<Class extends IndexedClass, Name extends IndexName<Cl
   }[]
   /** Absent on the last page. */
   readonly next?: string
-  /** The page is not full, because its filter has scanned as many entries as one query may. `next` continues the scan. */
+  /** The page is not full, because it has scanned as many entries as one query may. `next` continues the scan. */
   readonly isPartial?: true
   /** How many instances the index cannot hold, if any. `halley class status` names them. */
   readonly unindexed?: number

@@ -109,8 +109,7 @@ const PAGE: RouteDescription = {
   answer: {
     items: 'of each: the `id` of the instance, and its `fields`',
     next: 'present if there is another page',
-    isPartial:
-      'present if the page is not full because its filter has scanned as many entries as one query may',
+    isPartial: 'present if the page is not full because it has scanned as many entries as one query may',
     unindexed: UNINDEXED
   },
   example: "'http://127.0.0.1:7070/v1/indexes/lot/ending?limit=20'"

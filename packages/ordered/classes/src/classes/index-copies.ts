@@ -5,17 +5,17 @@
 // An instance whose upgrade fails is left out. If that is true of most, the query fails rather than return almost nothing.
 //
 // A query must see every change that was acknowledged before it began, so each query lists the instances again. Concurrent queries share a listing, and
-// a copy is cached until its instance changes. In a large class, only the instances that the sweep failed to upgrade are fetched.
+// a copy is cached until its instance changes. In a large class, only the instances that the sweep failed to upgrade are fetched,
+// and those whose entries a page has to check (index-pages.ts).
 import { type IndexDefinition, Indexer, isInSpan } from '@halley/class-model'
-import { errorOf } from '@halley/local-client'
+import { errorOf, HalleyError } from '@halley/local-client'
 import {
   type Attachment,
   type ClassVersion,
   type EncodedValue,
   type Failure,
   isTemporary,
-  parseStub,
-  type Value
+  parseStub
 } from '@halley/model'
 import type { IndexAnswer, IndexQuestion } from '@halley/request-path'
 import { faultOf } from '../dry-run/indexes.ts'
@@ -39,7 +39,7 @@ import { scan } from './sweep.ts'
 /** The most that a node lists for a query. */
 export const LISTED = { instances: 10_000, bytes: 64 * 1024 * 1024, failures: 1_000 }
 
-/** Failed instances that are fetched at a time. */
+/** Instances that are fetched at a time. */
 const CONCURRENCY = 64
 
 /** A class that was too large is not listed again for this long. */
@@ -60,8 +60,7 @@ export interface Reading {
 }
 
 /** How a query's result has to differ from the stored index. */
-export interface Correction {
-  readonly missing: Readonly<Record<string, Value>>
+export interface Correction extends Exclude<Verdict, Misfit> {
   /** Why each instance is left out, by its id. */
   readonly leftOut: ReadonlyMap<string, string>
   /** Whether `entries` is the whole index. Otherwise it has the stored entries of the instances that are left out. */
@@ -97,6 +96,8 @@ class Memory {
   /** The keys of the instances that the sweep of this rollout has failed to upgrade. */
   failed: { readonly rollout: string; readonly keys: Promise<string[] | undefined> } | undefined
   readonly copies = new Map<string, { readonly name: string; readonly copy: Promise<Copy> }>()
+  /** The size of the states that were copied since `copies` was empty. */
+  copiedBytes = 0
 }
 
 export class IndexCopies {
@@ -127,10 +128,9 @@ export class IndexCopies {
     misfit: Misfit
   ): Promise<Correction | Obstacle> {
     const { className, record, index, reader } = reading
-    const memory = this.#classes.get(className) ?? new Memory()
-    this.#classes.set(className, memory)
+    const memory = this.#memoryOf(className)
     const few = () =>
-      memory.size > LARGE_CLASS ? this.#withoutFailures(reading, present, memory) : undefined
+      memory.size > LARGE_CLASS.instances ? this.#withoutFailures(reading, present, memory) : undefined
     const known = await few()
     if (known !== undefined) return known
     const listing = await this.#nextListing(className, memory)
@@ -143,20 +143,44 @@ export class IndexCopies {
     return failing === undefined ? computed.later : computed
   }
 
+  /** The index of only these instances, as their upgrades will leave them. @throws HalleyError */
+  async entriesOf(reading: Reading, ids: readonly string[]): Promise<Correction> {
+    const { className } = reading
+    const memory = this.#memoryOf(className)
+    // There may be no listing that prunes the cache.
+    if (memory.copies.size > LISTED.instances || memory.copiedBytes > LISTED.bytes) {
+      memory.copies.clear()
+      memory.copiedBytes = 0
+    }
+    const keys = ids.map((id) => `${className}/${id}`)
+    return this.#compute(reading, await this.#fetch(className, keys), memory)
+  }
+
+  #memoryOf(className: string): Memory {
+    const memory = this.#classes.get(className) ?? new Memory()
+    this.#classes.set(className, memory)
+    return memory
+  }
+
+  async #fetch(className: string, keys: readonly string[]): Promise<Instance[]> {
+    const { findOrdered } = this.#parts
+    if (!findOrdered) throw new HalleyError('INDEX_UNSUPPORTED', 'this node cannot fetch instances')
+    const found: ScannedPage['objects'][] = []
+    for (let at = 0; at < keys.length; at += CONCURRENCY)
+      found.push(...(await Promise.all(keys.slice(at, at + CONCURRENCY).map(findOrdered))))
+    return instancesIn(className, found.flat())
+  }
+
   /** A cheaper correction, which only leaves out the instances that the sweep failed to upgrade. Undefined if the reader cannot read others too. */
   async #withoutFailures(
     { className, record, index, reader }: Reading,
     present: readonly ClassVersion[] | undefined,
     memory: Memory
   ): Promise<Correction | undefined> {
-    const { findOrdered } = this.#parts
-    if (!findOrdered || !present || !isSwept(record)) return undefined
+    if (!present || !isSwept(record)) return undefined
     const keys = await this.#failedKeys(className, record, memory)
     if (keys === undefined) return undefined
-    const found: ScannedPage['objects'][] = []
-    for (let at = 0; at < keys.length; at += CONCURRENCY)
-      found.push(...(await Promise.all(keys.slice(at, at + CONCURRENCY).map(findOrdered))))
-    const failed = instancesIn(className, found.flat()).filter(({ stub }) => stub.hash !== reader.hash)
+    const failed = (await this.#fetch(className, keys)).filter(({ stub }) => stub.hash !== reader.hash)
     const others = present.filter(({ hash }) => failed.every(({ stub }) => stub.hash !== hash))
     const verdict = await this.#shapes.check(record, index, reader, others)
     if ('misfit' in verdict) return undefined
@@ -252,7 +276,8 @@ export class IndexCopies {
         leftOut.set(id, `it has version ${stub.version}`)
         continue
       }
-      const state = 'missing' in verdict ? stored.state : await copyOf(className, instance, upgrade, memory)
+      const isAsStored = 'missing' in verdict && !verdict.isPresumed
+      const state = isAsStored ? stored.state : await copyOf(className, instance, upgrade, memory)
       if (state === undefined) continue
       if ('code' in state) {
         failures.push({ version: stub.version, misfit: `${id}: ${state.message}` })
@@ -311,10 +336,12 @@ export async function upgradedCopy(
   return result
 }
 
-async function copyOf(className: string, instance: Instance, upgrade: Upgrade, { copies }: Memory) {
+async function copyOf(className: string, instance: Instance, upgrade: Upgrade, memory: Memory) {
+  const { copies } = memory
   const name = `${upgrade.hash} ${instance.stored.dot?.counter}`
   const cached = copies.get(instance.id)
   const copy = cached?.name === name ? cached.copy : upgradedCopy(className, instance, upgrade)
+  if (copy !== cached?.copy) memory.copiedBytes += instance.stored.state.length
   copies.set(instance.id, { name, copy })
   try {
     return await copy

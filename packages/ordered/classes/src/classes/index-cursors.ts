@@ -9,6 +9,7 @@
 //
 // The cursor of a filtered query is sealed: encrypted and authenticated. It is encrypted because the page may end at an entry that the filter hides.
 // It has a tag because a client that could forge cursors could find hidden entries by bisection, from where pages reach the limit of a scan.
+// A page without a filter is sealed too if it ends at an entry that an upgrade may hide.
 // Sealing is deterministic (the tag is the IV, as in SIV), because a watch compares results.
 //
 // A live page is one page of a list that a client keeps watching (interfaces/client/src/react/pages.ts). It names both its borders, as `after.until`. A
@@ -50,11 +51,17 @@ export function cursorsIn({ after }: IndexQuery): { readonly after?: string; rea
   return { ...(first && { after: first }), ...(until !== undefined && { until }) }
 }
 
-/** @param secret seals the cursors, if the query has a filter. @throws HalleyError REQUEST_INVALID */
+/** Whether a cursor of this query has to be unsealed. */
+export function isSealed(cursor: string | undefined, { filter }: IndexQuery): boolean {
+  return !!cursor && (filter !== undefined || cursor.startsWith('s'))
+}
+
+/** @param secret is needed if a cursor is sealed. @throws HalleyError REQUEST_INVALID */
 export function bordersOf(paging: Paging, secret: string | undefined): Borders {
   const positionIn = (cursor: string | undefined): string | undefined => {
     if (!cursor) return undefined
-    const position = secret === undefined ? plainPosition(cursor, paging) : unsealed(cursor, paging, secret)
+    const isPlain = secret === undefined || !isSealed(cursor, paging.query)
+    const position = isPlain ? plainPosition(cursor, paging) : unsealed(cursor, paging, secret)
     if (position === '' || position.length > POSITION_BYTES) throw foreign()
     return position
   }
@@ -106,7 +113,8 @@ function unsealed(cursor: string, paging: Paging, secret: string): string {
 }
 
 function tagOf(text: Buffer, paging: Paging, secret: string): Buffer {
-  const mac = createHmac('sha256', secret).update(`tag ${queryHash(paging)}`)
+  const kind = paging.query.filter === undefined ? 'unfiltered' : 'tag'
+  const mac = createHmac('sha256', secret).update(`${kind} ${queryHash(paging)}`)
   return mac.update(text).digest().subarray(0, TAG_BYTES)
 }
 

@@ -2,6 +2,9 @@
 // Filters run here, at the client's node, so they cost the leaders no decoding, and see the fields that instances have yet to get from an upgrade.
 //
 // A page reads until it is full, the entries end, or it has scanned as many as one query may. Without a filter, that takes one read.
+//
+// If only a trial says that the stored entries fit (shapes.ts), they merely nominate instances. The page takes the entries of their upgraded
+// copies instead. So it may miss an instance that an upgrade moves, but shows none that an upgrade hides.
 
 import {
   compileFilter,
@@ -22,7 +25,7 @@ import { checked, HalleyError } from '@halley/local-client'
 import type { Attachment, Span, Value } from '@halley/model'
 import type { IndexAnswer, IndexQuestion } from '@halley/request-path'
 import type { Correction } from './index-copies.ts'
-import { type Borders, bordersOf, cursorsIn, plainCursor, sealedCursor } from './index-cursors.ts'
+import { type Borders, bordersOf, cursorsIn, isSealed, plainCursor, sealedCursor } from './index-cursors.ts'
 import type { Variant } from './index-variants.ts'
 
 /** One index, for one query. */
@@ -42,6 +45,8 @@ export interface Found {
   readonly missing: Readonly<Record<string, Value>>
   /** Present if the stored index does not serve as it is. */
   readonly correction?: Correction
+  /** Present if the entries have to be checked. Returns those that these instances have once they are upgraded. */
+  readonly entriesOf?: (ids: readonly string[]) => Promise<Correction>
 }
 
 /** A page ends early at this size, so that it fits into the value that a query function gets. */
@@ -57,8 +62,7 @@ export async function readPage(source: IndexSource, query: IndexQuery): Promise<
   const { limit = INDEX_LIMITS.defaultPage, filter } = query
   const { after, until } = cursorsIn(query)
   const isLive = until !== undefined
-  const isSealed = filter !== undefined
-  const secret = isSealed && (after || until) ? await source.secret() : undefined
+  const secret = isSealed(after, query) || isSealed(until, query) ? await source.secret() : undefined
   const scan = await scanned(source, query, {
     room: { items: limit, bytes: PAGE_BYTES },
     // A live page (index-cursors.ts) can ask for the maximum, because its borders keep the read short.
@@ -76,9 +80,10 @@ export async function readPage(source: IndexSource, query: IndexQuery): Promise<
   const kept = (length: number): number => (isLive ? Math.ceil(length / 2) : length)
   const last = end === 'room' ? (matches[kept(matches.length) - 1] as Match).at : kept(positions.length) - 1
   const [position, paging] = [positions[last] as string, { className, index, definition, query }]
-  const next = isSealed
-    ? sealedCursor(position, paging, await source.secret(), end === 'limit')
-    : plainCursor(position, paging)
+  const next =
+    filter !== undefined || (end === 'limit' && scan.hasRefuted)
+      ? sealedCursor(position, paging, await source.secret(), end === 'limit')
+      : plainCursor(position, paging)
   return { ...pageOf(last + 1), next, ...(end === 'limit' && { isPartial: true }) }
 }
 
@@ -89,7 +94,7 @@ export async function readCount(source: IndexSource, range: IndexRange): Promise
 
 async function countSpans(source: IndexSource, range: IndexRange) {
   let spans: Span[] = []
-  const { answer } = await source.read(({ id, definition }) => {
+  const { answer, entriesOf } = await source.read(({ id, definition }) => {
     spans = spansOfRange(definition, range)
     return { op: 'count', id, span: spans.shift() ?? NOTHING }
   })
@@ -99,6 +104,7 @@ async function countSpans(source: IndexSource, range: IndexRange) {
     const found = await Promise.all(some.map((span) => source.read(({ id }) => ({ op: 'count', id, span }))))
     for (const { answer } of found) count += answer.count
   }
+  if (entriesOf && count <= INDEX_LIMITS.page) return countMatches(source, range)
   return { count, unindexed: answer.unindexed }
 }
 
@@ -139,6 +145,8 @@ interface Scan {
   /** What has run out: the entries, the room for matches, or the limit of a scan. */
   readonly end: 'entries' | 'room' | 'limit'
   readonly unindexed: number
+  /** Whether an upgrade hides some of the entries. */
+  readonly hasRefuted: boolean
 }
 
 async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Promise<Scan> {
@@ -160,17 +168,57 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
   const { definition } = found
   const types = declaredTypes(definition)
 
+  /** The positions of the stored entries that have failed their check, and the instances that it has found the index cannot hold. */
+  const [refuted, unfit] = [new Set<string>(), new Set<string>()]
+
+  const matchOf = (entry: Attachment): IndexItem | undefined => {
+    const { id, fields } = itemOfEntry(definition, entry)
+    const item = { id, fields: { ...found.missing, ...fields } }
+    return !found.correction?.leftOut.has(id) && !refuted.has(entry[0]) && passes(item) ? item : undefined
+  }
+
+  /** The answer, cut off after the matches that the page still needs, and with the entries of their upgraded copies. */
+  const verified = async ({ answer, entriesOf }: Found): Promise<IndexAnswer> => {
+    // A count checks no more than a page can hold.
+    const room = Math.min(plan.room.items, INDEX_LIMITS.page) - matches.length
+    if (entriesOf === undefined || room < 0) return answer
+    // The more entries have failed, the more are checked at once, so that a long run of them takes few reads.
+    const wanted = room + 1 + refuted.size
+    const nominated = new Map<string, string>()
+    const entries = new Map<string, Uint8Array>()
+    for (const [position, value] of answer.entries) {
+      if (nominated.size === wanted) break
+      entries.set(position, value)
+      if (!isInAny(position, spans) || mistypedField(position, types)) continue
+      const item = checked(() => matchOf([position, value]))
+      if (item !== undefined) nominated.set(position, item.id)
+    }
+    if (nominated.size === 0) return answer
+    const hasMore = answer.hasMore || entries.size < answer.entries.length
+    const until = hasMore ? [...entries.keys()].at(-1) : undefined
+    const covered = narrowed(spans, { after: undefined, until }, reverse)
+    const copies = await entriesOf([...new Set(nominated.values())])
+    // An upgrade, or a call since the groups have answered, may have moved an entry within what this read covers.
+    for (const entry of copies.entries) {
+      if (!isInAny(entry[0], covered)) continue
+      entries.set(...entry)
+      if (checked(() => matchOf(entry))) nominated.delete(entry[0])
+    }
+    for (const position of nominated.keys()) refuted.add(position)
+    for (const id of copies.leftOut.keys()) unfit.add(id)
+    return { ...answer, hasMore, entries: [...entries].sort(([a], [b]) => (a < b === reverse ? 1 : -1)) }
+  }
+
   /** Returns false if there is a match that has no room. */
   const take = (entry: Attachment): boolean => {
     const [position, value] = entry
     // While a member runs 0.3.0, the groups also return what lies between the spans.
-    if (!spans.some((span) => isInSpan(position, span))) return true
+    if (!isInAny(position, spans)) return true
     const bytes = position.length + value.length
     if (mistypedField(position, types)) mistyped++
     else {
-      const { id, fields } = itemOfEntry(definition, entry)
-      const item = { id, fields: { ...found.missing, ...fields } }
-      if (!found.correction?.leftOut.has(id) && passes(item)) {
+      const item = matchOf(entry)
+      if (item !== undefined) {
         if (isFull()) return false
         matches.push({ item, at: positions.length })
         matchedBytes += bytes
@@ -182,15 +230,16 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
   }
 
   for (;;) {
-    const { entries, hasMore, unindexed, versions } = found.answer
+    const { entries, hasMore, unindexed, versions } = await verified(found)
     // If the answer includes the groups' census (`versions`), `unindexed` already counts the instances with a value of the wrong type.
     const ended = (end: Scan['end']): Scan => {
-      return { definition, positions, matches, end, unindexed: unindexed + (versions ? 0 : mistyped) }
+      const all = unindexed + unfit.size + (versions ? 0 : mistyped)
+      return { definition, positions, matches, end, unindexed: all, hasRefuted: refuted.size > 0 }
     }
     if (!checked(() => entries.every(take))) return ended('room')
     if (!hasMore) return ended('entries')
-    // A filtered page looks for one more match, because `next` must not betray that only hidden entries follow.
-    if (isFull() && filter === undefined) return ended('room')
+    // A filtered or checked page looks for one more match, because `next` must not betray that only hidden entries follow.
+    if (isFull() && filter === undefined && !found.entriesOf) return ended('room')
     const left = INDEX_LIMITS.scanned - positions.length
     if (left <= 0 || scannedBytes >= INDEX_LIMITS.scannedBytes) return ended(isFull() ? 'room' : 'limit')
     const [after] = entries.at(-1) ?? []
@@ -200,7 +249,7 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
         'a leader has answered with other entries than it was asked for'
       )
     spans = narrowed(spans, { after, until: undefined }, reverse)
-    const wanted = filter === undefined && mistyped === 0 ? plan.firstRead : left
+    const wanted = filter === undefined && mistyped === 0 ? plan.firstRead + refuted.size : left
     found = await source.read(({ id }) => pageQuestion(id, spans, reverse, wanted))
   }
 }
@@ -208,6 +257,10 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
 function pageQuestion(id: string, spans: readonly Span[], reverse: boolean, wanted: number): IndexQuestion {
   const [span, limit] = [{ ...hullOf(spans, reverse), reverse }, Math.min(wanted, INDEX_LIMITS.page)]
   return { op: 'page', id, span, limit, ...(spans.length > 1 && { spans }) }
+}
+
+function isInAny(position: string, spans: readonly Span[]): boolean {
+  return spans.some((span) => isInSpan(position, span))
 }
 
 /** The least span that contains all of these. */

@@ -1,5 +1,5 @@
 // Before a deploy takes effect, tries its upgrade on copies of real instances, to observe which indexed fields its onUpgrade changes.
-// The catalog keeps the result with the version. If the fields stay as they are, queries of a large class need not upgrade copies (index-copies.ts).
+// The catalog keeps the result with the version. If the fields stay as they are, queries of a large class copy only the instances that they return.
 import { HalleyError } from '@halley/local-client'
 import {
   areSameBytes,
@@ -55,12 +55,12 @@ export async function tryIndexes(
     if (misfitsOf(reader, replaced).length === 0) return { warnings }
     const { trial, failed, isComplete } = await observe(all, deploy, reader)
     const misfits = misfitsOf({ ...reader, trial }, replaced)
-    if (failed.length > 0 && misfits.length > 0)
+    if (failed.length > 0)
       warnings.push(
         `the upgrade fails for ${failed.length} of ${trial.instances + failed.length} instances that were tried, such as ${failed[0]}. Queries leave these out, or may fail if they are the majority; correct onUpgrade, or roll back`
       )
     const until = after.percent < 100 ? 'while only a share is upgraded' : 'until all instances are upgraded'
-    for (const [index, misfit] of isComplete && trial.instances < LARGE_CLASS ? [] : misfits)
+    for (const [index, misfit] of isComplete && trial.instances < LARGE_CLASS.instances ? [] : misfits)
       warnings.push(
         `queries of the index ${index} are slow ${until}, and fail if the class has over ${LISTED.instances.toLocaleString('en-US')} instances, because this version ${misfit}; to avoid that, fill a new field in one deploy, and index it in the next`
       )
@@ -88,7 +88,7 @@ async function observe(
   }
   for await (const { objects } of scan(parts.scanOrdered, name, undefined, true))
     for (const instance of instancesIn(name, objects).filter(({ stub }) => stub.hash !== upgrade.hash)) {
-      const allowedMs = instances < LARGE_CLASS ? TRIAL_MS.longest : TRIAL_MS.large
+      const allowedMs = instances < LARGE_CLASS.instances ? TRIAL_MS.longest : TRIAL_MS.large
       if (instances + failed.length >= LISTED.instances || parts.steady() - since > allowedMs)
         return ended(false)
       const copy = await upgradedCopy(name, instance, upgrade)

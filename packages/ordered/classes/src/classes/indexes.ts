@@ -28,7 +28,7 @@ import { indexStatus } from './index-status.ts'
 import { definitionsOf, type Variant, type Variants, variantsOf, withIndexed } from './index-variants.ts'
 import type { ClassParts } from './parts.ts'
 import { type ClassRecord, isSameRollout, isSwept, latestOf, reopened } from './record.ts'
-import type { ShapeChecks } from './shape-checks.ts'
+import type { ShapeChecks, Verdict } from './shape-checks.ts'
 import type { Sources } from './sources.ts'
 
 /** An index, and the code that asks for it. Without code, any definition that serves will do. */
@@ -43,7 +43,7 @@ interface Asked {
 export interface Effort {
   /** How often the groups were asked. */
   reads: number
-  /** The ranges of keys in these questions. */
+  /** The ranges of keys in these questions, and the instances that were fetched to check entries. */
   ranges: number
   /** The entries that they have returned. */
   entries: number
@@ -210,14 +210,21 @@ export class Indexes {
           ranges = question.spans?.length ?? 1
           return question
         })
-        const { correction } = found
-        if (correction !== undefined) effort.isCorrected = true
+        const { correction, entriesOf } = found
+        if (correction ?? entriesOf) effort.isCorrected = true
         if (correction?.isWhole && variant !== undefined) computed = { found, correction, variant }
         only = found.definition
         effort.reads++
         effort.ranges += ranges
         effort.entries += found.answer.entries.length
-        return found
+        if (entriesOf === undefined) return found
+        return {
+          ...found,
+          entriesOf: (ids) => {
+            effort.ranges += ids.length
+            return entriesOf(ids)
+          }
+        }
       }
     }
   }
@@ -278,28 +285,31 @@ export class Indexes {
       // An instance that is ahead of this node's catalog shows that the node has missed a deploy.
       if (answer.versions?.some((one) => one.version > latestOf(record).version)) await this.#catalog.read()
       const now = this.#catalog.records.get(className) ?? record
-      const fit = await this.#check({ className, record: now, index, reader: version }, answer.versions)
-      if (!('misfit' in fit || 'entries' in fit)) return { definition, answer, ...fit }
+      const reading = { className, record: now, index, reader: version }
+      const fit = await this.#check(reading, answer.versions)
+      if (!('misfit' in fit || 'entries' in fit || fit.isPresumed)) return { definition, answer, ...fit }
       if (isSwept(record) && record.failures.length === 0 && version.hash === latestOf(record).hash)
         await this.#sweepAgain(className, record)
       if ('misfit' in fit) {
         obstacle ??= blocked(asked, fit)
         continue
       }
+      const found: Found = {
+        ...{ definition, answer, missing: fit.missing },
+        ...(fit.isPresumed && { entriesOf: (ids) => this.#copies.entriesOf(reading, ids) })
+      }
+      if (!('entries' in fit)) return found
       // An instance may have upgraded since the first response, which would then have its outdated entries.
       const stored = fit.isWhole ? answer : await askGroups()
       if (stored.ready === stored.all)
-        return { definition, answer: corrected(fit, question, stored), missing: fit.missing, correction: fit }
+        return { ...found, answer: corrected(fit, question, stored), correction: fit }
       obstacle ??= building(asked, stored)
     }
     if (obstacle !== undefined) return obstacle
     throw misfit ?? new HalleyError('INDEX_BUILDING', `a deploy has just changed the index ${index}`)
   }
 
-  async #check(
-    reading: Reading,
-    present: IndexAnswer['versions']
-  ): Promise<Pick<Found, 'missing'> | Correction | Obstacle> {
+  async #check(reading: Reading, present: IndexAnswer['versions']): Promise<Verdict | Correction | Obstacle> {
     const verdict = await this.#shapes.check(reading.record, reading.index, reading.reader, present)
     return 'misfit' in verdict ? this.#copies.correct(reading, present, verdict) : verdict
   }

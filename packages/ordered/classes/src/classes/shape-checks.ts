@@ -50,6 +50,7 @@ export class ShapeChecks {
     present: readonly ClassVersion[] = presumedVersions(record)
   ): Promise<Verdict> {
     const missing = {}
+    let isPresumed = false
     for (const { version, hash } of present) {
       if (hash === reader.hash) continue
       const instance = await this.shapeOf(record, { version, hash })
@@ -61,8 +62,9 @@ export class ShapeChecks {
           version
         }
       Object.assign(missing, fit.missing)
+      isPresumed ||= fit.isPresumed === true
     }
-    return { missing }
+    return { missing, isPresumed }
   }
 
   /** @param code of a version that is not stored yet */

@@ -3,7 +3,8 @@
 // An index reads fields as they are stored, whatever the version. Code that expects `isHidden` would take an instance that still has
 // `isPrivate` for a public one. So the rule is: **a stored entry is read only if an upgrade between the two versions leaves it as it is.**
 // The fields of a version are known from its constructor, and what its onUpgrade changes from the trial of its deploy (index-trial.ts).
-// Where the table says no, the node computes the entries (index-copies.ts).
+// Where the table says no, the node computes the entries (index-copies.ts). A trial is only a sample, so where a yes rests on one, the node
+// still checks the entries that it returns (index-pages.ts).
 //
 //   the later version …                           its code reads earlier instances     earlier code reads its instances
 //   keeps the index's fields                      yes                                  yes
@@ -17,8 +18,8 @@ import type { Value } from '@halley/model'
 import type { ClassFields } from '@halley/objects'
 import type { UpgradeTrial } from './api.ts'
 
-/** From this many instances on, a trial also vouches for the instances that it has not tried. A smaller class is cheap to copy. */
-export const LARGE_CLASS = 1_000
+/** From this many instances on, a trial is trusted that the upgrade moves no entry. A smaller class is cheap to copy. */
+export const LARGE_CLASS = { instances: 1_000 }
 
 /** What is known about the states of one version. */
 export interface Shape {
@@ -35,8 +36,12 @@ export interface Shape {
 }
 
 export type Fit =
-  /** `missing`: the fields of `with` that the instances lack, and the values that their upgrade will give them. */
-  | { readonly missing: Readonly<Record<string, Value>> }
+  | {
+      /** The fields of `with` that the instances lack, and the values that their upgrade will give them. */
+      readonly missing: Readonly<Record<string, Value>>
+      /** Only a trial says that onUpgrade leaves the entries as they are. */
+      readonly isPresumed?: boolean
+    }
   /** `misfit`: what the later version does, as in `adds the field rank`. */
   | { readonly misfit: string }
 
@@ -49,7 +54,8 @@ export function fitOf(reader: Shape, index: string, instance: Shape): Fit {
     return misfit === undefined ? { missing: {} } : { misfit }
   }
   const definition = reader.indexes[index] as IndexDefinition
-  const later = (reader.trial?.instances ?? 0) < LARGE_CLASS ? { ...reader, trial: undefined } : reader
+  const later =
+    (reader.trial?.instances ?? 0) < LARGE_CLASS.instances ? { ...reader, trial: undefined } : reader
   const missing: Record<string, Value> = {}
   for (const path of pathsOf(definition)) {
     const misfit = changeOf(path, instance, later)
@@ -61,7 +67,7 @@ export function fitOf(reader: Shape, index: string, instance: Shape): Fit {
     if (reader.fields?.optional.includes(path)) return { misfit }
     missing[path] = value
   }
-  return { missing }
+  return { missing, isPresumed: reader.fields?.hasOnUpgrade !== false }
 }
 
 /** Undefined if an upgrade leaves this field of a state as it is. */
