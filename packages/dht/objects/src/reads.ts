@@ -176,10 +176,7 @@ function pairOf({ request }: Turn, key: Key): string {
   return `${request.key}\n${key}`
 }
 
-function refusalOf(
-  { request, invocation }: Turn,
-  { calls, reads = [] }: Waiting
-): Failure | undefined {
+function refusalOf({ request, invocation }: Turn, { calls, reads = [] }: Waiting): Failure | undefined {
   const { source, event, timer, isDeployed } = invocation as Invocation
   if (isRead(request)) return nestedRead(bareKey(request.key))
   if (!isOrdered(request.key) || parseStub(source) === undefined) return UNORDERED_READER
