@@ -154,8 +154,12 @@ export class Absence {
 
   /** All copies were compared with the other homes. That does not count until the node is in touch with them again. */
   compared(now: Millis): void {
-    const knowsHomes = this.#isInTouch && now >= this.#inTouchAt + NEIGHBOURS_MS
-    if (knowsHomes || this.#heardAt === undefined) this.#doubt = undefined
+    if (this.knowsHomes(now)) this.#doubt = undefined
+  }
+
+  /** Whether the node has had time to find its neighbours again, or has never had any. */
+  knowsHomes(now: Millis): boolean {
+    return this.#heardAt === undefined || (this.#isInTouch && now >= this.#inTouchAt + NEIGHBOURS_MS)
   }
 
   // Updates `#homeOfAllAt`. A node that is cut off is the home of every key, which must not count. So it has to hear from another node between two uptime
@@ -239,7 +243,7 @@ export interface QuarantineInit extends SurveyInit {
   /** The quorum of objects that do not choose their own. */
   readonly quorum: Quorum
   readonly graceMs: Millis
-  readonly absence: Pick<Absence, 'doubt' | 'isCutOff'>
+  readonly absence: Pick<Absence, 'doubt' | 'isCutOff' | 'knowsHomes'>
   /** Whether this node may have acknowledged a version of the record that no other node has received. */
   readonly mayBeOnlyCopy: (record: ObjectRecord) => boolean
   readonly isDown: (node: NodeId) => boolean
@@ -316,7 +320,8 @@ export class Quarantine {
     this.#doubted.set(key, record)
     preferences.find(key, now(), (list) => {
       const others = list.slice(0, (ownQuorum(record) ?? quorum).n).filter((home) => home !== self)
-      if (others.length < WITNESSES) this.#trust(key, verdict)
+      // A node that has just returned may know too few homes only because it has not met them yet. It then asks again at the next load.
+      if (others.length < WITNESSES) this.#trust(key, verdict, absence.knowsHomes(now()))
       else if (absence.isCutOff && others.every(isDown)) this.#trust(key, verdict, false)
       else this.#ask(key, record, others, verdict)
     })
