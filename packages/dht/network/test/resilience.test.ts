@@ -6,6 +6,7 @@ import { after, describe, it } from 'node:test'
 import { freePort } from '../../../../test/support/program.ts'
 import { until } from '../../../../test/support/wait.ts'
 import { createIdentity, type Identity } from '../src/identity.ts'
+import { byTimeline } from '../src/libp2p/muxer.ts'
 import { Silence } from '../src/peers/silence.ts'
 import type { Network } from '../src/port.ts'
 import { startEcho } from './child.ts'
@@ -172,7 +173,8 @@ describe('a peer', () => {
   it('is pinged if it leaves a frame unanswered, but not after an answer to its own', async (t) => {
     t.mock.timers.enable({ apis: ['setInterval'] })
     const ping = t.mock.fn(async () => {})
-    const connections = ['asks', 'silent'].map((remotePeer) => ({ remotePeer, muxer: { ping } }))
+    const connections = ['asks', 'silent'].map((remotePeer) => ({ remotePeer, timeline: { open: 0 } }))
+    for (const { timeline } of connections) byTimeline.set(timeline, { muxer: { ping } } as never)
     const silence = new Silence({ addEventListener() {}, getConnections: () => connections } as never, 1_000)
     silence.received('asks')
     silence.sent('asks')
