@@ -66,7 +66,8 @@ test('a minority creates no groups, also after a restart, until an operator says
     code: 'FOUNDER_UNREACHABLE',
     message: /did not/
   })
-  assert.deepEqual(await nodes.at('b').ordered.recover(), { founded: true, groups: [] })
+  const { founded, groups } = await nodes.at('b').ordered.recover()
+  assert.deepEqual([founded, groups], [true, []])
   await nodes.whole(2)
 })
 
