@@ -71,6 +71,8 @@ export class Scopes {
     }
     if (node.type === 'FunctionDeclaration' || node.type === 'ClassDeclaration')
       this.#declare(namesIn(node.id), block(), node)
+    // esbuild gives a class that refers to itself such an inner name.
+    if (node.type === 'ClassExpression') this.#declare(namesIn(node.id), node, node)
     if (node.type === 'CatchClause') this.#declare(namesIn(node.param), node)
     if (isFunction(node)) this.#declare(node.params.flatMap(namesIn), node)
     if (node.type === 'ClassProperty') this.#declare([`.${keyOf(node)}`], this.#program, node.value)
