@@ -90,6 +90,7 @@ test('a load warns if its header may be a title', async (t) => {
     (await halley('call', 'account', id, 'book', '--each', file(name, text))).err
   assert.match(await load('a.csv', 'one', 'Report,May\nid,amount\na,1'), /columns Report, May by line 1/)
   assert.match(await load('b.csv', '{id}', 'Sorted by,id\nid,amount\na,1'), /line 2 counts as a record/)
+  assert.doesNotMatch(await load('d.csv', 'two', 'id,amount\na,1\nb,2'), /title/)
   assert.doesNotMatch(await load('c.csv', '{id}', 'Report,May\nid,amount\na,1'), /title/)
 })
 

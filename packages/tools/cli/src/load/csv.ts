@@ -58,6 +58,8 @@ export async function* csvRecords(
   )
   let names: string[] | undefined
   let totalLine: number | undefined
+  let previous: { readonly cells: string[]; readonly line: number } | undefined
+  let records = 0
   let isInDoubt = false
   const orders = new Map<string, DateOrder>()
   try {
@@ -67,13 +69,17 @@ export async function* csvRecords(
       // Files that were joined repeat the header.
       const isHeader = names.every((name, at) => name === cells[at]?.trim())
       if (isHeader || cells.every((cell) => cell === '')) continue
-      // A row that has all named fields may be the true header. Without such fields, that is every row.
-      if (!isInDoubt && named.every((name) => cells.includes(name))) {
+      // A row that has all named fields may be the true header. Without such fields, so may a first row that has a word where the next has digits.
+      const isBelowHeader =
+        ++records === 2 &&
+        previous?.cells.some((cell, at) => /^\D+$/.test(cell) && /\d/.test(cells[at] ?? ''))
+      if (!isInDoubt && (named.length > 0 ? named.every((name) => cells.includes(name)) : isBelowHeader)) {
         isInDoubt = true
         warn?.(
-          `has the columns ${names.join(', ').slice(0, 200)} by line ${headerLine}, and line ${line} counts as a record; if line ${headerLine} is a title, remove it, or name a column that it lacks`
+          `has the columns ${names.join(', ').slice(0, 200)} by line ${headerLine}, and line ${named.length > 0 ? line : previous?.line} counts as a record; if line ${headerLine} is a title, remove it, or name a column that it lacks`
         )
       }
+      previous = { cells, line }
       totalLine = /^(?:(?:grand )?totals?|sum):?$/i.test(cells[0] ?? '') ? line : undefined
       const record = { line, fields: fieldsOf(cells, names, types, delimiter, line) }
       for (const [at, name] of names.entries())
