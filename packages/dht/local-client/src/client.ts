@@ -159,6 +159,7 @@ export class Client {
   readonly #quorum: Quorum
   readonly #limits: ObjectLimits
   readonly #instanceLimits: ((key: Key) => ObjectLimits | undefined) | undefined
+  readonly #checkHold: ((key: Key) => void) | undefined
   /** Checks a key, and marks it if it is that of an ordered object. */
   readonly #key: (key: string) => Key
   readonly #counters: Pick<Counters, 'add'>
@@ -168,6 +169,7 @@ export class Client {
    * @param quorum N, R and W for puts that name only some of them
    * @param inSpace maps a key into this client's key space: always-writable (the default) or ordered
    * @param instanceLimits the limits that `inspect` shows for a key, if it belongs to a deployed class
+   * @param checkHold throws while an undo holds the class of the key
    */
   constructor(
     node: Asked,
@@ -177,8 +179,10 @@ export class Client {
     limits: ObjectLimits = OBJECT_LIMITS,
     inSpace = (key: Key): Key => key,
     signIn: SignIn = NO_PROVIDER,
-    instanceLimits?: (key: Key) => ObjectLimits | undefined
+    instanceLimits?: (key: Key) => ObjectLimits | undefined,
+    checkHold?: (key: Key) => void
   ) {
+    this.#checkHold = checkHold
     this.#instanceLimits = instanceLimits
     this.#signIn = signIn
     this.#key = (key) => inSpace(parseKey(key))
@@ -382,7 +386,7 @@ export class Client {
   async restore(
     key: string,
     versions: readonly ExportedVersion[],
-    { ifAbsent = false, dryRun = false }: { readonly ifAbsent?: boolean; readonly dryRun?: boolean } = {},
+    { dryRun, ...guards }: Pick<PutOptions, 'ifAbsent' | 'ifMatch'> & { readonly dryRun?: boolean } = {},
     staged?: string
   ): Promise<WriteResult> {
     if (!dryRun) this.#counters.add('puts')
@@ -390,7 +394,7 @@ export class Client {
       if (versions.length === 0 && staged === undefined)
         throw new HalleyError('REQUEST_INVALID', 'there are no versions to store')
       const record = recordOf(versions, this.#quorum, this.#node.now(), staged)
-      return restoreRequest(this.#key(key), record, ifAbsent ? { noneMatch: '*' } : {})
+      return restoreRequest(this.#key(key), record, conditionsOf(this.#key(key), guards).conditions ?? {})
     })
     if (dryRun || request.restored?.siblings.length === 0)
       return {
@@ -439,6 +443,10 @@ export class Client {
     options: SendOptions = {},
     waitMs?: number
   ): Promise<Exclude<ClientResponse, FailedResponse>> {
+    // A put or a get by key may change an instance too. Calls have waited for the hold already.
+    const isPut = request.op === 'put' && request.restored === undefined
+    if (isPut || (request.op === 'get' && !request.instance && mayTakeEffect(request)))
+      this.#checkHold?.(request.key)
     const response = await this.#ask(request, options, waitMs)
     if (response.ok) return response
     throw this.#errorOf(request, options, response)

@@ -115,7 +115,7 @@ export const CLI_ERRORS = {
   },
   UNDO_UNSAFE: {
     means:
-      '`halley undo` or `restore --class` may lose a message or deliver it twice, and nothing was changed; details: instances',
+      '`halley undo` or `restore --class` with `--yes` may lose a message or deliver it twice, and nothing was changed; details: instances',
     advice: 'Choose [`--all` or `--force`](../operate/undo.md#messages).'
   },
   LEAVE_UNKNOWN: {

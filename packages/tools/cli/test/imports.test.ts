@@ -87,7 +87,7 @@ test('a line that is written by hand becomes an instance, and undo takes it back
   assert.deepEqual([await ids(), await call('tally/a', 'read')], [[], 0])
 })
 
-test('a node of 0.3.0 gets plain objects, and no line that would block an instance', async (t) => {
+test('a node of 0.3.0 gets plain objects, with a warning if one blocks an instance', async (t) => {
   const { node, url, write } = await cluster(t)
   await node.classes.deploy('counter', { code: await counterCode(1) })
   const proxy = await startProxy(t, url)
@@ -99,9 +99,61 @@ test('a node of 0.3.0 gets plain objects, and no line that would block an instan
   const run = (...lines: object[]) => captured('import', write(lines), '--no-save', '--node', proxy.url)
   const plain = { key: 'other/1', ordered: true, value: 1 }
   const { err } = await run(plain, { key: 'counter/a', ordered: true, value: { count: 5 } })
-  assert.match(err, /line 2 .*Update the node; nothing was changed/)
-  assert.equal((await node.ordered.get('other/1')).found, false)
-  assert.equal((await run(plain)).out, 'imported 1 object')
+  assert.match(err, /counter\/a: .*Update the node/)
+  assert.deepEqual(await run(plain), { code: 0, out: 'imported 1 object', err: '' })
+})
+
+test('lines that 0.3.0 has stored under the name of a class are stored, with a warning', async (t) => {
+  const { node, halley, write, deployAll } = await cluster(t)
+  await deployAll()
+  const lost = { code: stubOf({ version: 9, hash: sha256('other') }), handlers: ['onGet'], owner: 'a' }
+  const lines = [
+    [{ key: 'issue/1', value: 1 }, /issue\/1 .*add "ordered": true/],
+    [{ key: 'tally/a', ordered: true, value: 2 }, /tally\/a .*leave out "ordered"/],
+    [{ key: 'issue/2', ordered: true, value: 3, owner: 'a' }, /issue\/2: .*blocks an instance/],
+    [{ key: 'flow/1', ordered: true, value: {}, ...lost }, /flow\/1: the code of this run is neither/]
+  ] as const
+  const { out, err } = await halley('import', write(lines.map(([line]) => line)))
+  assert.equal(out, 'imported 4 objects')
+  for (const [, warning] of lines) assert.match(err, warning)
+  assert.deepEqual([(await node.get('issue/1')).value, (await node.ordered.get('tally/a')).value], [1, 2])
+})
+
+test('an undo keeps what is written meanwhile to objects without a class', async (t) => {
+  const { node, url, saves, halley, write } = await cluster(t)
+  const stores = [node, node.ordered]
+  const keys = ['old', 'old, written', 'old, deleted', 'new', 'new, written', 'new, written last']
+  for (const store of stores) for (const key of keys.slice(0, 3)) await store.set(key, 'before')
+  await halley(
+    'import',
+    write(
+      keys.flatMap((key) => [
+        { key, value: 1 },
+        { key, ordered: true, value: 1 }
+      ])
+    )
+  )
+  const proxy = await startProxy(t, url)
+  const writeAll = async () => {
+    for (const store of stores) {
+      for (const key of ['old, written', 'new, written']) await store.set(key, 'kept')
+      await store.delete('old, deleted')
+    }
+  }
+  let written: Promise<unknown> | undefined
+  proxy.handle = (path, _, pass) => {
+    if (path.includes('whileHeld')) written ??= writeAll()
+    // This write comes between the two steps of a deletion.
+    const store = stores[Number(path.startsWith('/v1/ordered/'))]!
+    void Promise.all([written, path.includes('last?') && store.set('new, written last', 'kept')]).then(pass)
+  }
+  const { code, err } = await captured('undo', '--yes', '--saves', saves, '--node', proxy.url)
+  assert.match(err, /6 objects have changed during the undo.*old, written/)
+  assert.equal(code, 0)
+  for (const store of stores) {
+    const values = keys.map((key) => store.get(key).then(({ found, value }) => found && value))
+    assert.deepEqual(await Promise.all(values), ['before', 'kept', false, false, 'kept', 'kept'])
+  }
 })
 
 test('a class that needs a signed-in caller takes a line with the fields that depend on one', async (t) => {
@@ -270,8 +322,8 @@ test('a refused request changes nothing', async (t) => {
     [/of another kind/, () => command('restore', write(conflicting), '--class', 'tally', '--yes')],
     [/no save/, () => command('undo', '--yes')],
 
-    [/add "ordered": true/, after({ key: 'issue/9', value: {} })],
-    [/leave out "ordered"/, after({ key: 'tally/b', ordered: true, value: {} })],
+    [/add "ordered": true/, after({ key: 'issue/9', value: {}, ...unknownCode })],
+    [/"ifMatch" has to be/, after({ key: 'bad', value: 1, ifMatch: 1 })],
     [/has to be started/, after({ key: 'flow/1', ordered: true, value: {} })],
     [/has no id/, after({ key: 'issue/', ordered: true, value: {} })],
     [/comes with this file/, after({ key: 'counter/b', ordered: true, value: {} }, foreign)],
@@ -284,11 +336,6 @@ test('a refused request changes nothing', async (t) => {
     [/votes of issue holds a number/, seed({ votes: '5' })],
     [/title of issue holds a string/, seed({ title: 7 })],
     [/"handlers" of an instance/, seed({}, { ...unknownCode, handlers: [], owner: 'a' })],
-    [/would block an instance of issue/, seed({ title: 'a' }, { owner: 'a' })],
-    [
-      /code of this run is neither/,
-      after({ key: 'flow/1', ordered: true, value: {}, ...unknownCode, owner: 'a' })
-    ],
     [/no version of the class/, seed({}, unknownCode)],
     [/no version of the class/, seed({}, { code: 'export default {}', handlers: [] })],
     [/instance of a class/, () => ordered.put('issue/9', { value: {} })],

@@ -109,19 +109,30 @@ test('a message that waits at the save and still at the undo arrives once', asyn
   assert.deepEqual(await balances(), [996, 1006])
 })
 
-test('a write during an undo waits for its end, and is kept', async (t) => {
-  const { url, halley, deploy, call, balances } = await bank(t, { account: account() }, keysOf('account', 1))
+test('a call during an undo waits for its end, and a deletion is kept too', async (t) => {
+  const { node, url, halley, deploy, call, balances } = await bank(
+    t,
+    { account: account() },
+    keysOf('account', 2)
+  )
   await deploy({ account: ZEROING })
   const proxy = await startProxy(t, url)
   let write: Promise<unknown> | undefined
+  let deletion: Promise<unknown> | undefined
   proxy.handle = (path, _, pass) => {
     if (path.endsWith('/rollback'))
       write ??= until(() => call('account/0', 'earn', 7).then(() => true, unlessBusy))
-    pass()
+    if (path.includes('whileHeld')) deletion ??= node.ordered.delete('account/1')
+    void Promise.resolve(deletion).then(pass)
   }
-  await halley('undo', '--yes', '--node', proxy.url)
+  assert.match(await halley('undo', '--yes', '--node', proxy.url), /did not go back: account\/1\./)
   await write
-  assert.deepEqual(await balances(), [1008])
+  assert.deepEqual(await balances(), [1008, 1000])
+
+  await node.classes.hold('account', 60_000)
+  await assert.rejects(node.ordered.put('account/0', { value: {} }), { code: 'BUSY' })
+  await assert.rejects(node.ordered.get('account/0'), { code: 'BUSY' })
+  await node.set('account/0', 'in the other key space')
 })
 
 test('an undo overwrites no write that its operator has not been told of', async (t) => {
@@ -217,7 +228,7 @@ test('transfers with another class', async (t) => {
     bank: account(),
     note: 'export default class { n = 0; earn() { this.n++ } }'
   }
-  const { attempt, halley, deploy, call, balances, holdMessages } = await bank(t, files, keys)
+  const { folder, url, attempt, halley, deploy, call, balances, holdMessages } = await bank(t, files, keys)
 
   await t.test('are no obstacle unless one has taken place since the save', async () => {
     await call('bank/0', 'transfer', 'account/0', 0)
@@ -235,6 +246,12 @@ test('transfers with another class', async (t) => {
     const before = await balances()
     assert.match((await attempt('undo', '--yes')).err, /nothing was changed.* 1 of bank .*UNDO_UNSAFE/)
     assert.match(await halley('undo', '--dry-run'), /warning: a transfer may be lost/)
+    const said: string[] = []
+    await run(['undo', '--saves', join(folder, 'saves'), '--node', url], {
+      ...{ out() {}, err: (text) => void said.push(text), colour: false },
+      confirm: async (question) => !said.push(question)
+    })
+    assert.match(said.join(), /^warning: a transfer may be lost.*Continue\?/)
     assert.deepEqual(await balances(), before)
     await halley('undo', '--yes', '--all')
     assert.deepEqual(await balances(), [1001, 1001, 1001, 1001])

@@ -81,12 +81,15 @@ const IMPORT: RouteDescription = {
     rows: 'the [rows](../build/rows.md) of an ordered object, each with `key` and `value`: at most 1,000, with 1 MiB. An export lists the connections of a room here too, marked with `connection`',
     series: 'for more rows, which come first and in parts: any text, the same in all requests',
     part: 'with `series`: 0, 1 and so on. The last part has the state, and replaces the object',
+    ifMatch:
+      'a context: only if the object has not changed since. `*`: only if there is an object. `null`: only if there is none',
     objects: `instead of all these: a list of up to ${BATCH_OBJECTS} such bodies, which are stored concurrently`
   },
   statuses: { 200: 'the object is durable, or it had expired' },
   answer: {
     versions: 'names of the new versions; empty if the object had expired, and for a part of its rows',
     revision: 'of an ordered object',
+    context: 'with `ifMatch`: that of the new versions',
     flaw: 'absent: an import fails if it cannot raise the revisions',
     results: 'for `objects`: the answer to each, or its `error`'
   },
@@ -212,12 +215,24 @@ interface ImportOptions {
   readonly ownerProof?: string
 }
 
-async function importOne(node: HalleyNode, properties: Record<string, unknown>, options: ImportOptions) {
-  const { key, ordered, versions, ...rows } = readObject(properties)
-  const { keepRevisions: _, ...others } = options
-  if (!ordered) return { versions: (await node.import(key, versions, others)).versions }
-  const result = await node.ordered.import(key, versions, { ...rows, ...options })
-  return { versions: result.versions, revision: result.revision, flaw: result.flaw }
+async function importOne(
+  node: HalleyNode,
+  { ifMatch, ...line }: Record<string, unknown>,
+  given: ImportOptions
+) {
+  const { key, ordered, versions, ...rows } = readObject(line)
+  if (typeof (ifMatch ?? '') !== 'string')
+    throw new ModelError('REQUEST_INVALID', '"ifMatch" has to be a context, or null')
+  const { keepRevisions, ...options } = {
+    ...given,
+    ...(ifMatch === null && { ifAbsent: true }),
+    ...(typeof ifMatch === 'string' && { ifMatch })
+  }
+  const result = ordered
+    ? await node.ordered.import(key, versions, { ...rows, ...options, keepRevisions })
+    : await node.import(key, versions, options)
+  const context = ifMatch === undefined ? undefined : result.context
+  return { versions: result.versions, revision: result.revision, context }
 }
 
 function importAll(

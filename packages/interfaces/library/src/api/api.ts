@@ -303,6 +303,8 @@ export interface OrderedObjects extends ObjectStore {
 export type ImportOptions = Ownership & {
   /** Only if there is no object. */
   readonly ifAbsent?: boolean
+  /** Only if the object is still as it was in the answer with this context. `*`: only if there is an object. */
+  readonly ifMatch?: string
   /** Replaces an instance only while `classes.hold` holds back the calls of its class, for at least another 15 seconds. */
   readonly whileHeld?: boolean
   /** Only checks the input, and stores nothing. */

@@ -12,7 +12,7 @@ import type { Arrivals } from '@halley/classes'
 import { CATALOG_KEY } from '@halley/classes'
 import type { Client, ExportedVersion, WriteResult } from '@halley/local-client'
 import { checkGuards, errorOf, HalleyError } from '@halley/local-client'
-import { isPlainObject, type Key, RESERVED_PREFIX, sha256 } from '@halley/model'
+import { isOwned, isPlainObject, type Key, RESERVED_PREFIX, sha256 } from '@halley/model'
 import { OWN_QUORUM, replicaRefusal, SEVERAL_VERSIONS } from '@halley/objects'
 import type { ImportOptions, OrderedObjects } from '../api/api.ts'
 import type { Ask } from './ask.ts'
@@ -92,10 +92,12 @@ async function checkForm(
   options: ImportOptions,
   staged?: string
 ): Promise<WriteResult> {
-  checkGuards(options, 'pin', 'update', 'ifMatch')
+  // These are merged with what is there, without a condition.
+  const isMerged = key === CATALOG_KEY || isOwned(key)
+  checkGuards(options, 'pin', 'update', ...(isMerged ? ['ifMatch'] : []))
   if (!Array.isArray(versions) || !versions.every((version) => isPlainObject(version as unknown)))
     throw new HalleyError('REQUEST_INVALID', 'the versions are a list of objects, each with a "value"')
-  return client.restore(key, versions, { dryRun: true }, staged)
+  return client.restore(key, versions, { ...options, dryRun: true }, staged)
 }
 
 /** The keys under which Halley stores a value by its SHA-256: the sources of classes, and the pieces of a page's files. */

@@ -241,7 +241,8 @@ function createClients(
       settings.limits,
       mark,
       provider,
-      instanceLimits
+      instanceLimits,
+      (key) => classes().catalog.checkHold(key)
     )
   const client = clientWith()
   const ask: AskLeader = (question) => requests.ask(question, feed)

@@ -39,7 +39,7 @@ import {
 import type { CallOptions, CallResult, Classes } from '../classes/api.ts'
 import type { Catalog, Records } from '../classes/catalog.ts'
 import type { ClassParts } from '../classes/parts.ts'
-import { type ClassRecord, latestOf, takesCalls, targetOf } from '../classes/record.ts'
+import { beingUndone, type ClassRecord, latestOf, takesCalls, targetOf } from '../classes/record.ts'
 import { afterReads, FollowedReads, InstanceReads, withdrawsValue } from './reads.ts'
 
 /** The rate at which visitors (clients with a page's shared token) at one address, or one signed-in user, may create instances through one node. */
@@ -122,11 +122,7 @@ export class Calls {
     const until = steady() + HOLD_MS.wait
     let record = held
     while ((record.heldUntil ?? 0) > wall()) {
-      if (steady() >= until || stopping.aborted)
-        throw new HalleyError(
-          'BUSY',
-          `an undo or a restore of the class ${name} is in progress; nothing was done, so try again in a moment`
-        )
+      if (steady() >= until || stopping.aborted) throw beingUndone(name)
       await sleep(HOLD_MS.check)
       record = usable(name, await this.#catalog.find(name), this.#catalog.records)
     }

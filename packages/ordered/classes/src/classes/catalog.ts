@@ -23,6 +23,7 @@ import { CatalogLease } from './catalog-lease.ts'
 import { proofOf } from './owners.ts'
 import type { ClassParts } from './parts.ts'
 import {
+  beingUndone,
   type ClassRecord,
   imported,
   isClassRecord,
@@ -97,6 +98,13 @@ export class Catalog {
     return takesCalls(record) && record.ordered === isOrdered(key)
       ? targetOf(record, bareKey(key))
       : undefined
+  }
+
+  /** @throws HalleyError BUSY while an undo holds the class of the key, by this node's copy */
+  checkHold(key: Key): void {
+    const record = this.#records.size === 0 ? undefined : this.#records.get(this.nameOf(key))
+    if (record?.heldUntil === undefined || record.ordered !== isOrdered(key)) return
+    if (record.heldUntil > this.#parts.wall()) throw beingUndone(this.nameOf(key))
   }
 
   /** Whether this node's copy is older than the deploy of this version of the key's class. */

@@ -401,3 +401,8 @@ export function viewOf(name: string, record: ClassRecord, own?: Stall): ClassVie
     ...(stalled !== undefined && { stalled })
   }
 }
+
+export function beingUndone(name: string): HalleyError {
+  const message = `an undo or a restore of the class ${name} is in progress; nothing was done, so try again in a moment`
+  return new HalleyError('BUSY', message)
+}

@@ -78,8 +78,10 @@ export class Seeds {
       await this.#readCatalog()
     const record = this.#catalog.records.get(name)
     if (record === undefined || record.state === 'removed') return { versions }
-    if (record.ordered === isOrdered(key)) checkOwner(this.#parts, `the class ${name}`, record, ownership)
-    if (isEmpty) return { versions }
+    const isOfKind = record.ordered === isOrdered(key)
+    if (isOfKind) checkOwner(this.#parts, `the class ${name}`, record, ownership)
+    // An object in the other key space blocks no id, and is checked only if it claims to be an instance.
+    if (isEmpty || !(isOfKind || versions.some(({ code }) => parseStub(code)))) return { versions }
     const admitted: Admitted[] = []
     for (const version of versions) {
       check(name, record, key, version)

@@ -10,6 +10,7 @@ import {
   isReserved,
   type Line,
   markedKeyOf,
+  noticingKinds,
   prepareInstances,
   readExport,
   type Save,
@@ -38,7 +39,7 @@ export function addImport(program: Command, terminal: Terminal): void {
       const retries = new Retries(options, terminal)
       if (contents) await checkImport(read(), contents, retries, options)
       const readAll = keys.length > 0 ? () => read({ keys: [] }) : undefined
-      const addClasses = contents && (await prepareInstances(read(), contents, readAll, retries))
+      const addClasses = contents && (await prepareInstances(read(), contents, readAll, retries, warn))
       if (contents?.hashes.size && !options.json)
         for (const { name } of await upgradingAgain(contents, await deployedClasses(retries), retries))
           warn(
@@ -53,7 +54,7 @@ export function addImport(program: Command, terminal: Terminal): void {
       }
       if (isSaved) await saveNow()
       await addClasses?.()
-      const lines = readExport(file, selection, warn)
+      const lines = noticingKinds(readExport(file, selection, warn), retries, warn)
       const resumption = {
         hasTimers: contents?.hasTimers ?? true,
         beforeRepeat: options.ifAbsent ? undefined : saveNow

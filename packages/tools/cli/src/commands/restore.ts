@@ -10,6 +10,7 @@ import {
   collectValues,
   example,
   keysArgument,
+  printable,
   Retries,
   refuseFlags
 } from '@halley/cli-kit'
@@ -21,6 +22,7 @@ import {
   checkImport,
   deployedClasses,
   type Line,
+  noticingKinds,
   prepareInstances,
   readExport,
   renumbered,
@@ -110,7 +112,8 @@ async function restore(
   for (const { hash } of earlier.flatMap(targetsOf)) await contents.source(hash)
   await checkImport(untilDamage(lines()), contents, retries, options)
   const readIntact = readAll && (() => untilDamage(readAll()))
-  const addClasses = await prepareInstances(untilDamage(lines()), contents, readIntact, retries)
+  const warn = (text: string) => terminal.err(printable(`halley: ${text}`))
+  const addClasses = await prepareInstances(untilDamage(lines()), contents, readIntact, retries, warn)
   // The objects that the restore replaces are saved first, for `halley undo`. A resumed restore has its save already, and --if-absent replaces nothing.
   const save = async () =>
     void (await saveFirst('restore', { classes: [], code: changed, keys: contents.keys }, options, terminal))
@@ -120,7 +123,12 @@ async function restore(
   for (const [at, view] of options.json ? [] : earlier.entries())
     terminal.out(`${view.name} has got an onUpgrade since, so ${showCode(view, changed[at])}`)
   const resumption = { hasTimers: contents.hasTimers, beforeRepeat: options.ifAbsent ? undefined : save }
-  await storeObjects(renumbered(lines(), await classes()), options, terminal, resumption)
+  await storeObjects(
+    renumbered(noticingKinds(lines(), retries, warn), await classes()),
+    options,
+    terminal,
+    resumption
+  )
 }
 
 /** The lines without the error for damaged objects, which comes after all others. Only the pass that stores the objects reports that error. */

@@ -71,7 +71,8 @@ async function checkOfOrder(contents: Contents, retries: Retries): Promise<(line
     expected.delete(key)
     const name = key.startsWith(RESERVED_PREFIX) ? '' : classOf(key)
     const isSeed = !('owner' in object || 'versions' in object || 'code' in object)
-    if (isSeed && contents.classNamed(name) && !deployed.some((view) => view.name === name))
+    const isOfKind = contents.classNamed(name)?.ordered === ('ordered' in object && object.ordered === true)
+    if (isSeed && isOfKind && !deployed.some((view) => view.name === name))
       throw refuse(
         `the class ${name} comes with this file; import lines that were written by hand after it, from a file of their own`
       )

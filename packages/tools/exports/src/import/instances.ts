@@ -1,8 +1,8 @@
-// Makes sure that the instances and runs of an import or a restore will work. The node sees one line at a time, so it cannot tell whether
+// Brings the classes of imported instances and runs along, and warns of lines that will not work as such. The node sees one line at a time, so it cannot tell whether
 // their code is still to come.
 
 import { CliError, isTransient, type Retries } from '@halley/cli-kit'
-import { isOrdered, parseStub } from '@halley/model'
+import { isOrdered, orderedKey, parseStub } from '@halley/model'
 import type { ClassView } from 'halley'
 import {
   Contents,
@@ -11,9 +11,10 @@ import {
   deployedSource,
   type Exported,
   type Line,
+  markedKeyOf,
   versionsOf
 } from '../undo/classes.ts'
-import { isRowsPart, type ObjectToStore, withLocation } from './store-objects.ts'
+import { isRowsPart, type ObjectToStore } from './store-objects.ts'
 
 export const DRY_RUN = '/v1/import?dryRun=true'
 
@@ -21,13 +22,15 @@ export const DRY_RUN = '/v1/import?dryRun=true'
  * Checks the instances of an import. If only some keys are imported, the cluster may lack versions of their classes. The returned function stores those
  * from the file, and nothing changes until it is called.
  * @param readAll reads the whole file. Undefined unless keys were named
- * @throws CliError if a class cannot be added, or an object would leave an id that no call can use
+ * @param warn is told of the first object of each class that leaves an id which no call can use
+ * @throws CliError if a class cannot be added
  */
 export async function prepareInstances(
   lines: AsyncIterable<Line>,
   contents: Contents,
   readAll: (() => AsyncIterable<Line>) | undefined,
-  retries: Retries
+  retries: Retries,
+  warn: (text: string) => void
 ): Promise<() => Promise<void>> {
   const deployed = new Map((await classesFor(contents, retries)).map((view) => [view.name, view]))
   const lacking = [...contents.hashes].flatMap(([name, hashes]) =>
@@ -54,16 +57,41 @@ export async function prepareInstances(
       if (view === undefined || view.state === 'removing' || (whole ?? contents).classNamed(view.name))
         continue
       const why = await obstacleOf(line, view, retries, makesInstances)
-      if (why !== undefined) throw withLocation(new CliError('CONFLICT', `${why}; nothing was changed`), line)
+      if (why === undefined) continue
+      warn(`${line.key}: ${why}`)
+      deployed.delete(view.name)
     }
   return () => send('/v1/import')
+}
+
+/** Passes the lines on, and then warns of hand-written ones that have a class's name, but are in the other key space than its instances. */
+export async function* noticingKinds(
+  lines: AsyncIterable<Line>,
+  retries: Retries,
+  warn: (text: string) => void
+): AsyncGenerator<Line> {
+  const samples = new Map<string, string>()
+  for await (const line of lines) {
+    const isSeed = 'object' in line && 'value' in line.object && !('owner' in line.object)
+    if (isSeed && classOf(line.key) !== '') samples.set(classOf(markedKeyOf(line.object)), line.key)
+    yield line
+  }
+  for (const { name, ordered } of samples.size === 0 ? [] : await classesIfAvailable(retries)) {
+    const key = samples.get(ordered ? name : orderedKey(name))
+    const advice = ordered ? 'add "ordered": true' : 'leave out "ordered"'
+    if (key !== undefined) warn(`${key} is stored as a plain object; for an instance of ${name}, ${advice}`)
+  }
 }
 
 /** The deployed classes, if the objects may concern any. */
 async function classesFor({ keys, hashes }: Contents, retries: Retries): Promise<ClassView[]> {
   if (keys.values().every((key) => classOf(key) === '')) return []
   if (hashes.size > 0 || keys.values().some(isOrdered)) return deployedClasses(retries)
-  // Listing the classes needs a majority, and an import of always-writable objects must not.
+  return classesIfAvailable(retries)
+}
+
+/** Listing the classes needs a majority, and an import of always-writable objects must not. */
+function classesIfAvailable(retries: Retries): Promise<ClassView[]> {
   return deployedClasses({ ask: (request) => retries.askAtMostOnce(request) }).catch((error: unknown) => {
     if (!isTransient(error)) throw error
     return []
@@ -104,11 +132,11 @@ async function obstacleOf(
   if (!versionsOf(object as Exported).every((version) => 'owner' in { ...version }))
     return (await makesInstances())
       ? undefined
-      : `the node runs a version that would store this as a plain object, which blocks an instance of ${name}. Update the node`
+      : `the node runs a version that stores this as a plain object, which blocks an instance of ${name}. Update the node, and import it again`
   const path = `/v1/export?ordered=${ordered}&key=${encodeURIComponent(key)}`
   const [present] = (await retries.ask({ method: 'GET', path })).body.objects as Exported[]
   if (present !== undefined && stubsOf(present).length === 0) return undefined
-  return `this object would block an instance of ${name}. Leave out "owner" to make it that instance, or remove the class first`
+  return `this object blocks an instance of ${name}. Import it without "owner" to make it that instance`
 }
 
 function stubsOf(object: Exported) {

@@ -45,6 +45,8 @@ export interface StoreOptions extends ObjectOptions {
   readonly after?: string
   /** For an undo (../undo/hold.ts). */
   readonly whileHeld?: boolean
+  /** Is told of each object that a condition has left as it was. */
+  readonly onKept?: (object: object) => void
 }
 
 /** Adds the options of `storeObjects`. */
@@ -136,6 +138,7 @@ class Upload {
   readonly #retries: Retries
   readonly #path: string
   readonly #batches: Batches
+  readonly #onKept: StoreOptions['onKept']
   readonly #inFlight = new Map<string, Promise<void>>()
   /** For each object that is in flight or has failed, in the order of the input: the key before it, after which an import would resume. */
   readonly #unfinished = new Map<ObjectToStore, string | undefined>()
@@ -147,6 +150,7 @@ class Upload {
     this.#retries = new Retries(options, terminal)
     this.#path = `/v1/import${options.ifAbsent ? '?ifNoneMatch=*' : options.whileHeld ? '?whileHeld=true' : ''}`
     this.#batches = new Batches(options, this.#path)
+    this.#onKept = options.onKept
     this.#last = options.after
   }
 
@@ -177,6 +181,7 @@ class Upload {
     try {
       const outcome = await this.#send(object.object)
       if (!isRowsPart(object.object)) this.done[outcome]++
+      if (outcome === 'kept') this.#onKept?.(object.object)
       this.hasKeptOrdered ||= outcome === 'kept' && 'ordered' in object.object
       this.#unfinished.delete(object)
     } catch (error) {

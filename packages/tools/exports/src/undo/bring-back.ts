@@ -6,31 +6,27 @@
 // Nothing changes before the step "code". From there on each step is idempotent, so the same command finishes one that has failed.
 
 import type { Terminal } from '@halley/cli-kit'
-import { CliError, classPath, grouped, objectPath, printableLine, Retries, resumable } from '@halley/cli-kit'
-import { wallMs } from '@halley/clock'
-import { bareKey, FORMS, isOrdered, orderedKey } from '@halley/model'
+import { CliError, classPath, grouped, plural, printableLine, Retries, resumable } from '@halley/cli-kit'
+import { bareKey, FORMS, orderedKey } from '@halley/model'
 import { returnToRelease } from '@halley/project'
 import type { Command } from 'commander'
 import type { ClassView, Disks, Status } from 'halley'
 import { HeldCut } from '../export/cut.ts'
 import { checkImport } from '../import/check.ts'
 import { storeSends } from '../import/sends.ts'
-import { storeObjects } from '../import/store-objects.ts'
 import {
   bringBackCode,
   Contents,
   classOf,
-  deployedClasses,
   honoursPauses,
   type Line,
   levelOf,
-  markedKeyOf,
-  renumbered
+  markedKeyOf
 } from './classes.ts'
 import { holding } from './hold.ts'
 import { type Plan, planOf, showPlan, summaryOf, type Wanted } from './plan.ts'
+import { contextsOf, replaceObjects } from './replace.ts'
 import { digestOf, type SaveOptions, saveFirst } from './saves.ts'
-import { instancesOf, LISTING_MS } from './scope.ts'
 
 export interface BringBackOptions extends SaveOptions {
   readonly dryRun?: boolean
@@ -38,9 +34,6 @@ export interface BringBackOptions extends SaveOptions {
   readonly all?: boolean
   readonly force?: boolean
 }
-
-/** Objects that are deleted at the same time. */
-const CONCURRENCY = 64
 
 /** The disk space that an object may need, as a multiple of its size: it is written to a log, and to pages that are only partly full. */
 const ROOM_FACTOR = 3
@@ -53,7 +46,7 @@ export function withQuestion(command: Command, note = ''): Command {
       '--all',
       `${note}take back all instances, and the classes with which they exchange messages, so that every transfer stays whole`
     )
-    .option('--force', `${note}continue although a transfer may be lost or made twice`)
+    .option('--force', `${note}with --yes, continue although a transfer may be lost or made twice`)
 }
 
 /** Runs the steps in the header. Resolves to false after a dry run. @throws CliError */
@@ -69,12 +62,20 @@ export async function bringBack(
   const scope = scopeOf(first)
   const digest = () => digestOf(scope, first.goesBack, retries)
   const seen = options.yes || options.dryRun || !terminal.confirm ? undefined : await digest()
-  const show = (plan: Plan) => options.json || terminal.out(showPlan(wanted.title, summaryOf(plan, contents)))
   const warn = (warning: string): void => terminal.err(printableLine(`warning: ${warning}`))
+  // A risk to messages stops only a command that asks nobody. A save of 0.3.0 has no partners, and is undone as that release did it.
+  const mayStop =
+    options.yes && !options.force && !options.dryRun && (!wanted.save || wanted.save.about.partners)
+  const show = (plan: Plan): void => {
+    if (!options.json) terminal.out(showPlan(wanted.title, summaryOf(plan, contents)))
+    const { risk, books } = plan
+    if (risk === undefined) return
+    if (!mayStop) return void (options.json || warn(risk))
+    const message = `nothing was changed: ${risk}. --force continues all the same`
+    throw new CliError('UNDO_UNSAFE', message, { instances: books.atRisk.length })
+  }
   // Without a question, the plan is shown once calls are held, so that it counts all that is lost.
-  if (!options.yes || options.dryRun || (first.risk !== undefined && !options.force)) show(first)
-  if (!options.dryRun) checkRisk(first, options)
-  if (!options.json && first.risk !== undefined) warn(first.risk)
+  if (!options.yes || options.dryRun || (mayStop && first.risk !== undefined)) show(first)
   if (options.dryRun) {
     if (options.json) terminal.out(JSON.stringify({ ...summaryOf(first, contents), changed: false }))
     return false
@@ -88,6 +89,7 @@ export async function bringBack(
   if (!whileHeld)
     warn(`a node runs 0.4.0 or earlier, so calls continue, and writes during the ${action} may be lost`)
   const done = await holding(whileHeld ? classesThatGoBack(first) : [], retries, warn, async (renewHold) => {
+    const contexts = whileHeld ? await contextsOf(first, retries) : undefined
     const own = await saveFirst(action, scope, options, terminal)
     // Otherwise a timer or a message of an instance that is about to be replaced could change one that is back already.
     const pause = first.hasOutboxes ? await HeldCut.take(retries, 'import') : undefined
@@ -97,9 +99,8 @@ export async function bringBack(
       // Instances may have upgraded and messages arrived since the first plan. Both are paused now, so that the second plan stays valid.
       for await (const name of pauseRollouts(wanted, first, retries)) paused.push(name)
       plan = await planOf(wanted, contents, options, retries)
-      checkRisk(plan, options)
       if (options.yes) show(plan)
-      else if (seen !== (await digest())) {
+      else if (plan.risk !== first.risk || seen !== (await digest())) {
         show(plan)
         warn(
           'these were written while the question waited, and that would be lost too. Calls now wait for your answer'
@@ -118,8 +119,14 @@ export async function bringBack(
     try {
       await bringBackCode(plan.code, contents, options, retries)
       await renewHold()
-      await bringBackObjects(wanted, plan, contents, { ...options, whileHeld }, terminal)
-      if (pause !== undefined) await storeSends(retries, plan.books.sends)
+      const guarded = { ...options, whileHeld, contexts }
+      const kept = await replaceObjects(linesOf(wanted, plan), plan, contents, guarded, terminal)
+      if (kept.size > 0)
+        warn(
+          `${plural(kept.size, 'object has', 'objects have')} changed during the ${action}, and did not go back: ${[...kept].slice(0, 10).map(bareKey).join(', ')}. "halley import ${wanted.save?.file} KEY" replaces one all the same`
+        )
+      const sends = plan.books.sends.filter(({ from }) => !kept.has(orderedKey(from)))
+      if (pause !== undefined) await storeSends(retries, sends)
       if ((await pause?.end()) === false)
         throw new CliError('IMPORT_INCOMPLETE', 'the pause of timers and sends may have ended early')
       if (plan.release !== undefined) await returnToRelease(options, plan.release, terminal)
@@ -156,12 +163,6 @@ function classesThatGoBack({ classes, code, keys, present }: Plan): string[] {
   return [...new Set(views.map(({ name }) => name))]
 }
 
-/** @throws CliError UNDO_UNSAFE */
-function checkRisk({ risk, books }: Plan, { force }: BringBackOptions): void {
-  if (risk === undefined || force) return
-  throw new CliError('UNDO_UNSAFE', `nothing was changed: ${risk}`, { instances: books.atRisk.length })
-}
-
 /** The objects that go back, and their failed sends. The sends that wait are in the plan's books. */
 async function* linesOf({ lines }: Wanted, { goesBack }: Plan): AsyncGenerator<Line> {
   for await (const line of lines()) {
@@ -185,45 +186,6 @@ async function* pauseRollouts({ save }: Wanted, { classes, present }: Plan, retr
       if (!(error instanceof CliError && error.code === 'REQUEST_INVALID')) throw error
     }
   }
-}
-
-async function bringBackObjects(
-  wanted: Wanted,
-  plan: Plan,
-  contents: Contents,
-  options: BringBackOptions & { readonly whileHeld: boolean },
-  terminal: Terminal
-): Promise<void> {
-  const retries = new Retries(options, terminal)
-  const deployed = await deployedClasses(retries)
-  const newer = new Set([...plan.absent, ...plan.books.senders])
-  // A call that began before the hold may have created an instance since the plan.
-  for (const view of deployed.filter(({ name }) => plan.classes.some(({ view }) => view.name === name)))
-    for (const key of (await instancesOf(view, retries)).versions.keys()) newer.add(key)
-  const gone = [...newer].filter((key) => plan.goesBack(key) && !contents.keys.has(key))
-  await erase(gone, options.whileHeld, retries)
-  if (!contents.keys.values().some(plan.goesBack)) return
-  const lines = renumbered(linesOf(wanted, plan), deployed)
-  await storeObjects(lines, { ...options, keys: [], isPartial: true }, { ...terminal, out: () => {} })
-}
-
-/** Deletes objects without running onDelete, which could refuse or send. Each first becomes a plain value, which expires if the command is killed. */
-async function erase(keys: readonly string[], whileHeld: boolean, retries: Retries): Promise<void> {
-  const eraseOne = async (marked: string): Promise<void> => {
-    const [key, ordered] = [bareKey(marked), isOrdered(marked)]
-    const body = {
-      key,
-      ...(ordered && { ordered }),
-      value: null,
-      expiresAt: Math.round(wallMs()) + LISTING_MS
-    }
-    await retries.ask({ method: 'POST', path: `/v1/import${whileHeld ? '?whileHeld=true' : ''}`, body })
-    await retries.ask({ method: 'DELETE', path: objectPath(key, '', ordered) }).catch((error: CliError) => {
-      if (error.code !== 'NOT_FOUND') throw error
-    })
-  }
-  for (let at = 0; at < keys.length; at += CONCURRENCY)
-    await Promise.all(keys.slice(at, at + CONCURRENCY).map(eraseOne))
 }
 
 /** @throws CliError DISK_FULL */

@@ -159,7 +159,7 @@ function hasWhole({ save }: Wanted, contents: Contents, name: string): boolean {
 }
 
 function riskOf({ atRisk }: Books, flaw: string | undefined, mayGoBack: (name: string) => boolean) {
-  if (flaw !== undefined) return `${flaw}. --force accepts that`
+  if (flaw !== undefined) return flaw
   if (atRisk.length === 0) return undefined
   const byClass = Map.groupBy(atRisk.map(bareKey), classOf)
   const counts = Array.from(
@@ -169,9 +169,9 @@ function riskOf({ atRisk }: Books, flaw: string | undefined, mayGoBack: (name: s
   const fixed = [...byClass.keys()].filter((name) => !mayGoBack(name))
   const all =
     fixed.length === 0
-      ? '--all takes them back too, which keeps every transfer whole and loses their later writes.'
-      : `${fixed.join(', ')} cannot go back, as a workflow or because the save lacks it; a restore of a whole backup keeps every transfer whole.`
-  return `a transfer may be lost or made twice, because instances that stay as they are may have exchanged messages with those that go back: ${counts.join(', ')}. ${all} --force leaves them as they are`
+      ? '--all takes them back too, which keeps every transfer whole and loses their later writes'
+      : `${fixed.join(', ')} cannot go back, as a workflow or because the save lacks it; a restore of a whole backup keeps every transfer whole`
+  return `a transfer may be lost or made twice, because instances that stay as they are may have exchanged messages with those that go back: ${counts.join(', ')}. ${all}`
 }
 
 /** @throws CliError CONFLICT if the name has gone to a class whose instances cannot take the earlier code */

@@ -24,6 +24,8 @@ export interface ClassScope {
   /** The instances that were created since the save. */
   readonly deleted: readonly string[]
   readonly spared: readonly string[]
+  /** All instances that the class has now. */
+  readonly existing: readonly string[]
   has(key: string): boolean
 }
 
@@ -61,6 +63,7 @@ export async function scopeOf(
     restored: contents.keys.values().reduce((sum, key) => sum + Number(has(key)), 0),
     deleted: existing.filter((key) => !contents.keys.has(key) && has(key)),
     spared: existing.filter(isSpared),
+    existing,
     has
   }
 }

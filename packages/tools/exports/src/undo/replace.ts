@@ -1,0 +1,111 @@
+// Replaces and deletes the objects of an undo, without overwriting a write that was acknowledged meanwhile. The hold (hold.ts) stops neither
+// deletions nor objects without a class. So each replacement has a condition: an instance must not have been deleted since the start of the undo,
+// and any other object must not have changed.
+import { type CliError, matchQuery, objectPath, Retries, type Terminal } from '@halley/cli-kit'
+import { wallMs } from '@halley/clock'
+import { bareKey, isOrdered, isOwned } from '@halley/model'
+import { isRowsPart, type StoreOptions, storeObjects } from '../import/store-objects.ts'
+import { type Contents, deployedClasses, type Line, markedKeyOf, renumbered } from './classes.ts'
+import type { Plan } from './plan.ts'
+import { instancesOf, isInstanceOf, LISTING_MS } from './scope.ts'
+
+/** The `ifMatch` of each marked key: a context, `*` for any, or null for an object that is absent. */
+type Contexts = ReadonlyMap<string, string | null>
+
+/** Objects that are inspected or deleted at the same time. */
+const CONCURRENCY = 64
+
+/** The conditions of the plan's single objects. An owned key needs none, because an import only adds to its entries. */
+export async function contextsOf({ keys, present }: Plan, retries: Retries): Promise<Contexts> {
+  const contexts = new Map<string, string | null>()
+  await forEach([...keys], async (key) => {
+    if (isOwned(key)) return
+    const path = objectPath(bareKey(key), '/inspect', isOrdered(key))
+    const reply = await retries.ask({ method: 'GET', path }).catch(ignoring('NOT_FOUND', 'STORAGE_FAILED'))
+    // A damaged object is replaced without a condition, which may be its repair.
+    if (reply === 'STORAGE_FAILED') return
+    const exists = typeof reply === 'object' && (reply.body.versions as unknown[]).length > 0
+    if (!present.some((view) => isInstanceOf(view, key)))
+      contexts.set(key, exists ? (reply.context as string) : null)
+    else if (exists) contexts.set(key, '*')
+  })
+  return contexts
+}
+
+/** Resolves to the marked keys that it has left alone, because they differ from `contexts`. */
+export async function replaceObjects(
+  lines: AsyncIterable<Line>,
+  plan: Plan,
+  contents: Contents,
+  { contexts, ...options }: StoreOptions & { readonly contexts: Contexts | undefined },
+  terminal: Terminal
+): Promise<Set<string>> {
+  const retries = new Retries(options, terminal)
+  const deployed = await deployedClasses(retries)
+  const newer = new Set([...plan.absent, ...plan.books.senders])
+  // A call that began before the hold may have created an instance since the plan.
+  for (const view of deployed.filter(({ name }) => plan.classes.some(({ view }) => view.name === name)))
+    for (const key of (await instancesOf(view, retries)).versions.keys()) newer.add(key)
+  const gone = [...newer].filter((key) => plan.goesBack(key) && !contents.keys.has(key))
+  const kept = new Set<string>()
+  await forEach(gone, async (key) => {
+    const context = contexts?.get(key)
+    if (!(await erase(key, context === '*' ? undefined : context, options, retries))) kept.add(key)
+  })
+  if (!contents.keys.values().some(plan.goesBack)) return kept
+
+  const instances = new Set(contexts && plan.classes.flatMap(({ scope }) => scope.existing))
+  const conditionOf = (key: string) => (instances.has(key) ? '*' : contexts?.get(key))
+  async function* conditional(): AsyncGenerator<Line> {
+    for await (const line of renumbered(lines, deployed))
+      yield 'object' in line && !isRowsPart(line.object)
+        ? { ...line, object: { ...line.object, ifMatch: conditionOf(markedKeyOf(line.object)) } }
+        : line
+  }
+  const onKept = (object: object) => kept.add(markedKeyOf(object))
+  await storeObjects(
+    conditional(),
+    { ...options, keys: [], isPartial: true, onKept },
+    { ...terminal, out() {} }
+  )
+  return kept
+}
+
+/**
+ * Deletes an object without running onDelete, which could refuse or send. It first becomes a plain value, which expires if the command is killed.
+ * @returns false if it does not meet `ifMatch`
+ */
+async function erase(
+  marked: string,
+  ifMatch: string | null | undefined,
+  { whileHeld }: StoreOptions,
+  retries: Retries
+): Promise<boolean> {
+  const [key, ordered] = [bareKey(marked), isOrdered(marked)]
+  const expiresAt = Math.round(wallMs()) + LISTING_MS
+  const body = { key, ...(ordered && { ordered }), value: null, expiresAt, ifMatch }
+  const stored = await retries
+    .ask({ method: 'POST', path: `/v1/import${whileHeld ? '?whileHeld=true' : ''}`, body })
+    .catch(ignoring('PRECONDITION_FAILED'))
+  if (typeof stored === 'string') return false
+  const path = objectPath(
+    key,
+    ifMatch === undefined ? '' : `?${matchQuery(String(stored.body.context))}`,
+    ordered
+  )
+  await retries.ask({ method: 'DELETE', path }).catch(ignoring('NOT_FOUND', 'PRECONDITION_FAILED'))
+  return true
+}
+
+/** Turns an error with one of these codes into that code. */
+function ignoring(...codes: string[]): (error: CliError) => string {
+  return (error) => {
+    if (!codes.includes(error.code)) throw error
+    return error.code
+  }
+}
+
+async function forEach(keys: readonly string[], work: (key: string) => Promise<void>): Promise<void> {
+  for (let at = 0; at < keys.length; at += CONCURRENCY)
+    await Promise.all(keys.slice(at, at + CONCURRENCY).map(work))
+}
