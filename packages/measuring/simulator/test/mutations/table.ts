@@ -14,7 +14,7 @@ export interface Mutation {
   /** The text that is replaced. It is in the file exactly once, inside the body of a function. */
   readonly find: string
   readonly replace: string
-  /** A run that catches the fault, which is tried first. Without one, the search takes too long for a test, and only main.ts does it. */
+  /** A run that catches the fault, which is tried first. The search for another can take minutes. */
   readonly caughtBy?: Run
 }
 

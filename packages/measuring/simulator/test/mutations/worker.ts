@@ -1,37 +1,60 @@
-// The thread of a Judge (judge.ts). It loads the simulator with all faults of the table, and switches on one at a time.
-import { readFileSync } from 'node:fs'
-import { parentPort } from 'node:worker_threads'
+// The thread of a search (search.ts). It loads the simulator with all faults of the table, and switches on those that it tries.
+import { readdirSync, readFileSync } from 'node:fs'
+import { parentPort, workerData } from 'node:worker_threads'
 import type { Violation } from '../../src/check/story.ts'
-import type { Task, Verdict } from './judge.ts'
+import type { Task, Verdict } from './search.ts'
 import { plantBehindSwitches } from './switches.ts'
-import { familyOf, MUTATIONS, type Mutation } from './table.ts'
+import { familyOf, MUTATIONS, type Run } from './table.ts'
+
+const PLANS = new URL('../../seeds/', import.meta.url)
 
 const faultsOn = plantBehindSwitches(MUTATIONS)
-const { runPlan, runSeed } = await import('../../src/run/run.ts')
+const { planOf, runPlan } = await import('../../src/run/run.ts')
 const { readPlan } = await import('../../src/plan/plan-text.ts')
 
-/** Whether a seed or a plan passes without a fault. Many faults share a seed. */
+const { indexes, seeds } = workerData as Task
+const uncaught = new Set(indexes)
+
+/** Whether a run passes without a fault. Many faults share a run. */
 const passes = new Map<string, boolean>()
 
-parentPort?.on('message', (task: Task) => parentPort?.postMessage(judge(task)))
-
-function judge({ index, seeds }: Task): Verdict | undefined {
-  const mutation = MUTATIONS[index] as Mutation
-  for (const by of new Set([mutation.caughtBy ?? 1, ...Array.from({ length: seeds }, (_, at) => at + 1)])) {
-    const name = typeof by === 'number' ? familyOf(mutation) + by : by
-    faultsOn.add(index)
-    const violation = firstViolation(name)
-    faultsOn.clear()
-    if (violation === undefined) continue
-    // A run that also fails without the fault proves nothing.
-    if (!passes.has(name)) passes.set(name, firstViolation(name) === undefined)
-    if (passes.get(name)) return { by, violation }
-  }
-  return undefined
+for (const index of indexes) {
+  const mutation = MUTATIONS[index]!
+  if (mutation.caughtBy !== undefined) tryTogether([index], familyOf(mutation), mutation.caughtBy)
 }
 
-function firstViolation(seedOrPlan: string): Violation | undefined {
-  if (!seedOrPlan.endsWith('.txt')) return runSeed(seedOrPlan).violations[0]
-  const text = readFileSync(new URL(`../../seeds/${seedOrPlan}`, import.meta.url), 'utf8')
-  return runPlan(readPlan(text)).violations[0]
+for (const [family, faults] of Map.groupBy(uncaught, (index) => familyOf(MUTATIONS[index]!))) {
+  const plans = readdirSync(PLANS).filter((name) => planIn(name).seed.replace(/\d+$/, '') === family)
+  for (const run of [...plans, ...Array.from({ length: seeds }, (_, at) => at + 1)]) {
+    const left = faults.filter((index) => uncaught.has(index))
+    if (left.length > 0) tryTogether(left, family, run)
+  }
+}
+
+/** Most runs catch none of the faults, and one run with all of them shows that. Otherwise each half is tried, down to single faults. */
+function tryTogether(faults: readonly number[], family: string, run: Run): void {
+  const violation = firstViolation(faults, family, run)
+  if (violation === undefined) return
+  // A run that also fails without a fault proves nothing.
+  if (!passes.has(family + run)) passes.set(family + run, firstViolation([], family, run) === undefined)
+  if (!passes.get(family + run)) return
+  if (faults.length > 1) {
+    tryTogether(faults.slice(0, faults.length >> 1), family, run)
+    tryTogether(faults.slice(faults.length >> 1), family, run)
+    return
+  }
+  const index = faults[0]!
+  uncaught.delete(index)
+  parentPort?.postMessage({ index, by: run, violation } satisfies Verdict)
+}
+
+function firstViolation(faults: readonly number[], family: string, run: Run): Violation | undefined {
+  const plan = typeof run === 'number' ? planOf(family + run, {}) : planIn(run)
+  faultsOn.clear()
+  for (const index of faults) faultsOn.add(index)
+  return runPlan(plan).violations[0]
+}
+
+function planIn(name: string) {
+  return readPlan(readFileSync(new URL(name, PLANS), 'utf8'))
 }
