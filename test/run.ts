@@ -101,7 +101,12 @@ function jobsNamed(name: string): Job[] {
   // The type checker and the linter use all cores, so they leave none idle at the end.
   if (name === 'quick') return [...jobsOfTier(name), ...STEPS.quick]
   if (TIERS.includes(name as Tier)) return [...STEPS[name as Tier], ...jobsOfTier(name as Tier)]
-  const ofChanges = [...STEPS.quick, ...STEPS.long]
+  // The other steps of a release have commands of their own, but `npm run nat` runs its parts through this one.
+  const ofChanges = [
+    ...STEPS.quick,
+    ...STEPS.long,
+    ...STEPS.release.filter(({ name }) => name.startsWith('nat '))
+  ]
   const steps = ofChanges.filter((step) => `${step.name} `.startsWith(`${name} `))
   if (steps.length > 0) return steps
   const found = globSync(name.endsWith('.ts') ? name : `${name}/**/*.test.ts`, { cwd: CALLED_IN })

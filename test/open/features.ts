@@ -34,8 +34,12 @@ export const FEATURES: readonly Feature[] = [
     ]
   },
   { files: testing('failed-sends'), exports: true, sample: ['a failed webhook outlasts crashes'] },
-  { files: 'examples/{access-log,lifetimes,password,pub-sub,recursive-get,rendezvous}/simulated.test.ts' },
-  { files: 'examples/{replica-monitor,replication,self-destruct,smart-replication}/simulated.test.ts' },
+  { files: 'examples/{password,pub-sub,recursive-get}/simulated.test.ts' },
+  { files: 'examples/{access-log,lifetimes,rendezvous}/simulated.test.ts', sample: [] },
+  {
+    files: 'examples/{replica-monitor,replication,self-destruct,smart-replication}/simulated.test.ts',
+    sample: []
+  },
   {
     files: 'examples/{leaderboard,lease,one-time}/simulated.test.ts',
     sample: ['after repeated partitions', 'while the leader is cut off']

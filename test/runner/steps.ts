@@ -7,10 +7,14 @@ import { RELEASES } from '../upgrade/releases.ts'
 import type { Job } from './job.ts'
 import type { Tier } from './tiers.ts'
 
-const TSC = 'node node_modules/typescript/bin/tsc'
+/** Each further checker would repeat much of the first one's work, and other jobs fill the cores. */
+const TSC = 'node node_modules/typescript/bin/tsc --checkers 1'
 
 /** A release simulates worlds that nobody has run before. */
 const FRESH = randomInt(1_000_000, 1_000_000_000)
+
+/** Variants of the parts that run with each change. */
+const FURTHER_NAT = /ring|no-relay|rendezvous/
 
 export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
   quick: [
@@ -20,22 +24,21 @@ export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
     // Code that runs inside the sandbox has the types of neither Node.js nor browsers.
     step('types guest', `${TSC} -p tsconfig.guest.json`, 5),
     step('lint', 'node node_modules/@biomejs/biome/bin/biome check --error-on-warnings', 5),
-    simulation('plain', 1, 4),
-    simulation('ordered', 1, 4),
-    simulation('dishonest', 1, 2)
+    simulation('plain', 1, 2),
+    simulation('ordered', 1, 2)
   ],
   long: [
     step(
       'upgrade',
-      `node test/upgrade/main.ts ${RELEASES.at(-1)} --placement xor --one-way --no-applications`,
+      `node test/upgrade/main.ts ${RELEASES.at(-1)} --placement xor --one-way --no-folders`,
       20
     ),
     step('package', 'node test/package.ts --tarball', 20),
     ...partsOf('interop'),
-    ...partsOf('nat'),
-    simulation('plain', 5, 100),
-    simulation('ordered', 5, 150),
-    simulation('dishonest', 3, 30),
+    ...partsOf('nat').filter(({ name }) => !FURTHER_NAT.test(name)),
+    simulation('plain', 3, 100),
+    simulation('ordered', 3, 150),
+    simulation('dishonest', 1, 30),
     simulation('odd', 1, 10)
   ],
   release: [
@@ -50,6 +53,7 @@ export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
       step(`upgrade ${commit}`, `node test/upgrade/main.ts ${commit}`, 60)
     ),
     step('package', 'node test/package.ts', 30),
+    ...partsOf('nat').filter(({ name }) => FURTHER_NAT.test(name)),
     step('docs', 'npm run docs', 15),
     step('model', 'node test/model/main.ts', 15)
   ]

@@ -21,28 +21,30 @@ const SMOKE: readonly string[] = ['packages/tools/cli/test/demo.test.ts']
 /** Files that are long although their sources do not show it: they compute for seconds, or let the product open sockets. */
 const SLOW: readonly string[] = [
   'benchmarks/test/{bittorrent,compare,figures,keys,quick,scale,soak}.test.ts',
-  'examples/!(counter|password|pub-sub|recursive-get|self-destruct|time-release)/simulated.test.ts',
+  'examples/!(counter|password|recursive-get|self-destruct)/simulated.test.ts',
   'examples/{shopping-cart/cart,test/money,test/readmes,test/strangers,trackerless/trackerless}.test.ts',
-  'packages/ordered/aso/test/{meaning,packages}.test.ts',
+  'packages/ordered/aso/test/{meaning,packages,visibility}.test.ts',
   'packages/applications/bittorrent/test/{feed,items/items,policy,swarm/{keeper,swarm-object}}.test.ts',
   'packages/tools/{cli,cli-kit}/test/{arguments,dev,settings}.test.ts',
   'packages/interfaces/client/test/rooms/{access,yjs-{overwritten,refusals,size,storage}}.test.ts',
   'packages/interfaces/library/test/event-monitor.test.ts',
-  'packages/dht/membership/test/{clocks,coordinates}.test.ts',
+  'packages/dht/membership/test/{clocks,coordinates,counts,overlay}.test.ts',
+  'packages/dht/request-path/test/memory.test.ts',
   'packages/measuring/lab/test/!(matrix|metrics|read).test.ts',
   'packages/dht/network/test/{lanes,overlay,udp-socket}.test.ts',
   'packages/ordered/order/test/{creation,hostile,indexes,limits}.test.ts',
   'packages/applications/servers/test/{archive,topics,web-cache}/simulated.test.ts',
-  'packages/measuring/simulator/test/{checkers,determinism,groups,kept,long-absence,long-turns,mutations,seeds,shrink,visitors}.test.ts',
+  'packages/measuring/simulator/test/{at-rest,checkers,determinism,free-keys,groups,kept,long-absence,long-turns}.test.ts',
+  'packages/measuring/simulator/test/{mutations,rolling-quorum,seeds,shrink,visitors}.test.ts',
   'packages/dht/storage/test/{lmdb,log,logged}.test.ts',
   'packages/measuring/testing/test/{absence,answered-deploys,asking-all,busy-object,caches,call-order,classes,consistency,deploy,deployed-limits}.test.ts',
   'packages/measuring/testing/test/{failed-sends,failing-timers,full-objects,indexes,large-events,largest-inputs,migrations,network}.test.ts',
   'packages/measuring/testing/test/{odd-node,outbox,outbox-exports,reads/*,released/programs,requests,rooms,rooms-faults,rows,sdks,select}.test.ts',
-  'packages/measuring/testing/test/{churn,deploy-warnings,replication}.test.ts',
+  'packages/measuring/testing/test/{churn,copies,deploy-warnings,other-quorums,replication}.test.ts',
   'packages/measuring/testing/test/{steps,timers,upgrades,value-types,workflows,workflow-{cancel,endings,faults,marks,races,rentals,replay,rules}}.test.ts',
-  'sandbox/test/{attacks/sweep,attempts,batch-lost,caches,chains,collections,faithfulness,fuzz/fuzz,hot,isolation}.test.ts',
+  'sandbox/test/{attacks/sweep,attempts,batch-lost,chains,collections,faithfulness,fuzz/fuzz,hot,isolation}.test.ts',
   'sandbox/test/{large-states,long-runs,pool-lost,thread-choice}.test.ts',
-  'test/comet/{held,merge-answers,select-replicas}.test.ts',
+  'test/comet/{held,merge-answers,select-replicas,timers-and-merges}.test.ts',
   'test/{differential,open}/**/*.test.ts',
   'test/pages/{classes,lab}.test.ts',
   'test/queries/{changed-fields,drawn-deploys,filters,simulated,unique}.test.ts',
@@ -52,17 +54,19 @@ const SLOW: readonly string[] = [
 /** Files that take so long that only a release waits for them. A cheaper test or a foreign client covers each subject with every change. */
 const SLOWEST: readonly string[] = [
   'examples/{agent/killed,shared-document/browsers,test/pages}.test.ts',
+  'examples/{auction/simulated,tracker/simulated,trackerless/trackerless}.test.ts',
   'packages/applications/bittorrent/test/swarm/largest-swarm.test.ts',
   'packages/tools/cli/test/{dev-app,launcher,long-commands,outbox,undo-books}.test.ts',
   'packages/interfaces/client/test/rooms/yjs-size.test.ts',
   'packages/interfaces/library/test/{large-classes,ordered-disks,sweeps}.test.ts',
-  'packages/measuring/lab/test/{local,overlay}.test.ts',
+  'packages/measuring/lab/test/{local,nodes,overlay,results}.test.ts',
   'packages/measuring/simulator/test/main.test.ts',
-  'packages/applications/servers/test/*/serve.test.ts',
+  'packages/applications/servers/test/{*/serve,forwarded}.test.ts',
+  'sandbox/test/caches.test.ts',
   'test/force/{clusters,full-disk,ring}.test.ts',
   'test/fuzz/fuzz.test.ts',
   'test/pages/{react,three-nodes}.test.ts',
-  'test/released/be430ab1.test.ts'
+  'test/released/{687cd01b,be430ab1}.test.ts'
 ]
 
 /** Shows that a file has tests for the release tier (support/release.ts), which it runs besides those of its own tier. */
@@ -87,6 +91,10 @@ const TOGETHER: Readonly<Record<'quick' | 'long', readonly string[]>> = {
     'packages/dht/storage/test/**',
     '{benchmarks,packages/ordered/aso}/test/**',
     SIMULATED,
+    '{examples/test/{money,strangers},test/open/{owners,rules},test/pages/{classes,lab}}.test.ts',
+    'test/pages/*',
+    'test/{libp2p,paper,recovery,support}/*',
+    'test/released/journals/*',
     'sandbox/test/{attacks/{attacks,sweep},attempts,determinism,fuzz/fuzz}.test.ts',
     'sandbox/test/*',
     CORES
@@ -106,7 +114,7 @@ const ALONE: readonly string[] = [
 ]
 
 /** The most files of a job. Long files take longer, and a job that outlasts the others leaves a core idle. */
-const JOB_FILES = { quick: 80, long: 15 }
+const JOB_FILES = { quick: 200, long: 30 }
 
 export function jobsOfTier(tier: Tier): Job[] {
   const [smoke, slow, slowest] = [find(SMOKE), find(SLOW), find(SLOWEST)]

@@ -4,7 +4,7 @@
 //
 //   --placement ring|xor    only this one
 //   --one-way               the five nodes are not rolled back
-//   --no-applications       leaves out the archive and the topics
+//   --no-folders            leaves out the folder that both versions open, the archive and the topics
 //
 // Ordered objects, classes and workflows are in use throughout a rolling upgrade. Every second node is killed, and the others are stopped
 // cleanly.
@@ -114,7 +114,7 @@ async function upgrade(
   processes: Processes,
   placement: string,
   released: Version,
-  isOneWay: boolean
+  { 'one-way': isOneWay, folders }: { 'one-way': boolean; folders: boolean }
 ): Promise<boolean> {
   const [commit, launcher] = released
   let isGood = true
@@ -125,6 +125,7 @@ async function upgrade(
   }
   if (isModern(launcher) && !hasCurrentFormat(launcher) && !isOneWay)
     await downgradeFields(processes, placement, launcher)
+  if (!folders) return isGood
   const further = hasClasses(launcher) ? [sessionTurns(launcher), INDEX_TURNS] : []
   const faults = await exchangeFolder(processes, placement, [CURRENT, released], further)
   for (const fault of faults) say(`FAULT ${fault}`)
@@ -173,7 +174,7 @@ async function main(signal: AbortSignal): Promise<boolean> {
     options: {
       placement: { type: 'string' },
       'one-way': { type: 'boolean', default: false },
-      applications: { type: 'boolean', default: true }
+      folders: { type: 'boolean', default: true }
     }
   })
   const { placement } = values
@@ -190,10 +191,10 @@ async function main(signal: AbortSignal): Promise<boolean> {
       process.env.NODE_COMPILE_CACHE = processes.folderOf('compiled')
       await Promise.race([checkOut(commit, checkout, signal), interrupted])
       const released: Version = [commit, launcherIn(checkout)]
-      if (values.applications)
+      if (values.folders)
         for (const name of await upgradeApplications(checkout)) say(`${commit}: ${name} has all its data`)
       for (const name of placements) {
-        const done = await Promise.race([upgrade(processes, name, released, values['one-way']), interrupted])
+        const done = await Promise.race([upgrade(processes, name, released, values), interrupted])
         isGood &&= done === true
       }
     } finally {

@@ -497,7 +497,7 @@ test('with tokens, the console shows what the token allows', {
   await page.getByText('No objects yet.').waitFor()
 })
 
-test('at an address that serves only objects, the console has no sections for operators', {
+test('at an address that serves only objects, the console has no sections for operators [release]', {
   skip: NO_BROWSER,
   timeout: 300_000
 }, async (t) => {
@@ -512,7 +512,7 @@ test('at an address that serves only objects, the console has no sections for op
   assert.deepEqual(sections, ['Objects', 'Code', 'Play'])
 })
 
-test('the console works under the path prefix of a proxy', {
+test('the console works under the path prefix of a proxy [release]', {
   skip: NO_BROWSER,
   timeout: 300_000
 }, async (t) => {
@@ -525,7 +525,7 @@ test('the console works under the path prefix of a proxy', {
   await page.getByText('"green"').first().waitFor()
 })
 
-test('the console shows the limits of the node that apply, and warns of mistakes', {
+test('the console shows the limits of the node that apply, and warns of mistakes [release]', {
   skip: NO_BROWSER,
   timeout: 300_000
 }, async (t) => {
@@ -545,7 +545,7 @@ test('the console shows the limits of the node that apply, and warns of mistakes
   await page.getByText(/^\d+ of 250,000$/).waitFor()
 })
 
-test('the console shows dates, maps and sets by their names', {
+test('the console shows dates, maps and sets by their names [release]', {
   skip: NO_BROWSER,
   timeout: 500_000
 }, async (t) => {
@@ -593,7 +593,7 @@ test('the console acts as a user', { skip: NO_BROWSER, timeout: 500_000 }, async
   }
 })
 
-test('the console and `halley inspect` show who has joined', {
+test('the console and `halley inspect` show who has joined [release]', {
   skip: NO_BROWSER,
   timeout: 500_000
 }, async (t) => {
@@ -625,7 +625,10 @@ test('the console and `halley inspect` show who has joined', {
   await card.getByText('<img src=x').waitFor({ state: 'detached' })
 })
 
-test('the console queries the indexes of a class', { skip: NO_BROWSER, timeout: 500_000 }, async (t) => {
+test('the console queries the indexes of a class [release]', {
+  skip: NO_BROWSER,
+  timeout: 500_000
+}, async (t) => {
   const [node = ''] = await startNodes(t, 1, '--n', '1', '--r', '1', '--w', '1')
   const code = await readObject(new URL('../../../../examples/auction/lot.ts', import.meta.url))
   await fetch(`${node}/v1/classes/lot`, {
@@ -674,7 +677,7 @@ test('the console queries the indexes of a class', { skip: NO_BROWSER, timeout: 
   await shows(3)
 })
 
-test('on an open network, the console marks what its node cannot see, and shows no error', {
+test('on an open network, the console marks what its node cannot see, and shows no error [release]', {
   skip: NO_BROWSER,
   timeout: 500_000
 }, async (t) => {
@@ -708,7 +711,7 @@ test('on an open network, the console marks what its node cannot see, and shows 
   await shoot(page, 'open-instance')
 })
 
-test('the console pages through the rows of an object, and follows them', {
+test('the console pages through the rows of an object, and follows them [release]', {
   skip: NO_BROWSER,
   timeout: 500_000
 }, async (t) => {
