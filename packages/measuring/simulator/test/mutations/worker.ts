@@ -52,7 +52,13 @@ function firstViolation(faults: readonly number[], family: string, run: Run): Vi
   const plan = typeof run === 'number' ? planOf(family + run, {}) : planIn(run)
   faultsOn.clear()
   for (const index of faults) faultsOn.add(index)
-  return runPlan(plan).violations[0]
+  try {
+    return runPlan(plan).violations[0]
+  } catch (error) {
+    // The simulated disk shares code with the real one, and throws at what that could not store.
+    if (faults.length === 0) throw error
+    return { check: 'threw', message: String(error) }
+  }
 }
 
 function planIn(name: string) {
