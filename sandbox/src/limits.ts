@@ -189,24 +189,32 @@ export function withRoomForStreams(limits: RunLimits): RunLimits {
 }
 
 /**
- * The limits of a workflow whose code has marks: calls that the bundler inserts under the rules of 0.4.0 (packages/ordered/aso/src/workflows/marked). They
- * are higher, so that code which has fitted without marks still does. With marks, an awaited call of an async function takes up to fifty times the
- * instructions, twelve times the steps and four times the memory.
- *
- * Instructions and steps are capped at three times the default of deployed code, which is as long as a coordinator waits. A plain loop still runs out of
- * instructions first.
+ * What a workflow gets whose code has marks: calls that the bundler inserts under the rules of 0.4.0 (packages/ordered/aso/src/workflows/marked). Code that has
+ * fitted without marks must still fit. With them, an `await` takes up to 18 times the steps, and a promise nearly four times the memory.
  */
+export const MARKED = {
+  /** Multiples of the limits, for one event. Memory also applies to the kept heap. */
+  instructions: 64,
+  steps: 8,
+  memory: 4,
+  /** The multiple of the steps for one entry of the journal. That would take longer than a request waits, so it is spread over events (machine/turns.ts). */
+  entrySteps: 20,
+  /** About half a second, after which the run answers its requests. */
+  pauseAfterSteps: 100_000_000
+} as const
+
+/** An event gets at most three times the default of deployed code, which is as long as a request waits. A plain loop still runs out of instructions first. */
 export function withRoomForMarks(limits: RunLimits): RunLimits {
   // A stranger's code could pose as a workflow.
   if (limits.isDeployed !== true) return limits
   const highest = sandboxLimits(HIGHEST_OBJECT_LIMITS)
-  const raised = (name: 'instructions' | 'steps', times: number) =>
-    Math.max(limits[name], Math.min(times * limits[name], 3 * highest[name]))
+  const raised = (name: 'instructions' | 'steps') =>
+    Math.max(limits[name], Math.min(MARKED[name] * limits[name], 3 * highest[name]))
   return {
     ...limits,
-    instructions: raised('instructions', 64),
-    steps: raised('steps', 16),
-    memoryBytes: 4 * limits.memoryBytes
+    instructions: raised('instructions'),
+    steps: raised('steps'),
+    memoryBytes: MARKED.memory * limits.memoryBytes
   }
 }
 

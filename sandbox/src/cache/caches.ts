@@ -100,8 +100,10 @@ export class Caches {
     // More objects are busy than fit, so the new heap is not kept. Otherwise each new heap would evict one that is needed again in a moment. No object
     // would ever find its heap, and a workflow's replay that takes several events would never end.
     if (isNew && this.#lent > this.#max / 2) return freeBuffer(entry.heap)
-    this.#entries.set(name, entry)
-    this.#bytes += bytesOf(entry)
+    // A very large heap does without its undo record, so that it does not evict itself.
+    const kept = bytesOf(entry) > this.#max ? { hash: entry.hash, heap: entry.heap } : entry
+    this.#entries.set(name, kept)
+    this.#bytes += bytesOf(kept)
     for (const oldest of this.#entries.keys()) {
       if (this.bytes <= this.#max) return
       this.#drop(oldest)

@@ -5,7 +5,7 @@
 //                                                                           └─────► it has failed: the buffer stays as it is
 //
 // So the cost of an event depends on what it writes, and not on the size of the cache, as long as the same object runs again.
-import { CACHES } from '../limits.ts'
+import { CACHES, MARKED } from '../limits.ts'
 import { disarm, formatNumber } from '../machine/exhaustion.ts'
 import type { Images } from '../machine/image.ts'
 import { call, type Interpreter, same } from '../machine/interpreter.ts'
@@ -58,7 +58,7 @@ export class Keeper {
   /** After a successful event. Returns what became of the heap, and an error if it has grown too large. */
   end(
     program: Program,
-    { heap, stamp, maxBytes }: CacheRequest
+    { heap, stamp, maxBytes: usual }: CacheRequest
   ): { cache?: CacheReply; error?: InvocationError } {
     const interpreter = this.#interpreter
     const { instance, bootstrap, undefinedValue, falseValue } = interpreter
@@ -73,6 +73,7 @@ export class Keeper {
     const isEmpty = same(interpreter, call(interpreter, bootstrap.endEvent, undefinedValue, []), falseValue)
     if (isEmpty || meters.heapTop.value > CACHES.highestAddress) return { cache: {} }
     this.#handles.releaseAll()
+    const maxBytes = program.hasMarks ? MARKED.memory * usual : usual
     const held = () => meters.memory.value - program.image.memory
     let collected = heap?.collected ?? meters.memory.value
     if (held() > maxBytes || meters.memory.value > CACHES.garbageFactor * collected)

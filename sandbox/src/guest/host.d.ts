@@ -87,13 +87,24 @@ export function host<Value>(name: 'subtle', operation: string, request: object):
 
 // The operations of workflows (../web/runs.ts).
 export function host<Value>(name: 'measure', boxed: { value: Value }, isCopied: boolean): Measured<Value>
-export function host(name: 'continue', seed: string, time: number, hasCleanups: boolean): number | null
+export function host(
+  name: 'continue',
+  seed: string,
+  time: number,
+  rules: number,
+  pause: Pause | null
+): number | Pause | null
 /** Whether the code that is running is cleanup. With an argument, it also changes that. */
 export function host(name: 'cleanup', isCleanup?: boolean): boolean
 export function host(name: 'begin', isReplay: boolean): boolean
 export function host(name: 'rejections'): string[]
 export function host(name: 'duration', text: string): number | { message: string }
 export function host(name: 'isInstance', className: string, id: string): boolean
+
+/** What the host needs to continue a turn in the next event (../machine/turns.ts). */
+export interface Pause {
+  seed: string
+}
 
 /** The encoded size of a value, and either its copy, if that was asked for, or its digest. */
 export interface Measured<Value> {

@@ -13,10 +13,9 @@ import { collate } from '../web/intl.ts'
 import { operate } from '../web/operations.ts'
 import { type Services, settled } from '../web/services.ts'
 import { HOST } from './bootstrap.ts'
-import { CleanupContext } from './cleanup-context.ts'
 import { coordinatesOf, InterpreterFault } from './instance.ts'
 import { deserialise, type Interpreter, type Pointer, serialise } from './interpreter.ts'
-import { runTurn } from './turns.ts'
+import { type RunningTurn, runTurn } from './turns.ts'
 
 /** The cost of copying the operands out and the result in: about 5 µs, or twice that until V8 has optimised the code. */
 const CALL_STEPS = 2_500
@@ -56,7 +55,7 @@ export function hostFunctions(interpreter: Interpreter): (id: number, operands: 
 function servicesOf(interpreter: Interpreter): Services {
   const charge = (steps: number) => spend(interpreter, Math.ceil(steps))
   const { host } = interpreter.instance
-  let turn: { readonly seed: string; draws: number; readonly cleanup: CleanupContext | undefined } | undefined
+  let turn: RunningTurn | undefined
   return {
     spend: charge,
     seed: () => turn?.seed ?? seedOf(interpreter),
@@ -64,13 +63,13 @@ function servicesOf(interpreter: Interpreter): Services {
     takeRejections: () => interpreter.instance.host.journal?.takeRejections() ?? [],
     nextDraw: () => turn && ++turn.draws,
     inCleanup: (isCleanup) => turn?.cleanup?.change(isCleanup) === true,
-    takeTurn: (seed, time, hasCleanups) => {
+    takeTurn: (asked) => {
       // Turns do not nest, and give no clock to an event that has none.
       if (turn !== undefined || host.clock === undefined) return null
-      turn = { seed, draws: 0, cleanup: hasCleanups ? new CleanupContext(interpreter) : undefined }
-      runTurn(interpreter, seed, time, charge, turn.cleanup)
+      turn = { ...asked, draws: 0 }
+      const pause = runTurn(interpreter, turn, charge)
       turn = undefined
-      return host.journal?.run?.meter.sliceSteps ?? null
+      return pause ?? host.journal?.run?.meter.sliceSteps ?? null
     },
     beginEntry: (isReplay) => host.journal?.run?.meter.beginEntry(isReplay) === true
   }

@@ -76,6 +76,8 @@ export interface JournalMeter {
   readonly sliceSteps: number
   /** Gives the next entry an allowance, so that earlier entries do not count against it. Returns false if the event should begin no further entry. */
   beginEntry(isReplay: boolean): boolean
+  /** If a turn with marks should pause now: the steps that its entry has taken, with those of `earlier` events. */
+  stepsAtPause(earlier: number): number | undefined
 }
 
 /** Thrown through the interpreter when a program reads the clock where that is forbidden. */

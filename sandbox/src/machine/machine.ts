@@ -290,7 +290,8 @@ export class Machine {
     const interpreter = this.#interpreter
     const { request, self, words } = running
     const { type } = request
-    const settled = settle(interpreter, running.result)
+    // A workflow's jobs run only in its turns, which may pause (turns.ts).
+    const settled = settle(interpreter, running.result, running.program.isRun)
     if (settled.state === 'thrown') {
       throw new InvocationFailure(thrownError(interpreter, meter, handlerName(type), settled.value))
     }

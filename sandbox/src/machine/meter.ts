@@ -10,11 +10,13 @@
 import { steadyMs } from '@halley/clock'
 import {
   ATTEMPT,
+  CACHES,
   DEFAULT_LIMITS,
   DEPLOYED_ATTEMPT,
   extraFor,
   INPUT,
   type Limits,
+  MARKED,
   REPLAY,
   ROW_LIMITS,
   type RunLimits
@@ -116,6 +118,8 @@ export class InvocationMeter implements JournalMeter {
   readonly #instance: Instance
   readonly #collectAt: number
   #limits: RunLimits
+  /** Before `makeRoom`. */
+  readonly #usualLimits: RunLimits
   #phase: Phase = 'before'
   // The allocator's bytes in the program's image.
   #base = 0
@@ -153,7 +157,7 @@ export class InvocationMeter implements JournalMeter {
     this.#collectAt = collectAt
     this.#input = before.input
     this.#loading = before.loading
-    this.#limits = limits
+    this.#limits = this.#usualLimits = limits
     this.#before = before
     this.#overheads = overheads
     this.#used = before
@@ -298,7 +302,23 @@ export class InvocationMeter implements JournalMeter {
   /** The steps left in the slice, which is the part of a workflow's journal that one event processes (REPLAY, in ../limits.ts). */
   get sliceSteps(): number {
     const { instructions, steps, memoryBytes } = this.#spentSoFar()
+    // Without the heap, the next event would begin the replay again, and end at the same entry.
+    if (!this.#isKeepable) return MAX_INT32 - Math.max(instructions, steps)
     return memoryBytes > REPLAY.sliceBytes ? 0 : REPLAY.sliceSteps - Math.max(instructions, steps)
+  }
+
+  /** A turn that may pause no more runs into the limits of its event, and so fails as any other. */
+  stepsAtPause(earlier: number): number | undefined {
+    const { isDeployed, isShort, steps: limit, memoryBytes } = this.#usualLimits
+    const { host, meters } = this.#instance
+    if (!isDeployed || isShort || host.attempted || earlier >= MARKED.entrySteps * limit) return undefined
+    const { steps } = this.#spentSoFar()
+    if (steps < Math.min(limit, MARKED.pauseAfterSteps) || !this.#isKeepable) return undefined
+    return meters.memory.value - this.#base <= MARKED.memory * memoryBytes ? earlier + steps : undefined
+  }
+
+  get #isKeepable(): boolean {
+    return this.#instance.meters.heapTop.value <= CACHES.highestAddress
   }
 
   /** Raises the budgets for the next entry of the journal. Repeated calls cannot raise them without bound, because they stop when the slice is over. */

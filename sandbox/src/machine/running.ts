@@ -10,13 +10,14 @@ export type Settled =
   | { readonly state: 'returned' | 'thrown'; readonly value: Pointer }
   | { readonly state: 'pending' }
 
-/** Drains the job queue. If `result` is a promise, returns how it settled. */
-export function settle(interpreter: Interpreter, result: Pointer): Settled {
+/** Drains the job queue, unless `keepsJobs`. If `result` is a promise, returns how it settled. */
+export function settle(interpreter: Interpreter, result: Pointer, keepsJobs = false): Settled {
   const { instance, context, runtime } = interpreter
   const { native } = instance
   const thrown = thrownBy(interpreter, result)
   if (thrown !== 0) return { state: 'thrown', value: thrown }
-  while (native.isJobPending(runtime) !== 0) native.runJobs(runtime, -1, interpreter.argumentsAt)
+  while (!keepsJobs && native.isJobPending(runtime) !== 0)
+    native.runJobs(runtime, -1, interpreter.argumentsAt)
   switch (native.promiseState(context, result)) {
     case PROMISE.pending:
       return { state: 'pending' }

@@ -1,9 +1,14 @@
 // Runs one turn of a workflow's function (../guest/workflows/inputs.js): all pending promise jobs, with the time and the seed of one entry of the run's
 // journal. A replay must look the same as the first run, so the stacks of errors leave out the frames of Halley's own code.
+//
+// Under the rules of 0.4.0 a turn may be too long for one event (MARKED, in ../limits.ts). It then pauses between two jobs. The other jobs stay queued in
+// the kept heap, and the next event continues with them, so the function notices nothing.
 import { hash } from 'node:crypto'
+import { RULES } from '@halley/model'
 import { SourceMap } from '../source-map.ts'
-import type { CleanupContext } from './cleanup-context.ts'
-import { type Interpreter, writeText } from './interpreter.ts'
+import type { Pause, Turn } from '../web/services.ts'
+import { CleanupContext } from './cleanup-context.ts'
+import { type Interpreter, release, writeText } from './interpreter.ts'
 import { seedStream } from './random.ts'
 
 /** How many bytes of a stack are read, and how many frames are kept. */
@@ -12,19 +17,30 @@ const STACK = { bytes: 8_192, frames: 32 }
 /** Steps for each frame that is read. Finding its place in the source takes about 0.5 µs. */
 const FRAME_STEPS = 200
 
-/** @param spend charges steps */
+/** How many jobs run between two chances to pause. */
+const JOBS = 256
+
+export interface RunningTurn extends Turn {
+  /** How often the function has drawn random bytes. */
+  draws: number
+  cleanup?: CleanupContext
+}
+
+/** Returns undefined unless the turn has paused. @param spend charges steps */
 export function runTurn(
   interpreter: Interpreter,
-  seed: string,
-  time: number,
-  spend: (steps: number) => void,
-  cleanup: CleanupContext | undefined
-): void {
-  const { instance, runtime, argumentsAt } = interpreter
+  turn: RunningTurn,
+  spend: (steps: number) => void
+): Pause | undefined {
+  const { seed, time, rules, pause } = turn
+  const { instance, runtime, argumentsAt, randomAt } = interpreter
   const { host, native, memory } = instance
   const { clock } = host
-  const code = host.journal?.run?.code
-  seedStream(interpreter, { seed: hash('sha256', seed, 'buffer').readBigUInt64LE() })
+  const { code, meter } = host.journal?.run ?? {}
+  const continued = pause?.seed === seed ? pause : undefined
+  seedStream(interpreter, { seed: continued?.random ?? hash('sha256', seed, 'buffer').readBigUInt64LE() })
+  turn.draws = continued?.draws ?? 0
+  if (rules >= RULES.declaredCleanup) turn.cleanup = new CleanupContext(interpreter)
   // The jobs may use the clock or the seed, so the event counts as not repeatable.
   Object.assign(host, { clock: time, clockRead: true })
   let written = 0
@@ -42,15 +58,21 @@ export function runTurn(
     written = writeText(instance, authorsStack(frames, code === undefined ? undefined : SourceMap.of(code)))
     return written
   }
+  let steps: number | undefined
   try {
-    while (native.isJobPending(runtime) !== 0)
-      if (cleanup === undefined) native.runJobs(runtime, -1, argumentsAt)
-      else cleanup.runJobs()
+    while (native.isJobPending(runtime) !== 0) {
+      if (rules === RULES.standards) steps = meter?.stepsAtPause(pause?.steps ?? 0)
+      if (steps !== undefined) break
+      if (turn.cleanup) turn.cleanup.runJobs()
+      else release(interpreter, native.runJobs(runtime, JOBS, argumentsAt))
+    }
   } finally {
     host.rewriteStack = undefined
   }
   native.free(written)
   host.clock = clock
+  if (steps === undefined) return undefined
+  return { seed, random: instance.view.getBigUint64(randomAt, true), draws: turn.draws, steps }
 }
 
 /** The frames of the author's files and packages, at their places in the source, and those of the built-ins that they have called. */

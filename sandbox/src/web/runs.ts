@@ -4,14 +4,14 @@ import { hash } from 'node:crypto'
 import { instanceKey, ModelError, parseDuration } from '@halley/model'
 import { encodedSize } from '../values/size.ts'
 import { isPlainObject, type Value } from '../values/value.ts'
-import type { Services } from './services.ts'
+import type { Pause, Services } from './services.ts'
 
 /** Per byte of a value whose digest is taken. */
 const DIGEST_STEPS = 4
 
 export function operateForRun(
   name: Value | undefined,
-  [first, second, third]: readonly Value[],
+  [first, second, third, fourth]: readonly Value[],
   services: Services
 ): Value {
   const text = typeof first === 'string' ? first : ''
@@ -23,7 +23,8 @@ export function operateForRun(
       return { bytes, ...(second === true ? { copy: value } : digestOf(value)) }
     }
     case 'continue':
-      return Number.isSafeInteger(second) ? services.takeTurn(text, second as number, third === true) : null
+      if (!Number.isSafeInteger(second) || typeof third !== 'number') return null
+      return services.takeTurn({ seed: text, time: second as number, rules: third, pause: pauseIn(fourth) })
     case 'cleanup':
       return services.inCleanup(typeof first === 'boolean' ? first : undefined)
     case 'begin':
@@ -37,6 +38,12 @@ export function operateForRun(
     default:
       return null
   }
+}
+
+function pauseIn(value: Value | undefined): Pause | undefined {
+  const { seed, random, draws, steps } = isPlainObject(value) ? value : ({} as Record<string, Value>)
+  if (typeof seed !== 'string' || typeof random !== 'bigint') return undefined
+  return typeof draws === 'number' && typeof steps === 'number' ? { seed, random, draws, steps } : undefined
 }
 
 function unlessInvalid(parse: () => Value): Value {

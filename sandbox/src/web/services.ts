@@ -2,14 +2,26 @@
 import type { Value } from '../values/value.ts'
 import type { Formatters } from './formatters.ts'
 
+/** A turn of a workflow runs all pending promise jobs with this seed and time (../machine/turns.ts). */
+export interface Turn {
+  readonly seed: string
+  readonly time: number
+  readonly rules: number
+  /** The latest pause of the same entry of the journal, in this turn or an earlier one. */
+  readonly pause: Pause | undefined
+}
+
+/** Where a turn has paused: the state of `Math.random`, its draws of random bytes, and the steps of its entry so far. */
+export type Pause = { seed: string; random: bigint; draws: number; steps: number }
+
 export interface Services {
   /** Charges steps, and traps if they run out. */
   spend(steps: number): void
   /** The event's seed. */
   seed(): string
   readonly formatters: Formatters
-  /** For a workflow: runs all pending promise jobs with this seed and time (a turn). Returns the steps left for further entries in this event. */
-  takeTurn(seed: string, time: number, hasCleanups: boolean): number | null
+  /** For a workflow: runs or continues a turn. Returns the steps left for further entries in this event, or where the turn has paused. */
+  takeTurn(turn: Turn): number | Pause | null
   /** Whether the running code of a workflow is inside `comet.cleanup`. An argument changes that, and the result is what it was before. */
   inCleanup(isCleanup: boolean | undefined): boolean
   /** For a workflow: gives the next entry of its journal the whole of the limits. Returns false if it has to wait for another event. */

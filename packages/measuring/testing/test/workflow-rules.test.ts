@@ -2,7 +2,10 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { comet } from '@halley/aso'
+import { deployedSandboxLimits, HIGHEST_OBJECT_LIMITS } from '@halley/model'
+import { createSandbox } from '@halley/sandbox'
 import { classCode } from '../../../../test/support/class-code.ts'
+import { replayJournal } from '../src/trial/replay.ts'
 import { startFlow } from './workflow-network.ts'
 
 // A helper that passes its arguments on compiled with release 0.3.0, and has to compile now.
@@ -198,6 +201,13 @@ test('under 0.5, a refund is made after a cancellation, or the status tells', as
       await undoing(${refund}, () => Promise.all([first, ...work]))`,
       refunded
     ],
+    // Like p-limit and async-mutex, this queue lets each task await its turn.
+    behindRefundByPromise: [
+      `const inTurn = (task) => new Promise((go) => tasks.push(go) === 1 && go()).then(task).finally(() => { tasks.shift(); tasks[0]?.() })
+      const undone = comet.cleanup(async () => { await inTurn(() => delay(3_000)); await inTurn(${refund}) })
+      await Promise.allSettled([undone, inTurn(() => log.add('charge'))])`,
+      refunded
+    ],
     insideTask: [
       `const undone = queued(() => comet.cleanup(async () => { await delay(3_000); await log.add('refund') }))
       await Promise.allSettled([undone, queued(() => log.add('charge'))])`,
@@ -302,20 +312,58 @@ for (const rules of ['0.3', '0.4', '0.5'])
     )
   })
 
-test('the marks of 0.4 leave room for a batch and for a loop that fit without them', async (t) => {
-  const body = `const price = async (row) => row * 2
-    if (input !== 'batch') for (let row = 0; row < 9_000 || input === 'endless'; row++) await price(row)
-    else await Promise.all(Array.from({ length: 3_000 }, async (_, row) => await price(row)))
+const LIMITS = { instructions: 100_000, memoryBytes: 1_000_000 }
+
+test('what fits the limits without the marks of 0.4 fits with them, and an endless loop does not', async (t) => {
+  const body = `const gate = input === 'waiting' ? comet.sleep('1s') : null
+    if (input === 'loop') for (let row = 0; row < 4_500; row++) await price(row)
+    else if (input === 'endless') for (;;) await price(1)
+    else await Promise.all(Array.from({ length: 450 }, async (_, row) => price(row, await gate)))
     return input`
-  const limits = { instructions: 200_000, memoryBytes: 4_000_000 }
-  const { node, deploy } = await startFlow(t, body, { limits })
+  const more = 'const price = async (row) => row * 2;'
+  const { node, deploy } = await startFlow(t, body, { limits: LIMITS, more })
   for (const rules of ['0.3', '0.4', '0.5']) {
     await deploy(body, rules)
-    for (const shape of ['batch', 'loop'])
+    for (const shape of ['batch', 'waiting', 'loop'])
       assert.equal(await node.workflow('flow', `${shape}-${rules}`).run(shape), shape)
-    await assert.rejects(
-      node.workflow('flow', `endless-${rules}`).run('endless'),
-      ({ code, message }) => /_EXCEEDED$/.test(code) && message.includes('export rules') === (rules === '0.4')
-    )
+    await assert.rejects(node.workflow('flow', `endless-${rules}`).run('endless'), { code: /_EXCEEDED$/ })
+  }
+})
+
+test('a turn that takes several events answers requests meanwhile, and its function notices nothing', async (t) => {
+  const code = await classCode(`export const rules = '0.4'
+    export default async function flow() {
+      const seen = []
+      const draw = async (name) => {
+        for (let row = 0; row < 1_000; row++) {
+          await (async () => row)()
+          if (row % 250 === 0) seen.push([name, Math.random(), crypto.randomUUID(), Date.now()])
+        }
+      }
+      await Promise.all([draw('a'), draw('b')])
+      await comet.object('log', comet.runId).add(seen)
+      return comet.receive('early')
+    }`)
+  const { node, network, lines } = await startFlow(t, '', { limits: LIMITS })
+  await node.classes.deploy('long', { code })
+  const [run, cancelled] = [node.workflow('long', 'one'), node.workflow('long', 'two')]
+  await run.start()
+  const { state, steps } = await run.status()
+  assert.deepEqual([state, steps], ['running', 0])
+  await run.signal('early', 7)
+  await cancelled.start()
+  await cancelled.cancel()
+  await network.advance('10s')
+  assert.deepEqual(
+    [await run.result(), (await cancelled.status()).state, await lines('two')],
+    [7, 'cancelled', []]
+  )
+
+  // A replay compares the digest of `seen`. With the highest limits, it makes no pause.
+  for (const limits of [HIGHEST_OBJECT_LIMITS, { ...HIGHEST_OBJECT_LIMITS, ...LIMITS }]) {
+    const sandbox = await createSandbox({ workers: 0, deployedLimits: deployedSandboxLimits(limits) })
+    t.after(() => sandbox.close())
+    const last = (await Array.fromAsync(replayJournal(sandbox, code, 'long/one', await run.journal()))).at(-1)
+    assert.deepEqual(last?.failed ?? last?.end, { state: 'completed', result: 7 })
   }
 })

@@ -7,7 +7,7 @@
 //   2. Refuse.   The cleanups begin. What was held back throws RUN_CANCELLED, and so does every later step outside of cleanup.
 /** @import { End } from './execution.js' */
 /** @import { Cancel } from './formats.js' */
-/** @import { Turn } from './inputs.js' */
+/** @import { Turns } from './inputs.js' */
 /** @import { Context, Policy } from './policy.js' */
 /** @import { PendingStep } from './steps.js' */
 import { log, rules } from '../host.js'
@@ -154,8 +154,8 @@ for (const name of rules < 3 ? [] : /** @type {const} */ (['race', 'any'])) {
   Object.defineProperty(Promise, name, { value: race })
 }
 
-/** Phase 1. @param {Cancel} entry @param {Turn} turn */
-const beginSettling = (entry, turn) => {
+/** Phase 1. @param {Cancel} entry @returns {Turns} */
+function* beginSettling(entry) {
   keepBegunSeries()
   for (const step of [...pending.values()])
     if (
@@ -168,22 +168,22 @@ const beginSettling = (entry, turn) => {
       holdBack(step)
     }
   isAborting = execution.ending === undefined
-  turn(() => cancellation.abort(coded('RUN_CANCELLED', entry.value)))
+  yield () => cancellation.abort(coded('RUN_CANCELLED', entry.value))
   isAborting = false
   execution.hasCleanedUp ||= hasCleanups()
 }
 
 const hasFinished = () => execution.ending !== undefined && !hasCleanups()
 
-/** Phase 2. @param {Turn} turn */
-const refuseHeld = (turn) => {
+/** Phase 2. @returns {Turns} */
+function* refuseHeld() {
   if (!execution.cancellation || (!execution.isCancellationThrown && isSettling())) return
   execution.isCancellationThrown = true
   do
-    turn(() => {
+    yield () => {
       throwHeld()
       beginDeferred()
-    })
+    }
   while (held.length > 0 && pending.size === 0 && !hasFinished() && !execution.end)
 }
 

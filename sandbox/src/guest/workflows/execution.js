@@ -46,16 +46,17 @@ export let now = 0
 export let isSilent = false
 let isRunning = false
 
-/** @param {Entry} entry @param {boolean} isRepeated */
-export const enter = (entry, isRepeated) => {
+/** @param {Entry} entry @param {boolean} isRepeated @param {boolean} wasPaused */
+export const enter = (entry, isRepeated, wasPaused) => {
+  isRunning = true
+  isSilent = isRepeated
+  if (wasPaused) return
   if (entry.type === 'start') {
     start = entry
     execution.lastStep = entry.lastStep
   }
   now = Math.max(now, entry.at)
   effects = { began: [], ended: [] }
-  isRunning = true
-  isSilent = isRepeated
 }
 
 export const leave = () => {

@@ -1,7 +1,7 @@
 // Races and cancellation for the runs of workflows that follow the rules of release 0.3.0 (policy.js). Their stored journals depend on the order and number
 // of promise jobs here.
 /** @import { Cancel } from './formats.js' */
-/** @import { Turn } from './inputs.js' */
+/** @import { Turns } from './inputs.js' */
 /** @import { Policy } from './policy.js' */
 /** @import { PendingStep } from './steps.js' */
 import { rules } from '../host.js'
@@ -58,20 +58,20 @@ for (const name of rules > 1 ? [] : /** @type {const} */ (['race', 'any'])) {
   Object.defineProperty(Promise, name, { value })
 }
 
-/** Makes every pending step throw. @param {Cancel} entry @param {Turn} turn */
-const cancelAtOnce = ({ value: reason }, turn) => {
+/** Makes every pending step throw. @param {Cancel} entry @returns {Turns} */
+function* cancelAtOnce({ value: reason }) {
   const steps = [...pending.values()]
   isCancellationDue = !steps.some(isAttended)
   execution.isTold = !isCancellationDue
-  turn(() => {
+  yield () => {
     for (const step of steps) {
       if (step.abort) interrupted.add(step.digest)
       conclude(step, { error: { code: 'RUN_CANCELLED', message: reason } })
     }
-  })
+  }
   if (!isCancellationDue) return
   // A timer cannot throw, so its wait ends early, and the next step throws.
-  fireTimers(Number.POSITIVE_INFINITY, turn)
+  yield* fireTimers(Number.POSITIVE_INFINITY)
   if (isCancellationDue) finish({ thrown: cancelled() })
 }
 

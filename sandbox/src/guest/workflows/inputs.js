@@ -2,6 +2,7 @@
 // same entries make it begin the same steps.
 // Stored journals depend on the order in which this file and those that it calls deliver outcomes, timers and signals, and on the number of promise jobs
 // between them.
+/** @import { Pause } from '../host.js' */
 /** @import { Cancel, Entry, OutcomeOfStep } from './formats.js' */
 import { host, log, rules } from '../host.js'
 import { workflow } from './definition.js'
@@ -13,23 +14,20 @@ import { noteAnswer } from './undone.js'
 import { coded, unpacked } from './values.js'
 import { deliverSignals, signals } from './waits.js'
 
-/** @typedef {(task: () => unknown) => void} Turn runs the task, and then all promise jobs, with the entry's time and a seed of their own */
+/** @typedef {Generator<() => unknown, void, void>} Turns each task runs in a turn: with all promise jobs, the entry's time and a seed of its own */
 
-/** @param {Turn} turn */
-const callMain = (turn) => {
+const callMain = () => {
   const { main } = workflow
-  turn(() => {
-    const called = main(...unpacked(start))
-    return then.call(
-      called,
-      (result) => policy.end({ result }, called),
-      (thrown) => policy.end({ thrown }, called)
-    )
-  })
+  const called = main(...unpacked(start))
+  return then.call(
+    called,
+    (result) => policy.end({ result }, called),
+    (thrown) => policy.end({ thrown }, called)
+  )
 }
 
-/** @param {OutcomeOfStep} outcome @param {Turn} turn */
-const deliverOutcome = (outcome, turn) => {
+/** @param {OutcomeOfStep} outcome @returns {Turns} */
+function* deliverOutcome(outcome) {
   const step = pending.get(outcome.step)
   if (step === undefined) return
   unsent.delete(step)
@@ -38,15 +36,15 @@ const deliverOutcome = (outcome, turn) => {
   if (execution.cancellation && !step.hasOutcome) noteAnswer(step, outcome)
   step.hasOutcome = true
   if (!outcome.more) pending.delete(step.id)
-  turn(() => step.take(outcome))
+  yield () => step.take(outcome)
 }
 
-/** @param {Cancel} entry @param {Turn} turn */
-const deliverCancellation = (entry, turn) => {
+/** @param {Cancel} entry */
+const deliverCancellation = (entry) => {
   execution.cancellation = entry.value
   execution.sentBeforeCancellation = entry.sent ?? execution.lastStep
   execution.lastStepBeforeCancellation = execution.lastStep
-  policy.cancel(entry, turn)
+  return policy.cancel(entry) ?? []
 }
 
 /** Logs unhandled rejections. A run does not fail for them, because its code may still await the promise. */
@@ -59,46 +57,69 @@ const logRejections = () => {
 
 const isStuck = () => pending.size + timers.size === 0
 
-/**
- * Delivers the entry, and returns the steps that the function has begun and ended.
- * @param {Entry} entry
- * @param {boolean} isRepeated whether its log lines have been written before
- */
-export const applyEntry = (entry, isRepeated) => {
+/** @param {Entry} entry @returns {Turns} */
+function* turnsOf(entry) {
+  if (entry.type === 'outcome') yield* deliverOutcome(entry)
+  else if (entry.type === 'timer') yield* fireTimers(now)
+  else if (entry.type === 'signal') signals.add(entry)
+  else if (entry.type === 'cancel') yield* deliverCancellation(entry)
+  else if (entry.type === 'start') yield callMain
+  else throw coded('REPLAY_DIFFERS', 'the journal has an entry of an unknown type')
+  if (execution.cancellation && policy.afterInput) yield* policy.afterInput()
+  if (signals.size > 0) yield* deliverSignals()
+  if (isStuck() && !execution.end) {
+    yield* policy.whenStuck?.() ?? []
+    yield* deliverSignals()
+  }
+}
+
+/** Queues the task of each turn, and yields the seed with which the host has to run it. @param {Entry} entry @returns {Generator<string, undefined, void>} */
+function* seedsOf(entry) {
   const hadEnded = execution.end !== undefined
   let turns = 0
   /** @param {() => unknown} task */
-  const takeTurn = (task) => {
-    if (execution.end) return
+  const queue = (task) =>
     then.call(
       then.call(resolved, () => void policy.apart(task)),
       undefined,
       (thrown) => policy.end({ thrown })
     )
-    execution.stepsLeft = host('continue', `${start.seed} ${entry.index} ${turns++}`, now, rules >= 3) ?? 0
-    return policy.afterTurn?.()
+  for (const first of turnsOf(entry)) {
+    /** @type {(() => unknown) | void} */
+    let task = first
+    while (task && !execution.end) {
+      queue(task)
+      yield `${start.seed} ${entry.index} ${turns++}`
+      task = policy.afterTurn?.()
+    }
   }
-  /** @type {Turn} */
-  const turn = (task) => {
-    for (let next = takeTurn(task); next; ) next = takeTurn(next)
-  }
-  enter(entry, isRepeated)
-  if (entry.type === 'outcome') deliverOutcome(entry, turn)
-  else if (entry.type === 'timer') fireTimers(now, turn)
-  else if (entry.type === 'signal') signals.add(entry)
-  else if (entry.type === 'cancel') deliverCancellation(entry, turn)
-  else if (entry.type === 'start') callMain(turn)
-  else throw coded('REPLAY_DIFFERS', 'the journal has an entry of an unknown type')
-  policy.afterInput?.(turn)
-  deliverSignals(turn)
-  if (isStuck() && !execution.end) {
-    policy.whenStuck?.(turn)
-    deliverSignals(turn)
-  }
-  logRejections()
-  leave()
   if (isStuck())
     finish({ thrown: coded('PROMISE_PENDING', 'the workflow waits for a promise that nothing will settle') })
   if (execution.end && !hadEnded) effects.isEnd = true
-  return effects
+}
+
+/** The rest of an entry that the host has paused. @type {{ seeds: ReturnType<typeof seedsOf>, pause: Pause } | undefined} */
+let paused
+
+/**
+ * Delivers the entry, and returns the steps that the function has begun and ended. Returns undefined if the host has paused a turn
+ * (../../machine/turns.ts). The next event then has to pass the same entry.
+ * @param {Entry} entry
+ * @param {boolean} isRepeated whether its log lines have been written before
+ */
+export const applyEntry = (entry, isRepeated) => {
+  const { seeds = seedsOf(entry), pause } = paused ?? {}
+  enter(entry, isRepeated, paused !== undefined)
+  paused = undefined
+  for (let seed = pause?.seed ?? seeds.next().value; seed; seed = seeds.next().value) {
+    const result = host('continue', seed, now, rules, pause ?? null) ?? 0
+    if (typeof result !== 'number') {
+      paused = { seeds, pause: result }
+      break
+    }
+    execution.stepsLeft = result
+  }
+  logRejections()
+  leave()
+  return paused ? undefined : effects
 }

@@ -5,7 +5,7 @@
 //   declared-rules.js  rules = '0.5'
 /** @import { End } from './execution.js' */
 /** @import { Cancel, Outcome } from './formats.js' */
-/** @import { Turn } from './inputs.js' */
+/** @import { Turns } from './inputs.js' */
 /** @import { PendingStep } from './steps.js' */
 /** @import { Timeout } from './timers.js' */
 
@@ -30,10 +30,10 @@
  * @property {(step: PendingStep, outcome: Outcome) => void} [noteOutcome]
  * @property {(messages: string[]) => void} [noteRejections] those that nothing has handled, after each entry
  * @property {(end: End, called?: Promise<unknown>) => void} end the function has ended or restarted, or a callback has thrown
- * @property {(entry: Cancel, turn: Turn) => void} cancel
+ * @property {(entry: Cancel) => Turns | void} cancel
  * @property {() => (() => void) | void} [afterTurn] may return the task of a further turn
- * @property {(turn: Turn) => void} [afterInput] before signals are delivered
- * @property {(turn: Turn) => void} [whenStuck]
+ * @property {() => Turns} [afterInput] of a cancelled run, before signals are delivered
+ * @property {() => Turns | void} [whenStuck]
  * @property {(key: string, task: () => Promise<unknown>) => Promise<unknown>} [uninterrupted] see `series` in steps.js
  */
 

@@ -95,7 +95,7 @@ export const retryStep = (run) => {
  */
 const showEntry = (entry, wasLogged) => {
   const done = wasLogged ? quietly(() => applyEntry(entry, true)) : applyEntry(entry, false)
-  if (done.isEnd) settleResult()
+  if (done?.isEnd) settleResult()
   return done
 }
 
@@ -115,7 +115,7 @@ export const catchUp = (run, fresh) => {
     // Replayed entries share a larger allowance. A new one gets exactly the limits, whatever came before it in this event.
     if (isReplay && entries === 0) host('begin', true)
     if (!isReplay && entries > 0 && !host('begin', false)) return false
-    const index = cursor.position++
+    const index = cursor.position
     if (!isReplay && (index - run.first >= JOURNAL.entries || run.bytes > JOURNAL.bytes))
       refuse(
         'JOURNAL_FULL',
@@ -126,6 +126,8 @@ export const catchUp = (run, fresh) => {
     if (entry.type === 'outcome' && entry.isRetried && pending.get(entry.step)?.hasOutcome)
       differs(`step ${entry.step} cannot be retried, because the code has read a part of its response`)
     const done = showEntry(entry, isReplay || run.stopped !== undefined)
+    if (done === undefined) return false
+    cursor.position++
     if (recorded && run.retry !== undefined) amend(index, recorded, done, run.retry)
     if (recorded) compare(recorded, done, isReplay)
     entries += isReplay ? 1 : 10
@@ -147,6 +149,8 @@ export const replayExported = (report, { began = [], isEnd, isNew, ...entry }) =
   if (hasThrown()) return
   host('begin', !isNew)
   const done = showEntry(entry, false)
+  Object.assign(report, { isPaused: done === undefined })
+  if (done === undefined) return
   compare({ began, isEnd }, done, !isNew)
   const { lastStep, end, cancellation } = execution
   Object.assign(report, {

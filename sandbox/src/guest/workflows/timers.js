@@ -1,5 +1,5 @@
 // `setTimeout` and its relatives for a workflow's function. They run on the journal's clock. The instance has one real timer for all of them.
-/** @import { Turn } from './inputs.js' */
+/** @import { Turns } from './inputs.js' */
 import { failure, rules } from '../host.js'
 import { needRunning, now } from './execution.js'
 import { policy } from './policy.js'
@@ -54,19 +54,19 @@ AbortSignal.timeout = (ms) => {
 
 /**
  * Fires the timers that are due until then. Timers that these set wait for a later entry, even without a delay.
- * @param {number} until @param {Turn} turn @param {(timer: Timeout) => boolean} isChosen
+ * @param {number} until @param {(timer: Timeout) => boolean} isChosen @returns {Turns}
  */
-export const fireTimers = (until, turn, isChosen = () => true) => {
+export function* fireTimers(until, isChosen = () => true) {
   const due = [...timers]
     .filter(([, timer]) => timer.due <= until && isChosen(timer))
     .sort(([, a], [, b]) => a.due - b.due)
   for (const [id, timer] of due)
-    turn(() => {
+    yield () => {
       if (!timers.has(id)) return
       if (timer.every) timer.due = now + timer.every
       else timers.delete(id)
       timer.fire(timer)
-    })
+    }
 }
 
 /** When the earliest timer is due, if there is one. */

@@ -1,6 +1,6 @@
 // `comet.sleep` and `comet.receive` of a workflow: the steps that wait for a time or a signal, and send nothing.
 /** @import { Entry, Signal } from './formats.js' */
-/** @import { Turn } from './inputs.js' */
+/** @import { Turns } from './inputs.js' */
 /** @import { Description, PendingStep } from './steps.js' */
 import { rules } from '../host.js'
 import { execution, now } from './execution.js'
@@ -81,8 +81,8 @@ export const receive = (wanted, options = {}) =>
     return { kind: 'receive', ...named, until, isWait: true }
   }, options)
 
-/** Hands over waiting signals, the oldest first. The function runs after each, which may decide a race. @param {Turn} turn */
-export const deliverSignals = (turn) => {
+/** Hands over waiting signals, the oldest first. The function runs after each, which may decide a race. @returns {Turns} */
+export function* deliverSignals() {
   while (signals.size > 0 && !execution.end) {
     /** The newest step for each name, or the oldest under earlier rules. @type {Map<string, PendingStep>} */
     const byName = new Map()
@@ -97,6 +97,6 @@ export const deliverSignals = (turn) => {
     signals.delete(signal)
     const { name, value } = signal
     const step = /** @type {PendingStep} */ (byName.get(name))
-    turn(() => conclude(step, { value: step.names ? { name, value } : value }))
+    yield () => conclude(step, { value: step.names ? { name, value } : value })
   }
 }

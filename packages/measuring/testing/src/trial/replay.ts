@@ -45,7 +45,9 @@ export async function* replayJournal(
   }
   let stamp: number | undefined
   let stored: Uint8Array = encodeValue({})
-  for (const entry of journal) {
+  let logs: string[] = []
+  for (let at = 0; at < journal.length; ) {
+    const entry = journal[at]!
     const incoming = { kind: 'replay', entry } as unknown as Value
     const event = { type: 'answer', incoming, time: entry.at, seed: 'replay' } as const
     let outcome = undefined as StoredOutcome | undefined
@@ -56,14 +58,20 @@ export async function* replayJournal(
     await sandbox.run({ ...common, state: stored, cache: { name: key, stamp }, events: [{ event }], take })
     if (outcome === undefined || (outcome.ok && outcome.chain !== undefined))
       throw new Error('a workflow has waited for its host')
-    if (!outcome.ok) return yield { entry, logs: outcome.logs ?? [], failed: outcome, added: [] }
+    if (!outcome.ok)
+      return yield { entry, logs: [...logs, ...(outcome.logs ?? [])], failed: outcome, added: [] }
     ;[stored, stamp] = [outcome.stored, outcome.cacheStamp]
     const {
+      isPaused,
       began = [],
       state,
       result
-    } = decodeValue(stored, 'the state', PLAIN_VALUE_BYTES) as Partial<Replayed['end']> & { began?: Step[] }
-    const logs = outcome.actions.flatMap((action) => (action.type === 'log' ? action.text : []))
+    } = decodeValue(stored, 'the state', PLAIN_VALUE_BYTES) as Partial<Replayed['end']> & {
+      began?: Step[]
+      isPaused?: boolean
+    }
+    logs.push(...outcome.actions.flatMap((action) => (action.type === 'log' ? action.text : [])))
+    if (isPaused) continue
     yield {
       entry,
       logs,
@@ -71,5 +79,7 @@ export async function* replayJournal(
       ...(state !== undefined && { end: { state, ...(result !== undefined && { result }) } })
     }
     if (state !== undefined) return
+    logs = []
+    at++
   }
 }

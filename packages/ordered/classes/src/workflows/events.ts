@@ -7,8 +7,7 @@ import {
   type Failure,
   LATEST_RULES,
   NO_USAGE,
-  PLAIN_VALUE_BYTES,
-  RULES
+  PLAIN_VALUE_BYTES
 } from '@halley/model'
 import type { Invocation, Outcome, Waiting } from '@halley/objects'
 import { rulesFor, sourceUnder } from './rules.ts'
@@ -17,13 +16,6 @@ type Outcomes = (Outcome | Waiting)[]
 
 const OF_THE_CODE =
   /^(?:(?:INSTRUCTIONS|STEPS|MEMORY|STACK)_EXCEEDED|STATE_TOO_LARGE|VALUE_INVALID|VALUE_TOO_LARGE|SEND_INVALID|ROW_TOO_LARGE)$/
-
-/**
- * A hint for a run that exceeds its limits under the rules of 0.4. Those make awaits costly, which `withRoomForMarks` in sandbox/src/limits.ts
- * offsets only for as long as a coordinator waits.
- */
-const COST_OF_MARKS =
-  ". If it awaits many calls, export rules = '0.5' or '0.3': those of 0.4 make each twelve times as dear"
 
 /** For a run with rules that this node does not know, as after a downgrade. The event is retried, like any that is not its handler's fault. */
 const TOO_NEW: Failure = {
@@ -43,7 +35,7 @@ export function evaluateRun(
   const invocation = { ...asked, caller, source: sourceUnder(asked, rules) }
   const recorded = (outcomes: Outcomes): Outcomes | Promise<Outcomes> => {
     const [outcome] = outcomes
-    const stopped = outcome?.ok === false ? stoppedBy(outcome.failure, rules) : undefined
+    const stopped = outcome?.ok === false ? stoppedBy(outcome.failure) : undefined
     if (stopped === undefined || invocation.state === undefined) return outcomes
     const fields = decodeBoxed(invocation.state, 'the state', PLAIN_VALUE_BYTES) as object
     // A large state loses its `progress`, so that the failure fits.
@@ -75,7 +67,7 @@ function withExactTimer(outcome: Outcome | Waiting): Outcome | Waiting {
   return { ...outcome, timers: outcome.timers.map((action) => ({ ...action, isExact: true })) }
 }
 
-function stoppedBy({ code, message, details = {} }: Failure, rules: number): object | undefined {
+function stoppedBy({ code, message, details = {} }: Failure): object | undefined {
   const { thrown, file, line, column } = details
   const isThrown = code === 'HANDLER_THREW' && thrown === 'RUN_FAILED'
   if (!isThrown && !OF_THE_CODE.test(code)) return undefined
@@ -84,6 +76,5 @@ function stoppedBy({ code, message, details = {} }: Failure, rules: number): obj
     // These are the only fields of a run's state that its author chooses.
     .replace(/^(?:the workflow: )?the state\.(result|progress)\b/, 'the $1')
     .replace(/^(?:the workflow: )?the state takes\b/, 'the result and the progress take')
-  const hint = rules === RULES.standards && /^(?:INSTRUCTIONS|STEPS)_/.test(code) ? COST_OF_MARKS : ''
-  return { code, message: own + hint, isThrown, ...(file !== undefined && { file, line, column }) }
+  return { code, message: own, isThrown, ...(file !== undefined && { file, line, column }) }
 }

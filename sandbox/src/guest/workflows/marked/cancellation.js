@@ -4,7 +4,7 @@
 //   2. Throw.    The waits, and the steps that were held back, throw RUN_CANCELLED.
 //   3. Unwind.   Whenever no cleanup is under way, the newest of the remaining awaits is interrupted, until none is left.
 /** @import { Frame } from './frames.js' */
-/** @import { Turn } from '../inputs.js' */
+/** @import { Turns } from '../inputs.js' */
 /** @import { PendingStep } from '../steps.js' */
 import { log } from '../../host.js'
 import { cancelled, execution, finish } from '../execution.js'
@@ -110,34 +110,34 @@ export const beginCancellation = () => {
   })
 }
 
-/** Phase 2. @param {Turn} turn */
-const throwCancellation = (turn) => {
+/** Phase 2. @returns {Turns} */
+function* throwCancellation() {
   if (answerTimer !== undefined) timers.delete(answerTimer)
   // A pause in a `catch` block may last for days.
-  if (pending.size === 0) fireTimers(Number.POSITIVE_INFINITY, turn, ({ isCleanup }) => isCleanup)
+  if (pending.size === 0) yield* fireTimers(Number.POSITIVE_INFINITY, ({ isCleanup }) => isCleanup)
   execution.isCancellationThrown = true
-  turn(throwHeld)
+  yield throwHeld
 }
 
 const isCleaningUp = () => pending.size > 0 || timers.values().some(({ isCleanup }) => isCleanup)
 
-/** @param {Frame} frame @param {Turn} turn */
-const interrupt = (frame, turn) => {
+/** @param {Frame} frame @returns {Turns} */
+function* interrupt(frame) {
   const isAwaited = (frame.waiters ?? frame.site) > 0
   if (frame.isCleanup && frame.scope?.isPause === false && isAwaited)
     noteCutShort('it has awaited a promise that nothing settles after a cancellation')
-  turn(() => frame.interrupt?.(cancelled()))
+  yield () => frame.interrupt?.(cancelled())
 }
 
-/** Phase 3. A function is newer than its caller, so its `finally` runs first. Returns whether nothing is left. @param {Turn} turn */
-const unwind = (turn) => {
+/** Phase 3. A function is newer than its caller, so its `finally` runs first. Returns whether nothing is left. @returns {Generator<() => unknown, boolean, void>} */
+function* unwind() {
   /** @type {Frame[]} */
   let frames = []
   let haveTimersFired = false
   for (let count = 0; count < INTERRUPTIONS && !execution.end; count++) {
     holdWaits()
     if (held.length > 0) {
-      turn(throwHeld)
+      yield throwHeld
       continue
     }
     if (suspended.size === 0) return execution.ending !== undefined || !isCleaningUp()
@@ -148,21 +148,20 @@ const unwind = (turn) => {
       // Cleanup may wait for a timer that other code has set, such as that of a rate limit.
       haveTimersFired = true
       frames.push(frame)
-      fireTimers(Number.POSITIVE_INFINITY, turn)
-    } else if (frame.interrupt) interrupt(frame, turn)
+      yield* fireTimers(Number.POSITIVE_INFINITY)
+    } else if (frame.interrupt) yield* interrupt(frame)
   }
   return true
 }
 
-/** Goes as far as the outcomes allow. @param {Turn} turn */
-export const continueCancellation = (turn) => {
-  if (!execution.cancellation) return
+/** Goes as far as the outcomes allow. @returns {Turns} */
+export function* continueCancellation() {
   if (!execution.isCancellationThrown) {
     holdWaits()
     if (series.size > 0 || !pending.values().every(continues)) return
-    throwCancellation(turn)
+    yield* throwCancellation()
   }
-  if (!unwind(turn) || execution.end) return
+  if (!(yield* unwind()) || execution.end) return
   const { ending = { thrown: cancelled() }, hiddenFailure } = execution
   if (!('thrown' in ending) || isOwnCancellation(ending.thrown)) return finish(hiddenFailure ?? ending)
   if (isCleanupFailure(ending.thrown)) return finish(ending)
