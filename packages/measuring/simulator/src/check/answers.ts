@@ -3,7 +3,7 @@
 
 import { HEDGE_DECLINED, VALUE_BYTES } from '@halley/model'
 import { LEDGER } from '../plan/draw/retries.ts'
-import { isCalm, quorumOf, refusesCopies } from '../plan/plan.ts'
+import { isCalm, isScarce, quorumOf, refusesCopies } from '../plan/plan.ts'
 import { lacksQuorum, liveNodes, ringFormedAt } from './homes.ts'
 import { type Checker, successOf, type Violation } from './story.ts'
 import { tagOf, tagsIn } from './tags.ts'
@@ -84,6 +84,8 @@ export const available: Checker = (story, plan) => {
   )
   // While a ring forms, its members may disagree about a key's coordinator. The ledger is the test object for retries (once.ts).
   const hadTwoCoordinators = new Set(early.flatMap((one) => successOf(one)?.coordinator ?? [])).size > 1
+  // A node that has reached a limit declines requests, and then a later one serves them (declining.ts).
+  const hasOneCoordinator = !hadTwoCoordinators && !isScarce(plan)
   return story.operations.flatMap(({ call, node, request, phase, askedAt, answers }): Violation[] => {
     const [first] = answers
     if (first === undefined || first.response.ok) return []
@@ -91,7 +93,7 @@ export const available: Checker = (story, plan) => {
     const { code, details } = first.response.failure
     if (!NETWORK_ERRORS.has(code)) return []
     // The outcome of a retry is unknown if another node has written the object, which any home may do with a plain value.
-    if (details?.outcome === 'unknown' && (request.key !== LEDGER || hadTwoCoordinators)) return []
+    if (details?.outcome === 'unknown' && (request.key !== LEDGER || !hasOneCoordinator)) return []
     if (lacksQuorum(story, plan, request.key)) return []
     if (code === 'WRITE_QUORUM_UNMET' && phase !== 'last look' && refusesCopies(plan)) return []
     // To say that an object does not exist, R of the N default homes have to answer. Dead nodes are still among the homes in a ring, and
