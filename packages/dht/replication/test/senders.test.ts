@@ -173,6 +173,20 @@ describe('the homes take from a node that is no replica', () => {
     for (const home of 'ABC') assert.equal(homes.held(home, KEY).siblings.length, 2)
   })
 
+  it('an object that was deleted and put again while it was away, but only as a rival', () => {
+    const again = recordOf('{a1 e2} e2=again', { born: FOREIGN, code: CODE })
+    const homes = started({ ABC: REAL, E: again })
+    for (const home of 'ABC')
+      for (const event of ['down', 'up'] as const) homes.core(home)[event]('E', homes.now)
+    homes.pass(3 * MINUTE)
+    for (const home of 'ABC')
+      assert.deepEqual(
+        new Set(homes.held(home, KEY).siblings.map(({ state }) => state)),
+        new Set([REAL, again].map(({ siblings }) => siblings[0]!.state))
+      )
+    assert.deepEqual(homes.held('E', KEY).context, {})
+  })
+
   it('anything, if they have named it', () => {
     const homes = started({ ABC: REAL }, { exporters: ['E'] })
     write(homes, 'E', 'A', FORGED['a value over it'] as ObjectRecord)

@@ -15,7 +15,8 @@
 // has an onUpdate or an onDelete, and the sender has not been one of its replicas lately (tenures.ts).
 //
 // A refused record stays with its sender, which offers it again. If all homes refuse it as late, it becomes a separate object (a rival,
-// ../repair/vouching.ts).
+// ../repair/vouching.ts). An object that was deleted and put again out of the homes' reach has a new incarnation, and so looks forged. Such a record is refused
+// as late too, if its sender could add a rival anyway.
 import {
   EMPTY_RECORD,
   type Failure,
@@ -238,6 +239,7 @@ export class Senders {
     const verdict = judge(known, record, this.#init.wall())
     if (verdict === 'proved' && this.#hasStored(from))
       return merge(known, record) !== known && this.isLate(from, key, known, absent) ? LATE : undefined
+    if (verdict === 'forged' && this.#mayBeRival(offer, list)) return LATE
     const isHarmless = verdict === 'unguarded' || (verdict === 'beside' && this.#mayBeRival(offer, list))
     return isHarmless && !isWithheld ? undefined : NOT_A_REPLICA
   }

@@ -1,14 +1,15 @@
 // Checks that the copy of an object on a simulated disk never goes back in time. Its version vector covers all writes that it covered
 // before, even after a crash, and superseded versions do not come back.
 //
-// There are three exceptions:
+// There are four exceptions:
 //
 // - The copy was damaged.
 // - Version vectors are pruned. An entry may be dropped if it is old, the vector has enough others, and its writer (actor) has no version
 //   in the record.
 // - After an absence longer than tombstones are kept, a node discards a copy of which the key's replicas know no version. The same store
 //   may contain the copy that they have instead.
-import type { ObjectRecord, VersionVector } from '@halley/model'
+// - On an open network, a node writes a copy that all replicas refuse again, as a rival (dht/replication/src/repair/vouching.ts).
+import type { ObjectRecord, Sibling, VersionVector } from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
 import { Absences } from './sleepers.ts'
 import type { Checker, Stored, Violation } from './story.ts'
@@ -26,6 +27,7 @@ export const growth: Checker = (story, plan) => {
     const before = disks.get(`${node} ${key}`)
     disks.set(`${node} ${key}`, record)
     if (before === undefined || before === record || isGivenUp(before, event as Stored, absences)) continue
+    if (plan.world.node.isOpenNetwork === true && isRivalOf(before, record)) continue
     violations.push(...shrunk(before, event as Stored, plan))
   }
   return violations
@@ -54,6 +56,16 @@ function shrunk(before: ObjectRecord, { node, key, record, at }: Stored, plan: P
 function isGivenUp(before: ObjectRecord, { node, record, at }: Stored, absences: Absences): boolean {
   const isKnown = before.siblings.some(({ dot }) => knows(record.context, dot))
   return !isKnown && absences.isFromBefore(before, node, at)
+}
+
+/** Whether the record has nothing but versions of `before`, with new dots and another incarnation. */
+function isRivalOf(before: ObjectRecord, { siblings }: ObjectRecord): boolean {
+  const isRewritten = ({ dot, born, writtenAt, state }: Sibling): boolean =>
+    !knows(before.context, dot) &&
+    before.siblings.some(
+      (old) => old.born !== born && old.writtenAt === writtenAt && Buffer.compare(old.state, state) === 0
+    )
+  return siblings.length > 0 && siblings.every(isRewritten)
 }
 
 /**
