@@ -4,10 +4,11 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { INDEX_LIMITS, type IndexQuery } from '@halley/class-model'
 import { FORMS, isInShare, sha256 } from '@halley/model'
-import { createTestNetwork, type TestNode } from '@halley/testing'
+import { createTestNetwork, type TestNetwork, type TestNode } from '@halley/testing'
 import { PeerVersions } from '../../packages/dht/membership/src/peers/versions.ts'
 import { Catalog } from '../../packages/ordered/classes/src/classes/catalog.ts'
-import { IndexCopies, LISTED } from '../../packages/ordered/classes/src/classes/index-copies.ts'
+import { ComputedIndex, LISTING } from '../../packages/ordered/classes/src/classes/computed-index.ts'
+import { IndexCopies } from '../../packages/ordered/classes/src/classes/index-copies.ts'
 import { Indexes } from '../../packages/ordered/classes/src/classes/indexes.ts'
 import { LARGE_CLASS } from '../../packages/ordered/classes/src/classes/shapes.ts'
 import { classCode } from '../support/class-code.ts'
@@ -16,7 +17,7 @@ const NOTES = 20
 
 /** The public notes are those whose field `hidden` is falsy. */
 const note = (hidden: string, members = '', index = `key: ['rank'], with: ['${hidden}']`) =>
-  classCode(`import { indexes, query } from 'halley-dht/object'
+  classCode(`import { count, indexes, query } from 'halley-dht/object'
   export default class Note {
     static indexes = indexes({ all: { ${index} } })
     rank = 0
@@ -110,15 +111,16 @@ test('an instance whose upgrade fails is left out, and named', async (t) => {
   assert.match(JSON.stringify((await node.classes.indexes('note'))[0]?.failures), /"n1".*its upgrade fails/)
 })
 
-test('a class that is too large to copy answers without its failed upgrades, and says why a share cannot', async (t) => {
-  const { node, deploy, list, swept } = await start(t)
-  t.mock.property(LISTED, 'instances', 5)
+test('a large class answers without its failed upgrades, and is listed only once for that', async (t) => {
+  const { node, deploy, swept } = await start(t)
+  t.mock.property(LARGE_CLASS, 'instances', 5)
   await deploy(FAILS_ONCE)
   await swept()
+  await node.classes.count('note', 'all')
+  const listed = t.mock.method(ComputedIndex.prototype, 'read').mock
   assert.deepEqual(await idsOf(node, 1), ALL.toSpliced(1, 1))
   assert.deepEqual(await node.classes.countEntries('note', 'all'), { count: NOTES - 1, unindexed: 1 })
-  assert.match((await deploy(RENAMED, 50)).warnings?.join() ?? '', /fail if the class has over 5 instances/)
-  await assert.rejects(list(), { code: 'INDEX_BUILDING', message: /version 3 may change rank/ })
+  assert.equal(listed.callCount(), 0)
 })
 
 const MARKS = "fate = ''; mark(fate: string) { this.fate = fate }"
@@ -136,7 +138,7 @@ const [MARKED, FATED] = await Promise.all([
   )
 ])
 
-/** A class that is too large to copy, with a share whose trial has seen no change. */
+/** A large class, with a share whose trial has seen no change. */
 async function startLarge(t: TestContext) {
   const started = await start(t)
   const { node, deploy, swept } = started
@@ -145,7 +147,6 @@ async function startLarge(t: TestContext) {
   t.mock.property(LARGE_CLASS, 'instances', NOTES)
   assert.deepEqual((await deploy(FATED, SHARE)).warnings, [])
   await swept()
-  t.mock.property(LISTED, 'instances', 5)
   const mark = (fate: string, ...ids: string[]) =>
     Promise.all(ids.map((id) => node.classes.call('note', id, 'mark', [fate])))
   return { ...started, mark }
@@ -186,6 +187,82 @@ test('a large class shows nothing that its upgrade hides, although the trial has
   )
   const live = await node.classes.query('note', 'all', { ...ONLY_PUBLIC, limit: 3, after: `.${next}` })
   assert.deepEqual([live.items, live.next], [items, next])
+})
+
+test('a count above a page has nothing that the upgrade hides', async (t) => {
+  const { node, mark } = await startLarge(t)
+  t.mock.property(INDEX_LIMITS as { page: number }, 'page', 3)
+  const count = (range = {}) => node.classes.countEntries('note', 'all', range)
+  assert.deepEqual(await count(), { count: NOTES })
+  const [failing, hidden] = PUBLIC.filter((id) => OUTSIDE.includes(id)).slice(-2) as [string, string]
+  await Promise.all([mark('hide', hidden), mark('fail', failing)])
+  const where = { rank: { in: ALL.map((_, at) => at + 1) } }
+  for (const range of [{}, { where }])
+    assert.deepEqual(await count(range), { count: NOTES - 1, unindexed: 1 })
+  assert.deepEqual(await count(ONLY_PUBLIC), { count: PUBLIC.length - 2, unindexed: 1 })
+})
+
+/** Renames the key, and hides the private notes and those that are marked. */
+const MOVED = await note(
+  'isPrivate',
+  `${MARKS}; place = 0; isShown = false
+  static async total() { return count(Note, 'all') }
+  onUpgrade() { this.place = this.rank; this.isShown = !this.isPrivate && this.fate !== 'hide' }`,
+  "key: ['place'], where: 'isShown'"
+)
+
+const REPORT = await classCode(`import { comet } from 'halley-dht/object'
+  export default async function report() { return (comet.queries('note') as any).total() }`)
+
+test('if a listing takes too long, queries answer with what the node can vouch for, and catch up', async (t) => {
+  const { network, node, other, deploy, swept } = await start(t)
+  await deploy(MARKED)
+  await swept()
+  await deploy(MOVED, SHARE)
+  await swept()
+  await node.classes.deploy('report', { code: REPORT })
+  await network.advance('2m')
+  t.mock.property(LARGE_CLASS, 'instances', 1)
+  const wait = t.mock.property(LISTING, 'waitMs', 0)
+  const count = () => other.classes.countEntries('note', 'all')
+  t.mock.property(INDEX_LIMITS as { page: number }, 'page', 5)
+
+  const first = await count()
+  assert.ok(first.isProvisional && first.count < PUBLIC.length, `${first.count}`)
+  await network.until(async () => (await count()).count === PUBLIC.length)
+  assert.deepEqual(await idsOf(other, 3), PUBLIC)
+
+  const hidden = PUBLIC.find((id) => OUTSIDE.includes(id)) as string
+  await node.classes.call('note', hidden, 'mark', ['hide'])
+  const where = { place: ALL.indexOf(hidden) + 1 }
+  assert.deepEqual(await other.classes.query('note', 'all', { where, limit: 1 }), {
+    items: [],
+    isProvisional: true
+  })
+  await network.until(async () => (await count()).count === PUBLIC.length - 1)
+  await node.classes.call('note', hidden, 'mark', [''])
+  await network.until(async () => (await idsOf(other, 5)).includes(hidden))
+
+  // A workflow waits for an exact result.
+  const run = node.workflow('report', 'one')
+  await run.start()
+  await network.advance('1s')
+  assert.equal((await run.status())?.state, 'running')
+  wait.mock.restore()
+  assert.equal(await run.result(), PUBLIC.length)
+  await network.until(async () => !(await count()).isProvisional)
+})
+
+test('a class beyond the memory of a computed index answers in part, and with its stored entries', async (t) => {
+  const { node, deploy, list, swept } = await start(t)
+  t.mock.property(LISTING, 'bytes', 1)
+  await deploy(RENAMED, 50)
+  assert.deepEqual(await list(), publicNotes({ isHidden: false }))
+  const { count, isProvisional } = await node.classes.countEntries('note', 'all')
+  assert.ok(isProvisional && count < NOTES, `${count}`)
+  await deploy(RENAMED)
+  await swept()
+  assert.deepEqual(await node.classes.countEntries('note', 'all'), { count: NOTES })
 })
 
 test('a checked page keeps its order if an upgrade or a call moves an entry', async (t) => {
@@ -233,9 +310,6 @@ test('checks cost a page, and nothing without an onUpgrade or an outdated instan
   const fetched = () => mock.calls.flatMap((call) => call.arguments[1]).length
   await node.classes.query('note', 'all', { ...ONLY_PUBLIC, limit: 3 })
   assert.equal(fetched(), 4)
-  const page = t.mock.property(INDEX_LIMITS as { page: number }, 'page', NOTES - 1)
-  assert.equal(await node.classes.count('note', 'all'), NOTES)
-  page.mock.restore()
   await deploy(FATED)
   await swept()
   await list()
@@ -244,10 +318,10 @@ test('checks cost a page, and nothing without an onUpgrade or an outdated instan
   assert.equal(fetched(), 4)
 })
 
-test('a class that is too large to copy answers without more failed upgrades than the catalog names', async (t) => {
+test('a large class answers without more failed upgrades than the catalog names', async (t) => {
   const { node, deploy, swept } = await start(t)
   await Promise.all(Array.from({ length: 25 }, (_, at) => node.classes.call('note', `m${at}`, 'save', [2])))
-  t.mock.property(LISTED, 'instances', 5)
+  t.mock.property(LARGE_CLASS, 'instances', 5)
   await deploy(FAILS_ONCE)
   await swept()
   assert.deepEqual(await idsOf(node, 100), ALL.toSpliced(1, 1))
@@ -312,17 +386,32 @@ test('a read of a method that only a share has runs on an upgraded copy, also in
   assert.equal((await node.classes.call('note', outside, 'early')).value, 77)
 })
 
-test('once a deploy that changes an index has returned, the new function answers', async (t) => {
-  const { network, other, deploy, list } = await start(t)
-  // The groups hear of the new index only after three seconds.
+/** The groups hear of new indexes only after this time. */
+async function delayBuilds(t: TestContext, network: TestNetwork, ms: number) {
   const { get } = Object.getOwnPropertyDescriptor(Indexes.prototype, 'wanted')!
   const before = new Map<Indexes, Indexes['wanted']>()
-  const until = network.now + 3_000
+  const until = network.now + ms
   t.mock.getter(Indexes.prototype, 'wanted', function (this: Indexes) {
     if (!before.has(this)) before.set(this, get!.call(this))
     return network.now < until ? before.get(this) : get!.call(this)
   })
   for (const one of network.nodes) await one.classes.status('note')
+}
+
+test('a function answers while its index is built, also if no earlier function can', async (t) => {
+  const { network, node, deploy, list } = await start(t)
+  await delayBuilds(t, network, Infinity)
+  await deploy(RENAMED)
+  assert.deepEqual(await list(), publicNotes({ isHidden: false }))
+  const total = "static async total() { return count(Note, 'added' as 'all') }"
+  await deploy(await note('isHidden', total, "key: ['rank'] }, added: { key: ['rank'], where: 'isHidden'"))
+  assert.equal((await node.classes.callQuery('note', 'total')).value, NOTES / 2)
+  await assert.rejects(node.classes.count('note', 'added'), { code: 'INDEX_BUILDING' })
+})
+
+test('once a deploy that changes an index has returned, the new function answers', async (t) => {
+  const { network, other, deploy, list } = await start(t)
+  await delayBuilds(t, network, 3_000)
   const { warnings } = await deploy(
     await note('isPrivate', '', "key: ['isPrivate'], with: ['rank'], where: 'isPrivate'")
   )

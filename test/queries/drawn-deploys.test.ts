@@ -5,7 +5,9 @@ import { test } from 'node:test'
 import { createPrng, type Prng } from '@halley/model'
 import { createTestNetwork, type TestNode } from '@halley/testing'
 import { HalleyError } from 'halley'
+import { LISTING } from '../../packages/ordered/classes/src/classes/computed-index.ts'
 import { ShapeChecks } from '../../packages/ordered/classes/src/classes/shape-checks.ts'
+import { LARGE_CLASS } from '../../packages/ordered/classes/src/classes/shapes.ts'
 import { Census } from '../../packages/ordered/order/src/indexes/census.ts'
 import { classCode } from '../support/class-code.ts'
 
@@ -60,7 +62,7 @@ const CODES = await Promise.all(EDITIONS.map((edition) => classCode(sourceOf(edi
 const [FIRST_LOTS, STEPS] = [24, 14]
 
 /** The lot with the number n costs n euros, and is private if n is odd. Returns the wrong results, and what has happened. */
-async function simulate(seed: number): Promise<{ faults: string[]; seen: Set<string> }> {
+async function simulate(seed: number, mayMiss = false): Promise<{ faults: string[]; seen: Set<string> }> {
   await using network = await createTestNetwork({ nodes: 3, story: false, seed: `deploys ${seed}` })
   const prng: Prng = createPrng(`deploys ${seed}`)
   const [operator, ...others] = network.nodes as [TestNode, ...TestNode[]]
@@ -80,7 +82,7 @@ async function simulate(seed: number): Promise<{ faults: string[]; seen: Set<str
   const check = (list: number[], savedBefore: readonly number[]): void => {
     const isRight =
       list.every((euros, at) => euros % 2 === 0 && euros <= lots && euros > (list[at - 1] ?? 0)) &&
-      savedBefore.every((euros) => euros % 2 === 1 || list.includes(euros))
+      (mayMiss || savedBefore.every((euros) => euros % 2 === 1 || list.includes(euros)))
     if (!isRight) faults.push(`seed ${seed}, at ${network.now} ms: ${list}`)
     seen.add('answered')
   }
@@ -133,10 +135,10 @@ async function simulate(seed: number): Promise<{ faults: string[]; seen: Set<str
 
 const SEEDS = [1, 2, 3]
 
-async function assertRight(seeds: readonly number[]): Promise<void> {
+async function assertRight(seeds: readonly number[], mayMiss = false): Promise<void> {
   const all = new Set<string>()
   for (const seed of seeds) {
-    const { faults, seen } = await simulate(seed)
+    const { faults, seen } = await simulate(seed, mayMiss)
     assert.deepEqual(faults, [])
     for (const one of seen) all.add(one)
   }
@@ -146,6 +148,13 @@ async function assertRight(seeds: readonly number[]): Promise<void> {
 test('whatever is deployed, a query is right or fails, and answers again in the end', () => assertRight([2]))
 
 test('the same holds with further seeds [release]', () => assertRight(SEEDS))
+
+test('provisional results may miss lots, but show no wrong one [release]', (t) => {
+  t.mock.property(LARGE_CLASS, 'instances', 1)
+  t.mock.property(LISTING, 'waitMs', 0)
+  t.mock.property(LISTING, 'idleMs', 100)
+  return assertRight(SEEDS, true)
+})
 
 async function assertCaught(): Promise<void> {
   for (const seed of SEEDS) if ((await simulate(seed)).faults.length > 0) return

@@ -78,7 +78,10 @@ const STATUS: RouteDescription = {
   example: 'http://127.0.0.1:7070/v1/indexes/lot'
 }
 
-const UNINDEXED = 'present if the index cannot hold some instances: their number'
+const REMARKS = {
+  unindexed: 'present if the index cannot hold some instances: their number',
+  isProvisional: 'present if the result [may miss instances](../build/indexes.md#changing-an-indexed-field)'
+}
 
 const COUNT: RouteDescription = {
   does: 'Counts the entries of an index.',
@@ -91,7 +94,7 @@ const COUNT: RouteDescription = {
       'JSON with [conditions](../build/queries.md#filters) for fields of `key` and `with`: `{"status":{"not":"sold"}}`. A date may be ISO text. Default: none'
   },
   statuses: { 200: 'all groups have answered' },
-  answer: { count: 'the number of entries', unindexed: UNINDEXED },
+  answer: { count: 'the number of entries', ...REMARKS },
   errors: ['a class', 'an index', 'JSON_INVALID'],
   example: 'http://127.0.0.1:7070/v1/indexes/lot/ending/count'
 }
@@ -110,7 +113,7 @@ const PAGE: RouteDescription = {
     items: 'of each: the `id` of the instance, and its `fields`',
     next: 'present if there is another page',
     isPartial: 'present if the page is not full because it has scanned as many entries as one query may',
-    unindexed: UNINDEXED
+    ...REMARKS
   },
   example: "'http://127.0.0.1:7070/v1/indexes/lot/ending?limit=20'"
 }

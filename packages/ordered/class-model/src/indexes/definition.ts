@@ -120,6 +120,8 @@ export interface IndexPage {
   readonly next?: string
   /** The page is not full, because it has scanned as many entries as one query may. `next` continues the scan. */
   readonly isPartial?: true
+  /** A deploy of a very large class is in progress, and this result may miss instances or their latest changes. */
+  readonly isProvisional?: true
   /**
    * How many instances the index cannot hold, if any, such as those with a key of the wrong type. A call cannot store such a state, but it
    * may be older than the index, or imported. `IndexStatus` names them.
@@ -127,7 +129,7 @@ export interface IndexPage {
   readonly unindexed?: number
 }
 
-export interface IndexCount extends Pick<IndexPage, 'unindexed'> {
+export interface IndexCount extends Pick<IndexPage, 'unindexed' | 'isProvisional'> {
   readonly count: number
 }
 

@@ -3,8 +3,8 @@
 //
 // A page reads until it is full, the entries end, or it has scanned as many as one query may. Without a filter, that takes one read.
 //
-// If only a trial says that the stored entries fit (shapes.ts), they merely nominate instances. The page takes the entries of their upgraded
-// copies instead. So it may miss an instance that an upgrade moves, but shows none that an upgrade hides.
+// If only a trial says that the stored entries fit (shapes.ts), or if the computed ones are provisional (computed-index.ts), they merely nominate
+// instances. The page takes the entries of their upgraded copies instead. So it may miss an instance, but shows none that an upgrade hides.
 
 import {
   compileFilter,
@@ -24,7 +24,7 @@ import {
 import { checked, HalleyError } from '@halley/local-client'
 import type { Attachment, Span, Value } from '@halley/model'
 import type { IndexAnswer, IndexQuestion } from '@halley/request-path'
-import type { Correction } from './index-copies.ts'
+import type { Correction } from './computed-index.ts'
 import { type Borders, bordersOf, cursorsIn, isSealed, plainCursor, sealedCursor } from './index-cursors.ts'
 import type { Variant } from './index-variants.ts'
 
@@ -32,8 +32,8 @@ import type { Variant } from './index-variants.ts'
 export interface IndexSource {
   readonly className: string
   readonly index: string
-  /** Asks all groups. The first read chooses the definition, and the others keep to it. */
-  read(questionFor: (variant: Variant) => IndexQuestion): Promise<Found>
+  /** Asks all groups. The first read chooses the definition, and the others keep to it. @param distrustsTrial computes the index unless the stored entries certainly fit */
+  read(questionFor: (variant: Variant) => IndexQuestion, distrustsTrial?: boolean): Promise<Found>
   /** The secret that encrypts the cursors of filtered queries (index-cursors.ts). */
   secret(): Promise<string>
 }
@@ -69,10 +69,10 @@ export async function readPage(source: IndexSource, query: IndexQuery): Promise<
     firstRead: filter === undefined ? limit : isLive ? INDEX_LIMITS.page : Math.max(100, 4 * limit),
     bordersIn: (definition) => bordersOf({ className, index, definition, query }, secret)
   })
-  const { definition, positions, matches, end, unindexed } = scan
+  const { definition, positions, matches, end, unindexed, correction } = scan
   const pageOf = (covered: number): IndexPage => ({
     items: matches.filter(({ at }) => at < covered).map(({ item }) => item),
-    ...(unindexed > 0 && { unindexed })
+    ...remarksOn(unindexed, correction)
   })
   if (end === 'entries') return { ...pageOf(positions.length), ...(until && { next: until }) }
 
@@ -81,40 +81,51 @@ export async function readPage(source: IndexSource, query: IndexQuery): Promise<
   const last = end === 'room' ? (matches[kept(matches.length) - 1] as Match).at : kept(positions.length) - 1
   const [position, paging] = [positions[last] as string, { className, index, definition, query }]
   const next =
-    filter !== undefined || (end === 'limit' && scan.hasRefuted)
+    filter !== undefined || (end === 'limit' && (scan.hasRefuted || correction))
       ? sealedCursor(position, paging, await source.secret(), end === 'limit')
       : plainCursor(position, paging)
   return { ...pageOf(last + 1), next, ...(end === 'limit' && { isPartial: true }) }
 }
 
 export async function readCount(source: IndexSource, range: IndexRange): Promise<IndexCount> {
-  const { count, unindexed } = await (range.filter === undefined ? countSpans : countMatches)(source, range)
-  return { count, ...(unindexed > 0 && { unindexed }) }
+  const counter = range.filter === undefined ? countSpans : countMatches
+  const { count, unindexed, correction } = await counter(source, range)
+  return { count, ...remarksOn(unindexed, correction) }
 }
 
-async function countSpans(source: IndexSource, range: IndexRange) {
+function remarksOn(unindexed: number, correction?: Correction): Omit<IndexCount, 'count'> {
+  return { ...(unindexed > 0 && { unindexed }), ...(correction?.isProvisional && { isProvisional: true }) }
+}
+
+type Counted = Pick<Scan, 'unindexed' | 'correction'> & { readonly count: number }
+
+/** Entries that have to be checked are counted one by one if they fit on a page, and otherwise in the computed index. */
+async function countSpans(source: IndexSource, range: IndexRange, distrustsTrial = false): Promise<Counted> {
   let spans: Span[] = []
-  const { answer, entriesOf } = await source.read(({ id, definition }) => {
+  const { answer, entriesOf, correction } = await source.read(({ id, definition }) => {
     spans = spansOfRange(definition, range)
     return { op: 'count', id, span: spans.shift() ?? NOTHING }
-  })
+  }, distrustsTrial)
   let { count } = answer
   while (spans.length > 0) {
     const some = spans.splice(0, PARALLEL_COUNTS)
-    const found = await Promise.all(some.map((span) => source.read(({ id }) => ({ op: 'count', id, span }))))
+    const found = await Promise.all(
+      some.map((span) => source.read(({ id }) => ({ op: 'count', id, span }), distrustsTrial))
+    )
     for (const { answer } of found) count += answer.count
   }
   if (entriesOf && count <= INDEX_LIMITS.page) return countMatches(source, range)
-  return { count, unindexed: answer.unindexed }
+  if (entriesOf && !correction) return countSpans(source, range, true)
+  return { count, unindexed: answer.unindexed, correction }
 }
 
-async function countMatches(source: IndexSource, range: IndexRange) {
-  const { matches, end, unindexed } = await scanned(source, range, {
+async function countMatches(source: IndexSource, range: IndexRange): Promise<Counted> {
+  const { matches, end, unindexed, correction } = await scanned(source, range, {
     room: { items: Infinity, bytes: Infinity },
     firstRead: INDEX_LIMITS.page,
     bordersIn: () => ({ after: undefined, until: undefined })
   })
-  if (end === 'entries') return { count: matches.length, unindexed }
+  if (end === 'entries') return { count: matches.length, unindexed, correction }
   const { scanned: allowed, scannedBytes } = INDEX_LIMITS
   throw new HalleyError(
     'SCAN_EXCEEDED',
@@ -147,6 +158,7 @@ interface Scan {
   readonly unindexed: number
   /** Whether an upgrade hides some of the entries. */
   readonly hasRefuted: boolean
+  readonly correction: Correction | undefined
 }
 
 async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Promise<Scan> {
@@ -179,11 +191,9 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
 
   /** The answer, cut off after the matches that the page still needs, and with the entries of their upgraded copies. */
   const verified = async ({ answer, entriesOf }: Found): Promise<IndexAnswer> => {
-    // A count checks no more than a page can hold.
-    const room = Math.min(plan.room.items, INDEX_LIMITS.page) - matches.length
-    if (entriesOf === undefined || room < 0) return answer
+    if (entriesOf === undefined) return answer
     // The more entries have failed, the more are checked at once, so that a long run of them takes few reads.
-    const wanted = room + 1 + refuted.size
+    const wanted = plan.room.items - matches.length + 1 + refuted.size
     const nominated = new Map<string, string>()
     const entries = new Map<string, Uint8Array>()
     for (const [position, value] of answer.entries) {
@@ -234,7 +244,8 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
     // If the answer includes the groups' census (`versions`), `unindexed` already counts the instances with a value of the wrong type.
     const ended = (end: Scan['end']): Scan => {
       const all = unindexed + unfit.size + (versions ? 0 : mistyped)
-      return { definition, positions, matches, end, unindexed: all, hasRefuted: refuted.size > 0 }
+      const { correction } = found
+      return { definition, positions, matches, end, unindexed: all, hasRefuted: refuted.size > 0, correction }
     }
     if (!checked(() => entries.every(take))) return ended('room')
     if (!hasMore) return ended('entries')

@@ -9,7 +9,7 @@ import {
 } from '@halley/class-model'
 import { keyText } from '@halley/model'
 import type { IndexAnswer, IndexQuestion } from '@halley/request-path'
-import type { Correction, Obstacle } from './index-copies.ts'
+import type { Correction, Obstacle } from './computed-index.ts'
 import type { Variant } from './index-variants.ts'
 import { MAX_REPORTED_FAILURES } from './record.ts'
 

@@ -11,7 +11,7 @@ import {
 } from '@halley/model'
 import { Upgrade } from '../dry-run/upgrade.ts'
 import type { UpgradeTrial } from './api.ts'
-import { instancesIn, LISTED, upgradedCopy } from './index-copies.ts'
+import { instancesIn, upgradedCopy } from './index-copies.ts'
 import { definitionsOf } from './index-variants.ts'
 import type { ClassParts } from './parts.ts'
 import { type ClassRecord, latestOf } from './record.ts'
@@ -22,6 +22,9 @@ import { scan } from './sweep.ts'
 
 /** How long a trial may take: `large` once it has tried LARGE_CLASS instances, and otherwise `longest`. */
 const TRIAL_MS = { large: 3_000, longest: 10_000 }
+
+/** The most instances that a trial upgrades. */
+const TRIED = 10_000
 
 export interface Deploy {
   readonly name: string
@@ -62,7 +65,11 @@ export async function tryIndexes(
     const until = after.percent < 100 ? 'while only a share is upgraded' : 'until all instances are upgraded'
     for (const [index, misfit] of isComplete && trial.instances < LARGE_CLASS.instances ? [] : misfits)
       warnings.push(
-        `queries of the index ${index} are slow ${until}, and fail if the class has over ${LISTED.instances.toLocaleString('en-US')} instances, because this version ${misfit}; to avoid that, fill a new field in one deploy, and index it in the next`
+        `queries of the index ${index} are slow ${until}, and may miss instances if the class is large, because this version ${misfit}; to avoid that, fill a new field in one deploy, and index it in the next`
+      )
+    if (!isComplete && misfits.length === 0)
+      warnings.push(
+        `counts above 1,000 may be too low ${until}, because the class is large and has an onUpgrade; remove that once it has done its work`
       )
     return { trial, warnings }
   } catch (error) {
@@ -89,8 +96,7 @@ async function observe(
   for await (const { objects } of scan(parts.scanOrdered, name, undefined, true))
     for (const instance of instancesIn(name, objects).filter(({ stub }) => stub.hash !== upgrade.hash)) {
       const allowedMs = instances < LARGE_CLASS.instances ? TRIAL_MS.longest : TRIAL_MS.large
-      if (instances + failed.length >= LISTED.instances || parts.steady() - since > allowedMs)
-        return ended(false)
+      if (instances + failed.length >= TRIED || parts.steady() - since > allowedMs) return ended(false)
       const copy = await upgradedCopy(name, instance, upgrade)
       if (copy !== undefined && 'code' in copy) {
         failed.push(instance.id)

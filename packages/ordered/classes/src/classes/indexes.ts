@@ -1,8 +1,8 @@
 // The indexes of classes at one node: it tells the groups that the node leads which indexes the catalog asks for, and queries all groups
 // (docs/internals/indexes.md).
 //
-// The groups' answer is used only if all of them have built the index. During an upgrade, some instances may have other fields than the querying code
-// expects (shapes.ts). The answer is then corrected from upgraded copies (index-copies.ts).
+// The groups' answer is used only if all of them have built the index, and if the instances have the fields that the querying code expects
+// (shapes.ts). Otherwise the node takes the entries from upgraded copies (index-copies.ts).
 import { randomBytes } from 'node:crypto'
 import {
   declaredTypes,
@@ -21,7 +21,8 @@ import type { IndexAnswer, IndexCatalog, IndexQuestion, WantedIndex } from '@hal
 import { usable } from '../calls/calls.ts'
 import type { VersionView } from './api.ts'
 import type { Catalog } from './catalog.ts'
-import { type Correction, corrected, IndexCopies, type Obstacle, type Reading } from './index-copies.ts'
+import { type Correction, corrected, type Obstacle } from './computed-index.ts'
+import { IndexCopies, type Reading } from './index-copies.ts'
 import { type Found, type IndexSource, readCount, readPage } from './index-pages.ts'
 import type { IndexReader } from './index-reader.ts'
 import { indexStatus } from './index-status.ts'
@@ -37,6 +38,7 @@ interface Asked {
   readonly index: string
   readonly only: IndexDefinition | undefined
   readonly version: VersionView | undefined
+  readonly distrustsTrial?: boolean | undefined
 }
 
 /** What a query has cost besides its result. */
@@ -197,14 +199,14 @@ export class Indexes {
       className,
       index,
       secret: () => this.#cursorSecret(asked),
-      read: async (questionFor) => {
+      read: async (questionFor, distrustsTrial) => {
         if (computed !== undefined) {
           const { found, correction, variant } = computed
           return { ...found, answer: corrected(correction, questionFor(variant), found.answer) }
         }
         let ranges = 1
         let variant: Variant | undefined
-        const found = await this.#read({ ...asked, only }, (tried) => {
+        const found = await this.#read({ ...asked, only, distrustsTrial }, (tried) => {
           const question = questionFor(tried)
           variant = tried
           ranges = question.spans?.length ?? 1
@@ -240,12 +242,13 @@ export class Indexes {
     return this.#cursorSecret(asked)
   }
 
-  /** Waits a few seconds for an index that cannot answer yet. */
+  /** Waits a few seconds for an index that cannot answer yet. A query function waits only briefly for a build, and then has the index computed. */
   async #read(asked: Asked, questionFor: (variant: Variant) => IndexQuestion): Promise<Found> {
     const { steady, sleep, announce } = this.#parts
     const since = steady()
     for (let pauseMs = RETRY_MS.first; ; pauseMs = Math.min(2 * pauseMs, RETRY_MS.longest)) {
-      const found = await this.#readOnce(asked, questionFor)
+      const skipsBuild = asked.version !== undefined && pauseMs === RETRY_MS.longest
+      const found = await this.#readOnce(asked, questionFor, skipsBuild)
       if (!(found instanceof HalleyError)) return found
       if (steady() - since >= BUILD_WAIT_MS || !(await this.#isWorthWaiting(asked, found))) throw found
       // This node or a leader may have missed a deploy.
@@ -260,7 +263,8 @@ export class Indexes {
   /** Asks the latest definition that can answer, and that the query fits. Returns the reason if none can answer yet. */
   async #readOnce(
     asked: Asked,
-    questionFor: (variant: Variant) => IndexQuestion
+    questionFor: (variant: Variant) => IndexQuestion,
+    skipsBuild: boolean
   ): Promise<Found | HalleyError> {
     const { className, index, only } = asked
     const onlyId = only && indexId(className, only)
@@ -278,7 +282,8 @@ export class Indexes {
       }
       const askGroups = () => this.#ask({ ...question, types: declaredTypes(definition) })
       const answer = await askGroups()
-      if (answer.ready < answer.all) {
+      const isBuilt = answer.ready === answer.all
+      if (!isBuilt && !skipsBuild) {
         obstacle ??= building(asked, answer)
         continue
       }
@@ -286,22 +291,33 @@ export class Indexes {
       if (answer.versions?.some((one) => one.version > latestOf(record).version)) await this.#catalog.read()
       const now = this.#catalog.records.get(className) ?? record
       const reading = { className, record: now, index, reader: version }
-      const fit = await this.#check(reading, answer.versions)
-      if (!('misfit' in fit || 'entries' in fit || fit.isPresumed)) return { definition, answer, ...fit }
-      if (isSwept(record) && record.failures.length === 0 && version.hash === latestOf(record).hash)
+      const fit = await (isBuilt
+        ? this.#check(reading, answer.versions, asked.distrustsTrial)
+        : this.#copies.correct(reading))
+      if (!('misfit' in fit || 'entries' in fit || fit.isPresumed)) {
+        this.#copies.forget(reading)
+        return { definition, answer, ...fit }
+      }
+      if (
+        isBuilt &&
+        isSwept(record) &&
+        record.failures.length === 0 &&
+        version.hash === latestOf(record).hash
+      )
         await this.#sweepAgain(className, record)
       if ('misfit' in fit) {
         obstacle ??= blocked(asked, fit)
         continue
       }
+      const isUnsure = 'entries' in fit ? fit.isProvisional : fit.isPresumed
       const found: Found = {
         ...{ definition, answer, missing: fit.missing },
-        ...(fit.isPresumed && { entriesOf: (ids) => this.#copies.entriesOf(reading, ids) })
+        ...(isUnsure && { entriesOf: (ids) => this.#copies.entriesOf(reading, ids) })
       }
       if (!('entries' in fit)) return found
       // An instance may have upgraded since the first response, which would then have its outdated entries.
       const stored = fit.isWhole ? answer : await askGroups()
-      if (stored.ready === stored.all)
+      if (fit.isWhole || stored.ready === stored.all)
         return { ...found, answer: corrected(fit, question, stored), correction: fit }
       obstacle ??= building(asked, stored)
     }
@@ -309,9 +325,14 @@ export class Indexes {
     throw misfit ?? new HalleyError('INDEX_BUILDING', `a deploy has just changed the index ${index}`)
   }
 
-  async #check(reading: Reading, present: IndexAnswer['versions']): Promise<Verdict | Correction | Obstacle> {
+  async #check(
+    reading: Reading,
+    present: IndexAnswer['versions'],
+    distrustsTrial = false
+  ): Promise<Verdict | Correction | Obstacle> {
     const verdict = await this.#shapes.check(reading.record, reading.index, reading.reader, present)
-    return 'misfit' in verdict ? this.#copies.correct(reading, present, verdict) : verdict
+    const fits = 'missing' in verdict && !(distrustsTrial && verdict.isPresumed)
+    return fits ? verdict : this.#copies.correct(reading, present)
   }
 
   async #isWorthWaiting({ className, index, version }: Asked, obstacle: HalleyError): Promise<boolean> {
@@ -322,9 +343,11 @@ export class Indexes {
     // Waiting does not help with a canary, or with an upgrade that has failed: they stay as they are until the next deploy.
     if (isBlocked(obstacle))
       return record.percent === 100 && record.failures.length === 0 && obstacle.details.failed === undefined
-    // If another definition serves, the code of its version may answer instead (queries/queries.ts).
-    const earlier = this.#variantsOf(className, record).get(index)?.[1]
+    // If another definition serves, the code of its version may answer instead (queries/queries.ts), unless that has lost an index.
+    const variants = this.#variantsOf(className, record)
+    const earlier = variants.get(index)?.[1]
     if (version === undefined || earlier === undefined) return true
+    if (Object.keys(definitionsOf(earlier.version)).some((name) => !variants.has(name))) return true
     return 'misfit' in (await this.#shapes.check(record, index, earlier.version, [latest]))
   }
 

@@ -18,7 +18,7 @@ import type { Value } from '@halley/model'
 import type { ClassFields } from '@halley/objects'
 import type { UpgradeTrial } from './api.ts'
 
-/** From this many instances on, a trial is trusted that the upgrade moves no entry. A smaller class is cheap to copy. */
+/** From this many instances on, a trial is trusted that the upgrade moves no entry. A smaller class is cheap to copy, so its queries are always exact. */
 export const LARGE_CLASS = { instances: 1_000 }
 
 /** What is known about the states of one version. */

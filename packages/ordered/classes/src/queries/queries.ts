@@ -87,7 +87,11 @@ export class Queries {
         answer: async (question) => {
           const answer = await ask(this.#indexes, question.className, question)
           charge(answer.ms)
-          return answer
+          // A run's journal would keep a provisional result for good, so its step waits.
+          if (object === undefined || !answer.isProvisional) return answer
+          const message = `the index ${question.index} has only provisional results for now`
+          const { version } = question.version
+          return { error: new HalleyError('INDEX_BUILDING', message, { version }), ms: answer.ms }
         }
       }
     )

@@ -64,6 +64,7 @@ export type Answer = ({ readonly value: EncodedValue } | { readonly error: Halle
   readonly ms: number
   /** It may change although its index does not. */
   readonly isFleeting?: boolean
+  readonly isProvisional?: boolean | undefined
 }
 
 /** `isFleeting`: the value may change although no index does, as when the function has read the clock. `needs`: it has asked for what `hidden` withholds. */
@@ -244,7 +245,7 @@ export async function ask(
     const shown = 'items' in found ? { ...found, items: found.items.map(completed) } : found
     const value = encodeValue(shown as Value, `the page of the index ${index}`, PLAIN_VALUE_BYTES)
     const ms = readingMs() + ('items' in found ? value.length * BYTE_MS : found.count * COUNTED_MS)
-    return { value, ms, isFleeting: effort.isCorrected === true }
+    return { value, ms, isFleeting: effort.isCorrected === true, isProvisional: found.isProvisional }
   } catch (error) {
     if (!(error instanceof CodedError)) throw error
     return {

@@ -113,7 +113,8 @@ export function addIndex(program: Command, terminal: Terminal): void {
       if (options.filter !== undefined)
         query.set('filter', JSON.stringify(toJson(parsedValue(command, '--filter', options.filter))))
       const path = `/v1/indexes/${name}/${encodeURIComponent(index)}`
-      const note = ({ unindexed }: Pick<IndexPage, 'unindexed'>): void => {
+      const note = ({ unindexed, isProvisional }: Omit<IndexPage, 'items'>): void => {
+        if (isProvisional) terminal.err('note: until the instances are upgraded, this result may miss some')
         if (unindexed)
           terminal.err(
             `note: the index cannot hold ${plural(unindexed, 'instance')}; "halley index ${name}" says why`

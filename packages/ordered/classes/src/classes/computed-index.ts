@@ -1,0 +1,211 @@
+// An index that the querying node computes itself, by listing the class, for as long as the stored one does not serve (index-copies.ts).
+//
+// A query must see every change that was acknowledged before it began, so it waits for the next listing, which concurrent queries share.
+// If a large class takes too long for that, queries stop waiting. They get what the node has listed so far, marked as provisional, and the
+// node keeps listing in the background. It remembers each instance's entries, so only the first listing has to upgrade them all.
+import { isInSpan } from '@halley/class-model'
+import type { Attachment } from '@halley/model'
+import type { IndexAnswer, IndexQuestion } from '@halley/request-path'
+import type { ClassParts, ScannedPage } from './parts.ts'
+import type { Misfit, Verdict } from './shape-checks.ts'
+import { LARGE_CLASS } from './shapes.ts'
+import { scan } from './sweep.ts'
+
+export const LISTING = {
+  /** How long queries wait for the listing of a large class. */
+  waitMs: 5_000,
+  /** How long after the last query the node keeps listing. */
+  idleMs: 60_000,
+  /** The memory of one index. A listing ends where that is full. */
+  bytes: 128 * 1024 * 1024
+}
+
+/** About what the objects that hold an instance take. */
+const ROW_BYTES = 400
+
+/** What one instance has in the index once it is upgraded. */
+export interface Row {
+  readonly id: string
+  readonly version: number
+  /** The row is valid until the instance has another revision. Undefined if it must not be reused. */
+  readonly revision: number | undefined
+  readonly entries: readonly Attachment[]
+  readonly bytes: number
+  /** Why it is left out, and whether that is because its upgrade fails, or because it is ahead of the query's code. */
+  readonly leftOut?: { readonly reason: string; readonly fails?: true; readonly later?: Misfit }
+}
+
+/** How a query's result has to differ from the stored index. */
+export interface Correction extends Exclude<Verdict, Misfit> {
+  /** Why each instance is left out, by its id. */
+  readonly leftOut: ReadonlyMap<string, string>
+  /** Whether `entries` is the whole index. Otherwise it has the stored entries of the instances that are left out. */
+  readonly isWhole: boolean
+  readonly entries: readonly Attachment[]
+  /** The entries may be incomplete, or older than the query. */
+  readonly isProvisional?: boolean
+}
+
+/** Why a query cannot be answered. `failed`: for how many instances the upgrade fails, if these are the majority. */
+export type Obstacle = Misfit & { readonly failed?: number }
+
+export interface Computed extends Correction {
+  readonly instances: number
+  readonly failing: Obstacle | undefined
+  /** Set if instances of a later version are left out. */
+  readonly later: Misfit | undefined
+}
+
+/** Computes the rows of the instances among these objects, unless they are `known` and still valid. */
+type RowsOf = (objects: ScannedPage['objects'], known: (id: string) => Row | undefined) => Promise<Row[]>
+
+export class ComputedIndex {
+  readonly #parts: ClassParts
+  readonly #className: string
+  readonly #rowsOf: RowsOf
+  /** By the instance's id, with the number of the last listing that has found it. */
+  readonly #rows = new Map<string, { readonly row: Row; readonly listing: number }>()
+  #listings = 0
+  /** The rows of earlier listings than this one are too old to answer with, and only save upgrades. */
+  #oldest = 0
+  /** What the queries wait for that came after the current listing had begun. */
+  #next: PromiseWithResolvers<Computed> | undefined
+  /** What queries get while listings are slow. */
+  #provisional: Computed | undefined
+  #isListing = false
+  #askedAt = Number.NEGATIVE_INFINITY
+
+  constructor(parts: ClassParts, className: string, rowsOf: RowsOf) {
+    this.#parts = parts
+    this.#className = className
+    this.#rowsOf = rowsOf
+  }
+
+  /** @throws HalleyError */
+  async read(): Promise<Computed> {
+    if (this.#isIdle && !this.#isListing) this.#oldest = this.#listings + 1
+    this.#askedAt = this.#parts.steady()
+    if (this.#provisional !== undefined) return this.#provisional
+    this.#next ??= Promise.withResolvers()
+    const { promise } = this.#next
+    if (!this.#isListing) void this.#keepListing()
+    return promise
+  }
+
+  /** Ends the work in the background. Queries that wait still get their answers. */
+  close(): void {
+    this.#askedAt = Number.NEGATIVE_INFINITY
+  }
+
+  get #isIdle(): boolean {
+    return this.#parts.steady() - this.#askedAt > LISTING.idleMs
+  }
+
+  async #keepListing(): Promise<void> {
+    const { stopping, warn } = this.#parts
+    this.#isListing = true
+    while (this.#next ?? (this.#provisional && !this.#isIdle && !stopping.aborted)) {
+      const waiting = this.#next
+      this.#next = undefined
+      try {
+        await this.#list((computed) => waiting?.resolve(computed))
+      } catch (error) {
+        waiting?.reject(error)
+        if (this.#provisional && !stopping.aborted)
+          warn(`the next query of the class ${this.#className} lists it again: ${error}`)
+        this.#provisional = undefined
+      }
+    }
+    this.#provisional = undefined
+    this.#isListing = false
+  }
+
+  /** One listing. It calls `answer` whenever it has taken another `waitMs`, and at its end. */
+  async #list(answer: (computed: Computed) => void): Promise<void> {
+    const { scanOrdered, steady, warn } = this.#parts
+    const listing = ++this.#listings
+    let [answeredAt, instances, bytes, isSlow, isComplete] = [steady(), 0, 0, false, true]
+    const publish = (isProvisional: boolean): void => {
+      const rows = this.#rows.values().filter((kept) => kept.listing >= this.#oldest)
+      const computed = { ...computedFrom(rows.map(({ row }) => row).toArray()), isProvisional }
+      answer(computed)
+      answeredAt = steady()
+      this.#provisional = isSlow ? computed : undefined
+      if (!isSlow) return
+      this.#next?.resolve(computed)
+      this.#next = undefined
+    }
+    for await (const { objects, silent, next } of scan(scanOrdered, this.#className, undefined, true)) {
+      for (const row of await this.#rowsOf(objects, (id) => this.#rows.get(id)?.row)) {
+        this.#rows.set(row.id, { row, listing })
+        instances++
+        bytes += ROW_BYTES + row.bytes
+      }
+      isComplete &&= silent.length === 0 && bytes <= LISTING.bytes
+      if (bytes > LISTING.bytes || next === undefined) break
+      if (isSlow && this.#isIdle) return
+      if (instances < LARGE_CLASS.instances || steady() - answeredAt < LISTING.waitMs) continue
+      if (this.#provisional === undefined)
+        warn(`queries of the class ${this.#className} are provisional, because listing it takes too long`)
+      isSlow = true
+      publish(true)
+    }
+    for (const [id, kept] of this.#rows) if (kept.listing < listing) this.#rows.delete(id)
+    publish(isSlow || !isComplete)
+  }
+}
+
+export function computedFrom(rows: readonly Row[]): Computed {
+  const left = rows.flatMap(({ id, version, leftOut }) => (leftOut ? { id, version, ...leftOut } : []))
+  const failures = left.filter(({ fails }) => fails)
+  // The obstacle names the version that most of the failed instances have.
+  const byVersion = [...Map.groupBy(failures, ({ version }) => version).values()]
+  const [first] = byVersion.sort((a, b) => b.length - a.length).flat()
+  return {
+    missing: {},
+    isWhole: true,
+    instances: rows.length,
+    entries: rows.flatMap(({ entries }) => entries).sort(byPosition),
+    leftOut: new Map(left.map(({ id, reason }) => [id, reason])),
+    later: left.find(({ later }) => later)?.later,
+    failing:
+      first && failures.length > Math.max(1, rows.length / 2)
+        ? {
+            version: first.version,
+            failed: failures.length,
+            misfit: `the upgrade fails for most, such as ${first.id} (${first.reason})`
+          }
+        : undefined
+  }
+}
+
+/**
+ * What the groups would have answered if they had stored the corrected index. Pages still have to skip what is left out.
+ * A provisional page keeps the stored entries too, because these nominate instances that the listing has yet to reach.
+ */
+export function corrected(
+  { entries, isWhole, leftOut, isProvisional }: Correction,
+  question: IndexQuestion,
+  stored: IndexAnswer
+): IndexAnswer {
+  if (!('span' in question)) return stored
+  const { span } = question
+  const within = (all: readonly Attachment[]) => all.filter(([position]) => isInSpan(position, span))
+  const selected = within(entries)
+  if (!isWhole)
+    return { ...stored, count: stored.count - selected.length, unindexed: stored.unindexed + leftOut.size }
+  const limit = question.op === 'page' ? question.limit : 0
+  const first = span.reverse ? selected.slice(-limit - 1) : selected.slice(0, limit + 1)
+  const page = [...new Map([...within(isProvisional ? stored.entries : []), ...first])].sort(byPosition)
+  return {
+    ...stored,
+    entries: (span.reverse ? page.reverse() : page).slice(0, limit),
+    hasMore: page.length > limit,
+    count: selected.length,
+    unindexed: leftOut.size
+  }
+}
+
+function byPosition([a]: Attachment, [b]: Attachment): number {
+  return a < b ? -1 : 1
+}
