@@ -202,6 +202,13 @@ test('a count above a page has nothing that the upgrade hides', async (t) => {
   assert.deepEqual(await count(ONLY_PUBLIC), { count: PUBLIC.length - 2, unindexed: 1 })
 })
 
+test('a slow listing does not lower the count of an index that the deploy has left alone', async (t) => {
+  const { node } = await startLarge(t)
+  t.mock.property(INDEX_LIMITS as { page: number }, 'page', 3)
+  t.mock.property(LISTING, 'bytes', 1)
+  assert.deepEqual(await node.classes.countEntries('note', 'all'), { count: NOTES, isProvisional: true })
+})
+
 /** Renames the key, and hides the private notes and those that are marked. */
 const MOVED = await note(
   'isPrivate',
