@@ -100,8 +100,8 @@ export class Cluster {
   }
 
   /** Returns the response. Time passes only if the request has to wait. */
-  request(at: NodeId, request: ClientRequest): ClientResponse {
-    const id = this.begin(at, request)
+  request(at: NodeId, request: ClientRequest, caller?: Caller): ClientResponse {
+    const id = this.begin(at, request, caller)
     this.#world.pass(60_000, () => this.#responses.has(id))
     return this.response(id)
   }
@@ -159,6 +159,11 @@ export class Cluster {
   cut(a: NodeId, b: NodeId): void {
     this.#world.links.cut(a, b)
     this.#world.links.cut(b, a)
+  }
+
+  /** No message passes in this direction, and neither is told. */
+  mute(from: NodeId, to: NodeId): void {
+    this.#world.links.cut(from, to)
   }
 
   /** The two connect again. */

@@ -61,6 +61,15 @@ export function needsPermission({ request, record, outcomes }: EventFacts, edits
   return unseen.some(({ dot }) => edits.some(({ supersedes }) => includesDot(supersedes, dot)))
 }
 
+/**
+ * Whether an event needs permission although it writes nothing. That is so if a delete with an id and without a context finds nothing. Its retry gets
+ * the same answer, and leaves no receipt. So the client's node must not go on to another coordinator, which would delete a later write.
+ */
+export function needsPermissionAnyway({ request, caller, live }: EventFacts): boolean {
+  const isBlindDelete = request.op === 'delete' && request.context === undefined
+  return isBlindDelete && live.length === 0 && caller.attempt !== undefined && !isOrdered(request.key)
+}
+
 /** The next step of an event at its object. */
 export function nextStep(facts: EventFacts): Step {
   const step = isOrdered(facts.request.key)

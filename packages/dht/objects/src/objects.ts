@@ -68,7 +68,7 @@ import { budgetUsageOf, inspection, type OwnerStorage } from './inspect.ts'
 import type { Invocation, LaterInvocation, LaterOutcome, Outcome } from './invocation.ts'
 import { allOf, hasSideEffects } from './invocation.ts'
 import { Mailboxes, SHARED } from './mailbox.ts'
-import { CONTEXT_AHEAD, isAhead, needsPermission, nextStep } from './next-step.ts'
+import { CONTEXT_AHEAD, isAhead, needsPermission, needsPermissionAnyway, nextStep } from './next-step.ts'
 import type { ObjectsOptions } from './options.ts'
 import { Reads, withReads } from './reads.ts'
 import { withTable } from './rivals.ts'
@@ -430,6 +430,7 @@ export class Objects {
     if (this.#chains.permitted(turn, this.#now)) return
     turn.pauses = this.#pauses
     if (granted && turn.commit !== undefined) this.#write(turn, turn.commit)
+    else if (granted && needsPermissionAnyway(turn.facts as EventFacts)) this.#advance(turn)
     else
       this.#end(
         turn,
@@ -663,6 +664,9 @@ export class Objects {
     const sending = sendingOf(turn.facts as EventFacts, step, turn.invocation)
     const broadcasts = broadcastsBy(turn.facts as EventFacts, step)
     if (edits.length === 0 && (local ?? sending ?? broadcasts) === undefined) {
+      turn.commit = undefined
+      if (turn.permitted !== true && needsPermissionAnyway(turn.facts as EventFacts))
+        return this.#askPermission(turn)
       this.#cacheStamps.read(turn)
       this.#end(turn, responseOf(turn, answer(record, []), record, this.#init.self), false)
       return
@@ -686,11 +690,15 @@ export class Objects {
     if ((turn.pauses ?? this.#pauses) !== this.#pauses) turn.permitted = false
     const mayPredatePause =
       edits.length > 0 && !isBackground(turn.request) && turn.startedAt < this.#resumedAt + BACKLOG_MS
-    if (turn.permitted !== true && (mayPredatePause || needsPermission(turn.facts as EventFacts, edits))) {
-      turn.phase = 'permitting'
-      this.#emit({ type: 'permit', turn: turn.id })
-      if (turn.phase === 'permitting' && this.#turns.has(turn.id)) this.#flush(key, turn)
-    } else this.#write(turn, turn.commit)
+    if (turn.permitted !== true && (mayPredatePause || needsPermission(turn.facts as EventFacts, edits)))
+      this.#askPermission(turn)
+    else this.#write(turn, turn.commit)
+  }
+
+  #askPermission(turn: Turn): void {
+    turn.phase = 'permitting'
+    this.#emit({ type: 'permit', turn: turn.id })
+    if (turn.phase === 'permitting' && this.#turns.has(turn.id)) this.#flush(turn.request.key, turn)
   }
 
   #write(turn: Turn, commit: Commit): void {

@@ -308,6 +308,18 @@ describe('a first attempt that its retry has overtaken', () => {
     })
   }
 
+  it('removes no later write if it found nothing to delete, and its node never heard that', () => {
+    const { cluster, begin } = started()
+    cluster.mute('A', 'D')
+    begin('D', DELETE, { elapsedMs: 0 })
+    cluster.rest(10)
+    const attempt = { id: 'one', scope: '', elapsedMs: 10 }
+    assert.equal(told(cluster.request('B', DELETE, { id: 'B', attempt })), 'ok')
+    cluster.put('A', 'plain', 'later')
+    cluster.rest(10_000)
+    assert.deepEqual(values(cluster.get('C', 'plain')), ['later'])
+  })
+
   it('is recognized among the latest retries of the object, and the vector does not grow with them', () => {
     const given = started()
     for (let at = 0; at < 3 * RECEIPTS; at++) overtake(given, ADD, `${at}`)

@@ -5,7 +5,7 @@
 // harmless: it makes two equal versions, which readers see as one. That is the price of staying writable. Other writes would be harmful if
 // they were made twice or late, so the objects core asks for permission (dht/objects/src/next-step.ts) before:
 //
-//   - a write that supersedes versions which the client has not seen, such as a delete without a context
+//   - a write that supersedes versions which the client has not seen, such as a delete without a context; with an id, even one that finds nothing
 //   - a write that a handler has decided: the next coordinator would run the handler again, on the result of the first run
 //   - a write with conditions
 //   - any write after the coordinator was paused
