@@ -133,6 +133,13 @@ it('a former home drops its copy when the object has lowered its N', () => {
   for (const name of 'DE') assert.deepEqual(homes.held(name, KEY).context, {})
 })
 
+it('a former home drops a superseded copy that the homes refuse, although they have pruned an entry of it', () => {
+  const homes = started({ ABC: LATER, E: recordOf('{a1 b1} a1=rival', { born: FOREIGN, code: CODE }) })
+  homes.pass(3 * MINUTE)
+  assertHeld(homes, 'ABC', LATER)
+  assert.deepEqual(homes.held('E', KEY).context, {})
+})
+
 for (const failure of [HOMES_MISSING, { code: 'NOT_A_HOME', message: 'withheld' }])
   for (const [liar, isLate, end] of [
     ['D', true, 'reconciled'],

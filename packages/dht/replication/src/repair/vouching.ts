@@ -4,6 +4,7 @@
 //
 // A home that misses versions receives the copy, and is asked again. If it still does not vouch, it has pruned entries of the version
 // vector that this copy still has. This node then merges that home's copy and prunes the same entries, so that the next attempt succeeds.
+// On an open network the home may neither show its copy nor take this one. It then vouches if it lacks nothing but such entries.
 //
 // On an open network, the former homes of an object that has lowered its N refuse outdated copies. So a home beyond the default N that refuses the copy need
 // not vouch, if another home knows of later writes.
@@ -30,6 +31,7 @@
 // acknowledged it alone (W = 1). For other records this rule has the same price as in long-absence.ts: the last surviving copy of an object
 // is dropped if two homes are witnesses.
 import {
+  type CausalHistory,
   covers,
   includes,
   isEmptyRecord,
@@ -65,6 +67,14 @@ type Answer = Confirmation | 'refused' | VersionVector
 
 /** Which homes are sent the copy if they miss versions: all, only those that have a record of the key, or none (it was just sent). */
 type SendTo = 'all' | 'knowing' | 'none'
+
+/** Whether the home knows all versions of the record, and so has once known all that they supersede, and has none of that itself. */
+function lacksOnlyPruned(known: CausalHistory, record: ObjectRecord): boolean {
+  return (
+    record.siblings.every(({ dot }) => covers(known.context, dot)) &&
+    includes({ ...known, context: record.context }, record)
+  )
+}
 
 export class Vouching {
   readonly #init: VouchingInit
@@ -136,15 +146,17 @@ export class Vouching {
       answered: (answer) => {
         if (answer.type !== 'known' || !answer.home) return done('no')
         const known = { context: answer.context, siblings: answer.dots.map((dot) => ({ dot })) }
+        const vouches = (): void => done(includes(record, known) ? 'yes' : 'ahead')
         const compare = (): void => {
-          if (includes(known, record)) return done(includes(record, known) ? 'yes' : 'ahead')
+          if (includes(known, record)) return vouches()
           if (isEmptyRecord(known) && isPurgeable(record)) return done('ahead')
           if (sendTo === 'none') return this.#learnFrom(home, key, done, () => done('yes'))
           if (sendTo === 'knowing' && isEmptyRecord(known)) return done('no')
           remote.write(home, { key, record }, Number.POSITIVE_INFINITY, {
             stored: () => this.#ask(home, n, key, record, 'none', done),
             failed: (failure) => {
-              if (isRefusedAsLate(failure)) done(known.context)
+              if (failure?.code === 'NOT_A_HOME' && lacksOnlyPruned(known, record)) vouches()
+              else if (isRefusedAsLate(failure)) done(known.context)
               else done(failure?.code === 'NOT_A_HOME' ? 'refused' : 'no')
             }
           })
