@@ -109,10 +109,10 @@ class HintTracker {
   }
 
   // The sender may only name a home from one of the preference lists that it has found.
-  #checkHintedHome(node: NodeId, { key, hint }: Message & { type: 'write' }, at: Millis): void {
+  #checkHintedHome(node: NodeId, { key, hint, record }: Message & { type: 'write' }, at: Millis): void {
     const lists = this.#lists.get(`${node} ${key}`)
     if (hint === undefined || lists === undefined) return
-    const { n } = quorumOf(this.#plan, key)
+    const n = Math.max(quorumOf(this.#plan, key).n, this.#nOf(key, record))
     if ([...lists].some((list) => list.slice(0, n).includes(hint))) return
     const message = `${node} has ${key} kept for ${hint}, which is not one of its homes`
     this.violations.push({ check: 'hints', message, at })
@@ -154,11 +154,17 @@ class HintTracker {
     )
     if (knowsAll(NOTHING, context)) return true
     if (this.#story.damages.has(`${node} ${key}`) || this.#has(home, key, vector)) return true
-    const { n } = quorumOf(this.#plan, key)
+    const n = this.#nOf(key, this.#disks.get(`${node} ${key}`) ?? EMPTY)
     return [...(this.#lists.get(`${node} ${key}`) ?? [])].some((list) => {
       const homes = list.slice(0, n)
       return !homes.includes(home) && homes.every((other) => other === node || this.#has(other, key, vector))
     })
+  }
+
+  // The retry of a delete writes a tombstone even if it finds no object, whose quorum it then cannot know.
+  #nOf(key: Key, { siblings }: ObjectRecord): number {
+    const isUnaware = siblings.every(({ kind, quorum }) => kind === 'tombstone' && quorum === undefined)
+    return (isUnaware ? this.#plan.world.node.quorum : quorumOf(this.#plan, key)).n
   }
 
   #has(node: NodeId, key: Key, vector: VersionVector): boolean {
