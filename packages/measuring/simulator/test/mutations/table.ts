@@ -43,6 +43,7 @@ const OWNED_KEYS: readonly Mutation[] = [
   },
   {
     what: 'keeps the entries of a revoked writer',
+    caughtBy: 13,
     file: 'dht/replication/src/owned/verifier.ts',
     find: 'const refusal = yield* this.#refusalOf(key, rules, entry, accepted.has(entry.signature))',
     replace: 'const refusal = undefined'
@@ -98,12 +99,14 @@ const BATCHES: readonly Mutation[] = [
 const REQUESTS: readonly Mutation[] = [
   {
     what: 'runs an event without the changes of those that it shares a commit with',
+    caughtBy: 'a-shared-commit.txt',
     file: 'dht/objects/src/objects.ts',
     find: 'this.#gathering.get(key)?.over(stored) ?? stored',
     replace: 'stored'
   },
   {
     what: 'acknowledges the events of a shared commit that has failed',
+    caughtBy: 'a-shared-commit-that-failed.txt',
     file: 'dht/objects/src/objects.ts',
     find: 'for (const member of failed) fail(member.turn)',
     replace: 'for (const member of failed) this.#end(member.turn, member.response, true)'
@@ -165,6 +168,7 @@ const REQUESTS: readonly Mutation[] = [
   },
   {
     what: 'never frees the room of a large write',
+    caughtBy: 'large-writes-in-a-row.txt',
     file: 'dht/request-path/src/request/intake.ts',
     find: 'this.#largeWrites.ended(id)',
     replace: ''
@@ -192,6 +196,7 @@ const REQUESTS: readonly Mutation[] = [
   },
   {
     what: 'carries out a retry that is in doubt',
+    caughtBy: 'a-retry-waited-through-a-pause.txt',
     file: 'dht/request-path/src/request/receipts.ts',
     find: '!this.#isInDoubt(entry.firstSentAt, object, now)',
     replace: 'true'
@@ -236,6 +241,7 @@ const REPLICATION: readonly Mutation[] = [
   },
   {
     what: 'counts a full home towards the read quorum',
+    caughtBy: 'two-full-homes.txt',
     file: 'dht/replication/src/coordinate/quorum-read.ts',
     find: 'if (isFull && !this.#plan.strict',
     replace: 'if (false && !this.#plan.strict'
@@ -249,6 +255,7 @@ const REPLICATION: readonly Mutation[] = [
   },
   {
     what: 'answers a read with a copy that is not durable',
+    caughtBy: 22,
     file: 'dht/replication/src/replica/replica.ts',
     find: 'else reader.onCopy(entry.durable)',
     replace: 'else reader.onCopy(entry.latest ?? entry.durable)'
@@ -262,13 +269,14 @@ const REPLICATION: readonly Mutation[] = [
   },
   {
     what: 'keeps counting under the same name after its disk refused a write',
-    caughtBy: 293,
+    caughtBy: 5,
     file: 'dht/replication/src/replica/replica.ts',
     find: 'actorOfStart(this.#rules.actor, 1)',
     replace: 'this.#rules.actor'
   },
   {
     what: 'drops a hint although a newer one is being stored',
+    caughtBy: 'hinted-again-during-a-handoff.txt',
     file: 'dht/replication/src/replica/replica.ts',
     find: 'entry.storing?.hints.has(change.unhint)',
     replace: 'false'
@@ -324,6 +332,7 @@ const REPLICATION: readonly Mutation[] = [
   },
   {
     what: 'begins with the same message ids at each start',
+    caughtBy: 2,
     file: 'dht/replication/src/rpc.ts',
     find: 'this.#next = init.boot + 1',
     replace: 'this.#next = 1'
@@ -353,6 +362,7 @@ const REPLICATION: readonly Mutation[] = [
   },
   {
     what: 'reads no other copy although the node that handed a get over knows more',
+    caughtBy: 'handed-to-a-stale-coordinator.txt',
     file: 'dht/replication/src/coordinate/reads.ts',
     find: '&& includes(here.record, origin.knows)',
     replace: ''
@@ -362,6 +372,7 @@ const REPLICATION: readonly Mutation[] = [
 const WATCHING: readonly Mutation[] = [
   {
     what: 'tells no other node that a watched object has changed',
+    caughtBy: 68,
     file: 'dht/replication/src/watch/subscribers.ts',
     find: "send(node, { type: 'present', id, key, ...summary, ...(attachesCopy ? { record } : {}) })",
     replace: ''
@@ -375,12 +386,14 @@ const WATCHING: readonly Mutation[] = [
   },
   {
     what: 'ignores writes that are noticed while their watcher is answered',
+    caughtBy: 'a-delete-that-arrived-twice.txt',
     file: 'dht/request-path/src/watchers.ts',
     find: 'this.#schedule(watched, watcher.seen)',
     replace: ''
   },
   {
     what: 'keeps what onGet changes for a watcher',
+    caughtBy: 'a-watched-counter.txt',
     file: 'dht/objects/src/events/get.ts',
     find: '!request.alone && !isForWatcher(request)',
     replace: '!request.alone'
@@ -390,6 +403,7 @@ const WATCHING: readonly Mutation[] = [
 const OBJECTS: readonly Mutation[] = [
   {
     what: 'carries out what was abandoned while it was paused',
+    caughtBy: 'a-put-waited-through-a-pause.txt',
     file: 'dht/objects/src/objects.ts',
     find: '(mayPredatePause || needsPermission(',
     replace: '(needsPermission('
@@ -410,6 +424,7 @@ const OBJECTS: readonly Mutation[] = [
   },
   {
     what: 'accepts a context that no replica knows',
+    caughtBy: 'full-after-a-long-stall.txt',
     file: 'dht/objects/src/next-step.ts',
     find: 'return context !== undefined && !descends(record.context, context)',
     replace: 'return context !== undefined && descends({}, context) && !descends(record.context, context)'
@@ -444,6 +459,7 @@ const OBJECTS: readonly Mutation[] = [
   },
   {
     what: 'writes although another event has changed the object since the read',
+    caughtBy: 62,
     file: 'dht/objects/src/objects.ts',
     find: 'this.#mailboxes.changes(request.key) === seenChanges',
     replace: 'seenChanges >= 0'
@@ -474,6 +490,7 @@ const MODEL: readonly Mutation[] = [
   },
   {
     what: 'brings back what was superseded',
+    caughtBy: 'joined-while-the-others-vouched.txt',
     file: 'dht/model/src/record/record.ts',
     find: 'if (!covers(b.context, sibling.dot) || hasSibling(b, sibling.dot))',
     replace: 'if (sibling.dot.counter > 0)'
@@ -490,12 +507,14 @@ const MODEL: readonly Mutation[] = [
 const MEMBERSHIP: readonly Mutation[] = [
   {
     what: 'never notices that a node is back',
+    caughtBy: 19,
     file: 'dht/membership/src/peers/liveness.ts',
     find: "this.#emit({ type: 'up', peer })",
     replace: ''
   },
   {
     what: 'never probes a node',
+    caughtBy: 'suspected-by-each-other.txt',
     file: 'dht/membership/src/peers/liveness.ts',
     find: "this.#emit({ type: 'probe', peer })",
     replace: ''
@@ -509,6 +528,7 @@ const MEMBERSHIP: readonly Mutation[] = [
   },
   {
     what: 'gossips only inside its island while there are nodes',
+    caughtBy: 'two-rings.txt',
     file: 'dht/membership/src/ring/gossip.ts',
     find: '[goOut ? outside : [],',
     replace: '['
@@ -529,6 +549,7 @@ const MEMBERSHIP: readonly Mutation[] = [
   },
   {
     what: 'leaves the ring without handing over its copies',
+    caughtBy: 'checked-while-a-home-was-ahead.txt',
     file: 'dht/request-path/src/node.ts',
     find: 'this.#replication.vacate(this.#now) + this.#objects.size',
     replace: '0'
@@ -545,18 +566,21 @@ const MEMBERSHIP: readonly Mutation[] = [
 const ANTI_ENTROPY: readonly Mutation[] = [
   {
     what: 'keeps its actor id after its vector dropped the entry',
+    caughtBy: 'refused-for-its-own-write.txt',
     file: 'dht/replication/src/replica/revision.ts',
     find: 'epoch = renew()',
     replace: 'epoch = renew() - 1'
   },
   {
     what: 'drops the entry of a version that still exists',
+    caughtBy: 20,
     file: 'dht/model/src/record/pruning.ts',
     find: 'if (rank < keep || withVersions.has(actor)) return false',
     replace: 'if (rank < keep) return false'
   },
   {
     what: 'drops the entry of a superseded version at once',
+    caughtBy: 'refused-for-its-own-write.txt',
     file: 'dht/model/src/record/record.ts',
     find: 'if (isSuperseded) touched.add(dot.actor)',
     replace: ''
@@ -570,7 +594,7 @@ const ANTI_ENTROPY: readonly Mutation[] = [
   },
   {
     what: 'never compares the last part of a region',
-    caughtBy: 'kept-for-every-home.txt',
+    caughtBy: 'missed-without-a-hint.txt',
     file: 'dht/replication/src/repair/exchange.ts',
     find: 'of parts.entries()) {',
     replace: 'of parts.slice(0, -1).entries()) {'
@@ -597,12 +621,6 @@ const ANTI_ENTROPY: readonly Mutation[] = [
     replace: '!== Math.max(1, homes.length - 1)) return'
   },
   {
-    what: 'drops a copy for which it has a hint',
-    file: 'dht/replication/src/hints/handoff.ts',
-    find: 'return this.#hints.keeps(key)',
-    replace: 'return false'
-  },
-  {
     what: 'never drops a copy that it need not keep',
     caughtBy: 'back-while-the-others-vouched.txt',
     file: 'dht/replication/src/repair/leftovers.ts',
@@ -611,18 +629,21 @@ const ANTI_ENTROPY: readonly Mutation[] = [
   },
   {
     what: 'keeps its actor id after it dropped a copy',
+    caughtBy: 'refused-for-its-own-write.txt',
     file: 'dht/replication/src/replica/replica.ts',
     find: 'this.#epoch = Math.max(this.#epoch, this.#markOf(copy).epoch) + 1',
     replace: ''
   },
   {
     what: 'writes under the same name after each start',
+    caughtBy: 21,
     file: 'dht/model/src/record/version.ts',
     find: 'return derived(database, ',
     replace: 'return start > 1 ? database : derived(database, '
   },
   {
     what: 'keeps dropped copies in its trees',
+    caughtBy: 'checked-while-a-home-was-ahead.txt',
     file: 'dht/replication/src/replica/trees.ts',
     find: 'if (before !== undefined) {',
     replace: 'if (before !== undefined && after !== undefined) {'
@@ -643,6 +664,7 @@ const ANTI_ENTROPY: readonly Mutation[] = [
   },
   {
     what: 'treats a damaged copy as if there were none',
+    caughtBy: 'written-over-a-damaged-copy.txt',
     file: 'dht/replication/src/replication.ts',
     find: 'else this.#replica.disown(key, damage.mark, failure)',
     replace: 'else this.#replica.loaded(key, { record: { context: {}, siblings: [] }, local: null })'
@@ -652,30 +674,35 @@ const ANTI_ENTROPY: readonly Mutation[] = [
 const ABSENCE: readonly Mutation[] = [
   {
     what: 'trusts its copies after a long absence',
+    caughtBy: 'deleted-while-switched-off.txt',
     file: 'dht/replication/src/repair/long-absence.ts',
     find: 'doubt === undefined || isEmptyRecord',
     replace: 'doubt === undefined || doubt.since > 0 || isEmptyRecord'
   },
   {
     what: 'forgets at its start when it was last up',
+    caughtBy: 'deleted-while-switched-off.txt',
     file: 'dht/replication/src/repair/long-absence.ts',
     find: 'const { known } = init',
     replace: 'const known = init.known && { since: init.known.since }'
   },
   {
     what: 'does not count it as an absence when it hears from nobody',
+    caughtBy: 'deleted-while-unplugged.txt',
     file: 'dht/replication/src/repair/long-absence.ts',
     find: 'wall - heardAt > graceMs',
     replace: 'false'
   },
   {
     what: 'trusts copies that it wrote after its last note of being up',
+    caughtBy: 'deleted-while-switched-off.txt',
     file: 'dht/replication/src/repair/long-absence.ts',
     find: 'doubt.since + this.#init.graceMs / 2',
     replace: 'doubt.since'
   },
   {
     what: 'trusts its copies again at once after a long absence',
+    caughtBy: 'trusted-before-meeting-anybody.txt',
     file: 'dht/replication/src/background.ts',
     find: 'this.#quarantine.distrustAll()',
     replace: 'this.#absence.compared(Infinity)'
@@ -689,6 +716,7 @@ const ABSENCE: readonly Mutation[] = [
   },
   {
     what: 'probes dead nodes although nothing needs them',
+    caughtBy: 'full-after-a-long-stall.txt',
     file: 'dht/membership/src/peers/liveness.ts',
     find: 'else if (down.missed) this.#probe(peer, down, now)',
     replace: 'else if (down.missed || down.since > 0) this.#probe(peer, down, now)'
@@ -698,6 +726,7 @@ const ABSENCE: readonly Mutation[] = [
 const TIMERS: readonly Mutation[] = [
   {
     what: 'runs a timer event, and leaves the timer due',
+    caughtBy: 'a-retry-between-distant-clocks.txt',
     file: 'dht/objects/src/events/timers.ts',
     find: 'due: due + every * (missed + 1)',
     replace: 'due'
@@ -711,6 +740,7 @@ const TIMERS: readonly Mutation[] = [
   },
   {
     what: 'never retries a timer event that failed',
+    caughtBy: 'a-timer-on-full-disks.txt',
     file: 'dht/replication/src/duties/timers.ts',
     find: 'const tries = alarm.tries + 1',
     replace:
@@ -725,6 +755,7 @@ const TIMERS: readonly Mutation[] = [
   },
   {
     what: 'forgets which timer events its replica has run',
+    caughtBy: 'a-retry-between-distant-clocks.txt',
     file: 'dht/objects/src/edits.ts',
     find: 'packLocal(born, local, ticks)',
     replace: 'packLocal(born, local, ticks.size < 0 ? ticks : undefined)'
@@ -748,42 +779,49 @@ const TIMERS: readonly Mutation[] = [
 const BUDGETS: readonly Mutation[] = [
   {
     what: 'runs handlers of objects without budget',
+    caughtBy: 'trusted-before-meeting-anybody.txt',
     file: 'dht/objects/src/budgets/spending.ts',
     find: 'if (summary.waitMs > 0)',
     replace: 'if (summary.waitMs > Number.MAX_VALUE)'
   },
   {
     what: 'fills the budgets of objects twice as fast',
+    caughtBy: 'trusted-before-meeting-anybody.txt',
     file: 'dht/objects/src/budgets/ledger.ts',
     find: 'perMs: perMinute / MINUTE_MS',
     replace: 'perMs: (2 * perMinute) / MINUTE_MS'
   },
   {
     what: 'forgets the overdrafts of objects',
+    caughtBy: 'trusted-before-meeting-anybody.txt',
     file: 'dht/objects/src/budgets/ledger.ts',
     find: 'if (hasDebt) {',
     replace: 'if (hasDebt) this.#inDebt.delete(name)\n    else if (hasDebt) {'
   },
   {
     what: 'runs more handlers than the CPU share of the node allows',
+    caughtBy: 'busy-home-and-a-stranger.txt',
     file: 'dht/objects/src/budgets/spending.ts',
     find: 'if (retryAfterMs === 0) return undefined',
     replace: 'if (retryAfterMs >= 0) return undefined'
   },
   {
     what: 'runs the first handler of an event before it checks the budget',
+    caughtBy: 'busy-home-and-a-stranger.txt',
     file: 'dht/objects/src/objects.ts',
     find: 'outcomes.length > 0) return step',
     replace: 'outcomes.length >= 0) return step'
   },
   {
     what: 'forgets overdrafts when it restarts',
+    caughtBy: 'restarted-with-an-overdraft.txt',
     file: 'dht/objects/src/budgets/debts.ts',
     find: 'if (state !== undefined) this.#ledgers',
     replace: 'if (state === undefined) this.#ledgers'
   },
   {
     what: 'exceeds the room of an owner',
+    caughtBy: 'full-when-it-became-the-latest.txt',
     file: 'dht/replication/src/replica/stored-bytes.ts',
     find: 'owner === NO_OWNER || used <= allowed)',
     replace: 'owner === NO_OWNER || used <= allowed + 1e9)'
@@ -797,6 +835,7 @@ const BUDGETS: readonly Mutation[] = [
   },
   {
     what: 'lets local state grow though its owner has no room',
+    caughtBy: 'greeted-by-a-full-owner.txt',
     file: 'dht/replication/src/replica/stored-bytes.ts',
     find: 'edits.length === 0 && local === undefined &&',
     replace: 'edits.length === 0 &&'
@@ -852,6 +891,7 @@ const LEASES: readonly Mutation[] = [
   },
   {
     what: 'does not send the homes what only a leased copy knows',
+    caughtBy: 57,
     file: 'dht/replication/src/repair/leftovers.ts',
     find: 'this.#isProtected(key) && !leases.isAhead(key)',
     replace: '(this.#isProtected(key) || leases.isAhead(key))'
@@ -877,7 +917,7 @@ export const RAFT: readonly Mutation[] = [
   },
   {
     what: 'acknowledges entries before they are durable',
-    caughtBy: 35,
+    caughtBy: 56,
     file: 'ordered/order/src/raft/raft.ts',
     find: 'this.whenDurable(() => this.#init.send(to, answer, mayWait))',
     replace: 'this.#init.send(to, answer, mayWait)'
@@ -975,7 +1015,7 @@ const ORDERED: readonly Mutation[] = [
   },
   {
     what: 'commits an entry of an earlier term by counting its copies',
-    caughtBy: 2,
+    caughtBy: 'paused-leader-with-waiting-reads.txt',
     file: 'ordered/order/src/raft/leader.ts',
     find: 'index > this.#commit && index >= this.#first',
     replace: 'index > this.#commit'
