@@ -726,7 +726,7 @@ const ABSENCE: readonly Mutation[] = [
 const TIMERS: readonly Mutation[] = [
   {
     what: 'runs a timer event, and leaves the timer due',
-    caughtBy: 'a-retry-between-distant-clocks.txt',
+    caughtBy: 'a-timer-on-full-disks.txt',
     file: 'dht/objects/src/events/timers.ts',
     find: 'due: due + every * (missed + 1)',
     replace: 'due'
@@ -755,7 +755,7 @@ const TIMERS: readonly Mutation[] = [
   },
   {
     what: 'forgets which timer events its replica has run',
-    caughtBy: 'a-retry-between-distant-clocks.txt',
+    caughtBy: 'a-timer-on-full-disks.txt',
     file: 'dht/objects/src/edits.ts',
     find: 'packLocal(born, local, ticks)',
     replace: 'packLocal(born, local, ticks.size < 0 ? ticks : undefined)'
