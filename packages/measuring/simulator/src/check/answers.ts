@@ -2,8 +2,9 @@
 // written by a client. Values are recognised by their tags: each simulated put writes a unique text (tags.ts).
 
 import { HEDGE_DECLINED, VALUE_BYTES } from '@halley/model'
+import { NODE_DEFAULTS } from '@halley/request-path'
 import { LEDGER } from '../plan/draw/retries.ts'
-import { isCalm, isScarce, quorumOf, refusesCopies } from '../plan/plan.ts'
+import { isCalm, isScarce, type Plan, quorumOf, refusesCopies } from '../plan/plan.ts'
 import { lacksQuorum, liveNodes, ringFormedAt } from './homes.ts'
 import { type Checker, successOf, type Violation } from './story.ts'
 import { tagOf, tagsIn } from './tags.ts'
@@ -84,8 +85,7 @@ export const available: Checker = (story, plan) => {
   )
   // While a ring forms, its members may disagree about a key's coordinator. The ledger is the test object for retries (once.ts).
   const hadTwoCoordinators = new Set(early.flatMap((one) => successOf(one)?.coordinator ?? [])).size > 1
-  // A node that has reached a limit declines requests, and then a later one serves them (declining.ts).
-  const hasOneCoordinator = !hadTwoCoordinators && !isScarce(plan)
+  const hasOneCoordinator = !hadTwoCoordinators && !mayDecline(plan)
   return story.operations.flatMap(({ call, node, request, phase, askedAt, answers }): Violation[] => {
     const [first] = answers
     if (first === undefined || first.response.ok) return []
@@ -107,4 +107,10 @@ export const available: Checker = (story, plan) => {
     const message = `call ${call}, a ${request.op} of ${request.key} at ${node}, failed with ${code}, though nothing is wrong`
     return [{ check: 'available', message, at: first.at }]
   })
+}
+
+/** Whether nodes may reach a limit, or be busy. They then decline requests, and later nodes serve them (declining.ts). */
+function mayDecline(plan: Plan): boolean {
+  const queues = ['turns', 'requestsAtMost', 'mailboxEvents'] as const
+  return isScarce(plan) || queues.some((name) => plan.world.node[name] < NODE_DEFAULTS[name])
 }
