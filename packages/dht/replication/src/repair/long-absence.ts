@@ -275,7 +275,8 @@ const UNSURE: Failure = {
  *                                  the copy is trusted this once: soon the homes may have forgotten that, too.
  *   no home does, two witnesses    The object was deleted, and the deletion is forgotten. The copy is discarded.
  *   no home does, too few          This proves nothing. The copy stays, because it may be the last.
- *   not all of them answer         Nothing can be said about the key for now.
+ *   not all of them answer         Nothing can be said about the key for now. That also holds for too few witnesses just after the return,
+ *                                  because the key may have other homes by now.
  *
  * The price: an object that only this node still held, because all its other copies were lost meanwhile, is dropped if two homes are
  * witnesses. No object with fewer than three copies is dropped.
@@ -328,7 +329,8 @@ export class Quarantine {
   }
 
   #ask(key: Key, record: ObjectRecord, homes: readonly NodeId[], verdict: Verdict): void {
-    const { quorum, absence } = this.#init
+    const { quorum, absence, now } = this.#init
+    const knowsHomes = absence.knowsHomes(now())
     const subject = { homes, n: quorum.n, key, record, awaySince: () => absence.doubt?.since ?? 0 }
     surveyHomes(this.#init, subject, ({ isKnown, isSuperseded, witnesses, silent }) => {
       if (isKnown) this.#trust(key, verdict, !isSuperseded)
@@ -336,7 +338,7 @@ export class Quarantine {
         this.#doubted.delete(key)
         this.#init.counts.add('disowned')
         verdict.disowned()
-      } else if (silent === 0) this.#trust(key, verdict)
+      } else if (silent === 0 && knowsHomes) this.#trust(key, verdict)
       else {
         this.#doubted.delete(key)
         verdict.unsure(UNSURE)
