@@ -215,6 +215,7 @@ export class Reads {
     read.list = list
     if (this.#init.options.isOpenNetwork && !isOwned(read.key))
       read.screening = new Screening(list, isDown, (node, known) => this.#init.isLate(node, read.key, known))
+    if (this.#init.replica.isFull) read.screening?.readerIsFull(self)
     read.quorumRead = new QuorumRead({
       self,
       list,

@@ -40,6 +40,11 @@ export class Screening {
     if (answer.isFull) this.#absent.push(answer.node)
   }
 
+  /** The reader is full itself. */
+  readerIsFull(reader: NodeId): void {
+    this.#absent.push(reader)
+  }
+
   /** @param isWithheld the node has a copy, but does not take the reader for a replica */
   failed(node: NodeId, isWithheld: boolean): void {
     this.#open.delete(node)

@@ -195,7 +195,7 @@ export class Senders {
   // Asks other nodes before judging an offer. A home reads the other homes, because it may lack the object itself. The sender of a request's write may have
   // been the first to notice that nodes are down, so all nodes before it on the list are asked too, with half the sender's timeout.
   #inquire(offer: Offer, own: ObjectRecord, list: PreferenceList, n: number, decided: Decided): void {
-    const { self, options, rpcs, isDown, counts, now } = this.#init
+    const { self, options, replica, rpcs, isDown, counts, now } = this.#init
     const { from, key, background = false } = offer
     if (this.#inquiries >= INQUIRIES) return decided(TOO_MANY)
     const isHome = isAmongFirst(n, list, self, isDown)
@@ -203,6 +203,7 @@ export class Senders {
     const count = Math.max(isHome ? n : 0, background ? 0 : up.indexOf(from))
     const asked = up.slice(0, count).filter((node) => node !== self)
     const findings: Findings = { known: own, absent: new Set(), isWithheld: false }
+    if (replica.isFull) findings.absent.add(self)
     let pending = asked.length + 1
     this.#inquiries++
     const answered = (): void => {
