@@ -11,10 +11,23 @@ import type { Turn } from '../session.ts'
 
 const NONCE = 'f'.repeat(NONCE_DIGITS)
 
+/** It fits every log. */
+const HEARTBEAT = {
+  type: 'append',
+  previous: { index: 0, term: 0 },
+  entries: [],
+  commit: 0,
+  shared: 0,
+  round: 0,
+  pace: 'busy'
+} as const
+
 export class GroupMessages {
   #groupSet = { id: NONCE, groups: 4 }
   /** What the node has last told of each group. */
   readonly #groups = new Map<number, { epoch: number; member: string; term: number }>()
+  /** The groups whose member has spoken without following the fuzzer. Odd messages seldom make it follow, so it gets a valid heartbeat. */
+  readonly #unled = new Set<number>()
 
   /** Learns from a message of the node. */
   hear(turn: Turn, body: Uint8Array): void {
@@ -29,13 +42,19 @@ export class GroupMessages {
       turn.reached(type === 'raft' ? message.rpc.type : type)
       if (type === 'joined') this.#groups.set(group, { epoch, member: message.member, term: 1 })
       if (type === 'raft') this.#groups.set(group, { epoch, member: message.from, term: message.rpc.term })
+      if (type === 'joined' || (type === 'raft' && message.rpc.type !== 'appended')) this.#unled.add(group)
     }
   }
 
   /** A message with one message from the host `self`, usually an odd one. */
   next({ random }: Turn, self: string, nodeId: string): Message {
-    const group = random.below(this.#groupSet.groups)
+    const [group = random.below(this.#groupSet.groups)] = this.#unled
     const { epoch = 0, member = NONCE + nodeId, term = 1 } = this.#groups.get(group) ?? {}
+    if (this.#unled.delete(group)) {
+      const rpc = { ...HEARTBEAT, term }
+      const messages = [{ type: 'raft', from: NONCE + self, to: member, rpc, group, epoch } as const]
+      return { type: 'ordered', id: 0, body: encodePackets({ groupSet: this.#groupSet, messages })[0]! }
+    }
     for (;;) {
       const message: GroupMessage = {
         ...random.pick(samples(random, self, member, term + random.below(2))),
@@ -66,17 +85,8 @@ function samples(random: Prng, self: string, member: string, term: number): Grou
   const rpcs: RaftMessage[] = [
     { type: 'vote', term, ballot, last },
     { type: 'voted', term, ballot, isGranted: true },
-    // It is accepted only if member, epoch and term are right and the mutation is harmless. With fewer tries, a run could miss `appended`.
-    ...Array<RaftMessage>(5).fill({
-      type: 'append',
-      term,
-      previous: { index: 0, term: 0 },
-      entries,
-      commit: index,
-      shared: 0,
-      round,
-      pace: 'busy'
-    }),
+    // It is accepted only if member, epoch and term are right and the mutation is harmless, so it is drawn more often.
+    ...Array<RaftMessage>(5).fill({ ...HEARTBEAT, term, entries, commit: index, round }),
     { type: 'append', term, previous: last, entries, commit: index, shared: index, round, pace: 'busy' },
     { type: 'appended', term, index, round },
     { type: 'mismatch', term, previous: index, hint: 0, round },
