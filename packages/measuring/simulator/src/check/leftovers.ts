@@ -7,6 +7,9 @@
 // - The copy is older than the grace time, no home knows any of its versions, and each of them has been superseded.
 // - The copy is from before the node slept past the grace time, no home knows any of its versions, and two homes were up
 //   ever since it was written.
+//
+// On an open network, a home beyond the default N may also lack the copy, if another home has its writes and later ones. Such a home refuses the copy
+// just as it would if the object had lowered its N (dht/replication/src/repair/vouching.ts).
 import type { Dot, Key, Millis, NodeId, ObjectRecord } from '@halley/model'
 import { quorumOf } from '../plan/plan.ts'
 import { readingOf } from '../world/clock.ts'
@@ -21,7 +24,7 @@ export const leftovers: Checker = (story, plan) => {
   const lists = new Map<string, { readonly at: Millis; readonly list: readonly NodeId[] }[]>()
   const violations: Violation[] = []
   const stored = new Map<Key, ObjectRecord[]>()
-  const { graceMs } = plan.world.node
+  const { graceMs, isOpenNetwork, quorum } = plan.world.node
   const absences = new Absences(story, plan)
   const isKnown = (homes: readonly NodeId[], key: Key, { siblings }: ObjectRecord): boolean =>
     homes.some((home) => siblings.some(({ dot }) => knows(disks.get(`${home} ${key}`)?.context ?? {}, dot)))
@@ -38,6 +41,8 @@ export const leftovers: Checker = (story, plan) => {
     const known = (disks.get(`${home} ${key}`) ?? purged.get(`${home} ${key}`))?.context ?? {}
     return damages.has(`${home} ${key}`) || knowsAll(known, remembered(context, known, plan))
   }
+  const isAhead = (home: NodeId, key: Key, record: ObjectRecord): boolean =>
+    holdsAll(home, key, record) && !knowsAll(record.context, disks.get(`${home} ${key}`)?.context ?? {})
   for (const event of only('located', 'stored')) {
     if (event.type === 'located') {
       const name = `${event.node} ${event.key}`
@@ -62,7 +67,9 @@ export const leftovers: Checker = (story, plan) => {
     const known = lists.get(name)?.findLast((located) => located.at <= askedAt)?.list ?? []
     const homes = known.slice(0, quorumOf(plan, key).n)
     if (homes.includes(node) || damages.has(name)) continue
-    const missing = homes.filter((home) => !holdsAll(home, key, before))
+    const isOutdated = homes.some((home) => isAhead(home, key, before))
+    const needed = isOpenNetwork === true && isOutdated ? homes.slice(0, quorum.n) : homes
+    const missing = needed.filter((home) => !holdsAll(home, key, before))
     if (missing.length === 0) continue
     const mayGo = isForgotten(key, before, at) || isGivenUp(node, homes, before, at)
     if (mayGo && !isKnown(homes, key, before)) continue
