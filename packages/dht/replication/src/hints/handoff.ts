@@ -37,7 +37,6 @@ import type { ReplicationCounts } from '../counts.ts'
 import type { PreferenceLists } from '../preference-lists.ts'
 import { isOld } from '../replica/grace.ts'
 import type { Replica } from '../replica/replica.ts'
-import { isRefusedAsLate } from '../replica/senders.ts'
 import type { RemoteCopies } from '../rpc.ts'
 import type { Throttle } from '../throttle.ts'
 import { type Delivery, Hints, type HintsOptions, type HomeHints } from './hints.ts'
@@ -77,8 +76,8 @@ export interface HintsState {
 
 const MAX_SHOWN = 100
 
-/** How many keys are remembered whose copy a home has refused as late (see `wasLate`). Each delivery attempt records them again. */
-const LATE_KEYS = 1_024
+/** How many keys are remembered whose copy a home has refused (see `wasRefused`). Each delivery attempt records them again. */
+const REFUSED_KEYS = 1_024
 
 /** The counter for the reason why a hint was dropped. */
 type HintEnd = 'hintsDelivered' | 'hintsRehomed' | 'hintsGivenUp'
@@ -91,7 +90,7 @@ export class Handoff {
   readonly #retryAt = new Map<NodeId, Millis>()
   /** Deliveries that wait for the throttle. */
   readonly #waiting: (() => void)[] = []
-  readonly #late = new LruMap<Key, true>(LATE_KEYS)
+  readonly #refused = new LruMap<Key, true>(REFUSED_KEYS)
 
   constructor(init: HandoffInit) {
     this.#init = init
@@ -151,9 +150,9 @@ export class Handoff {
     return this.#hints.keeps(key)
   }
 
-  /** Whether a home has refused the kept copy as late (../replica/senders.ts), since this was last asked. */
-  wasLate(key: Key): boolean {
-    return this.#late.take(key) === true
+  /** Whether a home has refused to take the kept copy from this node (../replica/senders.ts), since this was last asked. */
+  wasRefused(key: Key): boolean {
+    return this.#refused.take(key) === true
   }
 
   /** Whether a copy of this key is kept for this home. */
@@ -287,9 +286,9 @@ export class Handoff {
       this.#init.remote.write(node, { key, record }, Number.POSITIVE_INFINITY, {
         stored: () => answered(true),
         failed: (failure) => {
-          if (isRefusedAsLate(failure)) this.#late.set(key, true)
-          const isFormerHome = reason === 'hintsDelivered' && failure?.code === 'NOT_A_HOME'
-          if (isFormerHome) this.#rehome(delivery, this.#init.now())
+          const isRefused = failure?.code === 'NOT_A_HOME'
+          if (isRefused) this.#refused.set(key, true)
+          if (isRefused && reason === 'hintsDelivered') this.#rehome(delivery, this.#init.now())
           else answered(false)
         }
       })

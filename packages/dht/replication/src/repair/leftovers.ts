@@ -234,8 +234,8 @@ export class Leftovers {
     const { preferences, leases, handoff, isDown, isVisitor, self, now } = this.#init
     const { key, n, isPurgeable } = candidate
     this.#checking++
-    // A protected copy is still checked, though not dropped, if the homes lack its versions: a leased copy that is ahead, or a hinted one refused as late.
-    if (this.#isProtected(key) && !leases.isAhead(key) && !handoff.wasLate(key)) return this.#done()
+    // A protected copy is still checked, though not dropped, if the homes lack its versions: a leased copy that is ahead, or a hinted one that was refused.
+    if (this.#isProtected(key) && !leases.isAhead(key) && !handoff.wasRefused(key)) return this.#done()
     preferences.find(key, now(), (list) => {
       const homes = this.#homesOn(list, n)
       const others = homes.filter((home) => home !== self)
