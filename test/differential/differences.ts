@@ -48,10 +48,11 @@ export function copyOf(value: unknown, use: Use, depth = 0): unknown {
   if (Array.isArray(value))
     return Array.from(value, (item) => (item === undefined ? refuse() : copyOf(item, use, depth + 1)))
   const kind = Object.getPrototypeOf(value)?.constructor.name ?? 'Object'
+  if (kind === 'URL' && use === 'made') return String(value)
   if (kind !== 'Object' && (use === 'given' || !CONVERTED.includes(kind))) return refuse()
   const entries = Object.entries(value).filter(([, part]) => part !== undefined)
   return Object.fromEntries(entries.map(([key, part]) => [key, copyOf(part, use, depth + 1)]))
 }
 
 /** The classes whose instances a method may keep or pass, as plain objects. */
-const CONVERTED = ['Point', 'Money', 'Secret', 'URL']
+const CONVERTED = ['Point', 'Money', 'Secret']
