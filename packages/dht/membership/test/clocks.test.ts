@@ -30,6 +30,19 @@ describe('the clocks of peers', () => {
     assert.equal(ahead(61_000, 61_000, 61_000), 61_000)
   })
 
+  it('are asked of each new peer until they confirm the own clock', () => {
+    const asked: string[] = []
+    const clocks = new PeerClocks((peer) => asked.push(peer))
+    clocks.check(NOW, WALL)
+    const verdicts = Object.entries({ B: 71_000, C: 20_000, D: 15_000, E: 15_000 }).map(([peer, by]) => {
+      clocks.connected(peer, NOW)
+      if (asked.includes(peer)) clocks.heard(peer, showing(WALL + by))
+      return clocks.aheadBy(NOW, WALL)
+    })
+    assert.deepEqual(verdicts, [0, 71_000, 0, 0])
+    assert.deepEqual(asked, ['B', 'C', 'D'])
+  })
+
   it('are forgotten after a sleep of the machine', () => {
     const clocks = new PeerClocks(() => {})
     for (const peer of ['B', 'C']) clocks.heard(peer, showing(WALL))

@@ -59,9 +59,10 @@ export class PeerClocks {
     this.#ping(peer, CLOCK_PING + Math.floor(now))
   }
 
-  /** Asks at once, because the node may have started with a wrong clock. */
+  /** Asks at once, unless the peers so far confirm this node's clock. It may have started with a wrong one, or the first few peers may be wrong. */
   connected(peer: NodeId, now: Millis): void {
-    if (this.#agreedOffset === undefined) this.measure(peer, 0, now)
+    const isConfirmed = this.#agreedOffset !== undefined && skew(this.#agreedOffset, this.#ownOffset) === 0
+    if (!isConfirmed) this.measure(peer, 0, now)
   }
 
   /** Whether the node has just started, and no peer has told its time yet. */
