@@ -138,7 +138,7 @@ const REQUESTS: readonly Mutation[] = [
   {
     way: 'checked',
     what: 'accepts a checked get although the second home knows more',
-    caughtBy: 'checked-while-a-home-was-ahead.txt',
+    caughtBy: 98,
     file: 'dht/request-path/src/request/checked-read.ts',
     find: 'includes({ context: answer.context, siblings: answer.replies }, copy)',
     replace: 'true'
@@ -255,7 +255,7 @@ const REPLICATION: readonly Mutation[] = [
   },
   {
     what: 'answers a read with a copy that is not durable',
-    caughtBy: 22,
+    caughtBy: 52,
     file: 'dht/replication/src/replica/replica.ts',
     find: 'else reader.onCopy(entry.durable)',
     replace: 'else reader.onCopy(entry.latest ?? entry.durable)'
