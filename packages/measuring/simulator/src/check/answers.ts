@@ -99,7 +99,11 @@ export const available: Checker = (story, plan) => {
     // To say that an object does not exist, R of the N default homes have to answer. Dead nodes are still among the homes in a ring, and
     // until the overlay forgets them.
     const own = plan.world.node.quorum
-    if (code === 'READ_QUORUM_UNMET' && Math.min(own.n - gone, live) < own.r) return []
+    const isAbsenceUnknown = Math.min(own.n - gone, live) < own.r
+    if (code === 'READ_QUORUM_UNMET' && isAbsenceUnknown) return []
+    // The handler of a `reader` asks for such an object. Each of its calls then tries N coordinators, and the gets that queue behind it may time out.
+    const isReader = plan.keys.some(({ key, program }) => key === request.key && program === 'reader')
+    if (code === 'TIMEOUT' && isAbsenceUnknown && isReader) return []
     // In an open network only homes may read copies. If the only home has a wrong clock, no node can serve what depends on the time.
     const isUnserved =
       plan.world.node.isOpenNetwork && quorumOf(plan, request.key).n === 1 && hasClockJump(plan)
