@@ -132,7 +132,7 @@ export class Replication {
       if (isMissing) emit({ type: 'missed', peer: node })
       return isMissing
     }
-    // Tombstones are purged by the clock that most nodes agree on. A clock that is far ahead would purge them at once.
+    // Tombstones are purged by the clock that most nodes agree on. A clock that is far ahead would purge them at once. Watched versions expire by it too.
     const agreedTime = (): Millis => wall() + clockAhead()
     const isPurgeable = createIsPurgeable(options.graceMs, agreedTime)
     const trees = new Trees(new StoredBytes(options, counts))
@@ -207,9 +207,10 @@ export class Replication {
     this.shared = { rpcs, replica, isDown }
     this.#background = new Background(backgroundParts)
     this.#extraCopies = new ExtraCopies(backgroundParts)
-    this.#subscribers = new Subscribers(parts)
+    this.#subscribers = new Subscribers({ ...parts, wall: agreedTime })
     this.#watchedKeys = new WatchedKeys({
       ...backgroundParts,
+      wall: agreedTime,
       isDown: (node) => this.#down.has(node),
       onChange: (key) => emit({ type: 'news', key })
     })
