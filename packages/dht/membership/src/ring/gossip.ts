@@ -9,7 +9,7 @@
 // round draws its partner: usually a member that is up, sometimes one that is down, in case it is back, and sometimes an outsider. An
 // outsider is a seed (a bootstrap node) or a connected node that is not known to be a member. Through outsiders, two rings that formed
 // separately find each other (section 4.8.2). Nodes that start together may form such rings, so each outsider is asked as soon as it is
-// connected.
+// connected. If an early round overtakes its answer, it is asked again in the next regular one.
 import {
   type Deadline,
   GOSSIP_MEMBERS,
@@ -69,7 +69,10 @@ export class Gossip {
   readonly #connected = new Set<NodeId>()
   /** Outsiders that were connected and have not been asked since. */
   readonly #unasked = new Set<NodeId>()
+  /** Connected nodes whose answers were no longer awaited, because the next round was brought forward. */
+  readonly #overtaken = new Set<NodeId>()
   #dueAt: Millis | undefined
+  #isEarly = false
   #rounds = 0
   /** The gossip message of the last round, if it was not answered. */
   #asked: { readonly to: NodeId; readonly id: number } | undefined
@@ -87,6 +90,7 @@ export class Gossip {
   /** Brings the next round forward, because a member record has changed. */
   gossipSoon(now: Millis): void {
     if (this.#dueAt !== undefined) this.#dueAt = now
+    this.#isEarly = true
   }
 
   /** There is a channel to the node. */
@@ -100,6 +104,7 @@ export class Gossip {
   lost(peer: NodeId): void {
     this.#connected.delete(peer)
     this.#unasked.delete(peer)
+    this.#overtaken.delete(peer)
   }
 
   receive(from: NodeId, message: Message): void {
@@ -116,6 +121,12 @@ export class Gossip {
   tick(now: Millis): void {
     if (this.#dueAt === undefined || now < this.#dueAt) return
     const { options, prng } = this.#init
+    if (!this.#isEarly) {
+      for (const peer of this.#overtaken) if (!this.#isJoined(peer)) this.#unasked.add(peer)
+      this.#overtaken.clear()
+    } else if (this.#asked !== undefined && this.#connected.has(this.#asked.to))
+      this.#overtaken.add(this.#asked.to)
+    this.#isEarly = false
     const partner = this.#nextUnasked() ?? this.#choosePartner()
     // While outsiders wait to be asked, rounds are eight times as frequent. They are not simultaneous, because only the last partner's answer is awaited.
     const everyMs = this.#unasked.size > 0 ? options.gossipEveryMs / 8 : options.gossipEveryMs
