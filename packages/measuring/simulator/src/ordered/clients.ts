@@ -101,7 +101,7 @@ export class OrderedClient {
     const id = `${user}#${this.#next}`
     const known = step.knowing || step.matching ? this.#known.get(step.key) : undefined
     const at = hosts.get(step.node)?.reading ?? EPOCH_MS + Math.floor(agenda.now)
-    const request = this.#request(step, known?.context, at)
+    const request = this.#request(step, known?.context, hosts.get(step.node)?.agreedTime ?? at)
     const signer = step.proof === 'forged' ? 'forger' : user
     const proof = step.proof && sign(request, { user, signer, id, at, ttlMs: step.ttlMs })
     const end = Number.POSITIVE_INFINITY

@@ -36,6 +36,7 @@ import { VERIFIER } from './users.ts'
 export interface NodeLike {
   step(input: Input, now: Millis, wall: Millis): Effect[]
   deadline(): Deadline | undefined
+  clockAhead?(now: Millis, wall: Millis): Millis
   readonly load: Load
   /** The number of groups of ordered objects, if the node knows of their founding. */
   readonly groups?: number | undefined
@@ -172,6 +173,12 @@ export class Host {
   /** What the wall clock shows. */
   get reading(): Millis {
     return this.#init.clock.wall(this.#init.agenda.now)
+  }
+
+  /** The time that most nodes agree on, as far as this one knows. A real node's client counts lifetimes from it. */
+  get agreedTime(): Millis {
+    const { agenda, clock } = this.#init
+    return this.reading + (this.#node?.clockAhead?.(clock.steady(agenda.now), this.reading) ?? 0)
   }
 
   /** Starts the node with what the disk holds. */
