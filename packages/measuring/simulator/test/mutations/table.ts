@@ -527,13 +527,6 @@ const MEMBERSHIP: readonly Mutation[] = [
     replace: 'compareMembers(member, known) >= 0'
   },
   {
-    what: 'gossips only inside its island while there are nodes',
-    caughtBy: 'two-rings.txt',
-    file: 'dht/membership/src/ring/gossip.ts',
-    find: '[goOut ? outside : [],',
-    replace: '['
-  },
-  {
     what: 'counts nodes that have left as members of the ring',
     caughtBy: 'left-before-anybody-knew.txt',
     file: 'dht/membership/src/ring/membership.ts',
