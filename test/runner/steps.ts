@@ -19,8 +19,6 @@ const FURTHER_NAT = /ring|no-relay|rendezvous/
 export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
   quick: [
     step('types source', TSC, 5),
-    // The page has the types of browsers, which other code must not use.
-    step('types page', `${TSC} -p packages/tools/console/src/page`, 5),
     // Code that runs inside the sandbox has the types of neither Node.js nor browsers.
     step('types guest', `${TSC} -p tsconfig.guest.json`, 5),
     step('lint', 'node node_modules/@biomejs/biome/bin/biome check --error-on-warnings', 5),
@@ -36,6 +34,8 @@ export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
     step('package', 'node test/package.ts --tarball', 20),
     ...partsOf('interop'),
     ...partsOf('nat').filter(({ name }) => !FURTHER_NAT.test(name)),
+    // The console's page has the types of browsers, which other code must not use.
+    step('types page', `${TSC} -p packages/tools/console/src/page`, 5),
     simulation('plain', 3, 100),
     simulation('ordered', 3, 150),
     simulation('dishonest', 1, 30),
