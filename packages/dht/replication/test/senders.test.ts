@@ -140,6 +140,15 @@ it('a former home drops a superseded copy that the homes refuse, although they h
   assert.deepEqual(homes.held('E', KEY).context, {})
 })
 
+it('a former home drops a copy that the homes refuse, although pruning has brought back a version that it supersedes', () => {
+  const again = recordOf('{a1 e1} e1=again', { born: FOREIGN, code: CODE })
+  const revived = { ...again, siblings: [...REAL.siblings, ...again.siblings] }
+  const homes = started({ ABC: revived, E: again })
+  homes.pass(3 * MINUTE)
+  assertHeld(homes, 'ABC', revived)
+  assert.deepEqual(homes.held('E', KEY).context, {})
+})
+
 for (const failure of [HOMES_MISSING, { code: 'NOT_A_HOME', message: 'withheld' }])
   for (const [liar, isLate, end] of [
     ['D', true, 'reconciled'],

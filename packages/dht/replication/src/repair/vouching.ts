@@ -4,7 +4,7 @@
 //
 // A home that misses versions receives the copy, and is asked again. If it still does not vouch, it has pruned entries of the version
 // vector that this copy still has. This node then merges that home's copy and prunes the same entries, so that the next attempt succeeds.
-// On an open network the home may neither show its copy nor take this one. It then vouches if it lacks nothing but such entries.
+// On an open network the home may neither show its copy nor take this one. It then vouches if it knows all the copy's versions.
 //
 // On an open network, the former homes of an object that has lowered its N refuse outdated copies. So a home beyond the default N that refuses the copy need
 // not vouch, if another home knows of later writes.
@@ -68,12 +68,9 @@ type Answer = Confirmation | 'refused' | VersionVector
 /** Which homes are sent the copy if they miss versions: all, only those that have a record of the key, or none (it was just sent). */
 type SendTo = 'all' | 'knowing' | 'none'
 
-/** Whether the home knows all versions of the record, and so has once known all that they supersede, and has none of that itself. */
+/** Whether the home knows all versions of the record. It can then lack only what pruning has made it forget: which older versions those supersede. */
 function lacksOnlyPruned(known: CausalHistory, record: ObjectRecord): boolean {
-  return (
-    record.siblings.every(({ dot }) => covers(known.context, dot)) &&
-    includes({ ...known, context: record.context }, record)
-  )
+  return record.siblings.every(({ dot }) => covers(known.context, dot))
 }
 
 export class Vouching {
