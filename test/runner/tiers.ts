@@ -22,7 +22,7 @@ const SMOKE: readonly string[] = ['packages/tools/cli/test/demo.test.ts']
 const SLOW: readonly string[] = [
   'benchmarks/test/{bittorrent,compare,figures,keys,quick,scale,soak}.test.ts',
   'examples/!(counter|password|recursive-get|self-destruct)/simulated.test.ts',
-  'examples/{shopping-cart/cart,test/money,test/readmes,test/strangers,trackerless/trackerless}.test.ts',
+  'examples/{shopping-cart/cart,test/money,test/strangers}.test.ts',
   'packages/ordered/aso/test/{meaning,packages,visibility}.test.ts',
   'packages/applications/bittorrent/test/{feed,items/items,policy,swarm/{keeper,swarm-object}}.test.ts',
   'packages/tools/{cli,cli-kit}/test/{arguments,dev,settings}.test.ts',
@@ -54,8 +54,8 @@ const SLOW: readonly string[] = [
 
 /** Files that take so long that only a release waits for them. A cheaper test or a foreign client covers each subject with every change. */
 const SLOWEST: readonly string[] = [
-  'examples/{agent/killed,shared-document/browsers,test/pages}.test.ts',
-  'examples/{auction/simulated,tracker/simulated,trackerless/trackerless}.test.ts',
+  'examples/{agent/killed,shared-document/browsers,test/{pages,readmes}}.test.ts',
+  'examples/{{auction,chat-room,job-queue,tracker}/simulated,trackerless/trackerless}.test.ts',
   'packages/applications/bittorrent/test/swarm/largest-swarm.test.ts',
   'packages/tools/cli/test/{dev-app,launcher,long-commands,outbox,undo-books}.test.ts',
   'packages/interfaces/client/test/rooms/yjs-size.test.ts',
