@@ -1,6 +1,8 @@
 // The helpers must fail when what they wait for does not happen, or the tests that use them would assert nothing.
 import assert from 'node:assert/strict'
+import { existsSync } from 'node:fs'
 import { test } from 'node:test'
+import { temporaryFolder } from './folder.ts'
 import { Program } from './program.ts'
 import { eventually, until } from './wait.ts'
 
@@ -33,4 +35,15 @@ test('waiting for output fails if the program ends, stays silent or does not exi
   const missing = new Program('./no-such-program', [])
   await assert.rejects(missing.says('up'), /ENOENT/)
   await missing.stop()
+})
+
+test('a temporary folder outlasts the hooks that stop its users, and is then removed', async (t) => {
+  let [folder, wasThere] = ['', false]
+  await t.test('a user', (user) => {
+    folder = temporaryFolder(user)
+    user.after(() => {
+      wasThere = existsSync(folder)
+    })
+  })
+  assert.deepEqual([wasThere, existsSync(folder)], [true, false])
 })

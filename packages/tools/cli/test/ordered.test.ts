@@ -1,12 +1,12 @@
 // The commands against real nodes: one list of cases for both key spaces, and then what only ordered objects have.
 import assert from 'node:assert/strict'
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { type TestContext, test } from 'node:test'
 import { startGateway } from '@halley/gateway'
 import { createNode, type HalleyNode } from 'halley'
+import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { until } from '../../../../test/support/wait.ts'
 import { Nodes } from '../../../interfaces/library/test/ordered-nodes.ts'
 import { run } from '../src/program.ts'
@@ -30,16 +30,10 @@ async function start(t: TestContext, options: Parameters<typeof createNode>[0]) 
   return { node, url: gateway.url, halley }
 }
 
-async function newFolder(t: TestContext): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'halley-ordered-'))
-  t.after(() => rm(folder, { recursive: true, maxRetries: 5 }))
-  return folder
-}
-
 for (const flags of [[], ['--ordered']])
   test(`the commands for objects work ${flags.length > 0 ? 'with' : 'without'} --ordered`, async (t) => {
     const { node, url, halley } = await start(t, SINGLE)
-    const file = join(await newFolder(t), 'counter.aso.js')
+    const file = join(temporaryFolder(t), 'counter.aso.js')
     await writeFile(file, COUNTER)
     const state = flags.length > 0 ? /revision +\d+/ : /version +\w+/
     const shows = async (expected: RegExp, ...args: string[]) => {
@@ -92,7 +86,7 @@ async function valuesOf(node: HalleyNode, key: string): Promise<unknown[]> {
 }
 
 test('an export has both key spaces, and each object returns to its own', async (t) => {
-  const file = join(await newFolder(t), 'export.jsonl')
+  const file = join(temporaryFolder(t), 'export.jsonl')
   const [from, to] = [await start(t, SINGLE), await start(t, SINGLE)]
   await from.node.set('twin', 'always-writable')
   const exported = async (...flags: string[]) => (await from.halley('export', file, ...flags)).out
@@ -119,7 +113,7 @@ const SHELF = `export default {
 }`
 
 test('rows are listed, inspected, exported, and restored from a backup', async (t) => {
-  const folder = await newFolder(t)
+  const folder = temporaryFolder(t)
   const [file, backup] = [join(folder, 'export.jsonl'), join(folder, 'backup')]
   await using nodes = new Nodes({ ...SINGLE, tuning: { handlerPercent: 6_400 } })
   await nodes.start('a')
@@ -156,7 +150,7 @@ test('rows are listed, inspected, exported, and restored from a backup', async (
 })
 
 test('a backup has both key spaces, and each object returns to its own', async (t) => {
-  const folder = await newFolder(t)
+  const folder = temporaryFolder(t)
   const node = await createNode({ ...SINGLE, data: join(folder, 'data') })
   const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
   try {
@@ -179,7 +173,7 @@ test('a backup has both key spaces, and each object returns to its own', async (
 })
 
 test('try and dev run an object as an ordered one, and show what is refused', async (t) => {
-  const file = join(await newFolder(t), 'counter.aso.js')
+  const file = join(temporaryFolder(t), 'counter.aso.js')
   await writeFile(file, COUNTER.replace('return this.count', 'local.count = 1'))
   assert.equal((await captured('try', file)).code, 0)
   assert.match((await captured('try', file, '--ordered')).err, /no `local`.*ORDERED_UNSUPPORTED/)
