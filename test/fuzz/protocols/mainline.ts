@@ -48,6 +48,8 @@ export const mainline: Prepare = async (session) => {
       })
     })
   const entry = sockets[0]!.at
+  // The fuzzer's members are homes of the swarms, so most requests for a token fail. A socket keeps its last one, as clients do.
+  const tokens = new Map<Udp, unknown>()
   return {
     flags: ['--bittorrent', `${place.host}:0`, '--bittorrent-bootstrap', `${entry.host}:${entry.port}`],
     marks: [...METHODS, 'item', 'error', 'asks ping', 'asks find_node'],
@@ -55,8 +57,9 @@ export const mainline: Prepare = async (session) => {
     async talk(turn, node) {
       const { random } = turn
       const udp = random.pick(sockets)
-      let token: unknown
-      for (const q of ['get_peers', ...Array.from({ length: 6 }, () => random.pick(METHODS))] as const) {
+      const first = tokens.has(udp) ? random.pick(['announce_peer', 'put'] as const) : 'get_peers'
+      for (const q of [first, ...Array.from({ length: 6 }, () => random.pick(METHODS))] as const) {
+        const token = tokens.get(udp)
         const t = bytes(random, 4)
         const a = { id: random.chance(0.8) ? idOf(udp) : bytes(random, 20), ...argumentsOf(turn, q, token) }
         const query = { a, q, ro: random.chance(0.1) ? 1 : undefined, t, y: 'q' }
@@ -71,7 +74,7 @@ export const mainline: Prepare = async (session) => {
         const [packet] = await udp.next(turn, (one) => one.includes(t))
         const values = (decode(packet) as Dictionary).get('r') as Dictionary | undefined
         turn.reached(values === undefined ? 'error' : values.has('v') ? 'item' : q)
-        token ??= values?.get('token')
+        if (values?.has('token')) tokens.set(udp, values.get('token'))
       }
     }
   }
