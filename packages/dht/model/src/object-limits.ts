@@ -3,6 +3,9 @@
 // Code from strangers has the small limits of the Comet paper. Code that an operator has deployed has limits that suit a server. A limit that the operator
 // sets applies to both.
 //
+// Loading code has limits of its own, which no setting changes. They go by the code: the sandbox's defaults for a file of up to 64 KiB
+// (CODE_BYTES), BUNDLE_LIMITS for a bundle of that size, LARGE_CODE_LIMITS up to 1 MiB, and DEPLOYED_CODE_LIMITS for deployed code.
+//
 // The coordinator of an event applies its own limits. Every node stores, sends and loads objects up to the highest possible limits. So an
 // object that one node has accepted stays usable at all others, even after a limit is lowered.
 import { CLASS_LIMITS, type ClassLimits, classLimitsOf, isBundle } from './bundle.ts'
@@ -59,7 +62,7 @@ export function deployedSandboxLimits(limits: ObjectLimits) {
   return { ...sandboxLimits(limits), ...DEPLOYED_CODE_LIMITS }
 }
 
-/** Four times LARGE_CODE_LIMITS, as the code may be four times as long, and as many instructions as a handler. Some 5,000 nested calls. */
+/** A private cluster's classes may have 4 MiB, so these are four times LARGE_CODE_LIMITS, with a handler's instructions. Some 5,000 nested calls. */
 const DEPLOYED_CODE_LIMITS = {
   // The extra CODE_BYTES are for the current upgrade code, which a node adds to a bundle that an earlier release of Halley compiled.
   sourceBytes: DEPLOYED_CLASS_BYTES + CODE_BYTES,
@@ -101,7 +104,7 @@ export function limitsByAuthor(given: Partial<ObjectLimits>): {
   return { limits: { ...OBJECT_LIMITS, ...set }, deployedLimits: { ...HIGHEST_OBJECT_LIMITS, ...set } }
 }
 
-/** Whether the code is above the default limit. */
+/** Whether the code has more than 64 KiB. */
 export function isLargeCode(source: string): boolean {
   // A character takes at most three bytes.
   return (
@@ -109,7 +112,7 @@ export function isLargeCode(source: string): boolean {
   )
 }
 
-/** Whether an object has code, and its code or its state is above the default limits. */
+/** Whether an object has code, and either that code is large or its state has more than 100 KiB. */
 export function isLargeObject(source: string | undefined, state: Uint8Array | undefined): boolean {
   return source !== undefined && ((state?.length ?? 0) > VALUE_BYTES || isLargeCode(source))
 }
@@ -122,7 +125,7 @@ export function codeTooLarge(source: string, { codeBytes: allowed }: ObjectLimit
   return { code: 'CODE_TOO_LARGE', message, details: { used, allowed } }
 }
 
-/** The limits of the sandbox for loading a small bundle: four times the usual ones. They depend on no setting, so stored code always loads. */
+/** The limits of the sandbox for loading a small bundle: four times the sandbox's defaults. They depend on no setting, so stored code always loads. */
 const BUNDLE_LIMITS = Object.freeze({
   sourceBytes: HIGHEST_OBJECT_LIMITS.codeBytes,
   loadInstructions: 400_000,
@@ -138,7 +141,7 @@ const LARGE_CODE_LIMITS = Object.freeze({
   loadMemoryBytes: 32_000_000
 })
 
-/** The limits of the sandbox for loading this code; undefined if the usual ones apply. */
+/** The limits of the sandbox for loading this code; undefined if its defaults apply. */
 export function codeLimits(source: string) {
   if (isLargeCode(source)) return LARGE_CODE_LIMITS
   return isBundle(source) ? BUNDLE_LIMITS : undefined
