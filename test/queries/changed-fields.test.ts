@@ -202,11 +202,13 @@ test('a count above a page has nothing that the upgrade hides', async (t) => {
   assert.deepEqual(await count(ONLY_PUBLIC), { count: PUBLIC.length - 2, unindexed: 1 })
 })
 
-test('a slow listing does not lower the count of an index that the deploy has left alone', async (t) => {
-  const { node } = await startLarge(t)
+test('a provisional count has nothing that the upgrade hides, although the trial has not seen that', async (t) => {
+  const { node, mark } = await startLarge(t)
+  await mark('refuse', ...OUTSIDE.slice(0, 8))
   t.mock.property(INDEX_LIMITS as { page: number }, 'page', 3)
   t.mock.property(LISTING, 'bytes', 1)
-  assert.deepEqual(await node.classes.countEntries('note', 'all'), { count: NOTES, isProvisional: true })
+  const { count, isProvisional } = await node.classes.countEntries('note', 'all')
+  assert.ok(isProvisional && count <= NOTES - 8, `${count}`)
 })
 
 /** Renames the key, and hides the private notes and those that are marked. */
@@ -250,6 +252,11 @@ test('if a listing takes too long, queries answer with what the node can vouch f
   await node.classes.call('note', hidden, 'mark', [''])
   await network.until(async () => (await idsOf(other, 5)).includes(hidden))
 
+  await using watch = other.classes.watchQuery('note', 'total')
+  const provisional = { value: PUBLIC.length, isProvisional: true }
+  await network.until(async () => (await count()).count === PUBLIC.length)
+  assert.deepEqual((await watch.next()).value, provisional)
+
   // A workflow waits for an exact result.
   const run = node.workflow('report', 'one')
   await run.start()
@@ -258,6 +265,7 @@ test('if a listing takes too long, queries answer with what the node can vouch f
   wait.mock.restore()
   assert.equal(await run.result(), PUBLIC.length)
   await network.until(async () => !(await count()).isProvisional)
+  assert.deepEqual((await watch.next()).value, { value: PUBLIC.length })
 })
 
 test('a class beyond the memory of a computed index answers in part, and with its stored entries', async (t) => {
@@ -337,11 +345,23 @@ test('a large class answers without more failed upgrades than the catalog names'
   assert.deepEqual(await node.classes.countEntries('note', 'all'), { count: NOTES, unindexed: 25 })
 })
 
-test('if the upgrade fails for most instances, no older function answers, and a rollback keeps the newer one', async (t) => {
+const READER = await classCode(`import { comet, indexes } from 'halley-dht/object'
+  export default class Reader {
+    static indexes = indexes({ all: { key: ['rank'] } })
+    rank = 0
+    static async list() { return (comet.queries('note') as any).list() }
+  }`)
+
+test('if the upgrade fails for most instances, results are provisional, and a rollback keeps the newer one', async (t) => {
   const { network, node, deploy, list, swept } = await start(t)
   await deploy(await note('isPrivate', `onUpgrade() { throw new Error('no') }`))
+  await node.classes.call('note', 'new', 'save', [22])
+  await node.classes.deploy('reader', { code: READER })
+  for (const name of ['note', 'reader']) {
+    const { value, isProvisional } = await node.classes.callQuery(name, 'list')
+    assert.deepEqual([value, isProvisional], [[{ rank: 22, isPrivate: false }], true], name)
+  }
   await node.classes.call('note', 'new', 'save', [1])
-  await assert.rejects(list(), { code: 'INDEX_BUILDING', message: /fails for most/ })
   await node.classes.rollback('note')
   assert.deepEqual(await list(), publicNotes({ isPrivate: false }))
   await deploy(RENAMED)

@@ -52,7 +52,7 @@ function start(t: TestContext, query: IndexQuery) {
       } catch (thrown) {
         error = thrown as Error
       }
-      const state = { ...(value && { value }), ...(error && { error }), isLoading: false }
+      const state = { ...(value && { value }), ...(error && { error }), ...world.marks, isLoading: false }
       if (last === JSON.stringify(state)) return
       last = JSON.stringify(state)
       show(state)
@@ -64,6 +64,7 @@ function start(t: TestContext, query: IndexQuery) {
   const world = {
     ...{ query, model, watches, refusal: undefined as Error | undefined, check: (_: string[]) => {} },
     state: undefined as unknown as LivePages<IndexItem>,
+    marks: {} as { isProvisional?: true },
     signOut() {},
     ids: () => world.state.items.map(({ id }) => id),
     set(id: string, fields?: Fields) {
@@ -177,6 +178,22 @@ test('the last item of a page stays while it moves to the only other page', asyn
   await [...world.watches][1]!()
   await world.settle()
   assert.deepEqual(world.ids(), ['i2', 'i0', 'i1'])
+})
+
+test('a list is provisional for as long as one of its pages is', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  const world = start(t, { limit: 2 })
+  world.fill(0, 6)
+  world.marks = { isProvisional: true }
+  world.check = () => assert.equal(world.state.isProvisional, true)
+  await world.settle()
+  await world.loadMore()
+  world.marks = {}
+  const [first] = world.watches
+  await first?.()
+  world.check = () => {}
+  await world.settle()
+  assert.deepEqual([world.state.isProvisional, world.ids().length], [undefined, 4])
 })
 
 test('a refusal hides the items, an outage keeps them, and outdated cursors begin the list again', async (t) => {

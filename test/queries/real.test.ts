@@ -4,19 +4,22 @@ import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
+import { isDeepStrictEqual } from 'node:util'
 import { readObject } from '@halley/aso'
 import { type Client, type ClientOptions, createClient, createUser } from '@halley/client'
 import { startGateway } from '@halley/gateway'
 import { METHOD_RUNS, type MethodRun } from '@halley/model'
 import { build } from 'esbuild'
 import type Lot from '../../examples/auction/lot.ts'
+import { keepLive, type Live } from '../../packages/interfaces/client/src/react/live.ts'
 import { prove } from '../../packages/interfaces/client/src/user.ts'
 import { NO_BROWSER, servePage, startBrowser } from '../../packages/interfaces/client/test/browser.ts'
 import { ask, bearer, fileOf } from '../../packages/interfaces/gateway/test/served.ts'
 import { IdentityProvider, inSeconds } from '../../packages/interfaces/library/test/identity-provider.ts'
 import { Nodes } from '../../packages/interfaces/library/test/ordered-nodes.ts'
 import { captured } from '../../packages/tools/cli/test/captured.ts'
-import { LIMIT_MS } from '../support/wait.ts'
+import { classCode } from '../support/class-code.ts'
+import { LIMIT_MS, until } from '../support/wait.ts'
 
 /** What the page of the test has. */
 declare const client: Client
@@ -203,5 +206,42 @@ test('queries', async (t) => {
       return undefined
     })
     assert.equal(seen, ends[0].getTime())
+  })
+
+  await t.test('every way in marks a provisional count, and a watch gets the complete one', async (t) => {
+    const deploy = async (onUpgrade: string) => {
+      const code = await classCode(`import { count, indexes } from 'halley-dht/object'
+      export default class Note {
+        static indexes = indexes({ all: { key: ['rank'] } })
+        rank = 0
+        static async none() { return count(Note, 'all', { where: { rank: 0 } }) }
+        save() { this.rank = 1 }
+        onUpgrade() { ${onUpgrade} }
+      }`)
+      await node.classes.deploy('note', { code })
+    }
+    await deploy('')
+    for (const id of ['a', 'b']) await node.classes.call('note', id, 'save')
+    await deploy("throw new Error('no')")
+    const { value, isProvisional } = await curl('POST /v1/queries/note/none', 'operator', '[]')
+    assert.deepEqual([value, isProvisional], [0, true])
+    const { err } = await captured('query', 'note', 'none', '--node', url, '--token', 'operator')
+    assert.match(err, /may miss some/)
+
+    const { none } = connect(t, { token: 'operator' }).queries('note')
+    let hook: Live<unknown> | undefined
+    const live = keepLive(none!, {
+      followsUser: true,
+      async run(show) {
+        for await (const state of none!.watch()) show(state)
+      }
+    })((state) => {
+      hook = state
+    })
+    t.after(live.stop)
+    await until(() => hook)
+    assert.deepEqual(hook, { value: 0, isProvisional: true, isLoading: false })
+    await deploy('')
+    await until(() => isDeepStrictEqual(hook, { value: 0, isLoading: false }))
   })
 })

@@ -67,7 +67,10 @@ export class Instances {
         return { ...watchOf(request), earlier: earlier && watchOf(earlier) }
       },
       initial: {},
-      decode: ({ value }) => ({ value: resultOf(value) }),
+      decode: ({ value, isProvisional }) => ({
+        value: resultOf(value),
+        ...(isProvisional === true && { isProvisional })
+      }),
       signal
     }) as AsyncGenerator<Watched<unknown>, void, void>
   }

@@ -81,7 +81,7 @@ export interface QueryPage<Class extends IndexedClass, Name extends IndexName<Cl
   readonly next?: string
   /** The page is not full, because it has scanned as many entries as one query may. `next` continues the scan. */
   readonly isPartial?: true
-  /** A deploy of a very large class is in progress, and this result may miss instances or their latest changes. */
+  /** This result may miss instances or their latest changes, because of a deploy. */
   readonly isProvisional?: true
   /** How many instances the index cannot hold, if any. `halley class status` names them. */
   readonly unindexed?: number

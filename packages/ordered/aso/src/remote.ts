@@ -34,14 +34,14 @@ export type RemoteMethod<M> = M extends (...args: infer Args) => infer Result
     }
   : never
 
-/** One result of a watched method. */
+/** One result of a watched method. That of a query function may be [provisional](../build/indexes.md#changing-an-indexed-field). */
 export type Watched<T> =
-  | { readonly value: T; readonly error?: undefined }
+  | { readonly value: T; readonly isProvisional?: true; readonly error?: undefined }
   /**
    * The method threw, or the instance cannot be reached. The watch continues. `value` is the last result, unless the method has thrown after
    * it read other instances.
    */
-  | { readonly value?: T; readonly error: Error & { readonly code: string } }
+  | { readonly value?: T; readonly isProvisional?: true; readonly error: Error & { readonly code: string } }
 
 /** A class whose type is not given. */
 export type AnyClass = Record<string, (...args: unknown[]) => unknown>

@@ -9,6 +9,8 @@ export type LiveError = Error & { readonly code?: string }
 export interface Live<T> {
   /** The latest result. It stays while there is an error, but not after its user has signed out, or if the method has thrown after it read other instances. */
   readonly value?: T
+  /** The result of a query function may miss instances, because of a deploy. The complete one follows. */
+  readonly isProvisional?: true
   /** What the method has thrown, or why it cannot be reached. The hook keeps trying. */
   readonly error?: LiveError
   /** There is neither a result nor an error yet. */
@@ -19,6 +21,7 @@ export const LOADING = { isLoading: true } as const
 
 interface Result<T> {
   readonly value?: T | undefined
+  readonly isProvisional?: true
   readonly error?: LiveError | undefined
 }
 
@@ -34,7 +37,7 @@ export function keepLive<T>(client: object, source: Source<T>): Subscription<Liv
   const jwts: Jwts | undefined = Reflect.get(client, JWTS)
   return (show) => {
     /** The last value, which is shown together with an error. */
-    let last: Pick<Live<T>, 'value'> = {}
+    let last: Pick<Live<T>, 'value' | 'isProvisional'> = {}
     let known = jwts?.latest
     let running = new AbortController()
     let failures = 0
@@ -46,10 +49,10 @@ export function keepLive<T>(client: object, source: Source<T>): Subscription<Liv
       isPaused = false
       const { signal } = running
       try {
-        await source.run(({ value, error }) => {
+        await source.run(({ value, error, isProvisional }) => {
           if (signal.aborted) return
           if (error === undefined) failures = 0
-          last = value === undefined ? {} : { value }
+          last = value === undefined ? {} : { value, ...(isProvisional && { isProvisional }) }
           show({ ...last, ...(error && { error }), isLoading: false })
         }, signal)
       } catch (thrown) {

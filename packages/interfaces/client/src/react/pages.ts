@@ -19,7 +19,7 @@ export interface Identified {
   readonly id: string
 }
 
-export interface LivePages<Item> {
+export interface LivePages<Item> extends Pick<Live<unknown>, 'isProvisional'> {
   /** The items of all pages that are loaded. They stay while the nodes cannot be reached, but not if the function throws. */
   readonly items: readonly Item[]
   /** What the function has thrown, or why it cannot be reached. The hook keeps trying. */
@@ -61,6 +61,7 @@ interface Part<Item> {
 
 interface Watched<Item> extends Part<Item> {
   hasNext: boolean
+  isProvisional: true | undefined
   error?: LiveError | undefined
   readonly watch: Watch
 }
@@ -117,22 +118,24 @@ export class PagedList<Item extends Identified> {
   // ── borders ──
 
   #replace(at: number, count: number, ...parts: Part<Item>[]): void {
+    const wasProvisional = this.#parts.slice(at, at + count).some((part) => part.isProvisional) || undefined
     const watched = parts.map((part) => {
       const { after, until } = part
       const cursor = until === undefined ? after || undefined : `${after}.${until}`
       let hadValue = false
-      const watch = this.#source(cursor, ({ value, error, isLoading }) => {
+      const watch = this.#source(cursor, ({ value, error, isLoading, isProvisional }) => {
         if (!this.#parts.includes(one)) return
         // A watch drops its value when the user changes, and that user's items must go with it.
         const isForgotten = isLoading || (error !== undefined && hadValue && value === undefined)
         hadValue = value !== undefined
+        one.isProvisional = isProvisional
         one.error = error ?? (isPage(value) ? undefined : notPage())
         if (isForgotten) this.#begin()
         else if (one.error === undefined) this.#receive(one, value as Page<Item>)
         else if (cursor !== undefined && isRefusedCursor(one.error)) this.#beginAgain()
         this.#publish()
       })
-      const one: Watched<Item> = { ...part, hasNext: until !== END, watch }
+      const one: Watched<Item> = { ...part, isProvisional: wasProvisional, hasNext: until !== END, watch }
       return one
     })
     for (const { watch } of this.#parts.splice(at, count, ...watched)) watch.stop()
@@ -198,6 +201,7 @@ export class PagedList<Item extends Identified> {
     this.#show({
       items: this.#shown,
       ...(error && !isRestarting && { error }),
+      ...(parts.some((part) => part.isProvisional) && { isProvisional: true }),
       isLoading: isRestarting || (isWaiting && parts.length === 1 && !error),
       isLoadingMore: isWaiting && parts.length > 1,
       hasMore: !refusal && (isWaiting ? parts.length > 1 : parts.at(-1)?.hasNext === true),

@@ -188,10 +188,11 @@ async function* resultsOf(watch: Watch, call: Call, signal: AbortSignal): AsyncG
   const options = { ...callerOptions(call, query), signal, ...(call.isVisitor() && { isVisitor: true }) }
   const results = watch(args, resultsAsJson(call, options))
   try {
-    for await (const { value = null, revision, error } of results) {
-      const body = { value: jsonWriterFor(call)(value), revision }
+    for await (const { value = null, revision, isProvisional, error } of results) {
+      const body = { value: jsonWriterFor(call)(value), revision, isProvisional }
+      // A client that reconnects with the tag of a provisional result must get the complete one, even if its value is the same.
       yield error === undefined
-        ? { tag: sha256(stringify(body.value)).slice(0, 24), body }
+        ? { tag: sha256(stringify(body.value) + (isProvisional ? '?' : '')).slice(0, 24), body }
         : { error: shown(error, call) }
     }
   } catch (error) {

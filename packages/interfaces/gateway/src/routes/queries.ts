@@ -23,6 +23,9 @@ import { PATCH } from './watching.ts'
 
 const FUNCTION = { class: 'name of the class', function: 'name of a query function' }
 
+const PROVISIONAL =
+  'present if the result [may miss instances](../build/indexes.md#changing-an-indexed-field)'
+
 const CALL: RouteDescription = {
   does: `Calls a [query function](../build/indexes.md) of a class. The body is a JSON array of the arguments, of at most ${PAYLOAD_BYTES} bytes; without a body there are none. An error that the function throws has the status 422, its own \`code\` and \`message\`, and its name as \`method\`.`,
   right: 'read',
@@ -37,7 +40,11 @@ const CALL: RouteDescription = {
   },
   assumedType: 'application/json',
   statuses: { 200: 'the function has run' },
-  answer: { value: 'the result; `null` if the function returned nothing', usage: WORK.usage },
+  answer: {
+    value: 'the result; `null` if the function returned nothing',
+    isProvisional: PROVISIONAL,
+    usage: WORK.usage
+  },
   errors: [
     'a body',
     'a class',
@@ -59,6 +66,7 @@ const WATCH: RouteDescription = {
   answer: {
     value: 'the result',
     patch: PATCH,
+    isProvisional: PROVISIONAL,
     error: 'in an event `error`: what the function threw, or why an index does not answer right now'
   },
   errors: ['a class', 'a method', 'a user who signs in', 'METHOD_WRITES', 'BUSY', 'JSON_INVALID'],
@@ -80,7 +88,7 @@ const STATUS: RouteDescription = {
 
 const REMARKS = {
   unindexed: 'present if the index cannot hold some instances: their number',
-  isProvisional: 'present if the result [may miss instances](../build/indexes.md#changing-an-indexed-field)'
+  isProvisional: PROVISIONAL
 }
 
 const COUNT: RouteDescription = {
@@ -156,8 +164,8 @@ async function callQuery(classes: Classes, call: Call): Promise<Answer> {
   const args = argumentsOf(call.body === undefined ? [] : jsonOf(call.body), query)
   try {
     const options = resultsAsJson(call, callerOptions(call, query))
-    const { value, usage } = await classes.callQuery(name, called, args, options)
-    return { status: 200, body: { value: jsonWriterFor(call)(value), usage } }
+    const { value, ...rest } = await classes.callQuery(name, called, args, options)
+    return { status: 200, body: { value: jsonWriterFor(call)(value), ...rest } }
   } catch (error) {
     throw shown(error, call)
   }

@@ -98,7 +98,7 @@ export interface Classes extends IndexReader, RoomCommands {
     queryFunction: string,
     args?: readonly (Value | undefined)[],
     options?: QueryOptions
-  ): Promise<Pick<CallResult, 'value' | 'usage'>>
+  ): Promise<Pick<CallResult, 'value' | 'usage'> & { readonly isProvisional?: true }>
   /**
    * Watches a query function.
    * @throws HalleyError CLASS_UNKNOWN, METHOD_UNKNOWN, ARGUMENTS_INVALID, …, in the loop

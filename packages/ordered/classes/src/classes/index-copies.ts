@@ -4,7 +4,8 @@
 // It does that for the whole class (computed-index.ts), or for the instances that a page returns (index-pages.ts). After the sweep of a
 // large class, it fetches only the instances that the sweep failed to upgrade.
 //
-// An instance whose upgrade fails is left out. If that is true of most, the query fails rather than return almost nothing.
+// An instance whose upgrade fails is left out. If that is true of most, the result is provisional. After a rollback, the newer query functions
+// answer instead (queries/queries.ts), because these instances still run the newer code.
 import { type IndexDefinition, Indexer } from '@halley/class-model'
 import { errorOf, HalleyError } from '@halley/local-client'
 import { type ClassVersion, type EncodedValue, type Failure, isTemporary, parseStub } from '@halley/model'
@@ -120,12 +121,17 @@ export class IndexCopies {
     }
     const computed = await this.#computed(reading)
     memory.isLarge ||= computed.instances >= LARGE_CLASS.instances
-    if (computed.later === undefined)
-      return computed.failing ?? ((computed.isProvisional && (await few())) || computed)
-    const latest = latestOf(record)
-    if (latest.hash === reader.hash || !Object.hasOwn(definitionsOf(latest), index)) return computed.later
-    const { failing } = await this.#computed({ ...reading, reader: latest })
-    return failing === undefined ? computed.later : computed
+    const { later, failing, isProvisional } = computed
+    if (later !== undefined) {
+      const latest = latestOf(record)
+      if (latest.hash === reader.hash || !Object.hasOwn(definitionsOf(latest), index)) return later
+      return (await this.#computed({ ...reading, reader: latest })).failing === undefined ? later : computed
+    }
+    if (failing === undefined) return (isProvisional && (await few())) || computed
+    const isRollback = record.versions.some(
+      (one) => one.hash === reader.hash && one.version < failing.version
+    )
+    return isRollback ? failing : { ...computed, isProvisional: true }
   }
 
   /** The index of only these instances, as their upgrades will leave them. @throws HalleyError */

@@ -115,11 +115,8 @@ async function countSpans(source: IndexSource, range: IndexRange, distrustsTrial
     for (const { answer } of found) count += answer.count
   }
   if (entriesOf && count <= INDEX_LIMITS.page) return countMatches(source, range)
-  const counted = { count, unindexed: answer.unindexed, correction }
-  if (!entriesOf || correction) return counted
-  const computed = await countSpans(source, range, true)
-  // Stored entries for which a trial vouches are closer to the truth than a listing that is unfinished or old.
-  return computed.correction?.isProvisional ? { ...counted, correction: computed.correction } : computed
+  if (entriesOf && !correction) return countSpans(source, range, true)
+  return { count, unindexed: answer.unindexed, correction }
 }
 
 async function countMatches(source: IndexSource, range: IndexRange): Promise<Counted> {

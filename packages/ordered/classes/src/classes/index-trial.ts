@@ -60,7 +60,7 @@ export async function tryIndexes(
     const misfits = misfitsOf({ ...reader, trial }, replaced)
     if (failed.length > 0)
       warnings.push(
-        `the upgrade fails for ${failed.length} of ${trial.instances + failed.length} instances that were tried, such as ${failed[0]}. Queries leave these out, or may fail if they are the majority; correct onUpgrade, or roll back`
+        `the upgrade fails for ${failed.length} of ${trial.instances + failed.length} instances that were tried, such as ${failed[0]}. Queries leave these out; correct onUpgrade, or roll back`
       )
     const until = after.percent < 100 ? 'while only a share is upgraded' : 'until all instances are upgraded'
     for (const [index, misfit] of isComplete && trial.instances < LARGE_CLASS.instances ? [] : misfits)

@@ -12,15 +12,7 @@ import {
   HalleyError,
   NO_PROVIDER
 } from '@halley/local-client'
-import {
-  type Caller,
-  decoderOf,
-  type EncodedValue,
-  markUndefined,
-  parseClassName,
-  sha256,
-  type Value
-} from '@halley/model'
+import { type Caller, decoderOf, markUndefined, parseClassName, sha256, type Value } from '@halley/model'
 import { usable } from '../calls/calls.ts'
 import { type InstanceReads, withdrawsValue } from '../calls/reads.ts'
 import type { Classes, QueryOptions, VersionView } from '../classes/api.ts'
@@ -37,6 +29,8 @@ import { type RunHost, type Watcher, Watches, type WatchesInit } from './watches
 const PERMANENT_ERRORS = /^(METHOD_WRITES|METHOD_UNKNOWN|ARGUMENTS_INVALID|CLASS_UNKNOWN)$/
 
 type Asked = Omit<FunctionCall, 'caller' | 'hidden'>
+
+type Success = Extract<Result, { value: unknown }>
 
 /** A run of one version of a function, and what it has met. */
 interface Attempt {
@@ -98,8 +92,7 @@ export class Queries {
     const functions = this.#catalog.records.get(className)?.queries
     if (functions !== undefined)
       tally?.called(className, functions, name, steady() - since, 'error' in result)
-    if ('value' in result)
-      return { value: decoderOf(options)(result.value, 'the result'), usage: result.usage }
+    if ('value' in result) return { ...decoded(result, decoderOf(options)), usage: result.usage }
     throw (result as { error: HalleyError }).error
   }
 
@@ -154,7 +147,7 @@ export class Queries {
     ended.addEventListener('abort', leave)
     if (options.jwt !== undefined) this.#signIn.follow(options.jwt, ended).catch(watcher.fail)
     try {
-      let value: EncodedValue | undefined
+      let last: Success | undefined
       let error: HalleyError | undefined
       while (!ended.aborted) {
         if (failure !== undefined) throw failure.error
@@ -169,17 +162,17 @@ export class Queries {
         const isKnown =
           'error' in result
             ? result.error.code === error?.code && result.error.message === error.message
-            : error === undefined && value !== undefined && Buffer.compare(value, result.value) === 0
+            : error === undefined && last !== undefined && isSameResult(last, result)
         if (isKnown) continue
         // The proof is checked again before each result, because a signature expires.
         this.#proven(asked, claimed)
         error = 'error' in result ? result.error : undefined
-        if ('value' in result) value = result.value
-        else if (withdrawsValue(result.error)) value = undefined
+        if ('value' in result) last = result
+        else if (withdrawsValue(result.error)) last = undefined
         else if (PERMANENT_ERRORS.test(result.error.code)) throw error
         yield error === undefined
-          ? { value: decode(value as EncodedValue, 'the result') }
-          : { ...(value && { value: decode(value, 'the result') }), error }
+          ? decoded(last as Success, decode)
+          : { ...(last && decoded(last, decode)), error }
       }
     } finally {
       left.abort()
@@ -295,19 +288,24 @@ export class Queries {
   }
 }
 
+function decoded({ value, isProvisional }: Success, decode: ReturnType<typeof decoderOf>) {
+  return { value: decode(value, 'the result'), ...(isProvisional && { isProvisional }) }
+}
+
+function isSameResult(a: Success, b: Success): boolean {
+  return a.isProvisional === b.isProvisional && Buffer.compare(a.value, b.value) === 0
+}
+
 /** The earlier version that may answer in place of this attempt. */
 function fallbackOf(record: ClassRecord, attempt: Attempt): VersionView | undefined {
   const { version: tried, refusal } = attempt
   if (refusal === undefined) return undefined
   const earlier = record.versions.filter(({ version }) => version < tried.version)
   const { index, error } = refusal
-  if (isBlocked(error)) {
-    const kept = earlier.find(({ version }) => version === error.details.version)
-    const isRollback = earlier.some(
-      ({ hash, version }) => hash === tried.hash && version < (kept?.version ?? 0)
+  if (isBlocked(error))
+    return earlier.find(
+      ({ version }) => error.details.failed !== undefined && version === error.details.version
     )
-    return isRollback && error.details.failed !== undefined ? kept : undefined
-  }
   // New code would misread the earlier index, which may have another order, other fields and other instances.
   const definitionIn = ({ indexes }: VersionView) => JSON.stringify(indexes?.[index])
   const other = earlier.findLast((version) => definitionIn(version) !== definitionIn(tried))

@@ -36,8 +36,10 @@ export async function readFor(
   }
   const caller = { id: self, object }
   const found = await run({ className: key, name: method, payload, caller, hidden: [], isRead: true }, host)
-  if ('value' in found)
-    return { result: { id, ok: true, answer: { value: found.value } }, isFleeting: found.isFleeting }
+  if ('value' in found) {
+    const { value, isFleeting, isProvisional } = found
+    return { result: { id, ok: true, answer: { value } }, isFleeting, isProvisional }
+  }
   // The result cannot be `needs`, because nothing about the caller was hidden from this run.
   const { error } = found as Extract<typeof found, { error: unknown }>
   return retryOf(error) === 'no' ? { ...rejected(error), isFleeting: true } : { outage: error }

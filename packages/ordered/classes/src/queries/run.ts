@@ -59,24 +59,26 @@ export interface Question {
   readonly range: IndexQuery
 }
 
-export type Answer = ({ readonly value: EncodedValue } | { readonly error: HalleyError }) & {
-  /** The query's price in milliseconds of CPU. */
-  readonly ms: number
-  /** It may change although its index does not. */
-  readonly isFleeting?: boolean
+/** The result of a function inherits these from its queries and reads. */
+interface Caveats {
+  /** The value may change although no index does, as when the function has read the clock. */
+  readonly isFleeting?: boolean | undefined
+  /** The value may miss instances (classes/computed-index.ts). */
   readonly isProvisional?: boolean | undefined
 }
 
-/** `isFleeting`: the value may change although no index does, as when the function has read the clock. `needs`: it has asked for what `hidden` withholds. */
+/** `ms`: the query's price in milliseconds of CPU. */
+export type Answer = ({ readonly value: EncodedValue } | { readonly error: HalleyError }) &
+  Caveats & { readonly ms: number }
+
+/** `needs`: the function has asked for what `hidden` withholds. */
 export type Result =
-  | { readonly value: EncodedValue; readonly usage: Usage; readonly isFleeting: boolean }
+  | ({ readonly value: EncodedValue; readonly usage: Usage } & Caveats)
   | { readonly error: HalleyError }
   | { readonly needs: readonly Personal[] }
 
 /** What a read has given. After an `outage` the function fails, whatever it catches. */
-export type ReadResult =
-  | { readonly result: CallResult; readonly isFleeting?: boolean }
-  | { readonly outage: HalleyError }
+export type ReadResult = ({ readonly result: CallResult } & Caveats) | { readonly outage: HalleyError }
 
 /** What a run gets from the call or the watch that it belongs to. */
 export interface Surroundings extends Pick<Invocation, 'source' | 'isDeployed' | 'time' | 'seed'> {
@@ -110,18 +112,30 @@ export async function runFunction(
     state
   }
   const failures: HalleyError[] = []
-  let hasFleeting = false
+  const inputs: Caveats[] = []
+  let reads = 0
+  let outage: HalleyError | undefined
   const resultOf = async (call: Call): Promise<CallResult> => {
     const { id } = call
     const question = questionOf(call, className, version)
     if (question === undefined) return { id, ok: false, failure: ONLY_QUERIES }
     const found = await answer(question)
-    hasFleeting ||= found.isFleeting === true
+    inputs.push({ isFleeting: found.isFleeting, isProvisional: found.isProvisional })
     if ('value' in found) return { id, ok: true, answer: { value: found.value } }
     failures.push(found.error)
     return { id, ok: false, failure: found.error }
   }
-  const reads = new RunReads(read)
+  const resultOfRead = async (call: ReadCall): Promise<CallResult> => {
+    const found = outage === undefined ? await read(call) : { outage }
+    reads++
+    if ('outage' in found) {
+      outage = found.outage
+      return { id: call.id, ok: false, failure: outage }
+    }
+    const { result, ...caveats } = found
+    inputs.push(caveats)
+    return result
+  }
   let outcome = await run(invocation)
   const hasAsked = 'chain' in outcome
   // The sandbox limits the number of calls, so this ends.
@@ -130,16 +144,16 @@ export async function runFunction(
       chain: outcome.chain,
       results: await Promise.all([
         ...outcome.calls.map(resultOf),
-        ...(outcome.reads ?? []).map(reads.resultOf)
+        ...(outcome.reads ?? []).map(resultOfRead)
       ]),
       invocation
     })
   charge(priceOf(invocation, outcome, 0).micros / 1_000)
 
-  if (reads.outage !== undefined) return { error: reads.outage }
+  if (outage !== undefined) return { error: outage }
   if (!outcome.ok) {
-    const error = afterReads(methodError(errorOf(outcome.failure), name), reads.count)
-    if (error.code === 'ACTIONS_EXCEEDED' && hasAsked && reads.count === 0) {
+    const error = afterReads(methodError(errorOf(outcome.failure), name), reads)
+    if (error.code === 'ACTIONS_EXCEEDED' && hasAsked && reads === 0) {
       const advice =
         'and each query is one. Ask for larger pages, or return "next" and let the client continue'
       return { error: new HalleyError('ACTIONS_EXCEEDED', `${error.message}, ${advice}`, error.details) }
@@ -160,31 +174,8 @@ export async function runFunction(
   if (needed.length > 0) return { needs: needed }
   // The sandbox reports the clock only for a run that has waited.
   const isFleeting =
-    !hasAsked || outcome.hasReadClock === true || failures.length > 0 || hasFleeting || reads.isFleeting
-  return { value, usage: outcome.usage, isFleeting }
-}
-
-/** The reads of one run. */
-class RunReads {
-  count = 0
-  isFleeting = false
-  outage: HalleyError | undefined
-  readonly #read: Surroundings['read']
-
-  constructor(read: Surroundings['read']) {
-    this.#read = read
-  }
-
-  readonly resultOf = async (call: ReadCall): Promise<CallResult> => {
-    const found = this.outage === undefined ? await this.#read(call) : { outage: this.outage }
-    this.count++
-    if ('outage' in found) {
-      this.outage = found.outage
-      return { id: call.id, ok: false, failure: found.outage }
-    }
-    this.isFleeting ||= found.isFleeting === true
-    return found.result
-  }
+    !hasAsked || outcome.hasReadClock === true || failures.length > 0 || inputs.some((one) => one.isFleeting)
+  return { value, usage: outcome.usage, isFleeting, isProvisional: inputs.some((one) => one.isProvisional) }
 }
 
 const REPLY = new FieldReader(['value', 'needs'])

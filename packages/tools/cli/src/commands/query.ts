@@ -26,6 +26,8 @@ import type { Command } from 'commander'
 import type { ClassView } from 'halley'
 import { watch } from './watch.ts'
 
+const PROVISIONAL = 'note: until the instances are upgraded, this result may miss some'
+
 export function addQuery(program: Command, terminal: Terminal): void {
   const command = program
     .command('query')
@@ -47,6 +49,7 @@ export function addQuery(program: Command, terminal: Terminal): void {
         }
         const { body } = await new Retries(options, terminal).ask({ method: 'POST', path, body: args })
         terminal.out(options.json ? JSON.stringify(body) : printable(JSON.stringify(body.value, null, 2)))
+        if (body.isProvisional) terminal.err(PROVISIONAL)
       }
     )
   example(
@@ -114,7 +117,7 @@ export function addIndex(program: Command, terminal: Terminal): void {
         query.set('filter', JSON.stringify(toJson(parsedValue(command, '--filter', options.filter))))
       const path = `/v1/indexes/${name}/${encodeURIComponent(index)}`
       const note = ({ unindexed, isProvisional }: Omit<IndexPage, 'items'>): void => {
-        if (isProvisional) terminal.err('note: until the instances are upgraded, this result may miss some')
+        if (isProvisional) terminal.err(PROVISIONAL)
         if (unindexed)
           terminal.err(
             `note: the index cannot hold ${plural(unindexed, 'instance')}; "halley index ${name}" says why`

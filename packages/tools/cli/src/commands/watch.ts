@@ -143,6 +143,7 @@ interface Change {
   readonly found?: boolean
   readonly revision?: number
   readonly value?: unknown
+  readonly isProvisional?: true
   readonly siblings?: readonly { readonly value: unknown }[]
   readonly error?: { readonly code: string; readonly message: string }
 }
@@ -151,7 +152,7 @@ function show(change: Change, json: boolean): string {
   const at = wallMs()
   if (json) return JSON.stringify({ at, ...change })
   const revision = change.revision === undefined ? '' : `revision ${change.revision}: `
-  return `${new Date(at).toISOString()} ${revision}${printableLine(textOf(change))}`
+  return `${new Date(at).toISOString()} ${revision}${change.isProvisional ? 'provisional: ' : ''}${printableLine(textOf(change))}`
 }
 
 function textOf({ found, value, siblings, error }: Change): string {

@@ -144,6 +144,7 @@ function Entries({ className, linkTo, index }: Props & { readonly index: Index }
           </ul>
         </div>
       )}
+      {page?.isProvisional && <p class="quiet">Until the instances are upgraded, this list may miss some.</p>}
       {page?.items.length === 0 && <p class="quiet">There are no such entries.</p>}
       {page?.items.length > 0 && (
         <div class="scroll">
