@@ -149,8 +149,16 @@ export class Objects {
   /**
    * An event arrives at its coordinator. It is answered exactly once: by `respond`, or by `ended` if no client waits for it.
    * @param after the id of its predecessor, a turn in progress
+   * @param receivedAt when its request reached this node
    */
-  arrive(id: number, request: TurnRequest, caller: Caller, now: Millis, after?: number): void {
+  arrive(
+    id: number,
+    request: TurnRequest,
+    caller: Caller,
+    now: Millis,
+    after?: number,
+    receivedAt = now
+  ): void {
     this.#now = now
     const isWritingCall = this.#writingMethods.has(request)
     const predecessor = after === undefined ? undefined : this.#turns.get(after)
@@ -165,6 +173,7 @@ export class Objects {
       id,
       request,
       caller,
+      receivedAt,
       startedAt: now,
       options: this.#init.options,
       target: 'instance' in request ? undefined : this.#init.classOf?.(request.key),
@@ -689,7 +698,7 @@ export class Objects {
     // A turn that runs again may have permission already. A pause of the process voids that permission: the client may have given up since.
     if ((turn.pauses ?? this.#pauses) !== this.#pauses) turn.permitted = false
     const mayPredatePause =
-      edits.length > 0 && !isBackground(turn.request) && turn.startedAt < this.#resumedAt + BACKLOG_MS
+      edits.length > 0 && !isBackground(turn.request) && turn.receivedAt < this.#resumedAt + BACKLOG_MS
     if (turn.permitted !== true && (mayPredatePause || needsPermission(turn.facts as EventFacts, edits)))
       this.#askPermission(turn)
     else this.#write(turn, turn.commit)

@@ -86,6 +86,8 @@ export interface Turn {
   /** Who is charged for the storage that the event adds, if it is a visitor's call. */
   readonly visitor?: string | undefined
   readonly startedAt: Millis
+  /** When its request reached this node. It may have waited since, for a lock or for an earlier attempt. */
+  readonly receivedAt: Millis
   readonly options: EventFacts['options']
   /** The latest version of the key's class. It is looked up once, so that all steps see the same version. */
   readonly target: EventFacts['target']

@@ -75,6 +75,7 @@ const WRITES_REMEMBERED = 1_000
 interface OpenTurn {
   readonly requester: Requester
   readonly request: ClientRequest
+  readonly receivedAt: Millis
   /** The side effect that the turn has begun. A network call cannot be taken back. `recalled`: it is a retry, answered with an earlier attempt's response. */
   effect: 'none' | 'write' | 'call' | 'recalled'
 }
@@ -128,7 +129,7 @@ export class Coordinator {
     const failure = declines(via === 'direct' || 'ownCopy' in request)
     if (failure !== undefined) return answer(client, { ok: false, failure })
     const turn = nextTurn()
-    this.#turns.set(turn, { requester: { client }, request, effect: 'none' })
+    this.#turns.set(turn, { requester: { client }, request, receivedAt: now(), effect: 'none' })
     if (via === 'local') this.repeats.arrive(turn, request, caller, now())
     else objects.arrive(turn, { ...request, restriction: 'no-side-effects' }, caller, now())
   }
@@ -149,6 +150,7 @@ export class Coordinator {
     this.#turns.set(turn, {
       requester: { peer: from, rpc: id, knows, quorum },
       request,
+      receivedAt: now(),
       effect: 'none'
     })
     if (mayWrite) {
@@ -193,7 +195,7 @@ export class Coordinator {
     const arrive = (decider?: NodeId): void => {
       if (decider !== undefined) return this.respond(turn, { ok: false, failure: redirectTo(decider) })
       this.permissions.running(turn)
-      objects.arrive(turn, request, caller, now(), after)
+      objects.arrive(turn, request, caller, now(), after, this.#turns.get(turn)?.receivedAt)
     }
     const need =
       'conditions' in request ? 'conditions' : caller.declined === undefined ? undefined : 'refused'

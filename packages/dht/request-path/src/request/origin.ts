@@ -397,10 +397,15 @@ export class Origin {
 
   // ── permitted ──
 
-  /** A node asks for permission to write. Only the node that is asked now gets it. */
+  /** A node asks for permission to write. Only the node that is asked now gets it, and only until the request times out. */
   permits(id: number, by: NodeId): boolean {
     const route = this.#routes.get(id)
     if (route === undefined || route.state === 'permitted' || route.asked !== by) return false
+    // After a pause of this node, the question may be handled before the overdue timeout.
+    if (this.#init.now() >= route.until) {
+      this.#timeOut(route)
+      return false
+    }
     if (++route.grants > 1) this.#init.broken('permission to write was granted twice')
     route.state = 'permitted'
     return true
