@@ -125,6 +125,19 @@ describe('a retry at the same coordinator', () => {
   })
 })
 
+it('a retry does not get the refusal of a late attempt that the next coordinator has written', () => {
+  const cluster = new Cluster('ABCD', {
+    handlers: ({ event }) => ({ decision: event === 'update' ? 'refuse' : 'accept', handlers: ['onUpdate'] })
+  })
+  const put = { op: 'put', key: 'k', code: 'written once' } as const
+  const caller = (elapsedMs: number): Caller => ({ id: 'D', attempt: { id: 'one', scope: '', elapsedMs } })
+  cluster.rest(100)
+  cluster.mute('D', 'A')
+  assert.equal(told(cluster.request('D', put, caller(0))), 'ok')
+  cluster.forge('D', 'A', { type: 'request', id: 1, request: put, caller: caller(0) })
+  assert.deepEqual(cluster.request('A', put, caller(cluster.now - 1_100)), UNKNOWN)
+})
+
 it('a retry that finds no room does not promise that nothing is written', () => {
   const cluster = new Cluster('ABCD', { storageBytes: 1_000 })
   const value = encodeValue('x'.repeat(600))

@@ -87,7 +87,7 @@ interface OpenRequest {
   effect?: 'write' | 'call'
   /** Set for a get in doubt. `acts`: its handler has tried to write or to call, and was stopped. Otherwise `reads`. */
   doubt?: 'reads' | 'acts'
-  /** For a write with conditions: whether it has read a recent write of another node, which may be this very request's. */
+  /** For a write: whether it has read a recent write of another node, which may be this very request's. */
   sawOtherWriter?: boolean
 }
 
@@ -175,7 +175,7 @@ export class Repeats {
     const entry = this.#byTurn.get(turn)
     if (entry === undefined) return undefined
     if (this.#wasOvertaken(entry, object.record, now)) return this.#outcomeUnknown()
-    if ('conditions' in entry.request) entry.sawOtherWriter = this.#hasOtherWriter(object.record, now, now)
+    if (!isGetOrCall(entry.request)) entry.sawOtherWriter = this.#hasOtherWriter(object.record, now, now)
     if (entry.firstSentAt === undefined || !this.#isInDoubt(entry.firstSentAt, object, now)) return undefined
     if (isGetOrCall(entry.request)) entry.doubt = 'reads'
     else if (!isIdempotent(entry.request, object.record)) return this.#outcomeUnknown()
@@ -269,17 +269,17 @@ function isFinal(
 ): boolean {
   if (effect === 'call') return true
   const code = response.ok ? '' : response.failure.code
-  const isRetry = firstSentAt !== undefined
-  // The origin may have moved on, and the next coordinator may have made the write. A retry has to consider that.
-  if (code === 'PRECONDITION_FAILED' && !isRetry && sawOtherWriter) return false
   if (NOTHING_STORED.has(code)) return !response.ok && response.failure.details?.outcome !== undefined
   if (effect === 'write') return true
   if (isGetOrCall(request)) {
     const hasRun = doubt !== 'acts' && (response.ok || code === 'HANDLER_THREW')
     return hasRun && request.instance !== undefined && (attempt.elapsedMs !== 0 || isFollowed === true)
   }
+  if (response.ok) return true
+  // The origin may have moved on, and the next coordinator may have made the write. A retry has to consider that.
+  if (firstSentAt === undefined && sawOtherWriter) return false
   // A failure due to a limit is not final, because another coordinator may have higher limits.
-  return response.ok || (Object.hasOwn(FAILURES, code) && !isTemporary(code) && !isLimit(response.failure))
+  return Object.hasOwn(FAILURES, code) && !isTemporary(code) && !isLimit(response.failure)
 }
 
 /**
