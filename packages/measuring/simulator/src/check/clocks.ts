@@ -31,10 +31,16 @@ export class Clocks {
    */
   latestTrusted(at: Millis): Millis {
     const trusted = this.#readingsUntil(at).flatMap((readings) => {
-      const median = readings.toSorted((a, b) => a - b)[readings.length >> 1] as Millis
+      const median = medianOf(readings)
       return readings.filter((reading) => reading < median + UNNOTICED_MS)
     })
     return Math.max(...trusted)
+  }
+
+  /** Whether the node's clock differs so much from most others at `at` that it runs no handlers (docs/build/timers.md, "Wrong clocks"). */
+  isWrong(node: NodeId, at: Millis): boolean {
+    const median = medianOf(this.#readingsUntil(at).at(-1) ?? [])
+    return Math.abs(this.earliest(node, at, at) - median) > UNNOTICED_MS
   }
 
   /** The earliest time that the node's clock showed between the two moments. */
@@ -59,4 +65,8 @@ export class Clocks {
   #endOf(index: number): Millis {
     return this.#periods[index + 1]?.from ?? Number.POSITIVE_INFINITY
   }
+}
+
+function medianOf(readings: readonly Millis[]): Millis {
+  return readings.toSorted((a, b) => a - b)[readings.length >> 1] as Millis
 }

@@ -85,7 +85,10 @@ export const merged: Checker = (story, plan) => {
   return plan.keys.flatMap(({ key, program }): Violation[] => {
     if (program === undefined || !MERGING.has(program) || lacksQuorum(story, plan, key)) return []
     if (live.some((node) => story.damages.has(`${node} ${key}`))) return []
-    return homesOf(story, plan, key).flatMap((node) => {
+    const homes = homesOf(story, plan, key)
+    // Only homes merge without a read, and one with a wrong clock runs no handler.
+    if (homes.every((node) => story.clocks.isWrong(node, story.healedAt))) return []
+    return homes.flatMap((node) => {
       const siblings = disks.get(key)?.get(node)?.siblings ?? []
       const states = siblings
         .filter(({ kind, code }) => kind === 'value' && code !== undefined)
