@@ -1,5 +1,5 @@
 // Faulty nodes. Each wraps a good node, and changes its inputs or outputs in one way. checkers.test.ts makes sure that a checker notices.
-import { type Deadline, encodeValue, type Message, type ObjectRecord } from '@halley/model'
+import { type Deadline, EMPTY_RECORD, encodeValue, type Message, type ObjectRecord } from '@halley/model'
 import { type Effect, type Input, Node } from '@halley/request-path'
 import type { Build } from '../src/world/host.ts'
 
@@ -46,6 +46,12 @@ export const dropsSiblings: Build = effects((effect) => {
   const { record } = effect.store
   const last: ObjectRecord = { ...record, siblings: record.siblings.slice(-1) }
   return [{ ...effect, store: { ...effect.store, record: last } }]
+})
+
+/** Answers the reads of other nodes as if it had no copy. */
+export const hidesCopies: Build = effects((effect) => {
+  if (effect.type !== 'message.send' || effect.message.type !== 'record') return [effect]
+  return [{ ...effect, message: { ...effect.message, record: EMPTY_RECORD } }]
 })
 
 /** Ignores the context of a put, so that the put supersedes nothing. */

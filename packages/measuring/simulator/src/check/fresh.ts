@@ -3,7 +3,7 @@
 // When a get begins, the version vector of each replica covers certain writes ("events"). The coordinator reads at least R replicas, and
 // its own copy. So the answer must cover every write that any R of those replicas would have reported. If quorums overlap and no other node
 // stood in for a replica, this implies what clients rely on: read-your-writes and monotonic reads. If the client's node sends its versions
-// along with the get, it counts as a replica that was read.
+// along with the get, it counts as a replica that was read. So does a replica that the client's node reads itself, to check the answer.
 //
 // A copy does not count if its node has since been away for longer than tombstones are kept (sleepers.ts).
 import type { Key, Millis, NodeId, ObjectRecord, VersionVector } from '@halley/model'
@@ -25,7 +25,7 @@ export const fresh: Checker = (story, plan) => {
   const before = new Map<number, Disks>()
   /** The latest record on each disk, by `node key`. */
   const latest = new Map<string, ObjectRecord>()
-  /** The nodes that a coordinator read, by `coordinator key`. */
+  /** The nodes that a node has read, by `reader key`. */
   const reads = new Map<string, { readonly at: Millis; readonly from: NodeId }[]>()
   const violations: Violation[] = []
   for (const event of only('stored', 'damaged', 'asked', 'sent', 'answered')) {
@@ -58,10 +58,15 @@ export const fresh: Checker = (story, plan) => {
       // A retry may get the answer to an earlier attempt.
       if (response.op !== 'get' || known === undefined || operation.isRetry) continue
       const { key } = operation.request
-      const during = (reads.get(`${response.coordinator} ${key}`) ?? []).filter(
-        ({ at }) => at >= operation.askedAt
-      )
+      const during = [response.coordinator, operation.node]
+        .flatMap((reader) => reads.get(`${reader} ${key}`) ?? [])
+        .filter(({ at }) => at >= operation.askedAt)
       const replicas = new Set([response.coordinator, ...during.map(({ from }) => from)])
+      const r = leastR(plan, key)
+      if (replicas.size < r) {
+        const message = `call ${event.call}, a get of ${key}, has read only ${[...replicas].join(' ')}, though R is ${r}`
+        violations.push({ check: 'fresh', message, at: event.at })
+      }
       // Entries that may have been pruned from the vectors do not count.
       const reported = new Map(
         [...known].map(([node, vector]) => [node, remembered(vector, response.context, plan)])
@@ -71,13 +76,7 @@ export const fresh: Checker = (story, plan) => {
       const heardAt = operation.askedAt + operation.stalledMs
       if (own !== undefined && absences.isFromBefore(own, response.coordinator, heardAt))
         reported.delete(response.coordinator)
-      const missing = missedEvent(
-        reported,
-        replicas,
-        response.coordinator,
-        leastR(plan, key),
-        response.context
-      )
+      const missing = missedEvent(reported, replicas, response.coordinator, r, response.context)
       if (missing === undefined) continue
       const message = `call ${event.call}, a get of ${key}, does not know ${missing}, which every quorum of ${[...replicas].join(' ')} knew before`
       violations.push({ check: 'fresh', message, at: event.at })
@@ -86,7 +85,7 @@ export const fresh: Checker = (story, plan) => {
   return violations
 }
 
-/** The read that this message causes, if any. `name` is `coordinator key`, and `from` is the node whose copy is read. */
+/** The read that this message causes, if any. `name` is `reader key`, and `from` is the node whose copy is read. */
 function readBy({ node, to, message }: TraceEvent & { type: 'sent' }) {
   if (message.type === 'read') return { name: `${node} ${message.key}`, from: to }
   if (message.type !== 'request' || message.knows === undefined) return undefined
@@ -113,9 +112,8 @@ function missedEvent(
   const own = known.get(coordinator) ?? NOTHING
   for (const actor of new Set(vectors.flatMap((vector) => Object.keys(vector)))) {
     const counters = vectors.map((vector) => vector[actor] ?? 0).sort((a, b) => a - b)
-    // Of two replicas, a quorum of two is both. So the answer covers what one of them knew.
-    const min = Math.max(0, Math.min(r - 1, counters.length - r))
-    const sure = Math.max(counters[min] ?? 0, own[actor] ?? 0)
+    // The stalest quorum consists of the R lowest counters, and reports the highest of those.
+    const sure = Math.max(counters[r - 1] ?? 0, own[actor] ?? 0)
     if ((context[actor] ?? 0) < sure) return `${actor}:${sure}`
   }
   return undefined
