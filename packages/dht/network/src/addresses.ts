@@ -1,15 +1,22 @@
 // Validates multiaddrs (libp2p's addresses, such as /ip4/10.0.0.1/tcp/4001) before libp2p uses them: those from operators, so that a mistake gives one clear
 // message, and those from peers.
+import { memoize } from '@halley/model'
 import type { PeerId, Transport } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { CODE_P2P, type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { messageOf, NetworkError } from './errors.ts'
 
+/**
+ * A cache of parsed addresses. A new peer's addresses are parsed a dozen times while it connects. Few are kept, because each may keep a pooled buffer alive.
+ * @throws Error if the address is invalid
+ */
+export const parsedAddress = memoize(64, (address: string) => multiaddr(address))
+
 /** @throws NetworkError BAD_MULTIADDR */
 export function parseAddress(address: string): Multiaddr {
   let parsed: Multiaddr
   try {
-    parsed = multiaddr(address.trim())
+    parsed = parsedAddress(address.trim())
   } catch (error) {
     throw badAddress(address, messageOf(error), error)
   }
@@ -124,7 +131,9 @@ const ADDRESS_CHARACTERS = 400
 export function isUsable(address: Multiaddr): boolean {
   try {
     const text = address.toString()
-    return text.length <= ADDRESS_CHARACTERS && /^[!-~]+$/.test(text) && parseAddress(text).equals(address)
+    if (text.length > ADDRESS_CHARACTERS || !/^[!-~]+$/.test(text)) return false
+    const parsed = parseAddress(text)
+    return parsed === address || parsed.equals(address)
   } catch {
     return false
   }

@@ -504,9 +504,13 @@ class Libp2pNetwork implements Network {
     return this.#gate.outdatedPeers()
   }
 
+  get cutOffFrom(): ReachView['cutOffFrom'] {
+    return this.#bridges.cutOffFrom
+  }
+
   reach(): ReachView {
     const upnp = this.#upnp?.state
-    const { cutOffFrom } = this.#bridges
+    const { cutOffFrom } = this
     return {
       ...this.#reachability.view,
       relaying: this.#relay.view,
@@ -517,7 +521,7 @@ class Libp2pNetwork implements Network {
 
   neighbours(): ReturnType<Network['neighbours']> {
     return [...this.#roster.homes()].map(({ id, position }) => {
-      const { machine = machineOf(this.addresses()), metAs } = this.#roster.get(id) ?? {}
+      const { machine = machineOf(this.#reachability.directAddresses()), metAs } = this.#roster.get(id) ?? {}
       return { id, position, machine, metAs }
     })
   }

@@ -76,6 +76,8 @@ export interface Network {
 
   /** Whether others can dial this node, and what it relays. Absent for a network in memory. */
   reach?(): ReachView
+  /** The same as in `reach`, which is too dear for every health check. */
+  readonly cutOffFrom?: IpFamily | undefined
 
   /** Closes everything. Frames that were sent before get a moment to be written. No callback is called any more. May be called again. */
   stop(): Promise<void>

@@ -402,7 +402,8 @@ export class Gate {
       // A joining node cannot wait for the probe: until it has an id, it would admit nodes of two different clusters.
       if (comparison.adoptsId && !isOwnCluster) this.#adoptId(other, peerState)
       else if (peerState.isParticipant) this.#agreeOnId(connection, other)
-      this.#checkExclusion()
+      // A new peer has no vote until `enrol`.
+      if (peerState.isParticipant) this.#checkExclusion()
       if (own.quorum?.join() !== other.quorum?.join())
         this.#reportMismatch(connection, 'quorum', explainMismatch('quorum', own, other, nameOf(connection)))
     } finally {
@@ -542,6 +543,8 @@ export class Gate {
    * as shared only once the peer reports having it.
    */
   #agreeOnId(connection: Connection, other: Greeting): void {
+    const { id, isShared, maker } = this.#stored
+    if (id === other.id && isShared && maker !== undefined) return
     const own = this.#greeting(connection)
     if (!isSameCluster(own, other)) return
     if (hasOutdatedId(own, other)) this.#adoptId(other, this.#stateOf(connection))

@@ -7,8 +7,8 @@
 // Identify is still used with a peer that lacks this protocol, and if either node runs protocols of an embedding program, whose services may need all
 // that identify tells.
 import type { Connection, IdentifyResult, Stream } from '@libp2p/interface'
-import { CODE_P2P, multiaddr } from '@multiformats/multiaddr'
-import { withinLimit } from '../addresses.ts'
+import { CODE_P2P } from '@multiformats/multiaddr'
+import { parsedAddress, withinLimit } from '../addresses.ts'
 import { isUnsupportedProtocol } from '../errors.ts'
 import type { Host } from '../libp2p/host.ts'
 import { INTRODUCTION_PROTOCOL, isOwnProtocol } from '../protocol.ts'
@@ -124,7 +124,7 @@ function isTexts(value: unknown): value is string[] {
 /** A peer may have addresses of transports that this version of libp2p cannot parse. */
 function parsed(address: string) {
   try {
-    return [multiaddr(address)]
+    return [parsedAddress(address)]
   } catch {
     return []
   }

@@ -13,9 +13,15 @@ export const parsedPeerId = memoize(64, (id: string) => peerIdFromString(id))
 export function dialPeer(
   libp2p: Pick<Libp2p, 'dial'>,
   peer: PeerId,
-  options: AbortOptions
+  { signal }: AbortOptions
 ): Promise<Connection> {
-  // libp2p merges these two dials. The first keeps it running after an abort, and the second reports its result.
-  libp2p.dial(peer).catch(() => {})
-  return libp2p.dial(peer, options)
+  return new Promise((resolve, reject) => {
+    const giveUp = (): void => reject(signal?.reason)
+    if (signal?.aborted) giveUp()
+    signal?.addEventListener('abort', giveUp)
+    libp2p
+      .dial(peer)
+      .then(resolve, reject)
+      .finally(() => signal?.removeEventListener('abort', giveUp))
+  })
 }

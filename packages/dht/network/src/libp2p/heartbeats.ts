@@ -20,11 +20,14 @@ const MEASURED_EVERY = 4
 const BULK_BYTES = 64 * 1024
 
 export function sendHeartbeats(host: Libp2p, tuning: NetworkTuning): void {
+  let connections = 0
+  const isCrowded = (): boolean => connections > FEW_CONNECTIONS
+  host.addEventListener('connection:close', () => connections--)
   host.addEventListener('connection:open', ({ detail: connection }) => {
+    connections++
     const closed = new AbortController()
     connection.addEventListener('close', () => closed.abort(), { once: true })
     const giveUp = (error: unknown): void => hangUp(connection, `no answer to a ping: ${messageOf(error)}`)
-    const isCrowded = (): boolean => host.getConnections().length > FEW_CONNECTIONS
     beat(connection, tuning, isCrowded, closed.signal).catch(giveUp)
     // A connection with bulk data gets an early ping, because yamux widens its flow-control windows only once it knows the round trip. Other connections do
     // not, since each widening costs a message.

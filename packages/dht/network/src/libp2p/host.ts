@@ -180,7 +180,7 @@ export async function createHost(settings: HostSettings): Promise<Host> {
       // Exposes libp2p's upgrader, which turns a hole-punched stream into a connection (reach/punch.ts).
       upgrader: ({ upgrader }: { readonly upgrader: Upgrader }) => upgrader,
       // Every dial goes through the connection manager, whichever module asks for it (reach/bridges.ts).
-      connectionManager: ({ connectionManager }: Components) => connectionManager,
+      connectionManager: ({ connectionManager }: Components) => withLinearList(connectionManager),
       transportManager: ({ transportManager }: Components) => transportManager,
       // An introduction is reported like the result of identify (cluster/introduction.ts).
       events: ({ events }: Components) => events,
@@ -210,6 +210,18 @@ export async function startHost(host: Host, listen: readonly string[]): Promise<
     const address = listen.join(', ')
     throw new NetworkError('LISTEN_FAILED', `cannot listen on ${address}: ${refusal}`, { address }, error)
   }
+}
+
+/** libp2p copies its list of connections once for each peer while it builds it. Each new connection needs that list a dozen times. */
+function withLinearList(manager: Components['connectionManager']): Components['connectionManager'] {
+  const byPeer = manager.getConnectionsMap()
+  manager.getConnections = (peer) => {
+    if (peer != null) return byPeer.get(peer) ?? []
+    const all = []
+    for (const connections of byPeer.values()) for (const one of connections) all.push(one)
+    return all
+  }
+  return manager
 }
 
 /** Tells the peers when the program has added or removed a handler. Their topologies (listeners for a protocol's peers) would not learn of it otherwise. */

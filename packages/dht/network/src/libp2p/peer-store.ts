@@ -18,8 +18,8 @@ import {
   type PeerStore
 } from '@libp2p/interface'
 import { peerIdFromPublicKey, peerIdFromString } from '@libp2p/peer-id'
-import { CODE_P2P, type Multiaddr, multiaddr } from '@multiformats/multiaddr'
-import { isUsable, PEER_ADDRESSES } from '../addresses.ts'
+import { CODE_P2P, type Multiaddr } from '@multiformats/multiaddr'
+import { isUsable, PEER_ADDRESSES, parsedAddress } from '../addresses.ts'
 import type { NodeId } from '../port.ts'
 import type { Components } from './types.ts'
 
@@ -46,7 +46,7 @@ export function keepPeersInMemory({ peerStore, peerId, events }: Components): Pe
   function write(id: PeerId, base: Entry | undefined, data: PeerData, isAdded: boolean): Peer {
     const name = id.toString()
     const [before, entry] = [entries.get(name), changed(id, base ?? EMPTY, data, isAdded, name === self)]
-    if (before !== undefined && isDeepStrictEqual(before, entry)) return peerOf(id, before)
+    if (before !== undefined && isSame(before, entry)) return peerOf(id, before)
     entries.set(name, entry)
     const detail = { peer: peerOf(id, entry), ...(before && { previous: peerOf(id, before) }) }
     events.safeDispatchEvent(name === self ? 'self:peer:update' : 'peer:update', { detail })
@@ -95,7 +95,7 @@ function changed(id: PeerId, base: Entry, data: PeerData, isAdded: boolean, isSe
   return {
     ...base,
     ...((multiaddrs ?? addresses) && { addresses: withAddresses(id, kept.addresses, data, isSelf) }),
-    ...(protocols && { protocols: [...new Set([...kept.protocols, ...protocols])].sort() }),
+    ...(protocols && { protocols: withNames(kept.protocols, protocols) }),
     ...(metadata && { metadata: withValues(kept.metadata, metadata, (bytes) => new Uint8Array(bytes)) }),
     ...(tags && {
       tags: withValues(kept.tags, tags, ({ value = 0, ttl = Number.POSITIVE_INFINITY }) => ({
@@ -106,6 +106,19 @@ function changed(id: PeerId, base: Entry, data: PeerData, isAdded: boolean, isSe
     ...(peerRecordEnvelope && { envelope: new Uint8Array(peerRecordEnvelope) }),
     ...(id.type === 'RSA' && publicKey && { publicKey: new Uint8Array(publicKeyToProtobuf(publicKey)) })
   }
+}
+
+/** Most updates change nothing, and then keep the parts of the entry. */
+function isSame(a: Entry, b: Entry): boolean {
+  const parts = Object.keys(b) as (keyof Entry)[]
+  return (
+    parts.length === Object.keys(a).length &&
+    parts.every((part) => a[part] === b[part] || isDeepStrictEqual(a[part], b[part]))
+  )
+}
+
+function withNames(kept: readonly string[], names: readonly string[]): readonly string[] {
+  return names.every((name) => kept.includes(name)) ? kept : [...new Set([...kept, ...names])].sort()
 }
 
 /** Every answer in the overlay can add addresses to a peer. If there are too many, only those that the peer itself reported stay. */
@@ -141,7 +154,10 @@ function peerOf(id: PeerId, { addresses, protocols, metadata, tags, envelope, pu
   const lasting = [...tags].filter(([, { untilMs }]) => untilMs >= wallMs())
   return {
     id: publicKey === undefined ? id : peerIdFromPublicKey(publicKeyFromProtobuf(publicKey)),
-    addresses: Array.from(addresses, ([text, isCertified]) => ({ multiaddr: multiaddr(text), isCertified })),
+    addresses: Array.from(addresses, ([text, isCertified]) => ({
+      multiaddr: parsedAddress(text),
+      isCertified
+    })),
     protocols: [...protocols],
     metadata: new Map(metadata),
     tags: new Map(lasting.map(([name, { value }]) => [name, { value }])),

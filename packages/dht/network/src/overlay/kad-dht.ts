@@ -31,7 +31,16 @@ export const KAD_STREAMS = 64
 const NEVER_MS = 2 ** 31 - 1
 
 interface Internals {
-  readonly routingTable: Buckets
+  readonly routingTable: Buckets & {
+    /** Sorts the table's nodes every five seconds, and has libp2p redial the nearest. The redialer does that. */
+    closestPeerTagger: unknown
+    readonly kb: {
+      /** Whether a node may be added. */
+      verify(contact: { peerId: PeerId }): Promise<boolean>
+      /** Yields the nodes of a full bucket that make room. */
+      ping(): Iterable<never>
+    }
+  }
   readonly routingTableRefresh: { afterStart(): void }
 }
 
@@ -62,15 +71,9 @@ export function overlayDht(tuning: NetworkTuning, named: NamedNodes): (component
     querySelfInterval: NEVER_MS,
     // Otherwise searches for a peer would wait for the first self-query.
     allowQueryWithZeroPeers: true,
-    networkDialTimeout: fixed(timeoutMs),
-    pingNewContactTimeout: fixed(tuning.dialTimeoutMs),
-    pingOldContactTimeout: fixed(tuning.dialTimeoutMs)
+    networkDialTimeout: fixed(timeoutMs)
   })
   return (components) => {
-    const ping = async (peer: unknown): Promise<number> => {
-      if (table.wants((peer as PeerId).toString())) return 0
-      throw new Error('only Halley adds nodes to the routing table')
-    }
     const dht = withHandler(
       (inner) => {
         // This registrar ignores kad-dht's listener for new peers, so kad-dht does not try to add every peer that connects.
@@ -80,8 +83,7 @@ export function overlayDht(tuning: NetworkTuning, named: NamedNodes): (component
           isDialable: (...target) => manager.isDialable(...target),
           openStream: async (...target) => withCheckedResponse(await manager.openStream(...target))
         }
-        const replaced = { registrar, connectionManager, ping: { ping } }
-        return create(withParts(inner as Components & KadDHTComponents, replaced))
+        return create(withParts(inner as Components & KadDHTComponents, { registrar, connectionManager }))
       },
       () =>
         (stream, { remotePeer }) =>
@@ -90,6 +92,10 @@ export function overlayDht(tuning: NetworkTuning, named: NamedNodes): (component
     const { routingTable, routingTableRefresh } = dht as unknown as Internals
     const table = new RoutingTable(routingTable)
     routingTableRefresh.afterStart = () => {}
+    routingTable.closestPeerTagger = undefined
+    // Only Halley adds and removes nodes, so kad-dht need not ping any.
+    routingTable.kb.verify = async ({ peerId }) => table.wants(peerId.toString())
+    routingTable.kb.ping = () => []
     parts.set(dht, { table, ask: askOnOpenStreams(components, named, timeoutMs) })
     // The overlay stores no records, so it is kept out of libp2p's `contentRouting`. There, the embedding program's puts would seem to succeed.
     return Object.defineProperty(dht, contentRoutingSymbol, { value: undefined })

@@ -7,17 +7,17 @@
 
 import { nearestTo } from '@halley/membership'
 import type { PeerId } from '@libp2p/interface'
-import { multiaddr } from '@multiformats/multiaddr'
+import { parsedAddress } from '../addresses.ts'
 import type { NodeId } from '../port.ts'
 import type { RangeBound } from './address-ranges.ts'
 import { encodePeer } from './kad-messages.ts'
 import { nodePosition } from './nearest.ts'
 
-/** kad-dht's table. Before it adds a node it would ping it; kad-dht.ts replaces that ping with `RoutingTable.wants`. */
+/** kad-dht's table. Before it adds a node it would ping it; kad-dht.ts replaces that check with `RoutingTable.wants`. */
 export interface Buckets {
   add(peer: PeerId): Promise<void>
   remove(peer: PeerId): Promise<void>
-  addEventListener(name: 'peer:add' | 'peer:ping', listener: (event: CustomEvent<PeerId>) => void): void
+  addEventListener(name: 'peer:add', listener: (event: CustomEvent<PeerId>) => void): void
 }
 
 interface Entry {
@@ -36,8 +36,6 @@ export class RoutingTable {
 
   constructor(buckets: Buckets) {
     this.#buckets = buckets
-    // kad-dht would sort the nodes of these events every five seconds, and have libp2p redial the nearest. The redialer does that.
-    buckets.addEventListener('peer:ping', (event) => event.stopImmediatePropagation())
     buckets.addEventListener('peer:add', ({ detail }) => {
       const entry = this.#offered.get(detail.toString())
       if (entry !== undefined) this.#entries.set(entry.id, entry)
@@ -60,7 +58,7 @@ export class RoutingTable {
    */
   async add(peer: PeerId, addresses: readonly string[], farEnd: string): Promise<void> {
     const id = peer.toString()
-    const bytes = addresses.map((address) => multiaddr(address).bytes)
+    const bytes = addresses.map((address) => parsedAddress(address).bytes)
     const entry = { id, position: nodePosition(id), encoded: encodePeer(peer.toMultihash().bytes, bytes) }
     if (this.has(id)) return void this.#entries.set(id, entry)
     if (this.bound?.admit(id, farEnd) !== false) {

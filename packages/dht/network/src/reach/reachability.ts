@@ -76,7 +76,7 @@ export class Reachability {
   readonly #peers = new Map<Connection, IdentifyInfo>()
   #cachedEligible: Eligible | undefined
   #networks = new OwnNetworks()
-  /** Cache of `#directAddresses`. libp2p parses all addresses, and may list the machine's interfaces, each time that it is asked. */
+  /** Cache of `directAddresses`. libp2p parses all addresses, and may list the machine's interfaces, each time that it is asked. */
   #direct: readonly string[] | undefined
   #isBehindNat = false
   /** The port of the router that leads to this node (upnp.ts). */
@@ -113,7 +113,7 @@ export class Reachability {
       const isEarly = verdict === false && results.length < PEERS && this.#unasked().length > 0
       return isEarly && this.#eligible.areLocal ? undefined : verdict
     }
-    if (this.#directAddresses().length === 0) return false
+    if (this.directAddresses().length === 0) return false
     // No dial-back is possible behind a proxy, or with the embedding program's own transport, so an inbound connection is the proof. It must come from
     // another network, unless the operator has announced an address: connections through a proxy seem to be local.
     const isProof = ({ direction, remoteAddr }: Connection): boolean =>
@@ -363,7 +363,8 @@ export class Reachability {
     void this.#host.services.push.push()
   }
 
-  #directAddresses(): readonly string[] {
+  /** The addresses at which this node can be dialled without a relay. */
+  directAddresses(): readonly string[] {
     this.#direct ??= (this.#announced.length > 0 ? this.#announced.map(String) : this.addresses).filter(
       (address) => !isRelayed(address)
     )
@@ -373,7 +374,7 @@ export class Reachability {
   /** Where peers are asked to dial this node. TCP is preferred, because nodes of all versions can dial it. */
   #request(): DialBackRequest | undefined {
     if (this.#forwarded !== undefined) return this.#forwarded
-    const addresses = this.#directAddresses()
+    const addresses = this.directAddresses()
     const [port] = addresses.flatMap((address) => /\/tcp\/(\d+)(?:\/p2p\/|$)/.exec(address)?.[1] ?? [])
     if (port !== undefined) return { port: Number(port), isWebSocket: false }
     const webSocket = addresses.map(webSocketOf).find((endpoint) => endpoint?.isSecure === false)

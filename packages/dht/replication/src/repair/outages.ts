@@ -402,6 +402,7 @@ export class Outages {
 
   /** These nodes, without the volatile ones. */
   #durable(words: readonly Word[]): Word[] {
+    if (words.length === 0) return []
     const volatile = new Set([...this.#volatile.values()].map((id) => this.#words.peek(id)))
     return words.filter((word) => !volatile.has(word))
   }

@@ -375,8 +375,10 @@ export class EventMonitor {
 
   /** A counter's help text says what it counts, and then what to do. */
   #checkCounter(name: CounterName, snapshot: Snapshot, now: Millis): void {
+    const isGrowing = this.#growth([name], snapshot) > 0
+    if (!isGrowing && !this.#conditions.has(name)) return
     const [what = '', ...remedy] = COUNTERS[name].split('. ')
-    this.#track(name, this.#growth([name], snapshot) > 0, 0, now, {
+    this.#track(name, isGrowing, 0, now, {
       begins: () => ({
         level: 'warn',
         event: 'trouble',

@@ -258,7 +258,7 @@ export class Health {
       leaderless: node.leaderless,
       unavailable: this.#groups.unavailable,
       isExposed: node.groups !== undefined && isOpen(network),
-      cutOffFrom: network.reach?.().cutOffFrom
+      cutOffFrom: network.cutOffFrom
     }
   }
 }
