@@ -19,6 +19,7 @@ import {
   Contents,
   classOf,
   honoursPauses,
+  ignoring,
   type Line,
   levelOf,
   markedKeyOf
@@ -178,13 +179,9 @@ async function* pauseRollouts({ save }: Wanted, { classes, present }: Plan, retr
     const hasSpared = classes.some(({ view, scope }) => view.name === name && scope.spared.length > 0)
     if (!hasSpared || isPaused || save?.about.action !== 'deploy') continue
     if (!(await honoursPauses(retries))) return
-    try {
-      await retries.ask({ method: 'POST', path: classPath(name, 'pause') })
-      yield name
-    } catch (error) {
-      // The rollout has ended.
-      if (!(error instanceof CliError && error.code === 'REQUEST_INVALID')) throw error
-    }
+    // The node refuses if the rollout has ended.
+    const pausing = retries.ask({ method: 'POST', path: classPath(name, 'pause') })
+    if ((await pausing.catch(ignoring('REQUEST_INVALID'))) !== 'REQUEST_INVALID') yield name
   }
 }
 
@@ -201,13 +198,10 @@ async function checkRoom(lines: AsyncIterable<Line>, retries: Retries): Promise<
 
 /** The free space of all nodes. A node of an earlier release reports only its own. */
 async function disksOf(retries: Retries): Promise<Disks['disks']> {
-  try {
-    return ((await retries.ask({ method: 'GET', path: '/v1/disks' })).body as unknown as Disks).disks
-  } catch (error) {
-    if (!(error instanceof CliError && error.code === 'ROUTE_UNKNOWN')) throw error
-    const { disk }: Partial<Status> = (await retries.ask({ method: 'GET', path: '/v1/status' })).body
-    return disk === undefined ? [] : [{ node: 'the node', freeBytes: disk.freeBytes }]
-  }
+  const reply = await retries.ask({ method: 'GET', path: '/v1/disks' }).catch(ignoring('ROUTE_UNKNOWN'))
+  if (typeof reply === 'object') return (reply.body as unknown as Disks).disks
+  const { disk }: Partial<Status> = (await retries.ask({ method: 'GET', path: '/v1/status' })).body
+  return disk === undefined ? [] : [{ node: 'the node', freeBytes: disk.freeBytes }]
 }
 
 export async function confirm(

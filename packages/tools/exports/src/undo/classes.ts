@@ -157,14 +157,18 @@ export function deployedSource(retries: Retries, hash: string): Promise<string |
   })
 }
 
+/** Turns an error with one of these codes into that code. */
+export function ignoring(...codes: string[]): (error: CliError) => string {
+  return (error) => {
+    if (!codes.includes(error.code)) throw error
+    return error.code
+  }
+}
+
 /** The classes of the cluster. A node of a version without classes has none. */
 export async function deployedClasses(retries: Pick<Retries, 'ask'>): Promise<ClassView[]> {
-  try {
-    return (await retries.ask({ method: 'GET', path: '/v1/classes' })).body.classes as ClassView[]
-  } catch (error) {
-    if (error instanceof CliError && error.code === 'CLASSES_ABSENT') return []
-    throw error
-  }
+  const reply = await retries.ask({ method: 'GET', path: '/v1/classes' }).catch(ignoring('CLASSES_ABSENT'))
+  return typeof reply === 'string' ? [] : (reply.body.classes as ClassView[])
 }
 
 /** Whether a pause stops a rollout at all nodes. Those of 0.3.0 ignore it. */

@@ -1,11 +1,11 @@
 // Replaces and deletes the objects of an undo, without overwriting a write that was acknowledged meanwhile. The hold (hold.ts) stops neither
 // deletions nor objects without a class. So each replacement has a condition: an instance must not have been deleted since the start of the undo,
 // and any other object must not have changed.
-import { type CliError, matchQuery, objectPath, Retries, type Terminal } from '@halley/cli-kit'
+import { matchQuery, objectPath, Retries, type Terminal } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
 import { bareKey, isOrdered, isOwned } from '@halley/model'
 import { isRowsPart, type StoreOptions, storeObjects } from '../import/store-objects.ts'
-import { type Contents, deployedClasses, type Line, markedKeyOf, renumbered } from './classes.ts'
+import { type Contents, deployedClasses, ignoring, type Line, markedKeyOf, renumbered } from './classes.ts'
 import type { Plan } from './plan.ts'
 import { instancesOf, isInstanceOf, LISTING_MS } from './scope.ts'
 
@@ -95,14 +95,6 @@ async function erase(
   )
   await retries.ask({ method: 'DELETE', path }).catch(ignoring('NOT_FOUND', 'PRECONDITION_FAILED'))
   return true
-}
-
-/** Turns an error with one of these codes into that code. */
-function ignoring(...codes: string[]): (error: CliError) => string {
-  return (error) => {
-    if (!codes.includes(error.code)) throw error
-    return error.code
-  }
 }
 
 async function forEach(keys: readonly string[], work: (key: string) => Promise<void>): Promise<void> {

@@ -26,7 +26,7 @@ import { type Command, Option } from 'commander'
 import type { ClassView, Status } from 'halley'
 import { Collector, type Part } from '../export/collect.ts'
 import { openOutput } from '../export/write.ts'
-import { CATALOG_KEY, classOf, deployedClasses, markedKeyOf, sourceHashOf } from './classes.ts'
+import { CATALOG_KEY, classOf, deployedClasses, ignoring, markedKeyOf, sourceHashOf } from './classes.ts'
 import {
   type ClassCode,
   linksSince,
@@ -78,15 +78,10 @@ const KEPT = 10
 /** Up to so many keys are fetched one by one, instead of reading all objects. */
 const FEW_KEYS = 1_000
 
-function savesOption(): Option {
-  return new Option('--saves <folder>', 'folder of the saves for halley undo')
-    .default('.halley/saves')
-    .env('HALLEY_SAVES')
-}
-
 export function withSaveOptions(command: Command): Command {
+  const saves = new Option('--saves <folder>', 'folder of the saves for halley undo')
   return command
-    .addOption(savesOption())
+    .addOption(saves.default('.halley/saves').env('HALLEY_SAVES'))
     .option('--no-save', 'save nothing first, so that halley undo cannot take this back')
 }
 
@@ -244,9 +239,7 @@ export async function digestOf(scope: Scope, isWanted: (key: string) => boolean,
     for (const line of lines)
       if ('key' in line && isWanted(markedKeyOf(line))) sum += BigInt(`0x${sha256(JSON.stringify(line))}`)
   }
-  await new Collector(retries, ordered, part).collect({ write }).catch((error: unknown) => {
-    if (!(error instanceof CliError && NEVER_SAVED.has(error.code))) throw error
-  })
+  await new Collector(retries, ordered, part).collect({ write }).catch(ignoring(...NEVER_SAVED))
   return sum
 }
 

@@ -41,8 +41,7 @@ async function classesToSave(all: readonly Compiled[], options: DeployOptions, r
   const [classes, code]: [ClassView[], ClassView[]] = [[], []]
   for (const one of all) {
     const view = present.find(({ name, state }) => name === one.name && state !== 'removing')
-    if (view === undefined) continue
-    if (isDeployed(one, view, options.percent)) continue
+    if (view === undefined || isDeployed(one, view, options.percent)) continue
     const list = (await hasOnUpgrade(one.code)) ? classes : code
     list.push(view)
   }
