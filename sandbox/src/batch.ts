@@ -71,6 +71,7 @@ export class BatchRun implements PlannedJob {
   #index = 0
   #work = 0
   #isOver = false
+  /** Caches the invocation of the next event. */
   #next: Invocation | undefined
   /** The most events to send to a worker. A job that ends early lowers it, so that the same events are not sent over and over. */
   #window = Number.POSITIVE_INFINITY
@@ -151,16 +152,13 @@ export class BatchRun implements PlannedJob {
   /** Passes a job's replies to the caller. If the caller rejects a change of state, the later replies are ignored, and their events run again. */
   #takeAll(answer: MachineReply, requests: readonly EventRequest[], workerId: WorkerId): void {
     // The worker was lost, and any of the events may be the cause. From now on each event gets a job of its own.
-    if (
-      requests.length > 1 &&
-      !answer.ok &&
-      answer.following === undefined &&
-      LOSSES.has(answer.error.code)
-    ) {
+    const isLost = !answer.ok && answer.following === undefined && LOSSES.has(answer.error.code)
+    if (isLost && requests.length > 1) {
       this.#window = 1
       return
     }
     const [start, before, first] = [this.#index, this.#message, requests[0]!]
+    // Whether the worker ran the next reply's event on the state that the caller has accepted.
     let isInStep = true
     for (const [at, reply] of [answer, ...(answer.following ?? [])].entries()) {
       const request = requests[at]!
@@ -176,7 +174,10 @@ export class BatchRun implements PlannedJob {
     if (this.#window > 1) this.#window = 2 * (this.#index - start)
   }
 
-  /** Handles an event that awaits a host call. Only a batch's first event may. @param isInStep whether the event has run on the right state */
+  /**
+   * Handles an event that awaits a host call. Only a batch's first event may, so any later one is discarded. That ends the batch, unless the event ran on
+   * a state that the caller has rejected (`isInStep` is false): on the right state it might not wait.
+   */
   #waits(
     reply: MachineReply,
     request: EventRequest,

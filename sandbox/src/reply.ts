@@ -4,7 +4,7 @@ import { decodeValue, ModelError, type Mutable, WARNING_PREFIX } from '@halley/m
 import type { Action, Batch, Call, Failed, Finished, Invocation } from './contract.ts'
 import { type Limits, MAXIMAL_LIMITS } from './limits.ts'
 import { MAX_TEXT } from './machine/bootstrap.ts'
-import { chainLost } from './machine/failures.ts'
+import { chainLost, NO_USAGE } from './machine/failures.ts'
 import { endOfMessage, messageAt, splitMessages } from './machine/frame.ts'
 import { handlerName } from './machine/handlers.ts'
 import { MODULE_NAME } from './machine/interpreter.ts'
@@ -96,6 +96,7 @@ const WITHOUT_LOCAL = [VERSION, 0, TAG.array, 3, TAG.object, 0]
 /** A fast path: most handlers return only a short primitive, without `local` or actions. Reading that needs no `ValueReader`. */
 function scalarReplyIn(frame: Uint8Array, { stateBytes }: Limits): Value | undefined | typeof NOT_SCALAR {
   const secondAt = endOfMessage(frame, 0)
+  // Ten times the bytes bound the reply's size, as in `within`. The frame must have no copies, and end with undefined for the actions.
   const isShort = 10 * (frame.length - secondAt) <= stateBytes
   if (!isShort || endOfMessage(frame, secondAt) !== frame.length || frame.at(-1) !== TAG.undefined)
     return NOT_SCALAR
@@ -125,7 +126,7 @@ function scalarAt(cursor: Cursor): Value | undefined | typeof NOT_SCALAR {
   }
 }
 
-/** Adds `local`, the reply and the actions. */
+/** Adds the items of the frame's second message, which must be read in order: `local`, the reply, the actions, and any data of `comet.answer`. */
 function withOutput(
   effects: Effects,
   frame: Uint8Array,
@@ -143,9 +144,10 @@ function withOutput(
     copiesAt === frame.length ? NO_COPIES : new Copies(frame.subarray(copiesAt), invocation.boxesKeys)
   const local = within(reader, 'local', stateBytes, localSize, invocation) as PlainObject
   const readReply = (from: ValueReader) => within(from, 'the reply', stateBytes, replySize, invocation)
+  const hasAnswerData = message.length > 3
   const mayBeLarge = second.length > SMALL_MESSAGE_BYTES
   const storedReply =
-    isStored && isAnswered && mayBeLarge && message.length <= 3
+    isStored && isAnswered && mayBeLarge && !hasAnswerData
       ? nextInCbor(reader, second, stateBytes)
       : undefined
   let answer = storedReply === undefined ? readReply(reader) : undefined
@@ -155,8 +157,7 @@ function withOutput(
       ? []
       : withData(raw, copies, ACTION_BYTES - reader.spent).map((action) => withOrigins(action, invocation))
   for (const warning of copies.warnings) actions.push({ type: 'log', text: WARNING_PREFIX + warning })
-  // The data of `comet.answer`.
-  if (message.length > 3) answer = copies.resolve(readReply(reader), readReply)
+  if (hasAnswerData) answer = copies.resolve(readReply(reader), readReply)
   if (effects.localChanged) effects.local = local
   if (isAnswered) effects.reply = answer
   effects.actions = effects.decision === 'refuse' ? actions.filter(({ type }) => type === 'log') : actions
@@ -194,6 +195,7 @@ function within(
 ): Value | undefined {
   const allowed = () => Math.max(limit, Math.min(granted(invocation), MAXIMAL_LIMITS.stateBytes))
   const value = reader.next(name, limit, allowed)
+  // The real size is at most ten times the reader's estimate, so a small value need not be measured.
   if (value === undefined || 10 * reader.spent <= limit) return value
   const used = encodedSize(value)
   if (used > limit && used > allowed()) throw new SizeError(name, used, allowed(), true)
@@ -411,5 +413,3 @@ export function rejected(error: unknown, usage = NO_USAGE, event?: EventType): F
   const code = error.code === 'VALUE_TOO_LARGE' ? error.code : 'VALUE_INVALID'
   return { ok: false, error: { code, message: error.message }, usage }
 }
-
-const NO_USAGE = { instructions: 0, steps: 0, memory: 0, microseconds: 0 }

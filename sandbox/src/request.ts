@@ -2,14 +2,13 @@
 // values, hashes the code, and turns the seed into a number.
 
 import { createHash } from 'node:crypto'
-import { interned } from '@halley/model'
+import { interned, type Mutable } from '@halley/model'
 import { LRUCache } from 'lru-cache'
 import type { CallResult, Coordinates, Invocation, SandboxEvent } from './contract.ts'
 import { type Limits, MAXIMAL_LIMITS, type RunLimits } from './limits.ts'
 import type { Running } from './machine/chains.ts'
 import { joinMessages } from './machine/frame.ts'
-import { CREATING_EVENTS, PURE_EVENTS } from './machine/handlers.ts'
-import { EVENT_TYPES } from './pool/jobs.ts'
+import { CREATING_EVENTS, EVENT_TYPES, PURE_EVENTS } from './machine/handlers.ts'
 import { rowChannel } from './rows.ts'
 import { encode, encodeParts, type Messages, type Part } from './values/encode.ts'
 import { encodedSize } from './values/size.ts'
@@ -68,10 +67,9 @@ function seedOf(seed: string): bigint {
 
 const HALVES = new DataView(new ArrayBuffer(8))
 
-/** A request that can still be changed: batch.ts sets `isStored` and `boxesKeys` afterwards. */
-type Draft = { -readonly [Field in keyof Running['request']]: Running['request'][Field] }
-
 /**
+ * The request is mutable, because batch.ts sets `isStored` and `boxesKeys` afterwards.
+ *
  * @param attemptBytes if it runs in the caller's thread: the most that each part may take. Coordinates are then encoded only if the
  * handler asks for them
  * @param stateMessage `[state]`, if the state is encoded already
@@ -84,7 +82,7 @@ export function requestOf(
   chain: number,
   attemptBytes?: number,
   stateMessage?: Uint8Array
-): Draft {
+): Mutable<Running['request']> {
   const { code, event, node } = invocation
   const { type, time, seed } = event
   if (!EVENT_TYPES.includes(type)) throw new RangeError(`there is no event of type ${type}`)
@@ -121,6 +119,7 @@ interface Input {
   readonly storedBytes: number
 }
 
+/** Writes the first two messages of the request's frame: the object and the event. machine/frame.ts lists their items. */
 function writeInvocation(
   messages: Messages,
   { invocation, stateMessage, maxBytes, storedBytes }: Input
@@ -142,12 +141,8 @@ function writeInvocation(
   const [first, second] = ARGUMENTS[type]
   messages.begin(7)
   messages.part('local', withholdLocal ? EMPTY : local, storedBytes)
-  writeArgument(
-    messages,
-    first,
-    event,
-    10 * (type === 'merge' || type === 'upgrade' ? storedBytes : maxBytes)
-  )
+  const holdsStates = type === 'merge' || type === 'upgrade'
+  writeArgument(messages, first, event, 10 * (holdsStates ? storedBytes : maxBytes))
   writeArgument(messages, second, event, maxBytes)
   messages.part('pure', PURE_EVENTS.has(type), maxBytes)
   messages.part("the caller's index", first === CALLER ? 1 : 2, maxBytes)

@@ -130,10 +130,7 @@ class MeteredSandbox implements Sandbox, BatchParts {
     return new Promise((resolve, reject) => {
       const hash = this.#hashes.of(invocation.code)
       const request = this.#request(invocation, hash)
-      if ('error' in request) {
-        resolve(request)
-        return
-      }
+      if ('error' in request) return resolve(request)
       const fairness = invocation.fairness ?? hash
       this.executor.run(request, fairness, (reply, workerId) => {
         try {
@@ -156,10 +153,7 @@ class MeteredSandbox implements Sandbox, BatchParts {
   resume(name: string, results: readonly CallResult[]): Promise<Outcome> {
     return new Promise((resolve, reject) => {
       const open = this.#chains.get(name)
-      if (open === undefined) {
-        resolve(lost())
-        return
-      }
+      if (open === undefined) return resolve(lost())
       const { begun, outstanding } = open
       const { inline } = begun
       const frame = checkedResults(results, outstanding, begun.request.limits)

@@ -55,6 +55,7 @@ export class Caches {
       this.#lent += lent
       const onReply: Job['answer'] = (reply, worker) => {
         this.#lent -= lent
+        // The run has put the heap back into the request if it has not changed it (kept-heap.ts).
         const after = cache.heap
           ? { hash: request.hash, heap: cache.heap }
           : changed(request.hash, entry, reply)

@@ -7,7 +7,7 @@
 // So the cost of an event depends on what it writes, and not on the size of the cache, as long as the same object runs again.
 import { CACHES, MARKED } from '../limits.ts'
 import { disarm, formatNumber } from '../machine/exhaustion.ts'
-import type { Images } from '../machine/image.ts'
+import { type Images, MARGIN } from '../machine/image.ts'
 import { call, type Interpreter, same } from '../machine/interpreter.ts'
 import type { InvocationError } from '../machine/outcome.ts'
 import type { Program } from '../machine/program.ts'
@@ -20,9 +20,6 @@ import {
   type Overwritten,
   wordsOf
 } from './kept-heap.ts'
-
-/** The allocator's header for the free space after the heap. */
-const MARGIN = 64
 
 export class Keeper {
   readonly #interpreter: Interpreter
@@ -47,6 +44,7 @@ export class Keeper {
     else {
       images.abandon(heap)
       if (!isHeld) {
+        // This only clears the dirty marks.
         images.takeWritten(heap.top)
         this.#copy(this.#whole(heap.top), heap.buffer, 'in')
       }
@@ -55,7 +53,10 @@ export class Keeper {
     return (heap ?? image).memory
   }
 
-  /** After a successful event. Returns what became of the heap, and an error if it has grown too large. */
+  /**
+   * After a successful event. Returns what became of the heap, and an error if it has grown too large. Without `cache` the heap stays as it was, and
+   * `cache: {}` drops it.
+   */
   end(
     program: Program,
     { heap, stamp, maxBytes: usual }: CacheRequest
@@ -98,6 +99,7 @@ export class Keeper {
   #collect(): number {
     const interpreter = this.#interpreter
     const { instance, bootstrap, undefinedValue, collectAt } = interpreter
+    // With a threshold of 0, the next object that is allocated starts a collection. `wrap` allocates one.
     instance.setWord(collectAt, 0)
     call(interpreter, bootstrap.wrap, undefinedValue, [undefinedValue])
     this.#handles.releaseAll()

@@ -8,7 +8,7 @@ export class Bounds {
   readonly limits: AttemptLimits
   readonly frameBytes: number
   readonly overheads: Overheads
-  // Caches the results of `lower`, because callers usually pass the same limits each time.
+  // Caches the results of `lower`, because callers usually pass the same limits each time. Lowered limits map to themselves.
   readonly #lowered = new WeakMap<RunLimits, RunLimits>()
 
   constructor({ limits, frameBytes }: { limits: AttemptLimits; frameBytes: number }, overheads: Overheads) {

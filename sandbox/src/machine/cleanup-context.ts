@@ -28,11 +28,8 @@ export class CleanupContext {
   /** Runs all pending jobs, each in its context. */
   runJobs(): void {
     const { instance, runtime, argumentsAt } = this.#interpreter
-    for (
-      let job = this.#word(this.#jobs + JOB.next);
-      job !== this.#jobs;
-      job = this.#word(this.#jobs + JOB.next)
-    ) {
+    const firstJob = () => this.#word(this.#jobs + JOB.next)
+    for (let job = firstJob(); job !== this.#jobs; job = firstJob()) {
       this.#noteQueued()
       this.#set(this.#isOfCleanup(job))
       this.#queuedByCleanup.delete(job)

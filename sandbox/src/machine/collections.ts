@@ -4,7 +4,7 @@
 //   in    the interpreter reads them as arrays (../values/collections.ts), and ../guest/collections.js replaces these
 //
 // Neither way runs any of the object's code.
-import { FIXED_LENGTH, TAG, UINT8_ARRAY, VERSION } from '../values/format.ts'
+import { FIXED_LENGTH, TAG, VERSION } from '../values/format.ts'
 import { Sink } from '../values/sink.ts'
 import { VALUE_DEPTH } from '../values/value.ts'
 import {
@@ -276,6 +276,7 @@ class Writer {
     }
   }
 
+  /** How a property refers to its name: an odd number holds an integer name, and an even one points into the message's table (../values/format.ts). */
   #name(atom: number): number {
     if (atom >= INTEGER_ATOM) return 2 * (atom - INTEGER_ATOM) + 1
     const known = this.#atoms.get(atom)
@@ -323,8 +324,7 @@ class Writer {
     if (isDetached || this.#word(buffer + BUFFER.max) !== FIXED_LENGTH) throw new Unsupported()
     const length = this.#word(object + OBJECT.third)
     this.#objectCount++
-    for (const field of [TAG.typedArray, UINT8_ARRAY, length, 0, TAG.buffer, length, FIXED_LENGTH])
-      body.unsigned(field)
+    body.uint8ArrayHead(length)
     this.#copy(this.#word(buffer + BUFFER.bytes) + this.#word(view + VIEW.offset), length)
   }
 }

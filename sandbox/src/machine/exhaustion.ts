@@ -55,6 +55,7 @@ export function explain(
   base: number
 ): InvocationError {
   const { meters } = instance
+  const { names, instructions, steps, memoryBytes } = budget
   const refused = meters.memoryRefused.value >>> 0
   if (stopped instanceof InvocationFailure) return stopped.error
   // V8's own stack overflowed. That takes precedence over any other exhausted budget.
@@ -62,31 +63,16 @@ export function explain(
   if (stopped instanceof ClockForbidden) return { code: 'HANDLER_THREW', message: clockForbidden(doing) }
   if (stopped instanceof HeapFull) {
     const message = `${doing} and its input need more than the ${formatNumber(instance.memory.length)} bytes that the interpreter has`
-    return { code: 'MEMORY_EXCEEDED', message, limit: budget.names.memory }
+    return { code: 'MEMORY_EXCEEDED', message, limit: names.memory }
   }
   if (refused > 0) {
-    return exceeded(
-      'MEMORY_EXCEEDED',
-      doing,
-      budget.names.memory,
-      meters.memory.value - base + refused,
-      budget.memoryBytes,
-      'bytes of memory'
-    )
+    const wanted = meters.memory.value - base + refused
+    return exceeded('MEMORY_EXCEEDED', doing, names.memory, wanted, memoryBytes, 'bytes of memory')
   }
-  if (meters.instructions.value < 0) {
-    return exceeded(
-      'INSTRUCTIONS_EXCEEDED',
-      doing,
-      budget.names.instructions,
-      budget.instructions,
-      budget.instructions,
-      'instructions'
-    )
-  }
-  if (meters.steps.value < 0) {
-    return exceeded('STEPS_EXCEEDED', doing, budget.names.steps, budget.steps, budget.steps, 'native steps')
-  }
+  if (meters.instructions.value < 0)
+    return exceeded('INSTRUCTIONS_EXCEEDED', doing, names.instructions, instructions, instructions)
+  if (meters.steps.value < 0)
+    return exceeded('STEPS_EXCEEDED', doing, names.steps, steps, steps, 'native steps')
   if (meters.stackLow.value >>> 0 < meters.stackLimit.value) return stackExceeded(doing, budget)
   if (stopped instanceof WebAssembly.RuntimeError || stopped instanceof InterpreterFault) {
     return { code: 'SANDBOX_FAULT', message: `${doing} made the interpreter fail: ${stopped.message}` }
@@ -104,9 +90,9 @@ function exceeded(
   limit: keyof Limits,
   used: number,
   allowed: number,
-  what: string
+  unit = 'instructions'
 ): InvocationError {
-  const message = `${doing} used ${formatNumber(used)} of ${formatNumber(allowed)} ${what}`
+  const message = `${doing} used ${formatNumber(used)} of ${formatNumber(allowed)} ${unit}`
   return { code, message, limit, used, allowed }
 }
 

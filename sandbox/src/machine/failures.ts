@@ -4,6 +4,9 @@ import { SizeError, VALUE_DEPTH, ValueError } from '../values/value.ts'
 import { formatNumber } from './exhaustion.ts'
 import { type InvocationError, InvocationFailure } from './outcome.ts'
 
+/** The usage of an invocation in which no code has run. */
+export const NO_USAGE = { instructions: 0, steps: 0, memory: 0, microseconds: 0 }
+
 export function sourceTooLarge(used: number, limits: Limits): InvocationError {
   return {
     code: 'CODE_INVALID',

@@ -51,11 +51,6 @@ export function footprint(interpreter: Interpreter, root: Pointer): Footprint | 
   }
 }
 
-/** Whether an object is an ordinary one. A Proxy is not: its traps would run the object's code. */
-export function isOrdinary({ instance: { view } }: Interpreter, object: Pointer): boolean {
-  return view.getUint32(view.getUint32(object, true) + OBJECT.flags, true) >>> 16 === CLASS.object
-}
-
 class Unsupported extends Error {}
 
 class Walk {
@@ -97,6 +92,7 @@ class Walk {
     }
   }
 
+  /** Reads a word, and adds it to the footprint. Callers that ignore the result only want it recorded. */
   #word(at: number): number {
     this.words.push(at >>> 2)
     return this.#view.getUint32(at, true)
@@ -138,7 +134,7 @@ class Walk {
         if ((flags & DENSE) === 0) throw new Unsupported()
         return this.#elements(at, properties, depth)
       case CLASS.uint8Array:
-        return this.#view8(at)
+        return this.#uint8Array(at)
       case CLASS.date:
         return new Date(this.value(at + OBJECT.first, depth) as number)
       case CLASS.map:
@@ -198,7 +194,7 @@ class Walk {
     return links
   }
 
-  #view8(at: number): Value {
+  #uint8Array(at: number): Value {
     const view = this.#word(at + OBJECT.first)
     this.#word(at + OBJECT.second)
     const length = this.#word(at + OBJECT.third)

@@ -55,8 +55,10 @@ const STATELESS_BYTES = NO_STATE.length
  * @param state the message `[state]`, or the whole message of the same object
  */
 export function withState(frame: Uint8Array, state: Uint8Array): Uint8Array {
+  // The offset of the array's length, which follows its tag.
   const lengthAt = bodyStart(state) + 1
   if (state[lengthAt] !== 1) return joinMessages(state, frame.subarray(endOfMessage(frame, 0)))
+  // `[state]` replaces the first bytes of `[undefined, node's id, node's address]`, and then gets that array's length.
   const joined = new Uint8Array(frame.length - STATELESS_BYTES + state.length)
   writeLength(joined, 0, endOfMessage(frame, 0) - 4 - STATELESS_BYTES + state.length)
   joined.set(state, 4)

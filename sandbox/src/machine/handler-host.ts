@@ -22,6 +22,7 @@ export class RunningHost implements HandlerHost {
     this.#interpreter = interpreter
     this.#meter = meter
     this.#running = running
+    // Only the program of a workflow keeps its code.
     this.run = program.code === undefined ? undefined : { code: program.code, meter }
   }
 

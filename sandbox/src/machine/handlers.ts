@@ -45,6 +45,8 @@ export const WITHOUT_HANDLER: Readonly<Record<EventType, Decision>> = {
   validate: 'refuse'
 }
 
+export const EVENT_TYPES = Object.keys(WITHOUT_HANDLER) as readonly EventType[]
+
 export interface HandlerResult {
   readonly decision: Decision
   readonly state: Pointer

@@ -114,12 +114,12 @@ export class Heap {
   }
 
   isArray(object: number): boolean {
-    return this.#word(object + OBJECT.flags) >>> 16 === CLASS.array
+    return this.classOf(object) === CLASS.array
   }
 
   /** Whether the object is an array or an ordinary object. */
   isContainer(object: number): boolean {
-    return this.#word(object + OBJECT.flags) >>> 16 === CLASS.object || this.isArray(object)
+    return this.classOf(object) === CLASS.object || this.isArray(object)
   }
 
   /** Whether the object has several references. Their count is its first word. */

@@ -35,10 +35,10 @@ const VERIFY_STEPS = 50_000
  */
 export function hostFunctions(interpreter: Interpreter): (id: number, operands: Pointer) => Pointer {
   const { host } = interpreter.instance
-  let [event, services] = [host.journal, servicesOf(interpreter)]
+  let [event, services] = [host.handler, servicesOf(interpreter)]
   return (id, operands) => {
-    // The services keep state for one event. A new `host.journal` shows that another event has begun.
-    if (host.journal !== event) [event, services] = [host.journal, servicesOf(interpreter)]
+    // The services keep state for one event. A new `host.handler` shows that another event has begun.
+    if (host.handler !== event) [event, services] = [host.handler, servicesOf(interpreter)]
     if (id === HOST.collate) return compare(interpreter, operands, services)
     spend(interpreter, id === HOST.verify ? VERIFY_STEPS + CALL_STEPS : CALL_STEPS)
     const read = readOperands(interpreter, operands)
@@ -60,7 +60,7 @@ function servicesOf(interpreter: Interpreter): Services {
     spend: charge,
     seed: () => turn?.seed ?? seedOf(interpreter),
     formatters: new Formatters(charge),
-    takeRejections: () => interpreter.instance.host.journal?.takeRejections() ?? [],
+    takeRejections: () => host.handler?.takeRejections() ?? [],
     nextDraw: () => turn && ++turn.draws,
     inCleanup: (isCleanup) => turn?.cleanup?.change(isCleanup) === true,
     takeTurn: (asked) => {
@@ -69,15 +69,15 @@ function servicesOf(interpreter: Interpreter): Services {
       turn = { ...asked, draws: 0 }
       const pause = runTurn(interpreter, turn, charge)
       turn = undefined
-      return pause ?? host.journal?.run?.meter.sliceSteps ?? null
+      return pause ?? host.handler?.run?.meter.sliceSteps ?? null
     },
-    beginEntry: (isReplay) => host.journal?.run?.meter.beginEntry(isReplay) === true
+    beginEntry: (isReplay) => host.handler?.run?.meter.beginEntry(isReplay) === true
   }
 }
 
 /**
  * Compares two strings with a collator, without copying them in a message, which would take ten times as long. Returns 0 if the caller has to
- * take the usual way: for other values, for an invalid locale, and where there is no clock, which is while loading and in merges.
+ * send a message after all: for other values, for an invalid locale, and where there is no clock, which is while loading and in merges.
  *
  * @param operands three values in a row: the collator's key, and the strings
  */

@@ -39,7 +39,7 @@ const STACK_BYTES = 5 * 1024 * 1024
 const RED_ZONE = 128
 
 /** The allocator's header for the free space after the highest chunk. */
-const MARGIN = 64
+export const MARGIN = 64
 
 /**
  * Pieces start and end at multiples of this. With 64 bytes a greeting's image takes 6.9 KB, with 256 it takes 13 KB, with
@@ -75,6 +75,7 @@ export class Images {
   #image: HeapImage
   /** Whether all writes since the last restore are marked. */
   #isMarked = false
+  /** The highest end that the heap has had. */
   #highest = 0
   /** How many times an image has been restored. */
   restores = 0
@@ -149,6 +150,7 @@ export class Images {
   /** The ranges below `top` that were written since the last restore or `takeWritten`, as pairs of start and end. The next restore copies everything. */
   takeWritten(top: number): number[] {
     const runs = this.#markedRuns(top, 0)
+    // Runs consist of whole blocks, so they are clipped to the static data, which lies below the table of marks, and to the heap.
     for (const [index, address] of runs.entries())
       runs[index] =
         address < MARKS.table
@@ -245,6 +247,7 @@ export class Images {
         if (memory[MARKS.table + block] === 0) continue
         const start = block << MARKS.shift
         const end = start + MARKS.blockBytes + MARKS.beyond
+        // A block that is close to the last run extends it.
         if (count > 0 && runs[count - 1]! + gap >= start) count--
         else runs[count++] = start
         runs[count++] = end
@@ -261,7 +264,8 @@ export class Images {
     return false
   }
 
-  // Materialises an image in `#active`, and marks where it differs from the previous one.
+  // Materialises an image in `#active`, and marks where it differs from the previous one. An image is a program's diff with at most one more on top. If
+  // the program stays the same, only the top diff is undone, from `#covered`.
   #write(image: HeapImage): void {
     if (image === this.#image) return
     const program = programOf(image)

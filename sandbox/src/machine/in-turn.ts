@@ -26,6 +26,7 @@ export function runInTurn(run: (request: MachineRequest) => MachineReply, job: M
         hasWritten ||= exchange.writes.length > 0
         return job.rows!({ ...exchange, event: index })
       })
+    // Undefined at index 0, whose event is the job itself.
     const event = following[index - 1]
     const frame = event && withState(event.frame, changed?.message ?? splitMessages(job.frame).first)
     const request = { ...first, ...event, frame: frame ?? job.frame, rows }
@@ -45,6 +46,7 @@ export function runInTurn(run: (request: MachineRequest) => MachineReply, job: M
   return { ...replies[0]!, following: replies.slice(1) }
 }
 
+/** The decisions that end a job: the object was created, replaced or deleted, or its handler is suspended. */
 const ENDING: ReadonlySet<string> = new Set(['accept', 'wait'])
 
 /** Drops the state in QuickJS's format from a reply. The caller needs only the CBOR of a state that a later event has replaced. */

@@ -26,7 +26,7 @@ export interface Instance {
   readonly stackPointer: WebAssembly.Global<'i32'>
   /** Function pointers to the counting allocator, for the interpreter's four-entry allocator table. */
   readonly allocator: readonly [malloc: number, free: number, realloc: number, size: number]
-  /** A function pointer that calls `host.journal.rejected`, for the interpreter's rejection tracker. */
+  /** A function pointer that calls `host.handler.rejected`, for the interpreter's rejection tracker. */
   readonly tracker: number
   readonly host: Host
 }
@@ -49,12 +49,12 @@ export interface Host {
   isShort: boolean
   /** Runs the host function with this id. Returns a pointer to a value, or 0 for undefined. */
   call: (context: number, id: number, operands: number) => number
-  /** Like `call`, for host functions that take a value. */
+  /** Serves the ids that `call` does not answer itself: the functions of host-functions.ts. */
   compute: (id: number, operand: number) => number
   /** In a turn of a workflow (turns.ts): takes the address of an error's stack as text, and returns that of the text to use. */
   rewriteStack: ((text: number) => number) | undefined
   /** Serves the running handler. Undefined while a module loads. */
-  journal: HandlerHost | undefined
+  handler: HandlerHost | undefined
 }
 
 /** Where the running handler's calls of `comet.rows`, log lines, copies and rejections go (handler-host.ts). */
@@ -112,7 +112,7 @@ export function instantiate(module: WebAssembly.Module, memoryBytes: number = HE
     call: () => 0,
     compute: () => 0,
     rewriteStack: undefined,
-    journal: undefined
+    handler: undefined
   }
   const imports = importsFor(module, memory, setWord, host)
   const { exports } = new WebAssembly.Instance(module, { [LAYOUT.importModule]: imports })
@@ -134,7 +134,7 @@ export function instantiate(module: WebAssembly.Module, memoryBytes: number = HE
       exports,
       TRACKER,
       (_context: number, promise: bigint, _reason: bigint, isHandled: number) =>
-        host.journal?.rejected(promise, isHandled !== 0)
+        host.handler?.rejected(promise, isHandled !== 0)
     ),
     host
   }

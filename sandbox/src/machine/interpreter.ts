@@ -49,8 +49,9 @@ const REJECTION_TRACKER = 160
 
 export function setUp(instance: Instance): Interpreter {
   const { native, host, allocator } = instance
-  // Math.random is seeded from the clock, so setting a known time lets us find its state in memory.
-  host.clock = 1_234_567
+  // Math.random is seeded from the clock, in microseconds, so setting a known time lets us find its state in memory.
+  const knownMs = 1_234_567
+  host.clock = knownMs
   growHeapOnce(instance)
   const runtime = native.newRuntime()
   allocator.forEach((pointer, index) => {
@@ -69,19 +70,16 @@ export function setUp(instance: Instance): Interpreter {
     nullValue: native.nullValue(),
     falseValue: native.falseValue(),
     argumentsAt: native.malloc(64),
-    randomAt: find(instance, context, [0x49_95_ff_58, 0], 'the state of Math.random'),
+    randomAt: find(instance, context, [1_000 * knownMs, 0], 'the state of Math.random'),
     collectAt: find(instance, runtime, [256 * 1024], 'the threshold of the garbage collector'),
     heap: new Heap(instance.view, runtime)
   }
   host.clock = undefined
   const bootstrap = runBootstrap(interpreter)
   const { heap } = interpreter
-  const collections = call(
-    interpreter,
-    evaluateOwn(interpreter, guestScript('collections')),
-    interpreter.undefinedValue,
-    []
-  )
+  const script = evaluateOwn(interpreter, guestScript('collections'))
+  const collections = call(interpreter, script, interpreter.undefinedValue, [])
+  // Both scripts give an array of prototypes. That of collections.js follows the function that builds maps and sets.
   const addresses = [bootstrap.prototypes, native.getIndex(context, collections, 1)].flatMap((pointer) => {
     const prototypes = heap.objectAt(pointer)
     return Array.from({ length: heap.countParts(prototypes) }, (_, index) =>
@@ -93,13 +91,8 @@ export function setUp(instance: Instance): Interpreter {
   const usual = heap.prototypeOf(ofCleanup)
   const at = find(instance, context, [usual, TYPE.object], 'the prototype of functions')
   const functionPrototype = { at, usual, ofCleanup }
-  return {
-    ...interpreter,
-    bootstrap,
-    buildCollections,
-    ordinaryPrototypes: [...addresses, 0],
-    functionPrototype
-  }
+  const ordinaryPrototypes = [...addresses, 0]
+  return { ...interpreter, bootstrap, buildCollections, ordinaryPrototypes, functionPrototype }
 }
 
 // Claims the whole heap once, so that the allocator's bookkeeping at its end is part of every image and never changes by growth.
@@ -131,7 +124,7 @@ function runBootstrap(
     switch (id) {
       case HOST.remaining:
         if (host.attempted) throw new AttemptEnded()
-        if (host.isShort && host.journal !== undefined) {
+        if (host.isShort && host.handler !== undefined) {
           meters.instructions.value = -1
           throw new WebAssembly.RuntimeError('the run has to start again with its own limits')
         }
@@ -144,14 +137,14 @@ function runBootstrap(
         host.coordinatesRead = true
         return deserialise(interpreter as Interpreter, coordinatesOf(host))
       case HOST.rows:
-        return host.journal?.rows(operands) ?? 0
+        return host.handler?.rows(operands) ?? 0
       case HOST.note:
-        host.journal?.log(operands)
+        host.handler?.log(operands)
         return 0
       case HOST.copy:
-        return host.journal === undefined ? 0 : native.newFloat64(callContext, host.journal.copy(operands))
+        return host.handler === undefined ? 0 : native.newFloat64(callContext, host.handler.copy(operands))
       case HOST.exempt:
-        host.journal?.exempt(EXEMPT_WORK[instance.view.getInt32(operands, true)])
+        host.handler?.exempt(EXEMPT_WORK[instance.view.getInt32(operands, true)])
         return 0
       case HOST.withholdLocal:
         throw new InvocationFailure(localWithheld())

@@ -58,6 +58,7 @@ export function checkedBytes(
     let loss = walk.lossOf(object, isStored, 0)
     if (loss?.isFatal === false) {
       strictness.warnings.push(`${describe(name, loss)}; use a plain object instead`)
+      // The walk has stopped at the warning, and a fatal loss or a URL may follow. A new walk passes over all warnings, and so reaches these.
       walk = new Walk(interpreter, strictness, walk.urls)
       loss = walk.lossOf(object, isStored, 0)
     }
@@ -85,16 +86,15 @@ interface Loss {
   readonly isFatal: boolean
 }
 
+const URL_KINDS = /^an instance of URL(?:SearchParams)?$/
 /** The sandbox's own classes that have nothing public to store. */
 const NEVER_CONVERTED =
   /^an instance of (?:CryptoKey|Request|Response|Headers|Blob|File|FormData|Abort(?:Signal|Controller)|(?:Read|Writ)ableStream|TransformStream|(?:DateTime|Number|RelativeTime|List)Format|Collator|PluralRules|Segmenter|Locale)$/
 
-/** What a prototype and its own prototypes define, apart from constructors. */
-type Members = readonly Property[]
-
 /** Decoding a property takes about 0.1 µs, besides its name. */
 export const PROPERTY_STEPS = 25
 
+/** A depth-first search for the first loss. In its methods, `object` is an address in the heap, and 0 stands for none. */
 class Walk {
   /** The text of each URL and URLSearchParams that the walk has met. */
   urls: Map<number, string> | undefined
@@ -103,8 +103,11 @@ class Walk {
   readonly #ordinary: readonly number[]
   readonly #self: number
   readonly #strictness: Strictness
+  /** Whether the event had no warning when the walk began. Otherwise the walk reports only fatal losses. */
+  readonly #mayWarn: boolean
+  /** The visited objects that have several references. */
   #shared: Set<number> | undefined
-  #members: Map<number, Members> | undefined
+  #members: Map<number, readonly Property[]> | undefined
   #kinds: Map<number, string> | undefined
 
   constructor(interpreter: Interpreter, strictness: Strictness, urls?: Walk['urls']) {
@@ -115,6 +118,7 @@ class Walk {
     this.#ordinary = ordinaryPrototypes
     this.#self = heap.objectAt(strictness.self)
     this.#strictness = strictness
+    this.#mayWarn = strictness.warnings.length === 0
   }
 
   lossOf(object: number, isStored: boolean, depth: number): Loss | undefined {
@@ -153,30 +157,41 @@ class Walk {
     return undefined
   }
 
+  /** What the instance itself would lose, apart from its parts. @param isSubclass whether it extends Date, Map or Set */
   #ownLoss(object: number, isStored: boolean, isSubclass: boolean): Loss | undefined {
-    const { isRun, warnings } = this.#strictness
-    const isFatal = isRun || isSubclass
+    const isAnyLossFatal = this.#strictness.isRun || isSubclass
     const kind = this.#kindOf(this.#heap.prototypeOf(object))
-    const text =
-      !isFatal && /^an instance of URL(?:SearchParams)?$/.test(kind) ? this.#textOf(object) : undefined
-    if (text !== undefined) {
-      this.urls ??= new Map()
-      this.urls.set(object, text)
+    if (!isAnyLossFatal && URL_KINDS.test(kind) && this.#recordUrl(object)) {
       const why = `is ${kind}, which becomes text`
-      return isStored && warnings.length === 0 ? { path: '', why, isFatal } : undefined
+      return isStored && this.#mayWarn ? { path: '', why, isFatal: false } : undefined
     }
-    const isBuiltIn = NEVER_CONVERTED.test(kind)
-    if (!isFatal && !isBuiltIn && warnings.length > 0) return undefined
+    const hasBuiltInName = NEVER_CONVERTED.test(kind)
+    // Reading the properties costs steps, so it is skipped if no loss could be reported.
+    if (!isAnyLossFatal && !hasBuiltInName && !this.#mayWarn) return undefined
     const own = this.#propertiesOf(object)
     const hasData = this.#heap.classOf(object) !== CLASS.object || own.some(({ isData }) => isData)
     const lost = this.#lostOf(object, own, hasData, isStored)
-    // The author's class may have the name of a built-in one.
-    const fails = isFatal || (isBuiltIn && !hasData)
-    if (lost === undefined || (!fails && warnings.length > 0)) return undefined
-    return { path: '', why: `is ${kind}, which ${fails ? 'would lose' : 'loses'} ${lost}`, isFatal: fails }
+    // An instance with data is of the author's own class, which only has the name of a built-in one.
+    const isFatal = isAnyLossFatal || (hasBuiltInName && !hasData)
+    if (lost === undefined || !(isFatal || this.#mayWarn)) return undefined
+    return { path: '', why: `is ${kind}, which ${isFatal ? 'would lose' : 'loses'} ${lost}`, isFatal }
   }
 
-  /** The text of a URL or URLSearchParams, from its private fields (../guest/web/url.js). Undefined for an author's class of the same name. */
+  /** Adds a URL or URLSearchParams to `urls`. Returns false for an author's class of the same name. */
+  #recordUrl(object: number): boolean {
+    const text = this.#textOf(object)
+    if (text === undefined) return false
+    this.urls ??= new Map()
+    this.urls.set(object, text)
+    return true
+  }
+
+  /**
+   * The text of a URL or URLSearchParams. The private fields that hold objects are identified by their order in ../guest/web/url.js: a URLSearchParams
+   * begins with the array `#pairs`, and a URL with `#parts`, followed by `#params` once `searchParams` has been used.
+   *
+   * @param isNested whether the object is a URL's `#params`, and so may not be a URL itself
+   */
   #textOf(object: number, isNested = false): string | undefined {
     const heap = this.#heap
     const [first, params] = this.#propertiesOf(object).filter(
@@ -214,7 +229,8 @@ class Walk {
     return !hasData && members.length > 0 ? 'all that it has, because it has no public fields' : undefined
   }
 
-  #membersOf(prototype: number): Members {
+  /** Some of the properties that instances inherit, apart from constructors. */
+  #membersOf(prototype: number): readonly Property[] {
     const heap = this.#heap
     this.#members ??= new Map()
     let members = this.#members.get(prototype)
@@ -240,6 +256,7 @@ class Walk {
     return properties
   }
 
+  /** How messages name an object with this prototype, such as "an instance of Money". */
   #kindOf(prototype: number): string {
     this.#kinds ??= new Map()
     const known = this.#kinds.get(prototype)

@@ -22,7 +22,7 @@ import { SizeError, type Value, ValueError } from '../values/value.ts'
 import { type Bounds, STRANGERS_BOUNDS } from './bounds.ts'
 import { type Chain, Chains, type Running } from './chains.ts'
 import { disarm } from './exhaustion.ts'
-import { chainLost, changeLost, pending, unreadable, valueFailure } from './failures.ts'
+import { chainLost, changeLost, NO_USAGE, pending, unreadable, valueFailure } from './failures.ts'
 import { endOfMessage, joinMessages, messageAt, splitMessages } from './frame.ts'
 import { type Hosted, RunningHost } from './handler-host.ts'
 import {
@@ -43,7 +43,7 @@ import { type InvocationError, InvocationFailure, type MachineReply, type Machin
 import { isRepeatable, Preparation } from './preparation.ts'
 import { changedInitial, type Program } from './program.ts'
 import { Programs } from './programs.ts'
-import { NO_USAGE, type Part, partOf, requests, results } from './results.ts'
+import { type Part, partOf, requests, results } from './results.ts'
 import { isCausedByProgram, settle, thrownError, withPosition } from './running.ts'
 import { States } from './states.ts'
 
@@ -145,6 +145,7 @@ export class Machine {
     return this.#attempt({ ...chain.running.request, frame }, bounds, true, chain)
   }
 
+  /** @param short the request, with its limits already lowered to the bounds */
   #attempt(short: Running['request'], bounds: Bounds, mayWait: boolean, chain?: Chain): Attempted {
     const started = steadyMs()
     const { host } = this.#instance
@@ -184,6 +185,7 @@ export class Machine {
   }
 
   #ended({ handlers }: Program, part: Part, meter: InvocationMeter, started: number): MachineReply {
+    // A keeper clears dirty marks, so on its machine the next restore has to copy everything.
     if (this.#keeper === undefined) this.#images.ended()
     part.handlers = handlers
     part.usage = meter.usage(started)
@@ -193,7 +195,7 @@ export class Machine {
   #stopped(stopped: unknown, handler: string, meter: InvocationMeter, started: number): MachineReply {
     const { inHandler } = meter
     // Describing the failure may run getters of the object.
-    this.#instance.host.journal = undefined
+    this.#instance.host.handler = undefined
     if (stopped instanceof InvocationFailure && stopped.used !== undefined) meter.loaded(stopped.used)
     const error = meter.explain(stopped, handler)
     const placed = inHandler ? withPosition(this.#interpreter, meter, error) : error
@@ -344,6 +346,7 @@ export class Machine {
       ...(part.stateChanged ? [{ before: object, after: first }] : []),
       ...(part.localChanged ? [{ before: event, after: splitMessages(second).first }] : [])
     ]
+    // The budget that a later event has for decoding. The test allows only a share of it, which leaves a margin.
     const allowedFor = ({ length }: Uint8Array) => INPUT.steps + INPUT.stepsPerByte * length
     for (const { before, after: written } of changed) {
       if (built <= allowedFor(written) / 4) continue
@@ -402,7 +405,7 @@ export class Machine {
     this.#journal = running.journal
     if (running.program.hasStandardStreams) meter.makeRoom(withRoomForStreams)
     if (running.program.hasMarks) meter.makeRoom(withRoomForMarks)
-    host.journal = new RunningHost(this.#interpreter, meter, running)
+    host.handler = new RunningHost(this.#interpreter, meter, running)
     host.clock = PURE_EVENTS.has(type) ? undefined : time
     host.isShort = limits.isShort === true
     host.clockRead = false

@@ -62,13 +62,8 @@ export class Machines {
 
   #createLarge(): Machine {
     const { stateImageBytes, builtBytes } = SANDBOX_LIMITS
-    return new Machine(
-      this.#module,
-      LARGE_IMAGES * this.#imageBytes,
-      stateImageBytes,
-      builtBytes,
-      HEAPS.large
-    )
+    const imageBytes = LARGE_IMAGES * this.#imageBytes
+    return new Machine(this.#module, imageBytes, stateImageBytes, builtBytes, HEAPS.large)
   }
 }
 

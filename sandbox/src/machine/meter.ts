@@ -164,9 +164,14 @@ export class InvocationMeter implements JournalMeter {
     this.#peak = before.memory
   }
 
-  /** Raises the limits. Call once, before the handler runs. An attempt or a short run (../pool/) keeps its own, and runs again if it exceeds them. */
+  /** Raises the limits. Call once, before the handler runs. A trial keeps its own. */
   makeRoom(raise: (limits: RunLimits) => RunLimits): void {
-    if (!this.#instance.host.attempted && !this.#limits.isShort) this.#limits = raise(this.#limits)
+    if (!this.#isTrial) this.#limits = raise(this.#limits)
+  }
+
+  /** Whether this is an attempt or a short run (../pool/). It only finds out whether the event is short, so it must stay short. A long event runs again. */
+  get #isTrial(): boolean {
+    return this.#instance.host.attempted || this.#limits.isShort === true
   }
 
   /**
@@ -261,32 +266,31 @@ export class InvocationMeter implements JournalMeter {
    * @param work that begins; undefined when it ends
    */
   exempt(work: 'check' | 'load' | undefined): void {
-    const { meters } = this.#instance
     this.#exemptions = Math.max(0, this.#exemptions + (work === undefined ? -1 : 1))
-    const saved = this.#saved
-    if (this.#limits.isDeployed !== true || (saved !== undefined) === this.#exemptions > 0) return
+    if (this.#limits.isDeployed !== true) return
+    // Only the outermost of nested exemptions changes the meters.
+    if (this.#saved === undefined && this.#exemptions > 0) this.#beginExempt(work === 'load')
+    else if (this.#saved !== undefined && this.#exemptions === 0) this.#endExempt(this.#saved)
+  }
+
+  #beginExempt(isLoad: boolean): void {
+    const { instructions, steps } = this.#instance.meters
+    const left = (limit: 'instructions' | 'steps') =>
+      Math.min(
+        this.#exemptSteps - this.#exempted,
+        isLoad ? this.#limits[limit] - this.#loads[limit] : MAX_INT32
+      )
+    const allowed = { instructions: left('instructions'), steps: left('steps') }
     const budget = this.#budget().steps
-    if (saved === undefined) {
-      const isLoad = work === 'load'
-      const left = (limit: 'instructions' | 'steps') =>
-        Math.min(
-          this.#exemptSteps - this.#exempted,
-          isLoad ? this.#limits[limit] - this.#loads[limit] : MAX_INT32
-        )
-      const allowed = { instructions: left('instructions'), steps: left('steps') }
-      this.#saved = {
-        instructions: meters.instructions.value,
-        steps: meters.steps.value,
-        budget,
-        isLoad,
-        allowed
-      }
-      meters.instructions.value = allowed.instructions
-      meters.steps.value = allowed.steps
-      return
-    }
+    this.#saved = { instructions: instructions.value, steps: steps.value, budget, isLoad, allowed }
+    instructions.value = allowed.instructions
+    steps.value = allowed.steps
+  }
+
+  #endExempt(saved: Exemption): void {
+    const { meters } = this.#instance
     // Rows that were read meanwhile have raised the handler's budget.
-    const more = budget - saved.budget
+    const more = this.#budget().steps - saved.budget
     const taken = saved.allowed.steps + more - meters.steps.value
     const instructions = saved.allowed.instructions - meters.instructions.value
     this.#exempted += Math.max(taken - more, instructions)
@@ -307,16 +311,17 @@ export class InvocationMeter implements JournalMeter {
     return memoryBytes > REPLAY.sliceBytes ? 0 : REPLAY.sliceSteps - Math.max(instructions, steps)
   }
 
-  /** A turn that may pause no more runs into the limits of its event, and so fails as any other. */
+  /** Undefined if the workflow's turn (turns.ts) should not pause now. One that may no longer pause runs into the limits of its event, and fails. */
   stepsAtPause(earlier: number): number | undefined {
-    const { isDeployed, isShort, steps: limit, memoryBytes } = this.#usualLimits
-    const { host, meters } = this.#instance
-    if (!isDeployed || isShort || host.attempted || earlier >= MARKED.entrySteps * limit) return undefined
+    const { isDeployed, steps: limit, memoryBytes } = this.#usualLimits
+    const { meters } = this.#instance
+    if (!isDeployed || this.#isTrial || earlier >= MARKED.entrySteps * limit) return undefined
     const { steps } = this.#spentSoFar()
     if (steps < Math.min(limit, MARKED.pauseAfterSteps) || !this.#isKeepable) return undefined
     return meters.memory.value - this.#base <= MARKED.memory * memoryBytes ? earlier + steps : undefined
   }
 
+  /** Whether the heap can be kept for the next event (../cache/keeper.ts). */
   get #isKeepable(): boolean {
     return this.#instance.meters.heapTop.value <= CACHES.highestAddress
   }
@@ -324,11 +329,10 @@ export class InvocationMeter implements JournalMeter {
   /** Raises the budgets for the next entry of the journal. Repeated calls cannot raise them without bound, because they stop when the slice is over. */
   beginEntry(isReplay: boolean): boolean {
     if (this.#limits.isDeployed !== true || this.#saved !== undefined || this.sliceSteps <= 0) return false
-    const { meters, host } = this.#instance
+    const { meters } = this.#instance
     const before = this.#budget()
     const room = isReplay ? roomForReplay(this.#limits) : this.#spentSoFar()
-    // A run that only tries whether the event is short must stay short.
-    this.#room = host.attempted || this.#limits.isShort ? { ...NO_ROOM, stackBytes: room.stackBytes } : room
+    this.#room = this.#isTrial ? { ...NO_ROOM, stackBytes: room.stackBytes } : room
     const after = this.#budget()
     this.#armed += after.steps - before.steps
     meters.steps.value += after.steps - before.steps
@@ -349,9 +353,9 @@ export class InvocationMeter implements JournalMeter {
     }
   }
 
-  /** The allowance for exempt work. A run that only tries whether the event is short must stay short. */
+  /** The allowance for exempt work. */
   get #exemptSteps(): number {
-    return this.#instance.host.attempted || this.#limits.isShort ? this.#limits.steps : EXEMPT_STEPS
+    return this.#isTrial ? this.#limits.steps : EXEMPT_STEPS
   }
 
   /** Allocated bytes above this level count as the handler's memory. */
@@ -406,6 +410,7 @@ export class InvocationMeter implements JournalMeter {
     const { meters } = this.#instance
     const { instructions, steps } = this.#budget()
     this.#used = {
+      // `#saved` is still set if the handler was stopped in the middle of exempt work.
       instructions: instructions - Math.max(0, this.#saved?.instructions ?? meters.instructions.value),
       steps: this.#saved
         ? this.#saved.allowed.steps - meters.steps.value

@@ -10,7 +10,7 @@ import { type PlainObject, SizeError, type Value, ValueError } from '../values/v
 import { type Globals, globalsFor } from '../web/globals.ts'
 import { arm, type Budget, disarm, explain, LARGEST_REMAINDER, LOAD_NAMES } from './exhaustion.ts'
 import { invalidValue } from './failures.ts'
-import { isOrdinary } from './footprint.ts'
+import { CLASS } from './heap.ts'
 import { hostFunctions } from './host-functions.ts'
 import type { HeapImage, Images } from './image.ts'
 import { AttemptEnded, ClockForbidden, type Instance, InterpreterFault } from './instance.ts'
@@ -68,7 +68,7 @@ export function loadProgram(interpreter: Interpreter, images: Images, code: stri
   // Compiling the streams library takes 20 ms, which is too long for an attempt in the caller's thread.
   if (hasStandardStreams && instance.host.attempted) throw new AttemptEnded()
   images.restore(images.base)
-  instance.host.journal = undefined
+  instance.host.handler = undefined
   // New host functions have paid for no Intl formatters yet, so each load pays for its own, as each event does.
   instance.host.compute = hostFunctions(interpreter)
   guardLocales(interpreter, code)
@@ -95,7 +95,7 @@ export function loadProgram(interpreter: Interpreter, images: Images, code: stri
   const described = describeProgram(interpreter, images, adopted, head, code)
   const isRun = isWorkflow(code)
   return {
-    number: next++,
+    number: nextNumber++,
     ...described,
     isRun,
     code: isRun ? code : undefined,
@@ -106,7 +106,7 @@ export function loadProgram(interpreter: Interpreter, images: Images, code: stri
   }
 }
 
-let next = 1
+let nextNumber = 1
 
 // Makes `toLocale…` and `localeCompare` refuse locales that they would ignore. Such a guard costs instructions on each call, and a sort makes thousands of
 // calls. So only code that may pass a locale gets one.
@@ -183,6 +183,7 @@ function placeOfTrap(interpreter: Interpreter, budget: Budget): Partial<Invocati
   return { stack, ...position(stack) }
 }
 
+/** Returns the array `[[data, names of handlers], the default export, handlers…]` (`adopt`, in bootstrap.ts). Its first item is called the head. */
 function evaluateAndAdopt(interpreter: Interpreter, code: string): Pointer {
   const { bootstrap, undefinedValue } = interpreter
   const namespace = settle(interpreter, evaluateModule(interpreter, code))
@@ -235,13 +236,14 @@ function describeProgram(
   head: Uint8Array,
   code: string
 ) {
-  const { instance, context, bootstrap, undefinedValue } = interpreter
+  const { instance, context, bootstrap, undefinedValue, heap } = interpreter
   const { native } = instance
   const { data, handlers } = readHead(head)
   const methods = new Map(handlers.map((name, index) => [name, native.getIndex(context, adopted, 2 + index)]))
   const exported = native.getIndex(context, adopted, 1)
-  // In `const cart = { … }`, handlers must find the state in `cart`, too. Modules that export a literal skip this copying.
-  if (!EXPORTS_A_LITERAL.test(code) && isOrdinary(interpreter, exported))
+  // In `const cart = { … }`, handlers must find the state in `cart`, too. Modules that export a literal skip this copying, and so does a Proxy,
+  // whose traps would run the object's code.
+  if (!EXPORTS_A_LITERAL.test(code) && heap.classOf(heap.objectAt(exported)) === CLASS.object)
     call(interpreter, bootstrap.bind, undefinedValue, [exported])
   const isWatched =
     head.length <= WATCHED_BYTES &&

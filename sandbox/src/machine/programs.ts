@@ -61,19 +61,19 @@ export class Programs {
 
   // Loads under exactly these limits, even if the code was loaded under others before, so the result is independent of earlier requests.
   #tryLoad(hash: string, code: string, limits: Limits): Program {
-    const attempt = `${hash} ${limits.loadInstructions} ${limits.loadSteps} ${limits.loadMemoryBytes} ${limits.stackBytes}`
-    const failure = this.#loadResults.get(attempt)
+    const key = `${hash} ${limits.loadInstructions} ${limits.loadSteps} ${limits.loadMemoryBytes} ${limits.stackBytes}`
+    const failure = this.#loadResults.get(key)
     if (failure !== undefined) throw failure
     const known = this.#programs.get(hash)
-    if (known !== undefined && this.#loadResults.has(attempt)) return known
+    if (known !== undefined && this.#loadResults.has(key)) return known
     this.#loads++
     try {
       const program = loadProgram(this.#interpreter, this.#images, code, limits)
       if (known === undefined) this.#keep(hash, program)
-      else this.#remember(attempt, undefined)
+      else this.#remember(key, undefined)
       return known ?? program
     } catch (error) {
-      if (error instanceof InvocationFailure) this.#remember(attempt, error)
+      if (error instanceof InvocationFailure) this.#remember(key, error)
       throw error
     }
   }
@@ -85,8 +85,8 @@ export class Programs {
     this.#evict(hash)
   }
 
-  #remember(attempt: string, failure: InvocationFailure | undefined): void {
-    this.#loadResults.set(attempt, failure)
+  #remember(key: string, failure: InvocationFailure | undefined): void {
+    this.#loadResults.set(key, failure)
     if (this.#loadResults.size <= SANDBOX_LIMITS.attempts) return
     this.#loadResults.delete(this.#loadResults.keys().next().value!)
   }

@@ -11,7 +11,7 @@ import { bodyStart, endOfNames, type Outline, outline } from '../values/outline.
 import { SizeError, sameValue } from '../values/value.ts'
 import { MAX_ACTIONS } from './bootstrap.ts'
 import type { Running } from './chains.ts'
-import { invalidValue, notPlain, valueFailure } from './failures.ts'
+import { invalidValue, NO_USAGE, notPlain, valueFailure } from './failures.ts'
 import { joinMessages } from './frame.ts'
 import { CREATING_EVENTS, type HandlerResult } from './handlers.ts'
 import { call, callOwn, type Interpreter, type Pointer, release, serialise } from './interpreter.ts'
@@ -76,8 +76,6 @@ export function partOf(
   }
 }
 
-export const NO_USAGE = { instructions: 0, steps: 0, memory: 0, microseconds: 0 }
-
 /** Encodes the host calls that the handler has made since this was last called. @throws InvocationFailure */
 export function requests(interpreter: Interpreter, meter: InvocationMeter, running: Running): Uint8Array {
   const { bootstrap, undefinedValue } = interpreter
@@ -103,6 +101,7 @@ const REST = [
   { name: 'the reply', isStored: false }
 ]
 const STATE_NAMES = ['the state']
+/** The fourth item is the data of `comet.answer`, which takes the place of the reply. */
 const REST_NAMES = ['local', 'the reply', 'the actions', 'the reply']
 const CALL_NAMES = Array.from({ length: MAX_ACTIONS }, (_, index) => `call ${index + 1}`)
 
@@ -184,6 +183,8 @@ class Writer {
 /**
  * Whether the first items of two messages are identical, in their bytes and property names. Both messages hold arrays of fewer than 128
  * items. Names are numbered in order of first use, so the first item's names come first.
+ *
+ * @param after the bytes suffice for a message with only one item; any other needs its outline
  */
 export function hasSameFirstItem(before: Uint8Array, after: Outline | Uint8Array): boolean {
   const bytes = after instanceof Uint8Array ? after : after.bytes

@@ -98,6 +98,7 @@ export class RowAccess {
     const message = encodeParts(parts).bytes
     if (interpreter.instance.host.attempted && message.length > ATTEMPT.limits.stateBytes)
       throw new AttemptEnded()
+    // Only a value that was read counts as input, which raises the handler's limits. An error or an empty result does not.
     if (found.length > 1 || found[0] === undefined) return deserialise(interpreter, message)
     return meter.receive(message, () => deserialise(interpreter, message))
   }

@@ -43,7 +43,7 @@ export interface Description {
 /** Describes a thrown value. The strings are built inside the interpreter, under the current budget. */
 export function describe(interpreter: Interpreter, thrown: Pointer): Description {
   const { bootstrap } = interpreter
-  const found = attempt(interpreter, bootstrap.describe, [thrown])
+  const found = textsFrom(interpreter, bootstrap.describe, [thrown])
   const [name = '', message = UNREADABLE, stack = '', code = ''] = found
   return {
     name,
@@ -72,7 +72,7 @@ export function stackAtTrap(interpreter: Interpreter, atProgramCounter: boolean)
     // The frame's program counter points past the current instruction, and the interpreter only updates it on a call.
     instance.setWord(frame + FRAME_PROGRAM_COUNTER, meters.programCounter.value + 1)
   }
-  const [stack = ''] = attempt(interpreter, bootstrap.stackAtTrap, [])
+  const [stack = ''] = textsFrom(interpreter, bootstrap.stackAtTrap, [])
   return ownLines(stack)
 }
 
@@ -82,7 +82,7 @@ const FRAME_PROGRAM_COUNTER = 28
 
 // Calls a bootstrap function that returns strings. The heap is restored before anything else runs, so it is harmless if the budget runs out
 // here, or if the interpreter crashes on its own inconsistent state.
-function attempt(interpreter: Interpreter, target: Pointer, operands: readonly Pointer[]): string[] {
+function textsFrom(interpreter: Interpreter, target: Pointer, operands: readonly Pointer[]): string[] {
   try {
     return readTexts(interpreter, call(interpreter, target, interpreter.undefinedValue, operands)) ?? []
   } catch (stopped) {
@@ -135,9 +135,7 @@ export function position(stack: string): { line: number; column: number } | unde
   return Number.isInteger(place.line) && Number.isInteger(place.column) ? place : undefined
 }
 
-// Errors of failed handlers, with the source position where it is known.
-
-/** A handler threw something. */
+/** The error of a handler that has thrown `value`, with the source position if it is known. */
 export function thrownError(
   interpreter: Interpreter,
   meter: InvocationMeter,

@@ -36,7 +36,7 @@ export function runTurn(
   const { instance, runtime, argumentsAt, randomAt } = interpreter
   const { host, native, memory } = instance
   const { clock } = host
-  const { code, meter } = host.journal?.run ?? {}
+  const { code, meter } = host.handler?.run ?? {}
   const continued = pause?.seed === seed ? pause : undefined
   seedStream(interpreter, { seed: continued?.random ?? hash('sha256', seed, 'buffer').readBigUInt64LE() })
   turn.draws = continued?.draws ?? 0

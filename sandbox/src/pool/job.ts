@@ -1,4 +1,5 @@
 // Types shared by the sandbox's worker pool and its threads: a job, which is one queued run of a handler, and the control messages.
+import { NO_USAGE } from '../machine/failures.ts'
 import type { ErrorCode, MachineReply, MachineRequest } from '../machine/outcome.ts'
 import type { RowExchange } from '../rows.ts'
 import type { RingEnds } from './ring.ts'
@@ -30,11 +31,7 @@ export interface Executor {
 
 /** The reply for a job that the pool itself fails, without a result from the interpreter. */
 export function failed(code: ErrorCode, message: string): MachineReply {
-  return {
-    ok: false,
-    error: { code, message },
-    usage: { instructions: 0, steps: 0, memory: 0, microseconds: 0 }
-  }
+  return { ok: false, error: { code, message }, usage: NO_USAGE }
 }
 
 export interface WorkerData {

@@ -4,23 +4,9 @@
 
 import { LRUCache } from 'lru-cache'
 import type { Limits } from '../limits.ts'
-import type { EventType, FollowingEvent, MachineRequest, RequestType } from '../machine/outcome.ts'
+import { EVENT_TYPES } from '../machine/handlers.ts'
+import type { FollowingEvent, MachineRequest, RequestType } from '../machine/outcome.ts'
 import { INLINE_BYTES, type RingEnds, RingReader, RingWriter } from './ring.ts'
-
-export const EVENT_TYPES: readonly EventType[] = [
-  'load',
-  'put',
-  'update',
-  'get',
-  'timer',
-  'merge',
-  'delete',
-  'select',
-  'upgrade',
-  'message',
-  'answer',
-  'validate'
-]
 
 const REQUEST_TYPES: readonly RequestType[] = [...EVENT_TYPES, 'resume', 'drop']
 
@@ -83,6 +69,7 @@ export class JobSender {
     dispose: (number) => this.#forgotten.push(number)
   })
   #forgotten: number[] = []
+  /** The next id for a source or a set of limits. No id is used twice with one worker. */
   #next = 1
 
   constructor(ends: RingEnds, sourceCharacters = SOURCE_CHARACTERS) {
@@ -106,7 +93,7 @@ export class JobSender {
     const known = this.#codes.get(request.hash)
     const code = known ?? this.#introduce(request)
     const knownLimits = this.#limits.get(limits)
-    const limitsNumber = knownLimits ?? this.#number()
+    const limitsNumber = knownLimits ?? this.#next++
     if (knownLimits === undefined) this.#limits.set(limits, limitsNumber)
     const inline = frame.length <= INLINE_BYTES
     const parcel = !inline || known === undefined || knownLimits === undefined || cache !== undefined
@@ -149,18 +136,13 @@ export class JobSender {
 
   #introduce({ hash, code: { length } }: MachineRequest): SentCode {
     const code = {
-      number: this.#number(),
+      number: this.#next++,
       characters: length,
       microseconds: UNKNOWN_MICROSECONDS,
       handlers: []
     }
     this.#codes.set(hash, code)
     return code
-  }
-
-  // A new id for a source or a set of limits. No id is used twice with one worker.
-  #number(): number {
-    return this.#next++
   }
 }
 

@@ -89,6 +89,8 @@ export class Lanes implements Executor {
         this.#suspended.set(request.chain, { workerId: workerId!, history: undefined })
       job.answer(reply, workerId)
     }
+    // The long lane is fair between groups of jobs. All objects that have run into their limits share one group, and any other job belongs to that of its
+    // code and its caller's address.
     const isEndless = this.#lengths.get(fairness)?.length === 'endless'
     this.#long.run({ ...job, answer }, isEndless ? 'endless' : `${request.hash} ${sourceOf(request.address)}`)
   }

@@ -15,7 +15,7 @@ export class Pool implements Executor {
   readonly #queue = new FairQueue<Job>(SANDBOX_LIMITS.queued, SANDBOX_LIMITS.queuedPerKey)
   readonly #createSlots: () => readonly Slot[]
   #slots: readonly Slot[] = []
-  /** The reason why the first workers could not be started, or undefined. */
+  /** Why the first workers could not be started, as the end of a message. Empty if they could. */
   #failure = ''
   #closed = false
 

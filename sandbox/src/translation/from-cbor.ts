@@ -4,7 +4,7 @@
 
 import { isUtf8 } from 'node:buffer'
 import { copyBytes } from '@halley/model'
-import { FIXED_LENGTH, TAG, UINT8_ARRAY, VERSION } from '../values/format.ts'
+import { TAG, VERSION } from '../values/format.ts'
 import { Sink } from '../values/sink.ts'
 import { BIGINT_BYTES, VALUE_DEPTH } from '../values/value.ts'
 import {
@@ -38,7 +38,7 @@ const names = new Sink()
 const body = new Sink()
 const head = new Sink()
 const float = new DataView(new ArrayBuffer(8))
-/** The table of names with which each translation begins. Translations never overlap, so they share it. */
+/** The table of names with which each translation begins. */
 const fewSlots = new Array<Name | undefined>(16)
 
 /** A name is looked for in at most this many slots, so that names which were chosen to collide cannot take quadratic time. */
@@ -118,6 +118,7 @@ class Translation {
     }
   }
 
+  /** Skips bytes, and returns where they start. */
   #take(count: number): number {
     const start = this.#at
     this.#at += count
@@ -172,13 +173,7 @@ class Translation {
 
   #bytes(length: number): void {
     const start = this.#take(length)
-    body.byte(TAG.typedArray)
-    body.byte(UINT8_ARRAY)
-    body.unsigned(length)
-    body.unsigned(0)
-    body.byte(TAG.buffer)
-    body.unsigned(length)
-    body.unsigned(FIXED_LENGTH)
+    body.uint8ArrayHead(length)
     copy(this.#cbor, start, this.#at, body)
   }
 
@@ -195,6 +190,7 @@ class Translation {
     for (let left = count; left > 0; left--) {
       const start = this.#take(this.#expect(MAJOR.text))
       const index = arrayIndex(this.#cbor, start, this.#at)
+      // JavaScript would reorder the properties unless the indices ascend and come first. After any other name, no index is high enough.
       if (index >= 0 && index <= lastIndex) throw UNUSUAL
       lastIndex = index < 0 ? MAX_INDEX : index
       if (index >= 0 && index <= MAX_INTEGER_NAME) body.unsigned(2 * index + 1)
@@ -307,6 +303,7 @@ class Translation {
 }
 
 function writeNumber(value: number): void {
+  // The same numbers are integers as in ../values/encode.ts.
   if ((value | 0) === value && value !== -0x80000000) {
     body.byte(TAG.integer)
     body.unsigned(((value << 1) ^ (value >> 31)) >>> 0)

@@ -71,7 +71,6 @@ const out = new Sink()
 const nameEnds = [0]
 /** A stack with two numbers for each property of the open objects: its rank, and where it starts in the output. */
 const properties: number[] = []
-/** Translations never overlap, so they share this list. */
 const starts: number[] = []
 const float = new DataView(new ArrayBuffer(4))
 
@@ -174,6 +173,7 @@ class Translation {
   #number(tag: number): number {
     if (tag === TAG.integer) {
       const zigzag = this.#unsigned()
+      // That is -2³¹, which `fromCbor` writes as a float.
       if (zigzag === 0xffffffff) this.isCanonical = false
       return (zigzag >>> 1) ^ -(zigzag & 1)
     }
@@ -221,6 +221,7 @@ class Translation {
     return this.#buffer
   }
 
+  /** Skips bytes, and returns where they start. */
   #take(count: number): number {
     const start = this.#at
     this.#at += count
@@ -267,6 +268,7 @@ class Translation {
     const head = out.length
     writeHead(out, MAJOR.map, count)
     const bottom = this.#top
+    // False if a property is undefined, or out of JavaScript's order.
     let isRegular = true
     for (let left = count, last = -1; left > 0; left--) {
       const start = out.length

@@ -16,6 +16,7 @@ export function withArrays(message: Uint8Array): { readonly bytes: Uint8Array; r
   function planOfParts(isNamed: boolean): readonly Value[] {
     let plan: Value[] | undefined
     for (let count = cursor.unsigned(), index = 0; index < count; index++) {
+      // An odd `name` holds an index, and an even one points into `names` (format.ts).
       const name = isNamed ? cursor.unsigned() : 2 * index + 1
       const tag = bytes[cursor.at]
       const inner = planOfNext()

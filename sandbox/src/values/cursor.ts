@@ -40,6 +40,7 @@ export class Cursor {
     return zigzag % 2 === 0 ? zigzag / 2 : -(zigzag + 1) / 2
   }
 
+  /** Skips bytes, and returns where they start. */
   take(count: number): number {
     const start = this.at
     if (start + count > this.bytes.length) throw new ValueError('the message', 'ends early')

@@ -9,7 +9,15 @@ import { Cursor } from './cursor.ts'
 import { FIXED_LENGTH, TAG, UINT8_ARRAY, VERSION } from './format.ts'
 import { type Path, showPath } from './path.ts'
 import { COLLECTION_TAG_BYTES } from './size.ts'
-import { BIGINT_BYTES, SizeError, setOwn, VALUE_DEPTH, type Value, ValueError } from './value.ts'
+import {
+  BIGINT_BYTES,
+  SizeError,
+  setOwn,
+  VALUE_DEPTH,
+  type Value,
+  ValueError,
+  wellFormedName
+} from './value.ts'
 
 /** An opened message: its bytes, its table of property names, and where its array's items begin. */
 export interface Message {
@@ -21,7 +29,7 @@ export interface Message {
 }
 
 /** Opens a message that is an array; its items are then read in order with a `ValueReader`. @param checkName throws for an invalid property name */
-export function openMessage(bytes: Uint8Array, checkName = wellFormed): Message {
+export function openMessage(bytes: Uint8Array, checkName = wellFormedName): Message {
   const cursor = new Cursor(bytes, 0)
   if (cursor.byte() !== VERSION) throw new ValueError('the message', 'has another version')
   const count = cursor.unsigned()
@@ -32,15 +40,6 @@ export function openMessage(bytes: Uint8Array, checkName = wellFormed): Message 
   if (cursor.byte() !== TAG.array) throw new ValueError('the message', 'is not an array')
   const length = cursor.unsigned()
   return { bytes, names, body: cursor.at, length }
-}
-
-// A lone surrogate would change the name as soon as it is written as UTF-8.
-function wellFormed(name: string): string {
-  if (name.isWellFormed()) return name
-  throw new ValueError(
-    `the property name ${JSON.stringify(name)}`,
-    'has half a surrogate pair, which no value may'
-  )
 }
 
 /** Where a reader is in a message, so that another one can take over. */
@@ -63,6 +62,7 @@ export class ValueReader {
   readonly #open = [true, true]
   #next = 1
   #spent = 0
+  // Reading stops beyond `#max` bytes, and errors name `#limit`. Both are the item's `maxBytes` until `#allowed` has been asked (see `next`).
   #max = 0
   #limit = 0
   #allowed: (() => number) | undefined
@@ -79,11 +79,6 @@ export class ValueReader {
   /** An estimate of the last item's size (size.ts), which is at least this and at most ten times this. Undefined properties count, too. */
   get spent(): number {
     return this.#spent
-  }
-
-  /** Where the next item starts. */
-  get at(): number {
-    return this.#cursor.at
   }
 
   get position(): Position {
@@ -264,19 +259,17 @@ export class ValueReader {
     const offset = cursor.unsigned()
     if (kind !== UINT8_ARRAY)
       throw this.#error('is a typed array other than Uint8Array, which is not a value')
-    const back = this.#enterBuffer()
+    const { size, back } = this.#enterBuffer()
     const start = cursor.at
     this.#spend(length)
     const value = new Uint8Array(cursor.bytes.subarray(start + offset, start + offset + length))
-    this.#cursor.at = back ?? start + this.#bufferLength
+    this.#cursor.at = back ?? start + size
     return value
   }
 
-  #bufferLength = 0
-
-  // A typed array's buffer is an object of its own and may be shared with an earlier typed array. Returns the offset at which to continue
-  // if the buffer is stored elsewhere.
-  #enterBuffer(): number | undefined {
+  // A typed array's buffer is an object of its own and may be shared with an earlier typed array. Moves to its bytes, and returns their
+  // number. `back` is the offset at which to continue if the buffer is stored elsewhere.
+  #enterBuffer(): { size: number; back: number | undefined } {
     const cursor = this.#cursor
     const at = cursor.at
     let tag = cursor.byte()
@@ -290,10 +283,10 @@ export class ValueReader {
       this.#open[this.#note(at)] = false
     }
     if (tag !== TAG.buffer) throw this.#error('is a byte array without a buffer')
-    this.#bufferLength = cursor.unsigned()
+    const size = cursor.unsigned()
     if (cursor.unsigned() !== FIXED_LENGTH) throw this.#error('has a resizable buffer, which is not a value')
-    if (cursor.at + this.#bufferLength > cursor.bytes.length) throw this.#error('ends early')
-    return back
+    if (cursor.at + size > cursor.bytes.length) throw this.#error('ends early')
+    return { size, back }
   }
 
   // Decodes a back reference by reading the original bytes again. So no two parts of a value are the same object, and the size counts each

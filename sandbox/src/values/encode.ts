@@ -2,7 +2,7 @@
 // Anything that is not a value, is nested too deeply or is too large is refused with its path.
 
 import { types } from 'node:util'
-import { FIXED_LENGTH, TAG, UINT8_ARRAY, VERSION } from './format.ts'
+import { TAG, VERSION } from './format.ts'
 import { bodyStart } from './outline.ts'
 import { type Path, showPath } from './path.ts'
 import { Sink } from './sink.ts'
@@ -15,7 +15,8 @@ import {
   SizeError,
   UNDEFINED,
   VALUE_DEPTH,
-  ValueError
+  ValueError,
+  wellFormedName
 } from './value.ts'
 
 /** A value to encode, and the name it has in messages. Encoding stops when its size (size.ts) is certain to be above `maxBytes`. */
@@ -201,9 +202,7 @@ function writeBigint(value: bigint, depth: number): void {
     .padStart(length * 2, '0')
   const bytes = Buffer.from(digits, 'hex').reverse()
   body.unsigned(length)
-  body.reserve(length)
-  body.bytes.set(bytes, body.length)
-  body.length += length
+  body.raw(bytes)
 }
 
 function bitLength(value: bigint): number {
@@ -248,13 +247,7 @@ function writeCollection(collection: Collection, depth: number): void {
 function writeBytes(value: Uint8Array): void {
   const length: number = Reflect.apply(byteLengthOf, value, [])
   spend(length)
-  body.byte(TAG.typedArray)
-  body.byte(UINT8_ARRAY)
-  body.unsigned(length)
-  body.unsigned(0)
-  body.byte(TAG.buffer)
-  body.unsigned(length)
-  body.unsigned(FIXED_LENGTH)
+  body.uint8ArrayHead(length)
   body.reserve(length)
   // A detached buffer counts as empty, and cannot be copied from.
   if (length > 0) body.bytes.set(value, body.length)
@@ -325,11 +318,7 @@ function nameIndex(key: string): number {
   }
   let number = numbers.get(key)
   if (number === undefined) {
-    if (!key.isWellFormed())
-      throw new ValueError(
-        `the property name ${JSON.stringify(key)}`,
-        'has half a surrogate pair, which no value may'
-      )
+    wellFormedName(key)
     number = numbers.size + 1
     numbers.set(key, number)
     names.text(key)

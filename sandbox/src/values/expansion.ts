@@ -41,9 +41,7 @@ export function expandedSizes({ bytes }: Outline): number[] {
   }
 
   function number(tag: number): number {
-    if (tag === TAG.float) return cursor.buffer.readDoubleLE(cursor.take(8))
-    const zigzag = cursor.unsigned()
-    return zigzag % 2 === 0 ? zigzag / 2 : -(zigzag + 1) / 2
+    return tag === TAG.float ? cursor.buffer.readDoubleLE(cursor.take(8)) : cursor.integer()
   }
 
   function content(tag: number): number {
@@ -53,6 +51,7 @@ export function expandedSizes({ bytes }: Outline): number[] {
       case TAG.date:
         return 1 + encodedSize(number(cursor.byte()) / 1000)
       case TAG.typedArray: {
+        // Its kind, length and offset, and then its buffer.
         const [, length] = [cursor.byte(), cursor.unsigned(), cursor.unsigned()]
         next()
         return head(length) + length

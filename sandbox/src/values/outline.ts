@@ -73,6 +73,7 @@ class Walk implements Outline {
   readonly bytes: Uint8Array
   first: Item | undefined
   at = 0
+  /** The highest number of a property name so far. */
   names = 0
   hasSharedParts = false
   #depth = 0
@@ -133,15 +134,15 @@ class Walk implements Outline {
     if (reference % 2 === 0 && reference / 2 > this.names) this.names = reference / 2
   }
 
-  // Skips a primitive, or the header of a container. Returns false if it is invalid.
-  #token(item: boolean): boolean {
+  // Skips a primitive, or the header of a container. Returns false if it is invalid. Only a property or a whole item may be undefined.
+  #token(mustBeDefined: boolean): boolean {
     switch (this.bytes[this.at++]) {
       case TAG.null:
       case TAG.false:
       case TAG.true:
         return true
       case TAG.undefined:
-        return !item
+        return !mustBeDefined
       case TAG.integer:
         this.unsigned()
         return true

@@ -1,6 +1,6 @@
-// Growable, reusable buffers for encoding the values that enter the interpreter (encode.ts).
+// A growable buffer that is reused between calls. The encoders of QuickJS's format (format.ts) and of CBOR write into it.
+import { FIXED_LENGTH, TAG, UINT8_ARRAY } from './format.ts'
 
-/** A growable buffer that is reused between calls. */
 export class Sink {
   bytes = Buffer.allocUnsafeSlow(4096)
   length = 0
@@ -17,6 +17,7 @@ export class Sink {
     this.bytes[this.length++] = value
   }
 
+  /** An integer in LEB128. */
   unsigned(value: number): void {
     this.reserve(5)
     while (value >= 0x80) {
@@ -34,6 +35,12 @@ export class Sink {
     this.byte(tag)
     for (let shift = 0; shift < 28; shift += 7) this.byte(((count >>> shift) & 0x7f) | 0x80)
     this.byte(count >>> 28)
+  }
+
+  /** Writes all that precedes the bytes of a Uint8Array: a view at offset 0, and the start of its own buffer. */
+  uint8ArrayHead(length: number): void {
+    for (const field of [TAG.typedArray, UINT8_ARRAY, length, 0, TAG.buffer, length, FIXED_LENGTH])
+      this.unsigned(field)
   }
 
   raw(bytes: Uint8Array): void {
@@ -56,6 +63,7 @@ export class Sink {
     this.length += length
   }
 
+  /** Writes the text as Latin-1. If it turns out to have other characters, it is written again as UTF-16. */
   text(text: string): void {
     const { length } = text
     this.reserve(5 + 2 * length)

@@ -50,6 +50,13 @@ export class SizeError extends Error {
   }
 }
 
+/** Returns the property name. @throws ValueError if it has a lone surrogate, which would change as soon as it is written as UTF-8 */
+export function wellFormedName(name: string): string {
+  if (name.isWellFormed()) return name
+  const path = `the property name ${JSON.stringify(name)}`
+  throw new ValueError(path, 'has half a surrogate pair, which no value may')
+}
+
 /** Is it an object made by `{}` or without a prototype, in any realm? */
 export function isPlainObject(value: unknown): value is PlainObject {
   return typeof value === 'object' && value !== null && !types.isProxy(value) && hasPlainPrototype(value)

@@ -12,7 +12,7 @@
 // calls back.
 import { u32 } from './bytes.ts'
 import type { Meter } from './globals.ts'
-import { EMPTY, I32, OP } from './instructions.ts'
+import { EMPTY, I32, OP, TRAP_IF } from './instructions.ts'
 import { mark } from './marks.ts'
 
 export interface AppendedFunction {
@@ -48,8 +48,8 @@ export function appendedFunctions(places: AppendedPlaces): AppendedFunction[] {
   return [
     { name: 'deepen', parameters: 1, results: 0, locals: 0, code: deepen(places) },
     // Every call of malloc and realloc in the binary goes to these two, which only track the heap's high-water mark.
-    { name: 'malloc', parameters: 1, results: 1, locals: 2, code: malloc(places) },
-    { name: 'realloc', parameters: 2, results: 1, locals: 2, code: realloc(places) },
+    { name: 'malloc', parameters: 1, results: 1, locals: 2, code: tracking(places, places.malloc, [0]) },
+    { name: 'realloc', parameters: 2, results: 1, locals: 2, code: tracking(places, places.realloc, [0, 1]) },
     { name: 'allocator.malloc', parameters: 2, results: 1, locals: 2, code: countedMalloc(places) },
     { name: 'allocator.free', parameters: 2, results: 0, locals: 0, code: countedFree(places) },
     { name: 'allocator.realloc', parameters: 3, results: 1, locals: 3, code: countedRealloc(places) },
@@ -65,21 +65,11 @@ function deepen({ meter }: AppendedPlaces): number[] {
   ]
 }
 
-// malloc (bytes)
-function malloc(places: AppendedPlaces): number[] {
-  const [pointer, chunk] = [1, 2]
+// malloc (bytes) or realloc (pointer, bytes): passes its parameters on to the binary's own function
+function tracking(places: AppendedPlaces, original: number, parameters: number[]): number[] {
+  const [pointer, chunk] = [parameters.length, parameters.length + 1]
   return [
-    ...[...get(0), ...call(places.malloc), OP.localTee, pointer, OP.if, EMPTY],
-    ...[...chunkSize(pointer), OP.localSet, chunk, ...noteTop(places, pointer, chunk), OP.end],
-    ...get(pointer)
-  ]
-}
-
-// realloc (pointer, bytes)
-function realloc(places: AppendedPlaces): number[] {
-  const [pointer, chunk] = [2, 3]
-  return [
-    ...[...get(0), ...get(1), ...call(places.realloc), OP.localTee, pointer, OP.if, EMPTY],
+    ...[...parameters.flatMap(get), ...call(original), OP.localTee, pointer, OP.if, EMPTY],
     ...[...chunkSize(pointer), OP.localSet, chunk, ...noteTop(places, pointer, chunk), OP.end],
     ...get(pointer)
   ]
@@ -134,8 +124,6 @@ function size(): number[] {
 }
 
 const HEADER = 4
-
-const TRAP_IF = [OP.if, EMPTY, OP.unreachable, OP.end]
 
 function get(local: number): number[] {
   return [OP.localGet, ...u32(local)]

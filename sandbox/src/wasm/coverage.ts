@@ -58,8 +58,9 @@ export function coverage(
   callee: (index: number) => Callee,
   dispatch: number | undefined
 ): Coverage {
-  const { sites, certain, entry } = walk(code, body, callee, dispatch, 0)
-  if (!entry) return { sites, certain }
+  const { sites, certain, needsEntry } = walk(code, body, callee, dispatch, 0)
+  if (!needsEntry) return { sites, certain }
+  // A call breaks rule 1, so the function gets a probe at its entry. That changes the coverage, so the function is walked again.
   const probe: ProbeSite = { at: body.first, place: 'entry', steps: STEPS.entry }
   return { sites: [probe, ...walk(code, body, callee, dispatch, 1).sites], certain: true }
 }
@@ -82,12 +83,12 @@ function walk(
   callee: (index: number) => Callee,
   dispatch: number | undefined,
   coveredAtEntry: 0 | 1
-): Coverage & { readonly entry: boolean } {
+): Coverage & { readonly needsEntry: boolean } {
   const sites: ProbeSite[] = []
   const labels: Label[] = []
   let depth = 1
   let covered: number = coveredAtEntry
-  let entry = false
+  let needsEntry = false
 
   const open = (kind: Label['kind']) => {
     if (kind === 'loop') depth++
@@ -111,7 +112,7 @@ function walk(
   const call = (known: Callee) => {
     if (known !== 'bounded') for (const label of labels) label.calls = true
     if (known === 'certain') covered = depth
-    if (known === 'unknown' && covered === 0) entry = true
+    if (known === 'unknown' && covered === 0) needsEntry = true
   }
 
   open('block')
@@ -176,5 +177,5 @@ function walk(
         if (isBulk(operand)) covered = depth
     }
   }
-  return { sites, certain: covered > 0, entry }
+  return { sites, certain: covered > 0, needsEntry }
 }

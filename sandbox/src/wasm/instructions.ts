@@ -25,6 +25,8 @@ export const OP = {
   i32Load8u: 0x2d,
   i32Store: 0x36,
   i32Store8: 0x3a,
+  i64Store32: 0x3e,
+  memorySize: 0x3f,
   memoryGrow: 0x40,
   i32Const: 0x41,
   i32Eqz: 0x45,
@@ -36,6 +38,8 @@ export const OP = {
   i32And: 0x71,
   i32ShrU: 0x76,
   i64Const: 0x42,
+  f32Const: 0x43,
+  f64Const: 0x44,
   i64GtU: 0x56,
   i64Add: 0x7c,
   i64ExtendU: 0xad,
@@ -56,6 +60,7 @@ export const I64 = 0x7e
 export const F32 = 0x7d
 export const F64 = 0x7c
 
+export const TRAP_IF = [OP.if, EMPTY, OP.unreachable, OP.end]
 /** A memory.fill, as it is written. */
 export const MEMORY_FILL = [OP.bulk, BULK.memoryFill, 0]
 
@@ -93,18 +98,19 @@ export function readInstruction(reader: Reader, into: Instruction): Instruction 
   } else if (opcode === OP.callIndirect) {
     operand = reader.u32()
     reader.u32()
-  } else if (opcode >= 0x28 && opcode <= 0x3e) {
+  } else if (opcode >= OP.i32Load && opcode <= OP.i64Store32) {
+    // Loads and stores have an alignment and an offset.
     reader.u32()
     operand = reader.u32()
-  } else if (opcode === 0x3f || opcode === OP.memoryGrow) {
+  } else if (opcode === OP.memorySize || opcode === OP.memoryGrow) {
     reader.byte()
   } else if (opcode === OP.i32Const) {
     operand = reader.s32()
   } else if (opcode === OP.i64Const) {
     reader.skipInteger()
-  } else if (opcode === 0x43) {
+  } else if (opcode === OP.f32Const) {
     reader.skip(4)
-  } else if (opcode === 0x44) {
+  } else if (opcode === OP.f64Const) {
     reader.skip(8)
   } else if (BARE[opcode] !== 1) {
     refuse(`instruction 0x${opcode.toString(16)}`, start)
@@ -159,16 +165,11 @@ function refuse(what: string, at: number): never {
   throw new RewriteError('MALFORMED', `${what} at byte ${at} is not one that the rewriter knows`)
 }
 
-/** The stack effect of each opcode: how many operands it pops, and whether it pushes a result. */
-export interface Operands {
-  readonly takes: Uint8Array
-  readonly gives: Uint8Array
-}
-
 /** The value of `takes` for calls and other control flow. */
 export const ELSEWHERE = 255
 
-export const OPERANDS: Operands = (() => {
+/** The stack effect of each opcode: how many operands it pops, and whether it pushes a result. */
+export const OPERANDS = (() => {
   const takes = new Uint8Array(256).fill(ELSEWHERE)
   const gives = new Uint8Array(256)
   const set = (taken: number, given: number, ...opcodes: readonly number[]) => {
@@ -177,23 +178,14 @@ export const OPERANDS: Operands = (() => {
       gives[opcode] = given
     }
   }
-  // Constants, locals and globals, the size of the memory.
-  set(0, 1, OP.localGet, OP.globalGet, 0x3f, ...range(0x41, 0x44))
+  set(0, 1, OP.localGet, OP.globalGet, OP.memorySize, ...range(OP.i32Const, OP.f64Const))
   set(1, 0, 0x1a, OP.localSet, OP.globalSet)
   set(3, 1, 0x1b)
-  set(2, 0, ...range(OP.i32Store, 0x3e))
+  set(2, 0, ...range(OP.i32Store, OP.i64Store32))
   // Comparisons and arithmetic are binary, except the unary ones below: loads, zero tests, bit counts, roots and conversions.
   set(2, 1, ...range(0x46, 0xa6))
-  set(
-    1,
-    1,
-    OP.localTee,
-    ...range(OP.i32Load, 0x35),
-    OP.i32Eqz,
-    0x50,
-    ...range(0x67, 0x69),
-    ...range(0x79, 0x7b)
-  )
+  set(1, 1, OP.localTee, ...range(OP.i32Load, 0x35))
+  set(1, 1, OP.i32Eqz, 0x50, ...range(0x67, 0x69), ...range(0x79, 0x7b))
   set(1, 1, ...range(0x8b, 0x91), ...range(0x99, 0x9f), ...range(0xa7, 0xc4))
   return { takes, gives }
 })()

@@ -14,8 +14,6 @@ import type { Sliced } from './slices.ts'
 export interface Placement {
   /** The probes of each function that has any, in the order of its code. */
   readonly sites: ReadonlyMap<number, readonly ProbeSite[]>
-  /** How many functions are bounded. */
-  readonly bounded: number
 }
 
 /**
@@ -39,5 +37,5 @@ export function* placeProbes(code: Code, dispatch: number | undefined): Sliced<P
     if (found.certain) certain.add(body.index)
     if (found.sites.length > 0) sites.set(body.index, found.sites)
   }
-  return { sites, bounded: boundedSizes.size }
+  return { sites }
 }

@@ -3,7 +3,7 @@
 // the original code would. `scratch` is a spare local.
 import { s32, u32 } from './bytes.ts'
 import type { Meter } from './globals.ts'
-import { EMPTY, OP } from './instructions.ts'
+import { EMPTY, OP, TRAP_IF } from './instructions.ts'
 
 /** The indices of globals and functions in the rewritten binary. */
 export interface Places {
@@ -11,8 +11,6 @@ export interface Places {
   /** The function that records a new lowest stack pointer and traps below the limit. */
   readonly deepen: number
 }
-
-const TRAP_IF = [OP.if, EMPTY, OP.unreachable, OP.end]
 
 /** Charges one bytecode instruction. If none is left, saves the program counter and traps. */
 export function countInstruction(places: Places, scratch: number, programCounter: number): number[] {

@@ -33,7 +33,7 @@ const URL_PARTS = [
   'hash'
 ] as const
 
-/** The result of an operation, or null if its input is invalid. */
+/** The result of an operation, or null if its input is invalid. The overloads of `host` in ../guest/host.d.ts name each operation's operands. */
 export function operate([name, ...operands]: readonly Value[], services: Services): Value {
   const [first, second, third, fourth] = operands
   const text = typeof first === 'string' ? first : ''

@@ -9,6 +9,7 @@ import type { Pause, Services } from './services.ts'
 /** Per byte of a value whose digest is taken. */
 const DIGEST_STEPS = 4
 
+/** The overloads of `host` in ../guest/host.d.ts name each operation's operands. */
 export function operateForRun(
   name: Value | undefined,
   [first, second, third, fourth]: readonly Value[],

@@ -37,6 +37,7 @@ export const act = (action) => {
  * @param {unknown} value @param {string} name for errors @param {boolean} [isOfCall]
  */
 export const snapshot = (value, name, isOfCall) => {
+  // `value - value` is 0 only for a finite number.
   const type = typeof value
   if (
     value === null ||

@@ -62,6 +62,7 @@ export const callMethods = {
   },
   put(other, data, nodes) {
     if (data === undefined) throw new Failure('comet.put() needs data')
+    // A put without a value stands for the object itself, under its own key.
     return ask('put', other, nodes, data === self && other === key ? undefined : data, undefined)
   },
   delete(other, payload) {

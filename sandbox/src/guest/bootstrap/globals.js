@@ -21,7 +21,7 @@ for (const name of [
 ])
   Reflect.deleteProperty(world, name)
 
-/** The event's draws of random bytes so far. */
+/** The event's draws of random bytes so far. The host derives each draw from this number and the event's seed. */
 let draws = 0
 
 const host = /** @type {Services['host']} */ (
@@ -43,6 +43,7 @@ const drawBytes = (what, length) => {
 /** @type {Services['failure']} */
 const namedError = (name, message) => define(new NativeError(message), 'name', name, false, true)
 
+/** `pure` says that the code must be deterministic (event.js). Scripts ask only about merges and validations, and not about loading. */
 const isPure = () => pure && !loading
 
 /** What scripts can import. A script can add services for later scripts, with `share`. */
@@ -60,7 +61,12 @@ const services = /** @type {Services} */ ({
   share: (added) => void Object.assign(services, added)
 })
 
-/** Runs before the object's code. @param {(services: Services) => Record<PropertyKey, unknown>} install @param {number} rules */
+/**
+ * Runs one script, before the object's code, and makes each property of its result a global.
+ * @param {(services: Services) => Record<PropertyKey, unknown>} install the script
+ * @param {number} rules the compatibility level that the object's code declares (packages/dht/model/src/rules.ts). Scripts import it, so that code for
+ * an earlier release of Halley keeps that release's behaviour
+ */
 export const provide = (install, rules) => {
   const globals = install({ ...services, rules })
   const names = ownKeys(globals)

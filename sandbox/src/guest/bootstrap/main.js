@@ -17,7 +17,7 @@ import { adopt, bind, forgetState, hasProgress, inherited, receive, showProgress
 import { answered, forgetAnswer } from './replies.js'
 import { examine } from './values.js'
 
-/** @param {unknown} reply */
+/** The event's output, apart from the state. A class's hidden record of its migrations is hidden again, after `wrap`. @param {unknown} reply */
 const collect = (reply) => {
   if (hasProgress) showProgress(false)
   const local = world.local === noLocal ? {} : world.local
@@ -26,7 +26,7 @@ const collect = (reply) => {
     : [local, reply, actions]
 }
 
-/** @param {unknown} state */
+/** The state, ready to be serialised, including the hidden record of a class's migrations (object.js). @param {unknown} state */
 const wrap = (state) => {
   if (hasProgress) showProgress(true)
   return [state]

@@ -28,6 +28,7 @@ export const timerMethods = {
     for (let index = 0; index < 3; index++) {
       const time = times[index]
       if (time !== undefined && typeof time !== 'number' && typeof time !== 'string') {
+        // Only `at` may be a Date.
         if (index === 1 && apply(inherits, dates, [time]))
           return world.comet.setTimer(name, { after, at: momentOf(time), every, on })
         throw new Failure('comet.setTimer() takes times as milliseconds or as text such as 10m')

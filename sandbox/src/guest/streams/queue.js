@@ -37,6 +37,7 @@ export class Queue {
   /** @type {unknown} */
   #error
   #isClosing = false
+  /** Whether the source's `start` or `pull` is pending. A pull that is wanted meanwhile follows it. */
   #isPulling = true
   #pullsAgain = false
 

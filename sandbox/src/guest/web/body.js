@@ -64,6 +64,7 @@ export class Body {
   get body() {
     const content = this.#content
     if (content instanceof Uint8Array) {
+      // A body that was already read as bytes becomes an empty, locked stream.
       this.#content = streams.ofBytes(this.#isUsed ? new Uint8Array() : content)
       if (this.#isUsed) this.#content.getReader()
     }

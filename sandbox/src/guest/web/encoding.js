@@ -30,6 +30,7 @@ export class TextDecoder {
   #encoding
   #fatal
   #ignoreBOM
+  /** In a stream: the bytes of an incomplete character, which wait for the next chunk. */
   #rest = NONE
   #hasBegun = false
   /** @param {{ fatal?: unknown, ignoreBOM?: unknown }} [options] */
@@ -57,6 +58,7 @@ export class TextDecoder {
     bytes.set(chunk, this.#rest.length)
     const isStream = Boolean(options?.stream)
     const keepsBOM = this.#ignoreBOM || this.#hasBegun
+    // The text and the number of bytes read, or null for invalid bytes.
     const decoded = host('decode', bytes, /** @type {string} */ (this.#encoding), this.#fatal, isStream)
     this.#rest = decoded === null ? NONE : bytes.slice(decoded[1])
     this.#hasBegun = isStream && decoded !== null && (this.#hasBegun || decoded[0] !== '')

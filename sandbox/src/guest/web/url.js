@@ -1,4 +1,5 @@
 // `URL` and `URLSearchParams`. The host parses and serialises them.
+// The host also reads their private fields straight from the heap, by position (../../machine/losses.ts), so the order of those fields must stay.
 /** @import { UrlParts } from '../host.js' */
 import { host } from '../host.js'
 

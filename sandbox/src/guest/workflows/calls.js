@@ -1,5 +1,6 @@
 // The steps of a workflow that go through the run's outbox: calls of instances, of query functions and of other runs, and the requests of `fetch`.
 // `real` is the `comet` of the run's own instance (values.js).
+// `rules` is the run's revision of the rules: 1 for '0.3', 2 for '0.4' and 3 for '0.5' (policy.js).
 /** @import { Step } from './formats.js' */
 /** @import { Context } from './policy.js' */
 import { host, rules } from '../host.js'

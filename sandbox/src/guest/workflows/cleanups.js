@@ -29,6 +29,7 @@ let wasOpenInEntry = false
 /** Tasks that each get a turn of their own, straight after this one. @type {(() => void)[]} */
 const nextTurns = []
 
+/** What has happened in the current turn. `hasBegun` and `hasEnded` are about cleanups, and `isOfStray` says that a stray timer has fired. */
 const newTurn = () => ({
   stepsBefore: execution.lastStep,
   timersBefore: lastTimer,
@@ -73,6 +74,7 @@ const oldestInFlight = () => {
   return oldest
 }
 
+/** Whether a new cleanup is deferred, so that it overtakes neither earlier steps nor earlier cleanups. */
 const hasToWait = () =>
   execution.cancellation
     ? !execution.isCancellationThrown && isSettling()

@@ -124,6 +124,7 @@ const countedWait = (begin) => {
   return Object.defineProperty(promise, 'constructor', { get })
 }
 
+// Wraps `Promise.race` and `Promise.any`, so that a decided race releases the waits in it. This file also loads under earlier rules, and must not then.
 for (const name of rules < 3 ? [] : /** @type {const} */ (['race', 'any'])) {
   /** @type {(items: unknown[]) => Promise<unknown>} */
   const native = Promise[name]
@@ -187,11 +188,11 @@ function* refuseHeld() {
   while (held.length > 0 && pending.size === 0 && !hasFinished() && !execution.end)
 }
 
-/** @param {End} end */
+/** Records how the function has ended. `called` is its promise, which is absent for a restart, or if a callback has thrown. @param {End} end */
 const endDeclared = (end, /** @type {unknown} */ called) => {
   const isOfCallback = called === undefined && 'thrown' in end
   if (!execution.cancellation || !('thrown' in end)) execution.ending ??= end
-  // The function may be cleaning up.
+  // After a cancellation, a callback's error does not end the function, which may be cleaning up.
   else if (isOfCallback) noteFailure(end.thrown)
   else if (isOwnCancellation(end.thrown)) execution.ending ??= end
   else {
@@ -218,11 +219,13 @@ const afterDeclaredTurn = () => {
   return next
 }
 
+/** Ends the run once the function and its cleanups have ended. A cancelled run also waits for its calls and requests in flight. */
 const finishIfOver = () => {
   const { ending, hiddenFailure } = execution
   if (ending === undefined || !haveCleanupsEnded()) return
   if (!execution.cancellation) return finish(ending)
   if (series.size > 0 || pending.values().some(({ send, isWait }) => send && !isWait)) return
+  // A function that has returned without being affected by the cancellation completes the run.
   if ('result' in ending && !execution.isCutShort && !hiddenFailure) finish({ ...ending, isComplete: true })
   // Other branches may have yet to hear of the cancellation, and to clean up.
   else if (execution.isCancellationThrown)

@@ -38,6 +38,7 @@ class Wait extends Promise {
   }
 }
 
+// Wraps `Promise.race` and `Promise.any`, so that a decided race stops counting as a waiter. This file also loads under later rules, and must not then.
 for (const name of rules > 1 ? [] : /** @type {const} */ (['race', 'any'])) {
   /** @type {(items: unknown[]) => Promise<unknown>} */
   const native = Promise[name]

@@ -2,6 +2,7 @@
 // same entries make it begin the same steps.
 // Stored journals depend on the order in which this file and those that it calls deliver outcomes, timers and signals, and on the number of promise jobs
 // between them.
+// `rules` is the run's revision of the rules: 1 for '0.3', 2 for '0.4' and 3 for '0.5' (policy.js).
 /** @import { Pause } from '../host.js' */
 /** @import { Cancel, Entry, OutcomeOfStep } from './formats.js' */
 import { host, log, rules } from '../host.js'

@@ -91,6 +91,7 @@ const handlers = {
       log(`step ${step} has failed after the function's end, with ${error.code}: ${error.message}`)
     if (kind !== 'message')
       return takeInput(this, { type: 'outcome', step, value: head ?? value, body, error, more })
+    // `subscribe` returns the outcome of a run that has ended. Otherwise it returns nothing, and the outcome comes later, as the message `ended`.
     if (method !== `${CALL}subscribe` || error)
       takeInput(this, { type: 'outcome', step, value: error ? undefined : (value ?? null), error })
     else if (value) takeInput(this, { type: 'outcome', step, .../** @type {Outcome} */ (value) })

@@ -40,6 +40,7 @@ const faultOf = (value) => {
 const storable = (value, name) => {
   /** @type {(string | number)[]} */
   const path = []
+  // `mostBytes` is an upper bound of the size. The host is asked for the exact size only if that exceeds the limit.
   let [items, mostBytes, hasErrors] = [0, 0, false]
   /** @param {string} fault */
   const invalid = (fault) => {

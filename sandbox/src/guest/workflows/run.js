@@ -3,6 +3,7 @@
 //
 // An event that fails through the author's code runs once more, with the failure in the field `stopped`, and then records it
 // (packages/ordered/classes/src/workflows/events.ts). So a run can also fail by a limit, which no code can catch.
+// `rules` is the run's revision of the rules: 1 for '0.3', 2 for '0.4' and 3 for '0.5' (policy.js).
 /** @import { Arguments, Entry, Input, Run } from './formats.js' */
 import { host, log, rules } from '../host.js'
 import { workflow } from './definition.js'

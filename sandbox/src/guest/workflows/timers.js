@@ -1,4 +1,5 @@
 // `setTimeout` and its relatives for a workflow's function. They run on the journal's clock. The instance has one real timer for all of them.
+// `rules` is the run's revision of the rules: 1 for '0.3', 2 for '0.4' and 3 for '0.5' (policy.js).
 /** @import { Turns } from './inputs.js' */
 import { failure, rules } from '../host.js'
 import { needRunning, now } from './execution.js'

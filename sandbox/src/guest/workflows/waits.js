@@ -1,4 +1,5 @@
 // `comet.sleep` and `comet.receive` of a workflow: the steps that wait for a time or a signal, and send nothing.
+// `rules` is the run's revision of the rules: 1 for '0.3', 2 for '0.4' and 3 for '0.5' (policy.js).
 /** @import { Entry, Signal } from './formats.js' */
 /** @import { Turns } from './inputs.js' */
 /** @import { Description, PendingStep } from './steps.js' */

@@ -38,7 +38,10 @@ const hasEffects = (callback) => typeof callback === 'function' && !callback.isI
 /** Whether `finally` is calling `then`. Its callbacks do not get the value. */
 let isInFinally = false
 
-/** @this {Promise<unknown>} @param {Callback} [onValue] @param {Callback} [onError] */
+/**
+ * Replaces `then`. The derived promise gets a frame, which waits for this promise, runs the callback, and learns whether it has caught the cancellation.
+ * @this {Promise<unknown>} @param {Callback} [onValue] @param {Callback} [onError]
+ */
 function tracedThen(onValue, onError) {
   const source = linkOf(this)
   const frame = new Frame(current)
