@@ -117,7 +117,7 @@ describe('a cluster', () => {
   for (const [what, options, more, rejoins] of [
     ['takes back a bootstrap node that has lost its folder, with its newcomers', {}, {}, true],
     ['also if only they have Raft groups', {}, GROUPS, true],
-    ['but not if both sides have', GROUPS, {}, false],
+    ['or if both sides have', GROUPS, {}, true],
     ['nor if their cluster has another name', {}, { name: 'new' }, false]
   ] as const)
     it(what, async () => {
@@ -138,7 +138,36 @@ describe('a cluster', () => {
         [again, newcomer, old].map((node) => idOf(node) === idOf(first)),
         [rejoins, rejoins, true]
       )
+      const yields = options === GROUPS
+      assert.deepEqual(
+        [again, newcomer, old].map((node) => node.kept().abandoned !== undefined),
+        [yields, yields, false]
+      )
     })
+
+  const HOUR = 3_600_000
+  for (const [what, ageMs, claims] of [
+    ['a younger cluster that has met at its address', HOUR / 2, { foundedAt: Date.now() }],
+    ['a cluster that claims to be older, after its first hour', HOUR, { foundedAt: 1 }],
+    ['a node that claims to have left it, after its first hour', HOUR, { abandoned: 'own' }]
+  ] as const)
+    it(`does not give up its Raft groups for ${what}`, async () => {
+      const listen = [`/ip4/127.0.0.1/tcp/${await freePort()}`]
+      const kept = { id: 'own', former: [], isShared: true, foundedAt: Date.now() - ageMs }
+      const founder = await start([], { ...GROUPS, kept: { ...kept, isFounder: true } }, { listen })
+      const other = { id: 'other', former: [], isShared: true, metAt: listen, ...claims }
+      await refused('cluster', await start([], { ...GROUPS, kept: other }, { bootstrap: listen }), founder)
+    })
+
+  it('does not become young again by adopting the id of a peer', async () => {
+    const own = await start([], { kept: { id: 'own', former: [], isShared: true, foundedAt: 1 } })
+    const other = await start([own], {
+      kept: { id: 'other', former: ['own'], isShared: true, foundedAt: Date.now() }
+    })
+    await connected(own, other)
+    await until(() => idOf(own) === 'other', 'the new id')
+    assert.equal(own.kept().foundedAt, 1)
+  })
 
   it('that was just founded joins an older release that dials it', async () => {
     const [a, founder] = [await start(), await start([], { cannotReclaim: () => true })]

@@ -64,6 +64,7 @@ export {
   type WantedIndex,
   type Webhook,
   type WebhookResult,
+  withoutGroupSet,
   withoutMembers
 } from '@halley/order'
 export type { Collected, Collection, CopyCount, HintsState, Verdict } from '@halley/replication'

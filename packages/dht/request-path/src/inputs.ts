@@ -117,6 +117,9 @@ export type Input =
   | { readonly type: 'order.unwritten' }
   /** What the network knows about which node founded the cluster. It comes at the start and after each change. */
   | ({ readonly type: 'order.creationFacts' } & CreationFacts)
+  /** The node gives up its groups, to rejoin an older cluster. `order.reopen` follows when they are off the disk. */
+  | { readonly type: 'order.abandon' }
+  | { readonly type: 'order.reopen' }
   /** An operator asks for the state of the groups of ordered objects, or forces their recovery. Answered by `operator.surveyed`. */
   | { readonly type: 'order.survey'; readonly id: number }
   | { readonly type: 'order.recover'; readonly id: number }

@@ -552,6 +552,8 @@ export class Node {
       case 'order.written':
       case 'order.unwritten':
       case 'order.creationFacts':
+      case 'order.abandon':
+      case 'order.reopen':
       case 'order.survey':
       case 'order.ask':
       case 'order.posted':

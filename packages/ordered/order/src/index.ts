@@ -9,7 +9,7 @@ export { assign } from './groups/assignment.ts'
 export type { CreationFacts } from './groups/creation.ts'
 export { type Electorate, nextElectorate } from './groups/electorate.ts'
 export { groupOf } from './groups/group-of.ts'
-export { membersOn, withoutMembers } from './groups/local-groups.ts'
+export { membersOn, withoutGroupSet, withoutMembers } from './groups/local-groups.ts'
 export type { IndexAnswer, IndexCatalog, IndexQuestion, WantedIndex } from './indexes/format.ts'
 export { stagingToken } from './objects/imports.ts'
 export {

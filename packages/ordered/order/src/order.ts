@@ -36,7 +36,7 @@ import {
 } from '@halley/model'
 import { type Condition, conditionOf, storedBytesOf } from './condition.ts'
 import type { Change, Disk } from './disk/journal.ts'
-import type { GroupSet } from './disk/layout.ts'
+import { ABANDONED_KEY, GROUP_SET, type GroupSet, unlessDamaged } from './disk/layout.ts'
 import type { GroupMessage, GroupMessageOf } from './group-messages.ts'
 import { type Allowances, PeerAllowances } from './groups/allowances.ts'
 import { Creation, type CreationFacts } from './groups/creation.ts'
@@ -121,14 +121,16 @@ export class Order {
   readonly #creation: Creation
   readonly #indexServer: IndexServer
   readonly #background: Background
-  readonly #witnesses: Witnesses
+  #witnesses: Witnesses
   readonly #allowances: PeerAllowances
   /** The nodes that were told this one's allowances over their current connection. */
   readonly #informed = new LruMap<NodeId, true>(1_024)
-  /** Undefined after a refused write. */
+  /** Undefined after a refused write, and while the driver sets the groups aside. */
   #members: LocalGroups | undefined
   #reopenAt: Millis = Number.POSITIVE_INFINITY
   #groupSet: GroupSet | undefined
+  /** The id of the group set that this node has given up. Packets of that set may still arrive. */
+  #abandoned: string | undefined
   #creationFacts: CreationFacts = { isAlone: false }
   readonly #unsent = new Unsent()
   #ownMessages: GroupMessage[] = []
@@ -166,11 +168,7 @@ export class Order {
     this.#indexServer = new IndexServer({ ...init, groups: () => this.#members, send: this.#send })
     this.#background = new Background(init.now)
     this.#allowances = new PeerAllowances(init.allowances ?? [])
-    this.#witnesses = new Witnesses({
-      ...init,
-      memberOf: (group) => this.#members?.groupOf(group)?.raft,
-      ask: (node, group) => this.#send(node, { type: 'find', group, epoch: 0, creates: false })
-    })
+    this.#witnesses = this.#newWitnesses()
     this.transport = new NodeTransport(this.#router, init.emit)
     this.#statusPoll = new StatusPoll({ router: this.#router, groupSet, now: init.now })
     this.watches = new Watches({
@@ -178,7 +176,17 @@ export class Order {
       actor: () => this.#groupSet?.id,
       onChange: init.onChange
     })
+    const abandoned = init.disk.read(ABANDONED_KEY)
+    this.#abandoned = abandoned && unlessDamaged(() => GROUP_SET.decode(abandoned).id)
     this.#open()
+  }
+
+  #newWitnesses(): Witnesses {
+    return new Witnesses({
+      ...this.#init,
+      memberOf: (group) => this.#members?.groupOf(group)?.raft,
+      ask: (node, group) => this.#send(node, { type: 'find', group, epoch: 0, creates: false })
+    })
   }
 
   /** The number of groups, if this node knows of them. */
@@ -287,6 +295,7 @@ export class Order {
     const packet = decodePacket(body)
     if (packet === undefined) return this.counts.add('malformedNotes')
     const { groupSet, messages } = packet
+    if (groupSet !== undefined && groupSet.id === this.#abandoned) return
     if (groupSet !== undefined) this.#members?.adopt(groupSet)
     this.#noticeGroupSet()
     if (groupSet !== undefined && this.#groupSet !== undefined && groupSet.id !== this.#groupSet.id)
@@ -330,10 +339,30 @@ export class Order {
   /** The disk has refused a write. Raft cannot continue with a gap between memory and disk, so the members behave as if the node had crashed. */
   unwritten(): void {
     this.counts.add('storesRefused')
+    this.#router.unwritten()
+    if (this.#members !== undefined) this.#close(this.#init.now() + REOPEN_MS)
+  }
+
+  /** The node's cluster has yielded to an older one. The node forgets its groups, and leaves the disk alone until `reopen`. */
+  abandon(): void {
+    this.#close(Number.POSITIVE_INFINITY)
+    this.#abandoned = this.#groupSet?.id
+    this.#groupSet = undefined
+    this.#ownMessages = []
+    this.#witnesses = this.#newWitnesses()
+    this.#router.abandoned()
+    this.#statusPoll.created()
+  }
+
+  /** The driver has taken the abandoned groups off the disk (`withoutGroupSet`). */
+  reopen(): void {
+    this.#open()
+  }
+
+  #close(reopenAt: Millis): void {
     this.#members?.close()
     this.#members = undefined
-    this.#router.unwritten()
-    this.#reopenAt = this.#init.now() + REOPEN_MS
+    this.#reopenAt = reopenAt
   }
 
   deadline(): Deadline | undefined {

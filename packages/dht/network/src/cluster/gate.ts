@@ -24,7 +24,7 @@
 // former cluster can "reclaim" it: the founder then adopts the former id (greeting.ts).
 import { randomBytes } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
-import { steadyMs } from '@halley/clock'
+import { steadyMs, wallMs } from '@halley/clock'
 import { isVisitorBy, type OwnRole } from '@halley/membership'
 import { type QuorumSettings, QuorumVote, quorumsDiffer, type Vote } from '@halley/model'
 import type { Connection, IdentifyResult, PeerId, Stream } from '@libp2p/interface'
@@ -52,11 +52,13 @@ import {
   type GreetingMismatch,
   hasOutdatedId,
   isSameCluster,
+  isYoung,
   type MismatchKind,
   type MismatchText,
   readGreeting,
   type StoredCluster,
-  showQuorum
+  showQuorum,
+  yieldsTo
 } from './greeting.ts'
 import { type Introduced, Introductions } from './introduction.ts'
 import { isProven, keyOf, prove, readProofs, type Transcript } from './secret.ts'
@@ -400,7 +402,7 @@ export class Gate {
       this.#role.greeted(own, other)
       if (peerState.seesVisitor !== this.#role.isVisitor) this.#repeatHandshakes((one) => one === peerState)
       // A joining node cannot wait for the probe: until it has an id, it would admit nodes of two different clusters.
-      if (comparison.adoptsId && !isOwnCluster) this.#adoptId(other, peerState)
+      if (comparison.adoptsId && !isOwnCluster) this.#adoptId(other, peerState, yieldsTo(own, other))
       else if (peerState.isParticipant) this.#agreeOnId(connection, other)
       // A new peer has no vote until `enrol`.
       if (peerState.isParticipant) this.#checkExclusion()
@@ -429,7 +431,7 @@ export class Gate {
   #greeting(connection: Connection): Greeting {
     const { direction, remotePeer } = connection
     const { name, placement, quorum, secretOptional, known, isEmpty, hasGroups } = this.#options
-    const { id, former, isShared, maker, isFounder } = this.#stored
+    const { id, former, isShared, maker, isFounder, foundedAt, abandoned } = this.#stored
     const { agreed, abstains = false } = this.#vote ?? {}
     const reclaims = this.#addressesOf(remotePeer.toString()).some((address) => this.#metAt.includes(address))
     // A node that has always been alone joins another cluster only if it dialled that cluster, or has no objects. Otherwise a wrong address
@@ -448,6 +450,9 @@ export class Gate {
       isFree: (isShared ? isFollowing : isJoining) || (isRedialled && isFounder === true && !hasGroups?.()),
       ...(isFounder ? { isReclaimable: true } : {}),
       ...(hasGroups?.() ? { hasGroups: true } : {}),
+      ...(isYoung(this.#stored, wallMs()) ? { isYoung: true } : {}),
+      ...(foundedAt === undefined ? {} : { foundedAt }),
+      ...(abandoned === undefined ? {} : { abandoned }),
       ...(isEmpty() ? { isEmpty: true } : {}),
       ...(reclaims ? { reclaims } : {}),
       ...(name === undefined ? {} : { name }),
@@ -535,7 +540,8 @@ export class Gate {
     clearInterval(this.#founding)
     if (this.#stored.id !== undefined || this.#stopped) return
     this.#foundedAt = steadyMs()
-    this.#store({ ...this.#stored, id: randomBytes(8).toString('hex'), maker: this.#self, isFounder: true })
+    const [id, foundedAt] = [randomBytes(8).toString('hex'), Math.round(wallMs())]
+    this.#store({ ...this.#stored, id, foundedAt, maker: this.#self, isFounder: true })
   }
 
   /**
@@ -564,11 +570,16 @@ export class Gate {
   }
 
   /** Adopts a peer's cluster id, and repeats the handshake to announce that. */
-  #adoptId(other: Greeting, from: PeerState): void {
+  #adoptId(other: Greeting, from: PeerState, yields = false): void {
     const id = other.id as string
     clearInterval(this.#founding)
-    const { id: before, former } = this.#stored
-    const earlier = before === undefined ? former : [before, ...former]
+    const { id: before, former, foundedAt: ownFounding = 0 } = this.#stored
+    const earlier = yields ? [] : before === undefined ? former : [before, ...former]
+    const abandoned = yields ? before : this.#stored.abandoned
+    const foundedAt = Math.min(
+      other.foundedAt ?? 0,
+      before === undefined ? Number.POSITIVE_INFINITY : ownFounding
+    )
     const others = earlier.filter((one) => one !== id && one !== FIRST_RELEASE_CLUSTER_ID)
     const hasWaitedWithMaker =
       before === undefined && this.#founder !== this.#self && other.maker === this.#founder
@@ -576,6 +587,8 @@ export class Gate {
       id,
       former: others.slice(0, MAX_FORMER),
       isShared: true,
+      foundedAt,
+      ...(abandoned !== undefined && { abandoned }),
       ...this.#makerIn(other),
       ...(hasWaitedWithMaker && { isFounder: true })
     })

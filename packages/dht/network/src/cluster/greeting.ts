@@ -11,6 +11,9 @@
 //   otherwise                                              refused: these are two clusters
 //
 // A node is also refused if its name, placement or secret does not match.
+//
+// Two sets of Raft groups cannot be merged. So if the founder and the other node both have groups, the founder's cluster "yields": each of its nodes sets
+// its groups aside when it adopts the id. A peer can claim anything, so a cluster yields only in its first hour, and only to an older one.
 import type { QuorumSettings } from '@halley/model'
 
 /** The id of a cluster that began with Halley's first release, whose nodes have none. Only a name tells such clusters apart. */
@@ -28,6 +31,10 @@ export interface StoredCluster {
   readonly maker?: string
   /** Whether this node was there when the id was generated. */
   readonly isFounder?: true
+  /** When the cluster was founded, by the wall clock. A peer can never make that later. Absent or 0: by a version that did not record it. */
+  readonly foundedAt?: number
+  /** The id that this node had before it yielded. That is no `former` id, because a node that still has it may have the groups too. */
+  readonly abandoned?: string
   /** The bootstrap addresses at which this node has met nodes of its cluster. */
   readonly metAt?: readonly string[]
 }
@@ -66,7 +73,7 @@ export interface ClusterOptions {
   readonly hasGroups?: () => boolean
   /** Whether a node with this agent string is too old to say that it `reclaims` this one. Default: none is. */
   readonly cannotReclaim?: (agent: string) => boolean
-  /** Stores what the node has to remember. */
+  /** Stores what the node has to remember. If `abandoned` is new, the node must stop using its Raft groups before this returns. */
   readonly keep: (kept: StoredCluster) => void
 }
 
@@ -82,6 +89,11 @@ export interface Greeting {
   readonly reclaims?: true
   /** Whether the node knows of Raft groups. Two sets of them cannot be merged. */
   readonly hasGroups?: true
+  /** Whether the node's cluster is young enough to yield. */
+  readonly isYoung?: true
+  /** These two are as in `StoredCluster`. */
+  readonly foundedAt?: number
+  readonly abandoned?: string
   /** Whether the node has no objects. Absent up to 0.4.0. */
   readonly isEmpty?: true
   /** Whether the node is new, and came after its neighbours held copies. Absent up to 0.4.0. */
@@ -160,7 +172,27 @@ function shouldAdoptId(own: Greeting, other: Greeting): boolean {
 
 function isFreeFor(node: Greeting, peer: Greeting): boolean {
   const canMerge = !(node.hasGroups && peer.hasGroups)
-  return node.isFree || (node.isReclaimable === true && peer.reclaims === true && canMerge)
+  return node.isFree || (isReclaimed(node, peer) && canMerge) || yieldsTo(node, peer)
+}
+
+function isReclaimed(node: Greeting, peer: Greeting): boolean {
+  return node.isReclaimable === true && peer.reclaims === true
+}
+
+/** Whether the node gives up its Raft groups to join the peer: as a founder that is reclaimed, or because the peer has yielded before it. */
+export function yieldsTo(node: Greeting, peer: Greeting): boolean {
+  if (!node.isYoung || node.id === undefined) return false
+  if (peer.abandoned === node.id) return true
+  const isPeerOlder = (peer.foundedAt ?? 0) < (node.foundedAt ?? 0)
+  return isReclaimed(node, peer) && isPeerOlder && node.hasGroups === true && peer.hasGroups === true
+}
+
+/** Old nodes redial within seconds. The rest of this time is for those that were down together with the founder. */
+const YOUNG_MS = 3_600_000
+
+/** Whether the cluster may yield. It does so only once. */
+export function isYoung({ foundedAt = 0, abandoned }: StoredCluster, wall: number): boolean {
+  return abandoned === undefined && Math.abs(wall - foundedAt) < YOUNG_MS
 }
 
 function lacksSecret(node: Greeting, other: Greeting): boolean {
@@ -193,9 +225,9 @@ export function explainMismatch(
   const refused = `refused the node ${peer}`
   switch (clash) {
     case 'cluster':
-      if ((own.isReclaimable && other.reclaims) || (other.isReclaimable && own.reclaims))
+      if (isOffshoot(own, other) || isOffshoot(other, own))
         return explained(
-          `${refused}: the first node of a cluster has lost its folder and founded another, and both have ordered objects`,
+          `${refused}: the first node of a cluster has lost its folder and founded another, and both have ordered objects. They merge only in the new one's first hour`,
           'Export what the new cluster has, start its nodes on empty data folders with --bootstrap and a node of the old one, and import it'
         )
       return explained(
@@ -223,6 +255,11 @@ export function explainMismatch(
         'Start all nodes of a cluster with the same --n, --r, --w and --strict. Until then, the nodes with the rarer quorum leave requests to the others. In an open network, a newcomer with another quorum also stores nothing'
       )
   }
+}
+
+/** Whether the node's cluster seems to have been founded by a node of the peer's that had lost its folder. */
+function isOffshoot(node: Greeting, peer: Greeting): boolean {
+  return isReclaimed(node, peer) || (node.id !== undefined && node.id === peer.abandoned)
 }
 
 /** @param peer the id and the address of the other node */
@@ -256,13 +293,14 @@ const MAX_FORMER = 16
 /** Parses and validates a peer's greeting. @throws Error if it is invalid */
 export function readGreeting(text: string): Greeting {
   const parsed = (JSON.parse(text) ?? {}) as Partial<Record<keyof Greeting, unknown>>
-  const { former, quorum, agreed, abstains, secret, role } = parsed
+  const { former, quorum, agreed, abstains, secret, role, foundedAt } = parsed
   if (!Array.isArray(former) || former.length > MAX_FORMER)
     throw new Error('the greeting has no list of former ids')
   const id = readName(parsed.id)
   const name = readName(parsed.name)
   const founder = readName(parsed.founder)
   const maker = readName(parsed.maker)
+  const abandoned = readName(parsed.abandoned)
   return {
     ...(id === undefined ? {} : { id }),
     ...(name === undefined ? {} : { name }),
@@ -273,6 +311,9 @@ export function readGreeting(text: string): Greeting {
     ...(parsed.isReclaimable === true ? { isReclaimable: true } : {}),
     ...(parsed.reclaims === true ? { reclaims: true } : {}),
     ...(parsed.hasGroups === true ? { hasGroups: true } : {}),
+    ...(parsed.isYoung === true ? { isYoung: true } : {}),
+    ...(Number.isSafeInteger(foundedAt) ? { foundedAt: foundedAt as number } : {}),
+    ...(abandoned === undefined ? {} : { abandoned }),
     ...(parsed.isEmpty === true ? { isEmpty: true } : {}),
     ...(parsed.isLate === true ? { isLate: true } : {}),
     placement: readName(parsed.placement) ?? '',

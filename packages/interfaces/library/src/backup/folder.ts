@@ -27,6 +27,7 @@ import {
 } from '@halley/model'
 import { FEW_GROUPS, groupsOnDisk, outboxesOnDisks, recordsOnDisks } from '@halley/request-path'
 import type { Change, Entry, Storage } from '@halley/storage'
+import { writeInBatches } from '../driver/disk/batches.ts'
 import { readCopy, writeCopy } from '../driver/disk/disk.ts'
 import { orderDisk, orderDowngrades } from '../driver/disk/order-disk.ts'
 import { diskSources } from '../driver/disk/sources.ts'
@@ -336,21 +337,4 @@ function* copyDowngrades(storage: Storage): Generator<Change> {
     const rewritten = whole && writeCopy(whole, readCopy(value).mark, true)
     if (rewritten && Buffer.compare(rewritten, value) !== 0) yield { space: 'record', key, value: rewritten }
   }
-}
-
-const BATCH = { changes: 1_000, bytes: 8 * 1024 * 1024 }
-
-/** Resolves to the number of changes. */
-async function writeInBatches(storage: Storage, changes: Iterable<Change>): Promise<number> {
-  const batch: Change[] = []
-  let [count, bytes] = [0, 0]
-  for (const change of changes) {
-    count++
-    bytes += change.value?.length ?? 0
-    if (batch.push(change) < BATCH.changes && bytes < BATCH.bytes) continue
-    await storage.write(batch.splice(0))
-    bytes = 0
-  }
-  await storage.write(batch)
-  return count
 }

@@ -56,6 +56,8 @@ export class Health {
   provider: { readonly problem: string | undefined } | undefined
   /** The classes, whose unfinished migrations are warnings. */
   classes: { readonly warnings: readonly string[] } | undefined
+  /** The folders with Raft groups that were set aside, each of which is a warning. */
+  setAside: { readonly warnings: readonly string[] } | undefined
   readonly #monitor: EventMonitor
   /** Objects whose only copy was damaged, since the start. */
   readonly #lost = new Set<string>()
@@ -102,8 +104,8 @@ export class Health {
   #otherWarnings(): string[] {
     const problem = this.provider?.problem
     const outdated = this.#monitored?.network.outdatedPeers?.().slice(0, MAX_NAMED) ?? []
-    const migrations = this.classes?.warnings ?? []
-    return [...this.#lossWarnings(), ...outdated, ...(problem === undefined ? [] : [problem]), ...migrations]
+    const others = [this.setAside, this.classes].flatMap((part) => part?.warnings ?? [])
+    return [...this.#lossWarnings(), ...outdated, ...(problem === undefined ? [] : [problem]), ...others]
   }
 
   #lossWarnings(): string[] {

@@ -41,6 +41,7 @@ import type { AddressBook } from '../driver/disk/address-book.ts'
 import { epochOf, readUptime } from '../driver/disk/disk.ts'
 import type { ElectorateFile } from '../driver/disk/electorate-file.ts'
 import { orderDisk } from '../driver/disk/order-disk.ts'
+import { SetAside } from '../driver/disk/set-aside.ts'
 import { diskSources } from '../driver/disk/sources.ts'
 import type { VersionsFile } from '../driver/disk/versions-file.ts'
 import { Driver } from '../driver/driver.ts'
@@ -307,6 +308,10 @@ async function connect(
   const { options, settings, audience, identity, counters, health } = opened
   const { storage, storedRing, versionsFile, addressBook, electorate, countHeld } = opened
   const lastPorts = addressBook.ports ?? portsInRing(identity.id, storedRing)
+  const setAside = new SetAside(storage, options.data, health.log)
+  health.setAside = setAside
+  // The cores take no input before the driver has started.
+  const started = Promise.withResolvers<void>()
   const cluster = await clusterOptions({
     self: identity.id,
     options,
@@ -321,6 +326,13 @@ async function connect(
         type: 'order.creationFacts',
         ...creationFactsOf(kept, identity.id, (options.bootstrap ?? []).length > 0)
       })
+    },
+    onYielded: async (note) => {
+      feed({ type: 'order.abandon' })
+      classes().catalog.abandon()
+      await started.promise
+      await setAside.run(note)
+      feed({ type: 'order.reopen' })
     },
     onFailure: () => counters.add('addressBookFailures')
   })
@@ -348,6 +360,7 @@ async function connect(
   closers.push(() => network.stop())
   closers.push(keepAddressBook(addressBook, electorate, versionsFile, network, node))
   driver.start(network, ...(settings.placement === 'ring' ? [ringStart(storedRing, options, network)] : []))
+  started.resolve()
   // After a restart of all nodes, the sandbox then loads during the elections instead of after them.
   if (classes().catalog.records.size > 0) sandbox.warmUp()
   if (standing !== undefined) neighbours = new Neighbours(network, feed)

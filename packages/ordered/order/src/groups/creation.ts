@@ -12,7 +12,14 @@
 // The node that generated the cluster's id, its maker, is asked first.
 import type { Millis, NodeId, Prng } from '@halley/model'
 import type { Journal } from '../disk/journal.ts'
-import { GROUP_SET_KEY, PLEDGE, PLEDGE_KEY, type Pledge, unlessDamaged } from '../disk/layout.ts'
+import {
+  ABANDONED_KEY,
+  GROUP_SET_KEY,
+  PLEDGE,
+  PLEDGE_KEY,
+  type Pledge,
+  unlessDamaged
+} from '../disk/layout.ts'
 import type { GroupMessageBody, GroupMessageOf } from '../group-messages.ts'
 import { ELECTORATE_NODES, type Electorate } from './electorate.ts'
 import type { Placement } from './reconfiguration.ts'
@@ -191,9 +198,10 @@ export class Creation {
     return this.#init.now() - this.#neededAt > IDLE_MS
   }
 
-  /** A damaged record of a group set cannot be read, but still shows that there was one. */
+  /** A damaged record of a group set cannot be read, but still shows that there was one. An abandoned set shows that the cluster has another. */
   get #hasRecord(): boolean {
-    return this.#init.journal()?.disk.read(GROUP_SET_KEY) !== undefined
+    const disk = this.#init.journal()?.disk
+    return (disk?.read(GROUP_SET_KEY) ?? disk?.read(ABANDONED_KEY)) !== undefined
   }
 
   get #electorate(): Electorate {

@@ -21,7 +21,7 @@ import {
   type StoredCluster
 } from '@halley/network'
 import { type CreationFacts, type NodeOptions, ringStatusOf } from '@halley/request-path'
-import type { Storage } from '@halley/storage'
+import type { Change, Storage } from '@halley/storage'
 import type { CreateNodeOptions } from '../../start/options.ts'
 import type { AddressBook } from '../disk/address-book.ts'
 import { readJsonNote, tryWriteNote } from '../disk/notes.ts'
@@ -56,6 +56,8 @@ export interface ClusterInit {
   readonly known: Membership | undefined
   /** Called with what the node knows of its cluster's id, at the start and after each change. */
   readonly onKept: (kept: StoredCluster) => void
+  /** The cluster has yielded to an older one. Stops using the Raft groups at once, sets them aside, and writes the note with that. */
+  readonly onYielded: (note: Change) => Promise<void>
   /** Called if the disk refuses to store the cluster's id. The node keeps running. */
   readonly onFailure: () => void
 }
@@ -73,17 +75,25 @@ export async function clusterOptions({
   book,
   known,
   onKept,
+  onYielded,
   onFailure
 }: ClusterInit) {
   const members = (known?.members ?? []).flatMap(({ id }) => (id === self ? [] : id))
   const others = new Set([...book.nodes.keys(), ...members])
-  const keep = async (kept: StoredCluster): Promise<void> => {
-    onKept(kept)
-    if (!(await tryWriteNote(storage, KEY, Buffer.from(JSON.stringify(kept))))) onFailure()
-  }
   // A node that has left its ring, and is started without one, may join any cluster.
   const hasLeft = chosen.placement === 'xor' && ringStatusOf(known, self) === 'left'
   const kept = (hasLeft ? undefined : read(storage)) ?? unknownCluster(!hasLeft && others.size > 0)
+  let { abandoned } = kept
+  let yielding: Promise<void> | undefined
+  const keep = async (next: StoredCluster): Promise<void> => {
+    const value = Buffer.from(JSON.stringify(next))
+    if (next.abandoned !== abandoned) yielding = onYielded({ space: 'meta', key: KEY, value })
+    abandoned = next.abandoned
+    onKept(next)
+    // The disk must never have the new id together with the abandoned groups.
+    if (yielding !== undefined) await yielding
+    if (!(await tryWriteNote(storage, KEY, value))) onFailure()
+  }
   // Stored before the address book gets its first entry: from then on, a folder without this note counts as one of Halley's first release.
   await keep(kept)
   return {
