@@ -2,7 +2,12 @@
 
 export { webSocketOf } from './addresses.ts'
 export type { StoredCluster } from './cluster/greeting.ts'
-export { CLUSTER_NAME_CHARACTERS, FIRST_RELEASE_CLUSTER_ID, isClusterName } from './cluster/greeting.ts'
+export {
+  CLUSTER_NAME_CHARACTERS,
+  FIRST_RELEASE_CLUSTER_ID,
+  isClusterName,
+  isYoung
+} from './cluster/greeting.ts'
 export { MAX_SECRETS } from './cluster/secret.ts'
 export { createIdentity, type Identity, identityFromKey, loadOrCreateIdentity } from './identity.ts'
 export type {

@@ -183,6 +183,39 @@ test('a node takes no doubt from within its own time as a home, nor a malformed 
   assert.equal(node.outages.stored?.views.length, 16)
 })
 
+test('a cluster that has just joined that of a restarted node gives it no advice, and inherits its doubt', () => {
+  const { stored } = spread('G', 'ABCG').outages
+  const [old, young] = [new Observer('G', 'DEFG', stored, 29), spread('D', 'DEF').sees('DEF', 1_800_000)]
+  young.outages.rejoined(true)
+  young.sees('DEFG', 0).outages.receive('G', old.sent[0] as Message)
+  old.outages.receive('D', young.sent[0] as Message)
+  assert.equal(old.doubts, true)
+  old.sees('DEFG').sees('DEFG')
+  young.sees('DEFG', 10_000)
+  for (const message of old.sent) young.outages.receive('G', message)
+  for (const id of 'EF') young.outages.receive(id, notice('new'))
+  assert.equal(young.sees('DEFG', 60_000).doubts, true)
+})
+
+test('the new homes of a deserted region doubt, although the old ones were too far away for their views', () => {
+  const idsFrom = (first: number): string =>
+    String.fromCharCode(...Array.from({ length: 70 }, (_, at) => first + at))
+  const [near, far] = [idsFrom(0), idsFrom(128)]
+  const node = (): Observer => new Observer(far.charAt(0), near + far, undefined, 24)
+  assert.deepEqual([node().doubts, node().sees(far).doubts], [false, true])
+  assert.equal(
+    node()
+      .sees(far)
+      .sees(near + far).doubts,
+    false
+  )
+  assert.equal(node().sees(far).sees(far, DAY).doubts, false)
+  const freed = node().sees(far)
+  assert.ok(freed.outages.missing > 0)
+  freed.outages.giveUp()
+  assert.equal(freed.sees(far).doubts, false)
+})
+
 test('a private cluster waits only if one of the missing homes has a data folder', () => {
   for (const [volatile, doubts] of [
     ['ABC', false],

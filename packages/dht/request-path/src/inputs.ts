@@ -112,6 +112,8 @@ export type Input =
    * `membership.departed`.
    */
   | { readonly type: 'membership.leave'; readonly id: number; readonly member: NodeId }
+  /** The node has adopted the id of another cluster. `wasYoung`: its own had only just been founded. */
+  | { readonly type: 'cluster.rejoined'; readonly wasYoung: boolean }
   /** Answers `order.write`: all of it is durable, or none. */
   | { readonly type: 'order.written' }
   | { readonly type: 'order.unwritten' }

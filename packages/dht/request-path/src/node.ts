@@ -506,6 +506,8 @@ export class Node {
       case 'cluster.misfit':
         this.#clusterMismatch = input.reason
         return this.standing?.outvoted(input.outvotedBy)
+      case 'cluster.rejoined':
+        return replication.background(now).outages.rejoined(input.wasYoung)
       case 'placement.found':
         return replication.located(input.key, input.list, now)
       case 'placement.changed':

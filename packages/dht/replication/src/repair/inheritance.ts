@@ -120,6 +120,8 @@ export class Inheritance {
   /** Until when each neighbour counts as new, because it has said so. */
   readonly #newcomers = new LruMap<NodeId, Millis>(TELLERS)
   #saysNew = false
+  /** Whether the node's whole cluster has come to another, at `#metAt`. */
+  #hasArrived = false
 
   constructor(init: InheritanceInit) {
     this.#init = init
@@ -134,6 +136,13 @@ export class Inheritance {
     if (this.#saysNew && this.#isWithin(NEW_MS))
       for (const { id } of others) if (!this.#heirs.has(id)) send(id, notice('new'))
     this.#heirs = new Map(others.map(({ id }) => [id, this.#heirs.get(id) ?? { cameAt: now(), told: [] }]))
+  }
+
+  /** From now on this node counts as a newcomer, however long it has run. */
+  arrive(): void {
+    this.#hasArrived = true
+    this.#metAt = this.#init.now()
+    this.#saysNew = false
   }
 
   /** Schedules the next `tick`, which judges the claims and sends this node's doubts. */
@@ -160,7 +169,7 @@ export class Inheritance {
     if (word === undefined || !isHome || count >= DOUBTS_OF_A_NODE || this.#claims.length >= TELLERS) return
     this.#claims.push({ teller: { id: from, word }, doubt, until: now() + CLAIM_MS })
     this.wake()
-    if (!this.#saysNew && !isRestarted && this.#isWithin(NEW_MS)) {
+    if (!this.#saysNew && (!isRestarted || this.#hasArrived) && this.#isWithin(NEW_MS)) {
       this.#saysNew = true
       for (const id of this.#heirs.keys()) send(id, notice('new'))
     }
@@ -212,7 +221,7 @@ export class Inheritance {
     for (const [id, ofTeller] of Map.groupBy(claims, ({ teller }) => teller.id)) {
       const isLater = (node: NodeId): boolean =>
         node === self
-          ? standings.isNew(self)
+          ? standings.isNew(self) || (this.#hasArrived && this.#isWithin(NEW_MS))
           : now() < (this.#newcomers.peek(node) ?? 0) ||
             (standings.isLatecomer(node) && (standings.leaving.includes(id) || standings.cameAfter(node, id)))
       const others = this.#present.filter((node) => node.id !== id && !isLater(node.id))

@@ -20,6 +20,8 @@
 // - A view that was open when this node stopped is "wary": W missing homes of a key are enough there too, because its other homes may lack a write.
 // - Advice. A node that was off or cut off cannot tell which missing homes were replaced meanwhile. It asks the neighbours that it was apart from.
 // - A new home never saw the former homes. Its neighbours send it their doubts (inheritance.ts), which it keeps as "inherited" views of some keys.
+// - A cluster that has joined another one saw nothing of that one's outages. Its nodes give no advice about the time before, and inherit like new homes.
+// - If all nodes of a large region go, its new homes are too far away to have had them in a view. They notice that the region is deserted instead.
 // - In a private cluster, a node without a data folder ("volatile") causes no doubt, since its copies cannot return. It tells each new neighbour that
 //   it is volatile, because it hands nothing over when it leaves.
 // - An operator can declare the missing homes lost (`giveUp`). The notice of that is accepted only from a node that may bypass handlers anyway.
@@ -115,6 +117,9 @@ interface View {
 /** A view has at most this many nodes, the nearest to this node. That is enough, because reads come here only for keys near this node. */
 const VIEW_NODES = 64
 
+/** A Kademlia bucket is "deserted" if it is empty although this many nodes are nearer. Ids are random, so the odds of that being chance are 2^-32. */
+const CROWD = 32
+
 /** The limit on the views that this node has saved itself, and separately on inherited views. */
 const VIEWS = 64
 
@@ -163,6 +168,8 @@ export class Outages {
   readonly #left = new LruMap<Word, true>(VIEW_NODES)
   readonly #goneAt = new LruMap<Word, Millis>(4 * VIEW_NODES)
   readonly #volatile = new LruMap<NodeId, NodeId>(4 * VIEW_NODES)
+  /** The deserted buckets, and since when by the wall clock. A far one may merely have lost its few contacts, but then nobody asks here for its keys. */
+  #deserted = new Map<number, Millis>()
   /** The homes before the restart, until a neighbour shows that the network has kept running. */
   #restart: View | undefined
   /** Since when this node has been "in touch": a home that sees other homes, and is past the doubts of its restart. */
@@ -223,6 +230,7 @@ export class Outages {
     for (const word of this.#machines.keys())
       if (!this.#views.some(({ homes }) => homes.has(word))) this.#machines.delete(word)
     for (const { word, machine } of near) this.#machines.set(word, machine)
+    this.#findDeserted(own, present)
     this.#noteInTouch()
     for (const { id, word } of arrivals.filter((node) => near.indexOf(node) < ADVISERS))
       if (id !== self && this.#views.some((view) => this.#mayAdvise(word, view))) send(id, notice('ask'))
@@ -240,7 +248,7 @@ export class Outages {
     const near = restart === undefined ? [] : listOf(restart).slice(0, REPLICAS)
     if (near.filter((word) => restart?.homes.get(word) === 'missing').length >= this.#enoughMissing)
       return true
-    if (this.#inheritance.suspects(key)) return true
+    if (this.#inheritance.suspects(key) || this.#isDeserted(key)) return true
     return this.#views.some((view) => {
       if (view.spans !== undefined && !covers(view.spans, key)) return false
       const isMissing = (word: Word): boolean => view.homes.get(word) === 'missing'
@@ -258,15 +266,44 @@ export class Outages {
     })
   }
 
+  #findDeserted(own: Word, present: readonly Placed[]): void {
+    const bucketOf = ({ word }: Placed): number => Math.clz32(word ^ own)
+    const crowded = present[CROWD]
+    const filled = new Set(present.slice(CROWD).map(bucketOf))
+    const before = this.#deserted
+    this.#deserted = new Map()
+    for (let bucket = 0; crowded !== undefined && bucket < bucketOf(crowded); bucket++)
+      if (!filled.has(bucket)) this.#deserted.set(bucket, before.get(bucket) ?? this.#init.wall())
+  }
+
+  get #desertedBuckets(): number[] {
+    const since = Math.max(this.#givenUpAt, this.#init.wall() - this.#init.options.outageMs)
+    return [...this.#deserted].flatMap(([bucket, at]) => (at > since ? bucket : []))
+  }
+
+  #isDeserted(key: Key): boolean {
+    const own = this.#words.peek(this.#init.self)
+    if (this.#deserted.size === 0 || own === undefined) return false
+    return this.#desertedBuckets.includes(Math.clz32(own ^ positionOf(key).high)) && this.#isHomeOf(key, own)
+  }
+
   #isHomeOf(key: Key, word: Word): boolean {
     const nearest = nearestTo(positionOf(key).high, this.#present ?? [], (node) => node.word)
     return nearest.slice(0, this.#quorum.n).some((node) => node.word === word)
   }
 
-  /** How many nodes are missing in the views that may put keys in doubt. */
+  /** How many nodes are missing in the views that may put keys in doubt. A deserted bucket counts as N. */
   get missing(): number {
     const doubtful = this.#views.filter((view) => this.#isDoubtful(view))
-    return new Set(doubtful.flatMap(({ missing }) => [...missing])).size
+    const known = new Set(doubtful.flatMap(({ missing }) => [...missing])).size
+    return known + this.#quorum.n * this.#desertedBuckets.length
+  }
+
+  /** This node's cluster has joined another one. @param wasYoung it had only just been founded, so that its nodes are newcomers there */
+  rejoined(wasYoung: boolean): void {
+    this.#inTouchAt = undefined
+    this.#noteInTouch()
+    if (wasYoung) this.#inheritance.arrive()
   }
 
   /** An operator says that the missing nodes are gone for good. */

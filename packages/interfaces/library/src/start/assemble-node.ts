@@ -327,6 +327,7 @@ async function connect(
         ...creationFactsOf(kept, identity.id, (options.bootstrap ?? []).length > 0)
       })
     },
+    onRejoined: (wasYoung) => feed({ type: 'cluster.rejoined', wasYoung }),
     onYielded: async (note) => {
       feed({ type: 'order.abandon' })
       classes().catalog.abandon()

@@ -1,6 +1,7 @@
 // The node's cluster settings: the operator's options, and the stored cluster id. packages/dht/network/src/cluster decides who belongs to the
 // cluster.
 
+import { wallMs } from '@halley/clock'
 import { HalleyError } from '@halley/local-client'
 import {
   decodeMessage,
@@ -17,6 +18,7 @@ import {
   CLUSTER_NAME_CHARACTERS,
   FIRST_RELEASE_CLUSTER_ID,
   isClusterName,
+  isYoung,
   MAX_SECRETS,
   type StoredCluster
 } from '@halley/network'
@@ -56,6 +58,8 @@ export interface ClusterInit {
   readonly known: Membership | undefined
   /** Called with what the node knows of its cluster's id, at the start and after each change. */
   readonly onKept: (kept: StoredCluster) => void
+  /** The node has exchanged its cluster's id for that of another. */
+  readonly onRejoined: (wasYoung: boolean) => void
   /** The cluster has yielded to an older one. Stops using the Raft groups at once, sets them aside, and writes the note with that. */
   readonly onYielded: (note: Change) => Promise<void>
   /** Called if the disk refuses to store the cluster's id. The node keeps running. */
@@ -75,6 +79,7 @@ export async function clusterOptions({
   book,
   known,
   onKept,
+  onRejoined,
   onYielded,
   onFailure
 }: ClusterInit) {
@@ -83,12 +88,13 @@ export async function clusterOptions({
   // A node that has left its ring, and is started without one, may join any cluster.
   const hasLeft = chosen.placement === 'xor' && ringStatusOf(known, self) === 'left'
   const kept = (hasLeft ? undefined : read(storage)) ?? unknownCluster(!hasLeft && others.size > 0)
-  let { abandoned } = kept
+  let last = kept
   let yielding: Promise<void> | undefined
   const keep = async (next: StoredCluster): Promise<void> => {
     const value = Buffer.from(JSON.stringify(next))
-    if (next.abandoned !== abandoned) yielding = onYielded({ space: 'meta', key: KEY, value })
-    abandoned = next.abandoned
+    if (next.abandoned !== last.abandoned) yielding = onYielded({ space: 'meta', key: KEY, value })
+    if (last.id !== undefined && next.id !== last.id) onRejoined(isYoung(last, wallMs()))
+    last = next
     onKept(next)
     // The disk must never have the new id together with the abandoned groups.
     if (yielding !== undefined) await yielding
