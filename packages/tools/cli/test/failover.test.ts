@@ -74,6 +74,18 @@ test('a node that is paused gets no write', async (t) => {
   assert.deepEqual(first.seen, ['GET /healthz'])
 })
 
+test('a node that is busy leaves reads and writes to the next', async (t) => {
+  const { first, halley } = await setUp(t)
+  const busy = JSON.stringify({ error: { code: 'BUSY', message: 'too many requests are in flight' } })
+  first.handle = (path, response, pass) =>
+    path === '/healthz'
+      ? pass()
+      : void response.writeHead(429, { 'content-type': 'application/json' }).end(busy)
+  assert.equal((await halley('set', 'colour', 'blue')).code, 0)
+  assert.match((await halley('get', 'colour')).out, /blue/)
+  assert.equal(first.seen.filter((request) => request.includes('/colour')).length, 2)
+})
+
 test('a write whose answer is lost is repeated with its id, or not at all', async (t) => {
   const { first, second, file, halley } = await setUp(t)
   await halley('deploy', file('counter.ts', COUNTER), '--no-save')

@@ -5,7 +5,7 @@
 // its sender (objects.ts). Any other fails, and its error says that the outcome is unknown. 3. While a request that can be repeated waits, its node is probed
 // again, so a pause costs seconds instead of the request's timeout.
 import { setTimeout } from 'node:timers/promises'
-import { causeOf, effectOf } from '@halley/model/retries'
+import { effectOf, retryOf } from '@halley/model/retries'
 import { CliError } from '../errors.ts'
 import type { Terminal } from '../output/terminal.ts'
 import { type ApiRequest, ask, isIdempotent, type NodeChoice, type Send, type Target } from './ask.ts'
@@ -106,14 +106,9 @@ function at<T extends Target>(target: T, node: string): T {
   return { ...target, node, failover: undefined }
 }
 
-/**
- * Whether the error may concern only this node, so that another may succeed. A node that is cut off from the others misses their replicas and leaders.
- * Overload counts too, except BUSY: that may be a limit of the object, which another node would meet as well.
- */
+/** Whether the error may concern only this node, so that another may succeed. A node that is cut off from the others misses their replicas and leaders. */
 function mayBeLocal(error: unknown): error is CliError {
-  if (!(error instanceof CliError)) return false
-  const cause = causeOf(error)
-  return cause === 'load' ? error.code !== 'BUSY' : ['connection', 'replicas', 'leader'].includes(cause ?? '')
+  return error instanceof CliError && retryOf(error) === 'now'
 }
 
 function mayResend(apiRequest: ApiRequest, error: CliError): boolean {
