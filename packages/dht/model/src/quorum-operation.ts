@@ -1,6 +1,7 @@
 // The types of quorum reads and writes, which the objects core requests and the replication core performs. The two cores never import each
 // other, so the shared types are here.
 import type { AttachmentChange, Attachments } from './attachments.ts'
+import type { Failure } from './failure.ts'
 import type { Key } from './key.ts'
 import type { Sending } from './mail.ts'
 import type { Broadcast } from './ordered.ts'
@@ -71,6 +72,8 @@ export interface Commit {
   readonly visitor?: string
   /** The state that an upgrade has left for the rest of the event. A unique index takes its keys even if they are duplicates. */
   readonly upgradedState?: EncodedValue
+  /** For a tick whose handler has failed. The edits only postpone its timer. */
+  readonly tickFailure?: Failure
   /** The messages and webhooks of an ordered object. */
   readonly sending?: Sending
   /** Present, though perhaps empty, if the event has broadcast or has changed a connection of its room. */

@@ -82,6 +82,11 @@ export type ObjectsEffect =
     }
   /** Asks the request's origin for permission to write. Answered by `permitted`. */
   | { readonly type: 'permit'; readonly turn: number }
-  /** A merge or a tick is over. `done`: the object was read and, if necessary, written, whatever the handler's outcome. */
-  | { readonly type: 'ended'; readonly turn: number; readonly done: boolean }
+  /** A merge or a tick is over. `done`: the object was read and, if necessary, written, whatever the handler's outcome. Otherwise `response` says why not. */
+  | {
+      readonly type: 'ended'
+      readonly turn: number
+      readonly done: boolean
+      readonly response?: ClientResponse
+    }
   | { readonly type: 'respond'; readonly turn: number; readonly response: ClientResponse }

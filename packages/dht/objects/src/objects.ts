@@ -686,6 +686,8 @@ export class Objects {
     if (isGetOrCall(turn.request)) commit.byGet = true
     if (turn.visitor !== undefined) commit.visitor = turn.visitor
     if (step.upgradedState !== undefined) commit.upgradedState = step.upgradedState
+    const last = turn.outcomes.at(-1)
+    if (turn.request.op === 'tick' && last?.ok === false) commit.tickFailure = last.failure
     if (attached.length > 0) commit.attached = attached
     if (sending !== undefined) commit.sending = sending
     if (broadcasts !== undefined) commit.broadcasts = broadcasts
@@ -871,6 +873,6 @@ function resultEffect(
   response: ClientResponse | undefined
 ): ObjectsEffect {
   if (response === undefined || isBackground(request))
-    return { type: 'ended', turn, done: response === undefined }
+    return { type: 'ended', turn, done: response === undefined, ...(response && { response }) }
   return { type: 'respond', turn, response }
 }

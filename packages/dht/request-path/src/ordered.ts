@@ -241,7 +241,7 @@ export class Ordered {
       case 'ended':
         this.#events.delete(turn)
         if (event.request.op === 'tick' && this.#uncommittedTicks.delete(turn)) this.counts.add('ticksPutOff')
-        event.end(effect.type === 'respond' ? effect.response : undefined)
+        event.end(effect.response)
         return true
       default:
         return false

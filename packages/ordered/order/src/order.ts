@@ -303,16 +303,22 @@ export class Order {
     else {
       const isCommon = groupSet !== undefined && this.#groupSet !== undefined
       for (const message of messages)
-        if (isCommon || message.type === 'find' || isBlank(message) || isAboutCreation(message))
+        if (
+          isCommon ||
+          message.type === 'find' ||
+          message.type === 'allows' ||
+          isBlank(message) ||
+          isAboutCreation(message)
+        )
           this.#take(from, message)
     }
   }
 
   /** A node that knows of the groups can never help to create others, so each node hears of them as soon as it connects. */
   met(node: NodeId): void {
+    this.#informed.take(node)
     if (this.#groupSet !== undefined) this.#send(node, GREETING)
     this.#members?.met(node)
-    if (this.#informed.take(node)) this.#inform(node)
   }
 
   /** A node has become a visiting node, and waits to be replaced. */
@@ -417,6 +423,7 @@ export class Order {
   readonly #send = (to: NodeId, message: GroupMessage, mayWait = false): void => {
     if ((message.type === 'ask' || message.type === 'answer') && this.#isUnreadable(to, message)) return
     if (to === this.#init.self) return void this.#ownMessages.push(message)
+    this.#inform(to, mayWait)
     this.#unsent.add(to, message, mayWait)
   }
 
@@ -454,7 +461,11 @@ export class Order {
       return
     }
     if (message.type === 'answer') return this.#answered(from, message)
-    if (message.type === 'allows') return this.#allowances.told(from, message.allowances)
+    if (message.type === 'allows') {
+      this.#allowances.told(from, message.allowances)
+      if (this.#allowances.differs(from)) this.#inform(from)
+      return
+    }
     if (message.type === 'found') {
       this.#witnesses.heard(message.group, from, message.status)
       this.#statusPoll.found(from, message)
@@ -507,13 +518,13 @@ export class Order {
     return node === self || mayExport(node) || this.#witnesses.believes(group, node)
   }
 
-  /** Tells a leader this node's allowances. The message travels with the answer to its next heartbeat. */
-  #inform(leader: NodeId): void {
+  /** Tells a node this one's allowances, once for each connection. Usually they travel with the first other message. */
+  #inform(node: NodeId, mayWait = false): void {
     const { self, allowances, placement } = this.#init
-    if (leader === self || allowances === undefined || this.#informed.get(leader)) return
-    if (!placement.versions.reads(leader, FORMS.locks)) return
-    this.#informed.set(leader, true)
-    this.#send(leader, { type: 'allows', group: 0, epoch: 0, allowances }, true)
+    if (node === self || allowances === undefined || this.#informed.get(node)) return
+    if (!placement.versions.reads(node, FORMS.locks)) return
+    this.#informed.set(node, true)
+    this.#unsent.add(node, { type: 'allows', group: 0, epoch: 0, allowances }, mayWait)
   }
 
   /** Checks a query's sender and passes the query to the group's service. A follower forwards it to the leader instead. */
@@ -607,10 +618,8 @@ export class Order {
       unique: () => this.#unique(),
       send: this.#send,
       allowances: this.#allowances,
-      led: (group, epoch, term, leader) => {
-        this.#inform(leader)
-        this.#router.led(group, epoch, term, leader)
-      },
+      inform: (node) => this.#inform(node),
+      led: (group, epoch, term, leader) => this.#router.led(group, epoch, term, leader),
       seek: (group, stray) => this.#router.find(group, { creates: false, stray }),
       damaged: (group, unreadable) => emit({ type: 'order.damaged', group, unreadable })
     })

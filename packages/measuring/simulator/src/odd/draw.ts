@@ -35,9 +35,7 @@ export function drawOddPlan(seed: string, fair: boolean): Plan {
     ...(how === 'one-address' ? [{ atMs: diesAtMs, do: 'die', node } as const] : [])
   ])
   // Plans with deaths have no ordered keys, because a Raft group cannot survive the loss of two of its three members.
-  // Nor have plans in which all three may have low limits, which are then the group's (docs/reference/known-limits.md).
-  const limited = traits.filter(({ how }) => how === 'low-limits' || how === 'little-storage')
-  const hasOrdered = !faults.some((fault) => fault.do === 'die') && limited.length < 3
+  const hasOrdered = !faults.some((fault) => fault.do === 'die')
   const keys = Array.from({ length: 18 }, (_, at): KeyPlan => {
     const key = hasOrdered && at % 6 === 5 ? orderedKey(`k${at}`) : `k${at}`
     return at % 2 === 0 ? { key } : { key, program: prng.pick(['register', 'set']) }

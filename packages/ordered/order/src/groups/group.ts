@@ -29,6 +29,7 @@ export interface SharedParts {
   readonly options: OrderOptions
   readonly placement: Placement
   readonly allowances: PeerAllowances
+  readonly inform: (node: NodeId) => void
   readonly counts: OrderCounts
   readonly prng: Prng
   /** Random, and drawn at each start of the node. */

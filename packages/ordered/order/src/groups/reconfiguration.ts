@@ -44,6 +44,8 @@ export interface ReconfigurationInit {
   readonly predecessor: MemberId | undefined
   readonly placement: Placement
   readonly allowances: PeerAllowances
+  /** Tells the node this one's allowances, unless it knows them. It responds if its own differ. */
+  readonly inform: (node: NodeId) => void
   readonly clocks: ClusterClocks
   readonly assignment: Assignment
   readonly options: OrderOptions
@@ -159,9 +161,11 @@ export class Reconfiguration {
   yieldFor(code: string): boolean {
     const { leader, allowances } = this.#init
     const lead = (member: MemberId): number => allowances.lead(nodeOf(member), code)
+    // A strict successor might refuse the same event for another limit, and hand it back.
+    const strict = (member: MemberId): number => Number(allowances.isStrict(nodeOf(member), this.#list ?? []))
     const [successor] = this.#others
       .filter((member) => lead(member) > 0 && this.#mayLead(member))
-      .sort((a, b) => lead(b) - lead(a))
+      .sort((a, b) => strict(a) - strict(b) || lead(b) - lead(a))
     if (successor !== undefined && !leader.isHandingOver) leader.handOver(successor)
     return successor !== undefined
   }
@@ -180,12 +184,14 @@ export class Reconfiguration {
   }
 
   #lookUp(): void {
-    this.#init.assignment.renew()
+    const { assignment, placement, group, allowances, inform } = this.#init
+    assignment.renew()
     if (this.#isLookingUp) return
     this.#isLookingUp = true
-    this.#init.placement.list(this.#init.group, (list) => {
+    placement.list(group, (list) => {
       this.#isLookingUp = false
       this.#list = list
+      if (list.some((node) => allowances.differs(node))) for (const node of list) inform(node)
     })
   }
 
@@ -237,7 +243,36 @@ export class Reconfiguration {
     const outsider = mayHaveOutsider(options.quorum.n) && first.find((node) => !list.includes(node))
     const listed = first.filter((node) => node === outsider || list.includes(node))
     const welcome = [...new Set([...listed, ...list.filter(isWelcome)])]
-    return [...new Set([...this.#onSeveralMachines(welcome), ...welcome, ...list])]
+    const preferred = this.#onSeveralMachines(this.#notAllStrict(welcome, list))
+    return [...new Set([...preferred, ...welcome, ...list])]
+  }
+
+  /**
+   * If the first N nodes that answer are all strict (allowances.ts), the next one that is not becomes the leader. It replaces a node of its own zone.
+   * Absent nodes stay ahead of it, so that they are still invited.
+   */
+  #notAllStrict(nodes: readonly NodeId[], list: readonly NodeId[]): readonly NodeId[] {
+    const { allowances, placement, options } = this.#init
+    if (!nodes.some((node) => allowances.differs(node))) return nodes
+    const absent = nodes.filter((node) => placement.hasLeft(node) || this.#isAbsent(node))
+    const usable = nodes.filter((node) => !absent.includes(node))
+    const first = usable.slice(0, options.quorum.n)
+    if (!first.every((node) => allowances.isStrict(node, list))) return nodes
+    const sites = placement.sites?.()
+    for (const node of usable) {
+      const replaced = first.findLast((other) => sites?.get(other)?.zone === sites?.get(node)?.zone)
+      if (replaced !== undefined && !allowances.isStrict(node, list))
+        return [...absent, node, ...usable.filter((other) => other !== node && other !== replaced)]
+    }
+    return nodes
+  }
+
+  /** Whether the node's member is silent, or the node has not answered its invitation in time. */
+  #isAbsent(node: NodeId): boolean {
+    const { leader, now } = this.#init
+    const members = [...leader.followers.keys()].filter((member) => nodeOf(member) === node)
+    if (members.length > 0) return !members.some((member) => this.#answers(member))
+    return now() - (this.#newcomers.get(node)?.invitedAt ?? now()) >= INVITATION_MS
   }
 
   /** Keeps only the first nodes of each machine: no more than the group can lose at once, but at least one. */
@@ -348,7 +383,7 @@ export class Reconfiguration {
   #spread(first: MemberId): void {
     const { leader, member: own, predecessor, allowances, now } = this.#init
     if (!this.#trustsAssignment) return
-    const hasYielded = first === predecessor && allowances.isStricter(nodeOf(first))
+    const hasYielded = first === predecessor && allowances.isStrict(nodeOf(first), [nodeOf(own)])
     const isMoved = first !== own && this.#mayLead(first) && !hasYielded && !this.#isSlow(nodeOf(first))
     this.#isContent = !isMoved && this.#newcomers.size === 0
     const waitMs = isMoved && this.#init.hasRequests() ? REQUEST_TIMEOUT_MS : STABLE_MS

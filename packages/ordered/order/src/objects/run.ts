@@ -43,7 +43,7 @@ export interface OrderedEvent {
   afterwards(action: () => void): void
   /** Called after the handlers of a batch that began with this event. False if one of them has read damaged rows; it is not known which. */
   isBatchSound(): boolean
-  /** @param response undefined for a tick */
+  /** @param response undefined for a tick that has run */
   end(response: ClientResponse | undefined): void
 }
 

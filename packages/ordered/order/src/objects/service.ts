@@ -463,7 +463,8 @@ export class Service {
 
   /** Commits an event, and notes what it does to the object's room: its connections and broadcasts. */
   #commitWithRoom(run: Run, commit: Commit): Written {
-    const { sending } = commit
+    const { sending, tickFailure } = commit
+    if (tickFailure !== undefined && this.#isForNextLeader(tickFailure)) return ELSEWHERE
     const written =
       sending === undefined ? this.#commit(run, commit) : this.#commitWithSends(run, commit, sending)
     if (commit.broadcasts === undefined || !('record' in written)) return written
