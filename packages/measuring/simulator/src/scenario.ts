@@ -153,6 +153,8 @@ export interface Simulation {
   skip(ms: Millis): void
   /** The node's wall clock, in milliseconds since the epoch. */
   clock(node: NodeId): Millis
+  /** The time that most nodes agree on, as far as the node knows. */
+  agreedTime(node: NodeId): Millis
   /** The node's network coordinates, once it has measured a round trip. */
   coordinates(node: NodeId): Coordinate | undefined
   /** Whether a new node could dial this one: it is up, not stalled, and not behind NAT. */
@@ -296,6 +298,7 @@ export function createSimulation(given: SimulationOptions = {}): Simulation {
     advance: (ms, stop) => world.agenda.pass(ms, stop),
     skip,
     clock: (node) => world.host(node).reading,
+    agreedTime: (node) => world.host(node).agreedTime,
     coordinates: (node) => world.host(node).coordinates,
     isReachable: (node) => {
       const { isUp, isStalled } = world.host(node)

@@ -93,7 +93,7 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
   let awakeAt = 0
   let signed = 0
   let connections = 0
-  const now = (): number => simulation.clock(id)
+  const now = (): number => simulation.agreedTime(id)
   // Waits until `isOver`, or gives up after ANSWER_MS. Meanwhile the request counts as in flight, so no time is skipped.
   const answered = (wait: Wait, isOver: () => boolean, waitMs = 0): Promise<void> => {
     time.requests++

@@ -17,6 +17,16 @@ test('a node whose clock is a day fast opens no time lock', async () => {
     for (const key of KEYS) assert.equal((await node.get(key))?.value, 'locked', `${key} at ${node.id}`)
 })
 
+test('the client of a node whose clock is a day slow counts lifetimes from the agreed time', async () => {
+  await using network = await createTestNetwork({ nodes: 3, open: true, probationMs: 0 })
+  const slow = await network.join({ clockAheadMs: -86_400_000 })
+  await network.advance('1m')
+  await slow.as('ada').put('key', { value: 1, ttl: '1h' })
+  assert.equal((await network.nodes[0]!.get('key'))?.value, 1)
+  await network.advance('2h')
+  assert.equal((await network.nodes[0]!.get('key'))?.found, false)
+})
+
 async function leadersOf({ nodes }: TestNetwork): Promise<(string | undefined)[]> {
   return (await nodes[0]!.ordered.groups()).map(({ leader }) => leader)
 }
@@ -38,6 +48,42 @@ for (const [what, odd] of Object.entries({
     const moved = before.filter((leader, group) => leader !== after[group])
     assert.deepEqual(new Set(moved), new Set([id]))
   })
+
+test('a leader that allows few instructions hands over for a timer', async () => {
+  await using network = await createTestNetwork({ nodes: 3, open: true, probationMs: 0 })
+  const { ordered } = network.nodes[0]!
+  const { id } = await network.join({ limits: { instructions: 2_000 } })
+  const code = `export default {
+    onPut () { comet.setTimer('work', { after: '1m' }) },
+    onTimer () { for (this.done = 0; this.done < 1000; ) this.done++ },
+    onGet () { return this.done }
+  }`
+  for (const key of KEYS) await ordered.put(key, { code })
+  await network.advance('30s')
+  const before = await leadersOf(network)
+  await network.advance('1m')
+  for (const key of KEYS) assert.equal((await ordered.get(key))?.value, 1000, key)
+  const after = await leadersOf(network)
+  assert.deepEqual(new Set(before.filter((leader, group) => leader !== after[group])), new Set([id]))
+})
+
+test('each group has a member with the limits of most nodes, also after one has died', async () => {
+  await using network = await createTestNetwork({ nodes: 5, open: true, probationMs: 0 })
+  const { ordered } = network.nodes[0]!
+  const strict = new Set<string>()
+  for (const odd of [{ limits: { stateBytes: 4 } }, { storageBytes: 100 }, { limits: { stateBytes: 4 } }])
+    strict.add((await network.join(odd)).id)
+  const keys = Array.from({ length: 60 }, (_, at) => `key ${at}`)
+  for (const dead of [undefined, network.nodes[1]]) {
+    dead?.crash({ forGood: true })
+    await network.advance('20s')
+    for (const key of keys) await ordered.set(key, 'x'.repeat(200))
+    const members = (await ordered.groups()).map(({ members }) =>
+      members.filter(({ node }) => strict.has(node))
+    )
+    assert.equal(Math.max(...members.map(({ length }) => length)), 2)
+  }
+})
 
 test('a request that exceeds the limits of all nodes moves no leader', async () => {
   await using network = await createTestNetwork({ nodes: 3, open: true })
