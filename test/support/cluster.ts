@@ -31,7 +31,7 @@ import { PerfectWorld } from './world.ts'
 
 export interface ClusterOptions extends Partial<NodeOptions> {
   /** Runs a handler. The default accepts everything and answers a get with nothing. */
-  readonly handlers?: (invocation: Invocation) => Partial<Outcome>
+  readonly handlers?: (invocation: Invocation, node: NodeId) => Partial<Outcome>
 }
 
 const UNCHANGED: Outcome = {
@@ -66,7 +66,8 @@ export class Cluster {
       options,
       time: 1_000,
       build: (init) => this.#build(init),
-      handle: (_, asked, yielded) => yielded({ ...UNCHANGED, ...handlers?.(asked as Invocation) } as Outcome),
+      handle: (node, asked, yielded) =>
+        yielded({ ...UNCHANGED, ...handlers?.(asked as Invocation, node) } as Outcome),
       onEvent: (event) => {
         if (event.type === 'sent') this.traffic.push(`${event.node}>${event.to} ${event.message.type}`)
         if (event.type !== 'answered') return

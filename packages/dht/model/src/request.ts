@@ -58,6 +58,8 @@ export interface Caller extends Extensible {
   readonly declined?: string
   /** An earlier coordinator has fallen silent, and may still make the write. */
   readonly isInDoubt?: true
+  /** The coordinators that have declined this retry, and have run none of its earlier attempts. Each names its last write of the object, if it can. */
+  readonly cleared?: readonly (readonly [node: NodeId, lastWrite: string])[]
 }
 
 /** One attempt at a request that has an id. */

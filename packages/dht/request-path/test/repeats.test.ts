@@ -22,14 +22,16 @@ const ADD = { op: 'put', key: 'k', value: encodeValue(1) } as const
 const TAKE = { op: 'get', key: 'k', payload: encodeValue('take') } as const
 const LOOK = { op: 'get', key: 'k' } as const
 const UNKNOWN = { ok: false, failure: OUTCOME_UNKNOWN }
+const BUSY = { code: 'BUSY', message: 'no worker is free', details: { retryAfterMs: 100 } } as const
 
 /** The object under `k` counts its updates, and the gets that have a payload. */
-function counting(onRun = () => {}) {
+function counting(onRun = () => {}, busy: ReadonlySet<string> = new Set()) {
   const cluster = new Cluster('ABCD', {
-    handlers: ({ event, state, payload }) => {
+    handlers: ({ event, state, payload }, node) => {
       const handlers = ['onGet', 'onUpdate']
       if (event === 'put' || event === 'load') return { state: encodeValue(0), handlers }
       const stateChanged = event === 'update' || payload !== undefined
+      if (stateChanged && busy.has(node)) return { ok: false, failure: BUSY }
       if (stateChanged) onRun()
       const count = encodeValue(Number(decodeValue(state as Uint8Array)) + Number(stateChanged))
       return { decision: 'keep', state: count, stateChanged, reply: count, handlers }
@@ -133,9 +135,10 @@ it('a retry does not get the refusal of a late attempt that the next coordinator
   const caller = (elapsedMs: number): Caller => ({ id: 'D', attempt: { id: 'one', scope: '', elapsedMs } })
   cluster.rest(100)
   cluster.mute('D', 'A')
-  assert.equal(told(cluster.request('D', put, caller(0))), 'ok')
+  const answer = cluster.request('D', put, caller(0))
+  assert.equal(told(answer), 'ok')
   cluster.forge('D', 'A', { type: 'request', id: 1, request: put, caller: caller(0) })
-  assert.deepEqual(cluster.request('A', put, caller(cluster.now - 1_100)), UNKNOWN)
+  assert.deepEqual(cluster.request('A', put, { ...caller(cluster.now - 1_100), id: 'A' }), answer)
 })
 
 it('a retry that finds no room does not promise that nothing is written', () => {
@@ -199,19 +202,21 @@ describe('a retry whose first attempt the coordinator cannot know of', () => {
       first('D', request)
       cluster.kill('A')
     },
-    'it has become the first one': ({ cluster, first }, request) => {
+    'it has become the first one, and the former has restarted': ({ cluster, first }, request) => {
       first('D', request)
+      cluster.restart('A')
       cluster.placementChanged('BACD')
     },
     'it has forgotten': ({ cluster, first }, request) => {
       first('D', request)
       cluster.rest(REMEMBERED_MS + 1_000)
     },
-    'the attempt went to another node': ({ cluster, begin }, request) => {
+    'the attempt went to another node, which has restarted': ({ cluster, begin }, request) => {
       cluster.cut('A', 'D')
       const id = begin('D', request, { elapsedMs: 0 })
       cluster.rest(3_000)
       assert.equal(told(cluster.response(id)), 'ok')
+      cluster.restart('B')
     }
   }
   for (const [name, fault] of Object.entries(faults))
@@ -242,7 +247,7 @@ describe('a retry whose first attempt the coordinator cannot know of', () => {
     const id = begin('D', ADD, { elapsedMs: 10 })
     cluster.rest(100)
     cluster.restart('A')
-    cluster.rest(1_000)
+    cluster.rest(5_000)
     assert.deepEqual(cluster.response(id), UNKNOWN)
   })
 
@@ -256,6 +261,48 @@ describe('a retry whose first attempt the coordinator cannot know of', () => {
     assert.equal(told(retry('new', { ...put, key: 'new' })), 'ok')
     assert.equal(told(retry('bound', { ...put, conditions: { match } })), 'ok')
     assert.deepEqual(retry('late', { ...put, conditions: { match } }), UNKNOWN)
+  })
+})
+
+describe('a retry where the first node declines requests', () => {
+  /** The nodes in `busy` are too busy for any change. */
+  function declining() {
+    const busy = new Set<string>()
+    const given = counting(undefined, busy)
+    given.cluster.rest(20_000)
+    const retry = (id: string) => given.send('D', ADD, { id, elapsedMs: 1_000 })
+    return { ...given, busy, retry }
+  }
+
+  it('gets the first answer from the node that served it', () => {
+    const { busy, first, retry, count } = declining()
+    busy.add('A')
+    const answer = first('D', ADD)
+    assert.equal(told(answer), 'ok')
+    assert.deepEqual(retry('one'), answer)
+    busy.clear()
+    assert.deepEqual([retry('one'), count()], [answer, [1]])
+  })
+
+  it('is carried out once if no node has run it, although several have written', () => {
+    const { busy, retry, count } = declining()
+    for (const [at, node] of [...'AB'].entries()) {
+      busy.add(node)
+      const answer = retry(node)
+      assert.deepEqual([told(answer), retry(node), count()], ['ok', answer, [at + 1]])
+    }
+    busy.clear()
+    assert.deepEqual([told(retry('last')), count()], ['ok', [3]])
+  })
+
+  it('names the failure of the first node if that has forgotten the earlier attempt', () => {
+    const { cluster, busy, first, send, count } = declining()
+    first('D', TAKE)
+    cluster.restart('A')
+    busy.add('A')
+    const answer = send('D', TAKE, { elapsedMs: 1_000 })
+    assert.deepEqual([told(answer), answer.ok || answer.failure.details?.outcome], ['BUSY', 'unknown'])
+    assert.deepEqual(count(), [1])
   })
 })
 

@@ -6,18 +6,21 @@ import {
   toLegacyElapsed,
   writeLegacyLogin
 } from '../legacy/callers.ts'
-import { CAPABILITY_CHARACTERS, IDEMPOTENCY_KEY_CHARACTERS } from '../limits.ts'
+import { CAPABILITY_CHARACTERS, IDEMPOTENCY_KEY_CHARACTERS, REPLICAS } from '../limits.ts'
 import { LOGIN } from '../login.ts'
 import type { Mutable } from '../mutable.ts'
 import type { Attempt, Caller } from '../request.ts'
-import { PRESENCE, text } from './codecs.ts'
+import { list, PRESENCE, pair, text } from './codecs.ts'
 import { TaggedFields } from './fields.ts'
-import { readCoordinate, readKey, readNode, readQuorum, writeCoordinate, writeQuorum } from './parts.ts'
+import { NODE, readCoordinate, readKey, readNode, readQuorum, writeCoordinate, writeQuorum } from './parts.ts'
 import type { Reader } from './reader.ts'
 import type { Writer } from './writer.ts'
 
 /** More than any IP address has. A program that embeds a node may give other text. */
 const ADDRESS_CHARACTERS = 64
+
+/** An origin asks at most 2N coordinators. */
+const CLEARED_NODES = 2 * REPLICAS
 
 const CALLER = {
   address: 1,
@@ -34,7 +37,8 @@ export const CALLER_FIELDS = new TaggedFields<Caller>({
   login: { tag: 1, codec: LOGIN, isRequired: true },
   declined: { tag: 2, codec: text(16) },
   isInDoubt: { tag: 3, codec: PRESENCE },
-  quorum: { tag: 4, codec: { write: writeQuorum, read: readQuorum } }
+  quorum: { tag: 4, codec: { write: writeQuorum, read: readQuorum } },
+  cleared: { tag: 5, codec: list(pair(NODE, text(16)), CLEARED_NODES) }
 })
 
 /**

@@ -280,20 +280,18 @@ export class Coordinator {
       return this.#admission.ended(turn, now, true)
     }
     const isFromOwnCopy = checked !== undefined && outcome.ok && outcome.op === 'get'
+    const cleared = open.effect === 'none' ? this.repeats.clearance(turn) : undefined
     let response: ClientResponse = isFromOwnCopy
       ? { ...outcome, alone: true }
       : this.repeats.ended(turn, outcome, now)
-    // If the turn has done nothing, its failure may become a decline. OUTCOME_UNKNOWN does not: the next node would be in doubt about the retry too.
-    if (
-      !outcome.ok &&
-      !response.ok &&
-      response.failure !== OUTCOME_UNKNOWN &&
-      hasDoneNothing(open, outcome.failure)
-    ) {
+    // If the turn has done nothing, its failure may become a decline.
+    if (!outcome.ok && !response.ok && hasDoneNothing(open, outcome.failure)) {
       // A store that the disk has refused may still be there after a crash.
       const mayAppear = open.effect === 'write' && outcome.failure.code === 'STORAGE_FAILED'
       const told = mayAppear ? withUnknownOutcome(response.failure) : response.failure
-      response = { ok: false, failure: this.#marked(open.request, outcome.failure, told) }
+      // The next node may remember the answer to a retry that is in doubt here.
+      const cause = told === OUTCOME_UNKNOWN ? told : outcome.failure
+      response = { ok: false, failure: this.#marked(open.request, cause, told, cleared) }
     }
     this.#turns.delete(turn)
     this.permissions.ended(turn)
@@ -315,13 +313,13 @@ export class Coordinator {
    *
    * @param told what the origin is told of the failure
    */
-  #marked(request: ClientRequest, failure: Failure, told = failure): Failure {
+  #marked(request: ClientRequest, failure: Failure, told = failure, cleared?: string): Failure {
     // No other node can answer for this one's copy.
     if ('alone' in request) return told
     if (failure === SAME_LIMITS || this.#isLimit(request.key, failure))
-      return declined(told, this.#init.limits)
+      return declined(told, this.#init.limits, cleared)
     // OUT_OF_TURN is declined too: the predecessor of this pipelined call may have been declined, and have run at the next node.
-    return isNodesOwn(failure) || failure === OUT_OF_TURN ? declined(told, TROUBLE) : told
+    return isNodesOwn(failure) || failure === OUT_OF_TURN ? declined(told, TROUBLE, cleared) : told
   }
 
   #isLimit(key: Key, failure: Failure): boolean {

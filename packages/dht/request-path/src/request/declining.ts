@@ -5,7 +5,7 @@
 //   ────────  ────────────────────────────────────────  ─────────────────────────────────────────────────────────────────────────────
 //   verdict   a handler refuses, a condition fails      at once: every node would say the same
 //   limit     state, instructions, budgets, storage     when another node with the origin's own limits refuses, or after 2N nodes
-//   trouble   load, a slow link, a fault of the sandbox after N nodes
+//   trouble   load, a slow link, a fault of the sandbox after N nodes; a retry in doubt after 2N, since any of these may have run it
 //   out of service, such as with a wrong clock          at the end of the list
 //
 // The mark of a limit is a digest of the node's limits. The next node does not even try if it has the same. So where all nodes are alike,
@@ -77,16 +77,23 @@ export function allowancesOf(options: NodeOptions): Allowances {
 /** The mark of a decline that is not due to the node's limits. */
 export const TROUBLE = ''
 
-/** @param mark the digest of this node's limits, or TROUBLE */
-export function declined(failure: Failure, mark: string): Failure {
-  return { ...failure, details: { declined: mark, ...failure.details } }
+/**
+ * @param mark the digest of this node's limits, or TROUBLE
+ * @param cleared present if this node clears a retry: the name of its last write (receipts.ts)
+ */
+export function declined(failure: Failure, mark: string, cleared?: string): Failure {
+  return {
+    ...failure,
+    details: { declined: mark, ...(cleared !== undefined && { cleared }), ...failure.details }
+  }
 }
 
 /** The inverse of `declined`. Clients do not see the mark. */
-export function unmarked(marked: Failure): { readonly failure: Failure; readonly mark?: string } {
+export function unmarked(marked: Failure): { failure: Failure; mark?: string; cleared?: string } {
   if (marked.details?.declined === undefined) return { failure: marked }
   const { code, message } = marked
-  const { declined: mark, ...details } = marked.details
+  const { declined: mark, cleared, ...details } = marked.details
   const failure = Object.keys(details).length === 0 ? { code, message } : { code, message, details }
-  return { failure, mark: String(mark).slice(0, 16) }
+  const bounded = (text: unknown): string => String(text).slice(0, 16)
+  return { failure, mark: bounded(mark), ...(cleared !== undefined && { cleared: bounded(cleared) }) }
 }

@@ -86,6 +86,8 @@ interface Route extends Progress {
   /** How many of them declined for a limit or for trouble (declining.ts), and the mark that the next coordinator is sent. */
   declines: number
   mark: string | undefined
+  /** Those that have cleared a retry (receipts.ts). */
+  cleared: NonNullable<Caller['cleared']>
   /** A node that was asked earlier fell silent, or its disk failed after it may have sent copies. */
   mayHaveRun: boolean
   /** A node that declined has said that the request may take effect all the same. */
@@ -137,13 +139,20 @@ function isHarmless({ caller: { attempt } }: Route, failure: Failure): boolean {
   return isFirst && !mayHaveWritten && failure.details?.outcome === undefined && isNodesOwn(failure)
 }
 
+/** Whether the node has not run a retry, because an earlier attempt may have taken effect. */
+function isDoubt(failure: Failure): boolean {
+  return failure.message === OUTCOME_UNKNOWN.message && isNodesOwn(failure)
+}
+
 /** Whether a later node's failure tells the client more than the refusal of an earlier one. */
 function tellsMore(failure: Failure, earlier: Failure | undefined): boolean {
   if (failure.code === HEDGE_DECLINED) return false
   if (earlier === undefined || isLimit(failure)) return true
+  // A busy node may know more about a retry once it has room. No other trouble changes the doubt.
+  if (isDoubt(earlier)) return failure.code === 'BUSY'
   // If the homes are busy, the next node is no home, so they withhold their copies from it.
   const isOfStranger = earlier.code === 'BUSY' && failure.details?.withheld !== undefined
-  return !isLimit(earlier) && !isOfStranger
+  return !isLimit(earlier) && !isOfStranger && !(earlier.code === 'BUSY' && isDoubt(failure))
 }
 
 export class Origin {
@@ -202,6 +211,7 @@ export class Origin {
       refusers: [],
       declines: 0,
       mark: undefined,
+      cleared: [],
       mayHaveRun: false,
       isOutcomeUnknown: false,
       grants: 0,
@@ -308,16 +318,17 @@ export class Origin {
   #callerFor(route: Route, to: NodeId): Caller {
     const caller = this.#callerOf(route)
     if (!this.#init.isEarlier(to)) return { ...caller, quorum: this.#init.options.quorum }
-    const { declined: _declined, isInDoubt: _isInDoubt, ...known } = caller
+    const { declined: _declined, isInDoubt: _isInDoubt, cleared: _cleared, ...known } = caller
     return known
   }
 
   // The caller, with the retry's age updated: the coordinator needs it (receipts.ts). After a pause of this node the age is unknown, and counts as infinite.
   #callerOf(route: Route): Caller {
-    const { startedAt, mark } = route
+    const { startedAt, mark, cleared } = route
     const mayHaveWaited = startedAt < this.#backlogUntil
     let caller = aged(route.caller, mayHaveWaited ? Number.POSITIVE_INFINITY : this.#init.now() - startedAt)
     if (mark !== undefined) caller = { ...caller, declined: mark }
+    if (cleared.length > 0) caller = { ...caller, cleared }
     return isInDoubt(route) ? { ...caller, isInDoubt: true } : caller
   }
 
@@ -418,7 +429,7 @@ export class Origin {
     const route = this.#routes.get(id)
     if (route?.asked !== by) return
     if (response.ok || 'ownCopy' in route.request) return this.#finish(route, response)
-    const { failure, mark } = unmarked(response.failure)
+    const { failure, mark, cleared } = unmarked(response.failure)
     if (route.state === 'permitted') {
       if (mark === undefined) return this.#refused(route, failure)
       route.grants--
@@ -442,10 +453,13 @@ export class Origin {
       if (route.declines === 0) route.refusal = failure
       return this.#tryNext(route, { failure })
     }
-    // Only the first node can tell that no earlier attempt has taken effect, so a retry has to wait until that node has room.
-    if (route.refusal?.code === 'BUSY' && failure.message === OUTCOME_UNKNOWN.message)
-      return this.#refused(route, withUnknownOutcome(route.refusal))
-    if (mark !== undefined || isHarmless(route, failure)) this.#declined(route, by, failure, mark ?? TROUBLE)
+    // A first attempt that its retry has overtaken must not go on to a node that might miss the retry's receipt.
+    if (isDoubt(failure) && !route.caller.attempt?.elapsedMs) return this.#refused(route, failure)
+    if (cleared !== undefined) route.cleared = [...route.cleared, [by, cleared]]
+    // This node may have run an attempt after the one whose refusal a later node remembers.
+    else if (isDoubt(failure)) route.isOutcomeUnknown = true
+    if (mark !== undefined || isDoubt(failure) || isHarmless(route, failure))
+      this.#declined(route, by, failure, mark ?? TROUBLE)
     else this.#refused(route, failure)
   }
 
@@ -462,10 +476,12 @@ export class Origin {
   /** The node has done nothing, because of a limit or of trouble. declining.ts says how many more are asked. */
   #declined(route: Route, by: NodeId, failure: Failure, mark: string): void {
     const { self, limits, options } = this.#init
+    const isOpen = isDoubt(failure) || route.refusal?.details?.outcome !== undefined
     if (tellsMore(failure, route.refusal)) route.refusal = failure
+    if (isOpen) route.refusal &&= withUnknownOutcome(route.refusal)
     if (mark !== TROUBLE || route.mark === undefined) route.mark = mark
     const { refusal = this.#unreachable(route) } = route
-    const most = Math.max(2, options.quorum.n) * (isLimit(refusal) ? 2 : 1)
+    const most = Math.max(2, options.quorum.n) * (isLimit(refusal) || isOpen ? 2 : 1)
     if (++route.declines >= most || (mark === limits && by !== self)) this.#refused(route, refusal)
     else this.#tryNext(route, { failure })
   }
@@ -545,6 +561,7 @@ export class Origin {
       route.refusal = undefined
       route.refusers = []
       route.declines = 0
+      route.cleared = []
       route.wasRedirected = false
       this.#tryNext(route)
     })

@@ -8,8 +8,11 @@
 //   unknown, but in doubt         is carried out only if that cannot be a second effect; otherwise it fails with OUTCOME_UNKNOWN
 //
 // A retry is in doubt if an earlier attempt may have taken effect without this node remembering it. A retry says how long ago its first
-// attempt was sent. It is in doubt if this node is not the first of the key's nodes, or if since then this node has started, was paused,
-// has lost a peer or has dropped an answer, or another node has written the object.
+// attempt was sent. It is in doubt if since then this node has started, was paused, has lost a peer or has dropped an answer, or another node
+// has written the object. It is also in doubt if another node precedes this one in the key's list.
+//
+// A node in doubt declines the retry (declining.ts), because the next one may remember the answer. A node that declines a retry, and would remember
+// any attempt that it has run, "clears" it. Later nodes then disregard that node, and its writes so far.
 //
 // A retry may also overtake its first attempt, which then arrives late, and perhaps at another coordinator. So the write of a retry leaves
 // a receipt in the record (dht/model/src/record/receipts.ts). Any attempt that finds its own receipt fails with OUTCOME_UNKNOWN.
@@ -47,6 +50,7 @@ import {
   REMEMBERED_MS,
   REPLY_LOST,
   type ReadObject,
+  sha256,
   sourceOf,
   TransitMap,
   withUnknownOutcome
@@ -89,6 +93,9 @@ interface OpenRequest {
   doubt?: 'reads' | 'acts'
   /** For a write: whether it has read a recent write of another node, which may be this very request's. */
   sawOtherWriter?: boolean
+  /** What it has read, and whether that has its own receipt. */
+  record?: ObjectRecord
+  hasReceipt?: boolean
 }
 
 /** What a turn has read. The list is absent if it has only read its own copy again. */
@@ -174,9 +181,11 @@ export class Repeats {
   read(turn: number, object: Read, now: Millis): Failure | undefined {
     const entry = this.#byTurn.get(turn)
     if (entry === undefined) return undefined
-    if (this.#wasOvertaken(entry, object.record, now)) return this.#outcomeUnknown()
+    entry.record = object.record
+    entry.hasReceipt = this.#wasOvertaken(entry, object.record, now)
+    if (entry.hasReceipt) return this.#outcomeUnknown()
     if (!isGetOrCall(entry.request)) entry.sawOtherWriter = this.#hasOtherWriter(object.record, now, now)
-    if (entry.firstSentAt === undefined || !this.#isInDoubt(entry.firstSentAt, object, now)) return undefined
+    if (!this.#isInDoubt(entry, object, now)) return undefined
     if (isGetOrCall(entry.request)) entry.doubt = 'reads'
     else if (!isIdempotent(entry.request, object.record)) return this.#outcomeUnknown()
     return undefined
@@ -190,17 +199,30 @@ export class Repeats {
     return fingerprints.includes(fingerprintOf(caller, attempt))
   }
 
-  #isInDoubt(firstSentAt: Millis, { record, list }: Read, now: Millis): boolean {
-    if (firstSentAt < this.#completeSince || (list !== undefined && list[0] !== this.#init.self)) return true
-    return this.#hasOtherWriter(record, firstSentAt, now)
+  #isInDoubt({ firstSentAt, caller }: OpenRequest, { record, list }: Read, now: Millis): boolean {
+    if (firstSentAt === undefined) return false
+    const cleared = new Map(caller.cleared)
+    const isNext = list === undefined || list.find((node) => !cleared.has(node)) === this.#init.self
+    if (firstSentAt < this.#completeSince || !isNext) return true
+    return this.#hasOtherWriter(record, firstSentAt, now, [...cleared.values()])
   }
 
-  /** Whether another node may have written the object after `time`. */
-  #hasOtherWriter(record: ObjectRecord, time: Millis, now: Millis): boolean {
+  /** Whether another node may have written the object after `time`. @param except names of last writes, whose nodes do not count */
+  #hasOtherWriter(record: ObjectRecord, time: Millis, now: Millis, except: readonly string[] = []): boolean {
     const since = this.#init.wall() - (now - time) - CLOCK_SKEW_MS
+    const isOther = (actor: Actor): boolean =>
+      !this.#init.isOwnActor(actor) && !except.some((name) => name === nameOfLastWrite(record, actor))
     return Object.entries(record.times ?? {}).some(
-      ([actor, second]) => second * 1_000 >= since && !isReceipt(actor) && !this.#init.isOwnActor(actor)
+      ([actor, second]) => second * 1_000 >= since && !isReceipt(actor) && isOther(actor)
     )
+  }
+
+  /** If this node can clear the turn's retry: the name of its last write in what the turn has read, or the empty string. */
+  clearance(turn: number): string | undefined {
+    const { firstSentAt, record, hasReceipt } = this.#byTurn.get(turn) ?? {}
+    if (firstSentAt === undefined || firstSentAt < this.#completeSince || hasReceipt) return undefined
+    const actor = Object.keys(record?.context ?? {}).findLast(this.#init.isOwnActor)
+    return record === undefined || actor === undefined ? '' : nameOfLastWrite(record, actor)
   }
 
   /** The turn needs permission to write or to call. Returns false if it must not get it. */
@@ -240,6 +262,11 @@ export class Repeats {
     this.counts.add('repeatsInDoubt')
     return OUTCOME_UNKNOWN
   }
+}
+
+/** The name changes when the actor writes the object again. */
+function nameOfLastWrite({ context }: ObjectRecord, actor: Actor): string {
+  return sha256(`${actor} ${context[actor]}`).slice(0, 16)
 }
 
 /** The caller of a request that has waited for `ms` at its origin. A retry has become that much older; a first attempt stays one. */

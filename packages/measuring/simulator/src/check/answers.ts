@@ -2,13 +2,12 @@
 // written by a client. Values are recognised by their tags: each simulated put writes a unique text (tags.ts).
 
 import { HEDGE_DECLINED, VALUE_BYTES } from '@halley/model'
-import { NODE_DEFAULTS } from '@halley/request-path'
 import { LEDGER } from '../plan/draw/retries.ts'
-import { isCalm, isScarce, type Plan, quorumOf, refusesCopies } from '../plan/plan.ts'
+import { isCalm, type Plan, quorumOf, refusesCopies } from '../plan/plan.ts'
 import { lacksQuorum, liveNodes, ringFormedAt } from './homes.ts'
-import { type Checker, successOf, type Violation } from './story.ts'
+import { type Checker, endOf, type Operation, type Story, successOf, type Violation } from './story.ts'
 import { tagOf, tagsIn } from './tags.ts'
-import { hasClockJump } from './versions.ts'
+import { hasClockJump, nameOf } from './versions.ts'
 
 /** An answer may be this much later than the timeout, because the node's clock drifts and its disk takes a moment. */
 const SLACK_MS = 50
@@ -85,7 +84,6 @@ export const available: Checker = (story, plan) => {
   )
   // While a ring forms, its members may disagree about a key's coordinator. The ledger is the test object for retries (once.ts).
   const hadTwoCoordinators = new Set(early.flatMap((one) => successOf(one)?.coordinator ?? [])).size > 1
-  const hasOneCoordinator = !hadTwoCoordinators && !mayDecline(plan)
   return story.operations.flatMap(({ call, node, request, phase, askedAt, answers }): Violation[] => {
     const [first] = answers
     if (first === undefined || first.response.ok) return []
@@ -93,7 +91,8 @@ export const available: Checker = (story, plan) => {
     const { code, details } = first.response.failure
     if (!NETWORK_ERRORS.has(code)) return []
     // The outcome of a retry is unknown if another node has written the object, which any home may do with a plain value.
-    if (details?.outcome === 'unknown' && (request.key !== LEDGER || !hasOneCoordinator)) return []
+    if (details?.outcome === 'unknown' && (request.key !== LEDGER || hadTwoCoordinators)) return []
+    if (details?.outcome === 'unknown' && mayStayInDoubt(story, plan, call)) return []
     if (lacksQuorum(story, plan, request.key)) return []
     if (code === 'WRITE_QUORUM_UNMET' && phase !== 'last look' && refusesCopies(plan)) return []
     // To say that an object does not exist, R of the N default homes have to answer. Dead nodes are still among the homes in a ring, and
@@ -113,8 +112,14 @@ export const available: Checker = (story, plan) => {
   })
 }
 
-/** Whether nodes may reach a limit, or be busy. They then decline requests, and later nodes serve them (declining.ts). */
-function mayDecline(plan: Plan): boolean {
-  const queues = ['turns', 'requestsAtMost', 'mailboxEvents'] as const
-  return isScarce(plan) || queues.some((name) => plan.world.node[name] < NODE_DEFAULTS[name])
+/**
+ * Whether a retry may stay in doubt although its nodes are asked to clear it (receipts.ts). That takes two nodes that have written the ledger. One of them
+ * may have written again during the attempt, or a node may be of the previous release, which clears nothing.
+ */
+function mayStayInDoubt({ stores, authors, byCall }: Story, plan: Plan, call: number): boolean {
+  const attempt = byCall.get(call) as Operation
+  const writes = stores.filter(({ key, at }) => key === LEDGER && at <= endOf(attempt))
+  const dots = writes.flatMap(({ record }) => record.siblings.map(({ dot }) => nameOf(LEDGER, dot)))
+  if (new Set(dots.map((dot) => authors.get(dot))).size < 2) return false
+  return plan.world.presence.forms !== undefined || writes.some(({ at }) => at > attempt.askedAt)
 }

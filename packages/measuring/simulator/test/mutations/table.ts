@@ -198,14 +198,14 @@ const REQUESTS: readonly Mutation[] = [
     what: 'carries out a retry that is in doubt',
     caughtBy: 'a-retry-waited-through-a-pause.txt',
     file: 'dht/request-path/src/request/receipts.ts',
-    find: '!this.#isInDoubt(entry.firstSentAt, object, now)',
+    find: '!this.#isInDoubt(entry, object, now)',
     replace: 'true'
   },
   {
     what: 'carries out an attempt although it finds the receipt of its retry',
     caughtBy: 'overtaken-across-a-restart.txt',
     file: 'dht/request-path/src/request/receipts.ts',
-    find: 'if (this.#wasOvertaken(entry, object.record, now))',
+    find: 'if (entry.hasReceipt)',
     replace: 'if (false)'
   },
   {

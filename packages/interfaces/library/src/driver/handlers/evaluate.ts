@@ -503,6 +503,7 @@ const HIDDEN_OF_CALLER: ReadonlySet<string> = new Set<keyof Caller>([
   'quorum',
   'declined',
   'isInDoubt',
+  'cleared',
   'unknownFields'
 ])
 
