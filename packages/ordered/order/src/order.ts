@@ -32,6 +32,7 @@ import {
   type Millis,
   type NodeId,
   OUTCOME_UNKNOWN,
+  orderedKey,
   sha256
 } from '@halley/model'
 import { type Condition, conditionOf, storedBytesOf } from './condition.ts'
@@ -43,6 +44,7 @@ import { Creation, type CreationFacts } from './groups/creation.ts'
 import type { Electorate } from './groups/electorate.ts'
 import { epochAfter } from './groups/epoch.ts'
 import type { Group } from './groups/group.ts'
+import { groupOf } from './groups/group-of.ts'
 import { LocalGroups, membersOn } from './groups/local-groups.ts'
 import type { Placement } from './groups/reconfiguration.ts'
 import { Witnesses } from './groups/witnesses.ts'
@@ -57,7 +59,7 @@ import { failureOf, Router } from './origin/router.ts'
 import { type GroupView, StatusPoll } from './origin/status-poll.ts'
 import { Watches } from './origin/watchers.ts'
 import type { DeadKind } from './outbox/dead-letters.ts'
-import type { Backlog } from './outbox/format.ts'
+import type { Backlog, Delivery } from './outbox/format.ts'
 import { NodeTransport, type OutboxEffect } from './outbox/transport.ts'
 import { type AnswerTo, declarationOf, type Question, type Result } from './questions.ts'
 import { NONCE_DIGITS, nodeOf } from './raft/members.ts'
@@ -540,25 +542,28 @@ export class Order {
       else this.#send(nodeOf(leader), message)
       return
     }
-    if (declarationOf(query.kind).isExport && !this.#mayList(from, origin, index))
+    const { isExport, changesSends } = declarationOf(query.kind)
+    if ((isExport ?? changesSends) && !this.#mayList(from, origin, index))
       return reply({ kind: 'response', response: { ok: false, failure: NOT_A_MEMBER }, isRecorded: false })
     if (query.kind === 'index')
       return this.#indexServer.ask(from, query, (other) => this.#mayList(from, origin, other), reply)
-    // A gateway speaks only for its own connections.
+    // Only a member may pass a query on in the name of another node.
+    const sender = from === origin || group.reconfiguration?.isMember(from) ? origin : from
+    // A gateway speaks only for its own connections, and a node only for the outboxes of its own groups.
     if (
-      'gateway' in query &&
-      (query.gateway !== origin || (from !== origin && !group.reconfiguration?.isMember(from)))
+      'gateway' in query
+        ? query.gateway !== sender
+        : query.kind === 'deliver' && !this.#mayDeliver(sender, query)
     )
       return reply({ kind: 'elsewhere', mayHaveRun: false })
-    if (query.kind !== 'request' || from === self) return group.service.ask(query, reply)
+    if (query.kind !== 'request' || from === self) return group.service.ask(query, reply, sender)
     if (!this.#queries.add(origin, id)) return
-    const isVouched =
-      query.caller.id === origin && (from === origin || group.reconfiguration?.isMember(from) === true)
+    const isVouched = query.caller.id === origin && sender === origin
     const caller = isVouched ? prove(query.request, query.caller) : UNPROVEN
     if (caller === UNPROVEN && from !== origin) reply({ kind: 'elsewhere', mayHaveRun: false })
     else if ('code' in caller)
       reply({ kind: 'response', response: { ok: false, failure: caller }, isRecorded: false })
-    else group.service.ask(caller === query.caller ? query : { ...query, caller }, reply)
+    else group.service.ask(caller === query.caller ? query : { ...query, caller }, reply, sender)
   }
 
   #reply(to: NodeId, { group, epoch, origin, id }: GroupMessageOf<'ask'>, result: Result): void {
@@ -573,9 +578,19 @@ export class Order {
     return isMember(from) ? isMember(origin) || mayExport(origin) : mayExport(from)
   }
 
+  #mayDeliver(node: NodeId, { group, letters }: Delivery): boolean {
+    const { self, mayExport = () => true } = this.#init
+    if (mayExport(node)) return true
+    const groups = this.groups as number
+    if (group >= groups || letters.some(({ from }) => groupOf(orderedKey(from), groups) !== group))
+      return false
+    return node === self || this.#witnesses.wasMember(group, node)
+  }
+
   #answered(from: NodeId, message: GroupMessageOf<'answer'>): void {
     if (message.origin === this.#init.self) return this.#router.answered(from, message)
-    const leader = this.#members?.groupAt(message.group, message.epoch)?.raft.leaderId
+    // Any node can send an answer, so its epoch must not make the member resign.
+    const leader = this.#members?.groupOf(message.group)?.raft.leaderId
     if (leader !== undefined && nodeOf(leader) === from) this.#send(message.origin, message)
   }
 
@@ -671,5 +686,5 @@ const UNPROVEN: Failure = {
 const NOT_A_MEMBER: Failure = {
   code: 'NOT_A_HOME',
   message:
-    'the leader of a group lists its objects only for the members, unless it is started with --allow-export'
+    'the leader of a group lists its objects and changes its sends only for the members, unless it is started with --allow-export'
 }

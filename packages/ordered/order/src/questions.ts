@@ -59,6 +59,8 @@ interface Declaration {
   readonly since?: number
   /** The question changes nothing, and shows what the group stores, bypassing the handlers. Only members and exporters may ask it. */
   readonly isExport?: true
+  /** The question adds, repeats or removes sends, bypassing the handlers of their senders. Only members and exporters may ask it. */
+  readonly changesSends?: true
   /** The leader stores its content as it is, so the reader's limits are checked even if the question does not leave its node. */
   readonly isImport?: true
   /** With a field `cut`, it reads that consistent snapshot (objects/consistent-snapshots.ts), if the group has it. */
@@ -167,13 +169,15 @@ export const QUESTIONS = {
     tag: 9,
     fields: struct({ sends: list(SAVED_SEND, PAGE_SENDS) }),
     result: 'count',
-    isImport: true
+    isImport: true,
+    changesSends: true
   },
   /** Cancels one send of an object, or all. `withMessages`: also messages that have no answer, and so may have taken effect. */
   cancel: {
     tag: 10,
     fields: struct({ key: ORDERED_KEY, id: optional(SEND_ID), withMessages: BOOLEAN }),
-    result: 'count'
+    result: 'count',
+    changesSends: true
   },
   /** The dead letters: sends that have failed for good (outbox/dead-letters.ts). */
   dead: {
@@ -188,12 +192,18 @@ export const QUESTIONS = {
     tag: 13,
     fields: struct({ letters: list(DEAD_LETTER, PAGE_SENDS) }),
     result: 'count',
-    isImport: true
+    isImport: true,
+    changesSends: true
   },
   /** Puts dead letters back into the outbox. */
-  revive: { tag: 14, fields: struct({ serials: SERIALS, withNewIds: BOOLEAN }), result: 'count' },
+  revive: {
+    tag: 14,
+    fields: struct({ serials: SERIALS, withNewIds: BOOLEAN }),
+    result: 'count',
+    changesSends: true
+  },
   /** Deletes dead letters. */
-  discard: { tag: 15, fields: struct({ serials: SERIALS }), result: 'count' },
+  discard: { tag: 15, fields: struct({ serials: SERIALS }), result: 'count', changesSends: true },
   /** How many messages the group's instances have taken (outbox/traffic.ts). */
   traffic: { tag: 21, fields: struct({}), result: 'traffic', since: FORMS.locks, isExport: true }
 } as const satisfies Record<string, Declaration>

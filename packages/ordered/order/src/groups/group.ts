@@ -39,6 +39,7 @@ export interface SharedParts {
   readonly clocks: ClusterClocks
   /** An assertion has failed. */
   readonly broken: (message: string) => void
+  readonly mayExport?: (node: NodeId) => boolean
   readonly send: Send
   readonly run: (event: OrderedEvent) => void
   readonly transport: OutboxTransport

@@ -44,9 +44,16 @@ const INQUIRY_MS = 30_000
 /** Nodes that are believed in one group: more than any has members. */
 const BELIEVED = 64
 
+/** A node may deliver a group's messages for this long after the witnesses have named it. */
+const LATELY_MS = 600_000
+
+/** The most pairs of a group and such a node that are remembered. */
+const SENDERS = 4_096
+
 export class Witnesses {
   readonly #init: WitnessesInit
   readonly #believed = new Map<number, LruMap<NodeId, true>>()
+  readonly #namedAt = new LruMap<string, Millis>(SENDERS)
   readonly #inquiries = new Map<number, Inquiry>()
 
   constructor(init: WitnessesInit) {
@@ -66,6 +73,20 @@ export class Witnesses {
     if (!this.#isNamed(group, node)) return false
     this.#believed.set(group, this.#believed.get(group) ?? new LruMap(BELIEVED))
     this.#believed.get(group)?.set(node, true)
+    return true
+  }
+
+  /** Whether the node is a member of the group, or lately was. Unlike `believes`, this takes no distant node's word for a group whose members are all down. */
+  wasMember(group: number, node: NodeId): boolean {
+    const { memberOf, now } = this.#init
+    if (memberOf(group)?.leaderId !== undefined) return this.believes(group, node)
+    const name = `${group} ${node}`
+    if (now() - (this.#namedAt.get(name) ?? Number.NEGATIVE_INFINITY) < LATELY_MS) return true
+    if (!this.#isNamed(group, node)) return false
+    const { list = [], witnesses } = this.#inquiries.get(group) as Inquiry
+    if (!list.includes(node) && !witnesses.values().some(({ word }) => word?.named.includes(node)))
+      return false
+    this.#namedAt.set(name, now())
     return true
   }
 

@@ -4,11 +4,13 @@
 // The hidden object counts towards the storage limits and expires like any other, so an import that is abandoned leaves nothing behind.
 // It may use the room of the object that it replaces, or a cluster that is half full could not restore its own backup.
 // Its state is the token of its last part. Each part names the token before it, so none can be missing, or come from another import.
+// Tokens can be guessed, so on an open network each stranger has a hidden object of its own, and cannot replace the rows of another's import.
 import { attachmentName, rowsFull } from '@halley/class-model'
 import {
   type Content,
   type Failure,
   type Key,
+  type NodeId,
   orderedKey,
   ROWS_TABLE,
   type Sibling,
@@ -33,9 +35,10 @@ export function stagingToken(series: string, part: number): string {
 /** Appends the entry that stages a part, unless it is a retry. @throws Damaged */
 export function stage(
   store: Store,
-  { key, after: previous, token, rows }: FieldsOf<'stage'>
+  { key, after: previous, token, rows }: FieldsOf<'stage'>,
+  stranger?: NodeId
 ): Failure | undefined {
-  const hidden = hiddenKey(key)
+  const hidden = hiddenKey(key, stranger)
   // An import may be the repair of a damaged object.
   const replaced = unlessDamaged(() => store.load(key))
   const before = store.load(hidden)
@@ -65,16 +68,20 @@ export function stage(
 }
 
 /** The staged object whose rows a restored version takes over. Undefined if the version names none. @throws Damaged */
-export function stagedFor(store: Store, key: Key, restored: Content | undefined): Draft['staged'] | Failure {
+export function stagedFor(
+  store: Store,
+  key: Key,
+  restored: Content | undefined,
+  stranger?: NodeId
+): Draft['staged'] | Failure {
   if (!restored?.born.startsWith(TOKEN_MARK)) return undefined
-  const version = store.load(hiddenKey(key))
-  return version !== undefined && tokenOf(version) === restored.born
-    ? { key: hiddenKey(key), version }
-    : INCOMPLETE
+  const hidden = hiddenKey(key, stranger)
+  const version = store.load(hidden)
+  return version !== undefined && tokenOf(version) === restored.born ? { key: hidden, version } : INCOMPLETE
 }
 
-function hiddenKey(key: Key): Key {
-  return orderedKey(HIDDEN + sha256(key))
+function hiddenKey(key: Key, stranger: NodeId | undefined): Key {
+  return orderedKey(HIDDEN + sha256(stranger === undefined ? key : `${stranger} ${key}`))
 }
 
 function tokenOf(version: Sibling | undefined): string | undefined {

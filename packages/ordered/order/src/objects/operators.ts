@@ -1,6 +1,6 @@
 // Answers the administrative questions (../questions.ts) at a group's leader, such as listings, exports and imports. They bypass all handlers.
 // service.ts holds each answer back until a majority has confirmed the leader, and has committed what the question has changed.
-import { type Failure, NO_TOTALS } from '@halley/model'
+import { type Failure, NO_TOTALS, type NodeId } from '@halley/model'
 import { pageOfDeadLetters } from '../outbox/dead-letters.ts'
 import { recordedIn } from '../outbox/inbox.ts'
 import type { Outbox } from '../outbox/outbox.ts'
@@ -43,14 +43,15 @@ export type OperatorKind = Exclude<
 type Servers = {
   readonly [Kind in OperatorKind]: (
     query: FieldsOf<Kind>,
-    parts: OperatorParts
+    parts: OperatorParts,
+    stranger: NodeId | undefined
   ) => ResultFields<Kind> | Failure
 }
 
 const SERVERS: Servers = {
   list: (listing, { store }) => store.list(listing),
   rows: (query, { rowPages }) => rowPages.read(query),
-  stage: (query, { store }) => stage(store, query) ?? STAGED,
+  stage: (query, { store }, stranger) => stage(store, query, stranger) ?? STAGED,
   step: (query, { cuts }) => ({ count: Number(cuts.advance(query)) }),
   sends: ({ cut, afterSerial }, parts) => pageOfSends(stateAt(parts.store, cut), parts, afterSerial),
   received: ({ cut, key, senders }, { store, groups }) =>
@@ -77,12 +78,13 @@ const SERVERS: Servers = {
   traffic: (_, { store }) => trafficIn(store.view)
 }
 
-/** @throws Damaged */
+/** @param stranger the asking node, if it is neither a voter nor trusted like one @throws Damaged */
 export function answerOperator<Kind extends OperatorKind>(
   query: Query<Kind>,
-  parts: OperatorParts
+  parts: OperatorParts,
+  stranger: NodeId | undefined
 ): Result | Failure {
-  const answer: object = SERVERS[query.kind](query, parts)
+  const answer: object = SERVERS[query.kind](query, parts, stranger)
   return ('code' in answer ? answer : { kind: QUESTIONS[query.kind].result, ...answer }) as Result | Failure
 }
 

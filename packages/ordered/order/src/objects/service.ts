@@ -70,6 +70,8 @@ export interface ServiceInit
     >,
     Pick<OutboxParts, 'group' | 'transport' | 'secret'> {
   readonly self: NodeId
+  /** Whether a node is trusted like a member. Default: all are. */
+  readonly mayExport?: (node: NodeId) => boolean
   readonly journal: Journal
   readonly indexing: IndexParts
   /** Has the objects core run an event. */
@@ -240,18 +242,18 @@ export class Service {
     return this.#store.view.read(key)
   }
 
-  ask(query: Exclude<Query, Query<'index'>>, reply: (result: Result) => void): void {
+  ask(query: Exclude<Query, Query<'index'>>, reply: (result: Result) => void, sender: NodeId): void {
     if (!this.isServing) return reply({ kind: 'elsewhere', mayHaveRun: false })
     const requester = { id: this.#asked++ % 2 ** 30, reply, isLogged: false }
     this.#askers.set(requester.id, requester)
-    if (query.kind !== 'request') return this.#askOther(requester, query)
+    if (query.kind !== 'request') return this.#askOther(requester, query, sender)
     if (!this.#hasRoom) return this.#answer(requester, failed(BUSY))
     const { request, caller } = query
     if (caller.connection?.event === 'join') this.rooms.joining(request.key, caller.connection.id)
     this.#admit(requester, request, caller)
   }
 
-  #askOther(requester: Requester, query: Exclude<Query, Query<'index' | 'request'>>): void {
+  #askOther(requester: Requester, query: Exclude<Query, Query<'index' | 'request'>>, sender: NodeId): void {
     this.#store.seal()
     if (query.kind === 'watch') this.#poll(requester, query.key, query.revision)
     else if (isRoomQuery(query))
@@ -261,7 +263,7 @@ export class Service {
       this.#answer(requester, failed(BUSY))
     else if (query.kind === 'deliver')
       this.#inbox.receive(query, (delivered) => this.#confirm(requester, { kind: 'delivered', ...delivered }))
-    else this.#serveOperator(requester, query)
+    else this.#serveOperator(requester, query, sender)
   }
 
   tick(): void {
@@ -531,7 +533,7 @@ export class Service {
     const content = edits.at(-1)?.content
     if (content === undefined) return { record: base, dots: [] }
     const restored = 'restored' in request ? request.restored?.siblings[0] : undefined
-    const staged = restored && this.#stagedFor(key, restored)
+    const staged = restored && this.#stagedFor(key, restored, run.caller.id)
     if (staged !== undefined && 'code' in staged) return staged
     this.indexes.follow()
     const life = staged && { born: staged.version.born }
@@ -555,8 +557,13 @@ export class Service {
     return { record: request.op === 'call' ? base : this.#store.recordOf(version), dots: [version.dot] }
   }
 
-  #stagedFor(key: Key, restored: Sibling): Draft['staged'] | Failure {
-    return this.#readOrRetire(() => stagedFor(this.#store, key, restored))
+  #stagedFor(key: Key, restored: Sibling, importer: NodeId): Draft['staged'] | Failure {
+    return this.#readOrRetire(() => stagedFor(this.#store, key, restored, this.#asStranger(importer)))
+  }
+
+  /** The node, unless it is a voter or is trusted like one. */
+  #asStranger(node: NodeId): NodeId | undefined {
+    return this.#init.mayExport?.(node) === false && !this.#voters.list.includes(node) ? node : undefined
   }
 
   #roomFailure(draft: Draft, visitor: Commit['visitor'], indexBytes: number): Failure | undefined {
@@ -658,7 +665,12 @@ export class Service {
     this.#store.append(changes, draft)
     if (draft?.after && draft.after.code?.hash !== draft.before?.code?.hash)
       this.#outbox.upgraded(draft.key, draft.after.born)
-    if (draft !== undefined && 'restored' in request && this.#cuts.isImporting)
+    if (
+      draft !== undefined &&
+      'restored' in request &&
+      this.#cuts.isImporting &&
+      !this.#asStranger(run.caller.id)
+    )
       this.#outbox.replaced(request.key)
     leader.afterCommit(release)
   }
@@ -674,8 +686,10 @@ export class Service {
     if (requester && response) this.#answer(requester, { kind: 'response', response, isRecorded })
   }
 
-  #serveOperator(requester: Requester, query: Query<OperatorKind>): void {
-    const result = this.#readOrRetire(() => answerOperator(query, this.#operatorParts))
+  #serveOperator(requester: Requester, query: Query<OperatorKind>, sender: NodeId): void {
+    const result = this.#readOrRetire(() =>
+      answerOperator(query, this.#operatorParts, this.#asStranger(sender))
+    )
     if ('code' in result) this.#fail(requester, result)
     else this.#confirm(requester, result)
   }
