@@ -8,7 +8,8 @@ import {
   positionOf,
   type Sibling,
   sameRecord,
-  sha256
+  sha256,
+  stubOf
 } from '@halley/model'
 import { record } from '../../model/test/words.ts'
 import { TRUSTED_MEMBERS } from '../src/preference-lists.ts'
@@ -239,6 +240,33 @@ describe('a former holder', () => {
       for (const home of 'ABC') write(homes, 'E', home, late)
     homes.pass(MINUTE)
     assertHeld(homes, 'ABC', REAL)
+  })
+
+  it('brings in an instance that the homes lack only while it is near the key', () => {
+    const source = stubOf({ version: 1, hash: CODE.hash })
+    const instance = recordOf('{e2} e2=forged', {
+      born: FOREIGN,
+      code: { ...CODE, source, hash: sha256(source) }
+    })
+    const decoy = recordOf('{e1} e1=decoy', { born: FOREIGN, code: { ...CODE, handlers: [] } })
+    for (const [list, before, isTaken] of [
+      ['ABCD', [], false],
+      ['ABCD', [decoy], false],
+      ['ABCDE', [], true]
+    ] as const) {
+      const homes = new Homes('ABCDE', { isOpenNetwork: true, limitsCopies: true })
+      homes.list = [...list]
+      homes.start(() => everything([...'ABC']))
+      see(homes, 'ABCDE', 11 * MINUTE)
+      for (const copy of [...before, instance]) {
+        write(homes, 'E', 'A', copy)
+        homes.pass(1_000)
+      }
+      assert.equal(
+        homes.held('A', KEY).siblings.some(({ code }) => code?.source === source),
+        isTaken
+      )
+    }
   })
 
   it('cannot bring its copy in through a read either', () => {

@@ -14,6 +14,8 @@
 // The incarnation id (`born`) is 64 random bits that only copies contain. So it proves that the sender has had a copy. But the record is "late" if the object
 // has an onUpdate or an onDelete, and the sender has not been one of its replicas lately (tenures.ts).
 //
+// Only methods may create an instance of a class. So a node that is far from the key, and was not its replica lately, cannot bring in a new one.
+//
 // A refused record stays with its sender, which offers it again. If all homes refuse it as late, it becomes a separate object (a rival,
 // ../repair/vouching.ts). An object that was deleted and put again out of the homes' reach has a new incarnation, and so looks forged. Such a record is refused
 // as late too, if its sender could add a rival anyway.
@@ -32,6 +34,7 @@ import {
   type ObjectRecord,
   ownQuorum,
   type PeerRules,
+  parseStub,
   type Range,
   sameDot
 } from '@halley/model'
@@ -61,6 +64,12 @@ export function judge(known: ObjectRecord, offered: ObjectRecord, wall: Millis):
   )
   if (!survive) return 'forged'
   return unnamed.length < guarded.length ? 'proved' : 'beside'
+}
+
+/** Whether the offered record has an instance of a class that is not among the known ones. */
+function addsInstance(known: ObjectRecord, offered: ObjectRecord): boolean {
+  const instancesIn = ({ siblings }: ObjectRecord) => siblings.filter(({ code }) => parseStub(code?.source))
+  return instancesIn(offered).some(({ born }) => !instancesIn(known).some((one) => one.born === born))
 }
 
 export interface SendersInit {
@@ -162,12 +171,15 @@ export class Senders {
       refused: decided,
       onCopy: ({ record: own }) => {
         if (merge(own, record) === own) return decided()
-        if (judge(own, record, wall()) === 'proved' && this.#hasStored(from) && !this.isLate(from, key, own))
-          return decided()
+        const isNew = addsInstance(own, record)
+        const isProved = !isNew && judge(own, record, wall()) === 'proved'
+        if (isProved && this.#hasStored(from) && !this.isLate(from, key, own)) return decided()
         const n = this.#nOf(own)
-        preferences.find(key, now(), (list) =>
-          isAmongFirst(n, list, from, isDown) ? decided() : this.#inquire(offer, own, list, n, decided)
-        )
+        preferences.find(key, now(), (list) => {
+          if (isAmongFirst(n, list, from, isDown)) decided()
+          else if (isNew && this.#isFar(offer, list, n)) decided(NOT_A_REPLICA)
+          else this.#inquire(offer, own, list, n, decided)
+        })
       }
     })
   }
@@ -251,6 +263,12 @@ export class Senders {
     if (!list.includes(from) && !standings.leaving.includes(from)) return standings.wasMember?.(from) === true
     const isEarly = record.siblings.every(({ writtenAt }) => writtenAt < (this.#apartUntil ?? 0))
     return this.#missed.peek(from) !== undefined || (isEarly && record.siblings.length > 0)
+  }
+
+  #isFar({ from, key }: Offer, list: PreferenceList, n: number): boolean {
+    const { standings, tenures } = this.#init
+    if (list.includes(from) || standings.leaving.includes(from)) return false
+    return !this.#hasStored(from) || tenures.isOver(from, key, n, () => false)
   }
 
   #hasStored(node: NodeId): boolean {
