@@ -1,16 +1,17 @@
 // Owners of classes on an open network. packages/tools/cli/test/owners.test.ts has the commands and the releases.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { releasesOf } from '@halley/classes'
 import { Client } from '@halley/local-client'
 import { sha256 } from '@halley/model'
-import { createTestNetwork, type TestNode } from '@halley/testing'
+import { createTestNetwork, type TestNetwork, type TestNode } from '@halley/testing'
 import { type ClassView, createOperatorKey, proveOwner } from 'halley'
 import { classCode } from '../support/class-code.ts'
 
 const [ann, bob] = [createOperatorKey(), createOperatorKey()]
 const [asAnn, asBob] = [{ ownerKey: ann.privateKey }, { ownerKey: bob.privateKey }]
 const REFUSED = { code: 'NOT_OWNER' }
-const CATALOG = 'halley:classes'
+const [CATALOG, RELEASES] = ['halley:classes', 'halley:releases']
 
 const notes = (version: number) =>
   classCode(`export default class Notes {
@@ -28,6 +29,19 @@ async function start(open = true) {
 
 const exported = async ({ ordered }: TestNode, key: string) =>
   (await ordered.exportOne(key)).objects[0]!.versions
+
+/** Lets time pass until a request of a node's internal client has ended. Resolves to the code of its error, or `done`. */
+const outcomeIn =
+  (network: TestNetwork) =>
+  async (request: Promise<unknown>): Promise<string> => {
+    let code: string | undefined
+    request.then(
+      () => (code = 'done'),
+      (error) => (code = error.code)
+    )
+    await network.until(() => code !== undefined)
+    return code as string
+  }
 
 test('only the holder of the key changes a class, through any node', async () => {
   await using nodes = await start()
@@ -80,15 +94,7 @@ test('a modified node that is no replica can change neither the catalog nor the 
   await other.classes.deploy('theirs', { code: theirs, ...asBob })
   await network.advance('30s')
 
-  async function outcome(request: Promise<unknown>): Promise<string> {
-    let code: string | undefined
-    request.then(
-      () => (code = 'done'),
-      (error) => (code = error.code)
-    )
-    await network.until(() => code !== undefined)
-    return code as string
-  }
+  const outcome = outcomeIn(network)
   const { notes: record, ...rest } = (await exported(own, CATALOG))[0]!.value as unknown as {
     notes: ClassView
   }
@@ -132,6 +138,74 @@ test('a modified node that is no replica can change neither the catalog nor the 
     (await own.classes.list()).map(({ name }) => name),
     ['theirs']
   )
+})
+
+test('a node that is no replica imports instances under free keys only for their owner', async (t) => {
+  await using network = await createTestNetwork({ nodes: 3, open: true })
+  const [own] = network.nodes as [TestNode]
+  const [importer, liar] = [await network.join({ visitor: true }), await network.join({ visitor: true })]
+  await own.classes.deploy('notes', { code: first, ...asAnn })
+  const [restores, puts] = [
+    t.mock.method(Client.prototype, 'restore'),
+    t.mock.method(Client.prototype, 'put')
+  ]
+  const seed = (id: string) => importer.ordered.import(`notes/${id}`, [{ value: { text: id } }], asAnn)
+  const read = async (id: string) => (await own.classes.call('notes', id, 'read')).value
+  await Promise.all([seed('a'), seed('b')])
+  assert.deepEqual([await read('a'), await read('b')], ['a 1', 'b 1'])
+
+  const instance = await exported(own, 'notes/a')
+  const forge = (client: unknown) => outcomeIn(network)((client as Client).restore('notes/c', instance))
+  const importersClient = restores.mock.calls.at(-1)?.this
+  await liar.ordered.import('free', [{ value: 1 }])
+  assert.equal(await forge(restores.mock.calls.at(-1)?.this), 'NOT_OWNER')
+  // Nor among the always-writable objects.
+  await liar.put('free', { value: 1 })
+  assert.equal(await forge(puts.mock.calls.at(-1)?.this), 'NOT_OWNER')
+  await network.advance('5m')
+  assert.equal(await forge(importersClient), 'NOT_OWNER')
+  assert.equal(await read('c'), ' 1')
+  await seed('c')
+  assert.equal(await read('c'), 'c 1')
+})
+
+test('a modified node that is no replica can neither replace nor destroy the page, or the source of a class', async (t) => {
+  await using network = await createTestNetwork({ nodes: 3, open: true })
+  const other = await network.join({ visitor: true })
+  const [puts, outcome] = [t.mock.method(Client.prototype, 'put'), outcomeIn(network)]
+  await other.classes.deploy('notes', { code: first, ...asAnn })
+  const raw = puts.mock.calls.find(({ arguments: [key] }) => key === CATALOG)?.this as Client
+  const releases = releasesOf(
+    { clients: { ordered: raw }, hasGroups: async () => true, wall: () => network.time, open: {} } as never,
+    other.classes
+  )
+  const piece = new Uint8Array([1, 2, 3])
+  assert.equal(await outcome(releases.upload(piece)), 'done')
+  // The owner's own commands pass the same guard.
+  assert.equal(await outcome(releases.add(asAnn)), 'done')
+  assert.equal(await outcome(releases.add({ classes: ['notes'], ...asAnn })), 'done')
+  assert.equal(await outcome(releases.rollback(asAnn)), 'done')
+  const list = await exported(network.nodes[0]!, RELEASES)
+  await other.ordered.import(RELEASES, list, asAnn)
+
+  const stored = {
+    [RELEASES]: [],
+    [`halley:page/${sha256(piece)}`]: first,
+    [`halley:source/${sha256(first)}`]: Buffer.from(first)
+  }
+  for (const [key, value] of Object.entries(stored)) {
+    const refusal = key === RELEASES ? 'NOT_OWNER' : 'REFUSED'
+    assert.equal(await outcome(raw.put(key, { value }, proveOwner(bob.privateKey, network.time))), refusal)
+    assert.equal(await outcome(raw.restore(key, [{ value }])), refusal)
+    assert.equal(await outcome(raw.delete(key)), refusal)
+    assert.equal(await outcome(raw.put(key, { code: 'export default {}' })), 'REFUSED')
+  }
+  assert.equal(
+    await outcome(raw.put(`halley:source/${sha256(first)}`, { value: first, ttl: '1s' })),
+    'REFUSED'
+  )
+  assert.equal(await outcome(releases.upload(piece)), 'done')
+  assert.deepEqual((await exported(network.nodes[0]!, RELEASES))[0]?.value, list[0]?.value)
 })
 
 test('a class without an owner warns at each deploy, and nobody can take it over', async () => {

@@ -193,7 +193,7 @@ export class Client {
     this.#counters = counters
   }
 
-  /** @param ownerProof for a write of the catalog of classes. It is not among the options, so that only @halley/classes can pass it */
+  /** @param ownerProof for a write of the catalog of classes, or of the releases. It is not among the options, so that only @halley/classes can pass it */
   async put(key: string, options: PutOptions, ownerProof?: string): Promise<WriteResult> {
     this.#counters.add('puts')
     const request = checked(() =>
@@ -387,7 +387,8 @@ export class Client {
     key: string,
     versions: readonly ExportedVersion[],
     { dryRun, ...guards }: Pick<PutOptions, 'ifAbsent' | 'ifMatch'> & { readonly dryRun?: boolean } = {},
-    staged?: string
+    staged?: string,
+    ownerProof?: string
   ): Promise<WriteResult> {
     if (!dryRun) this.#counters.add('puts')
     const request = checked(() => {
@@ -403,7 +404,7 @@ export class Client {
         usage: NO_USAGE,
         coordinator: this.#self
       }
-    return toWriteResult(request.key, await this.#send(request))
+    return toWriteResult(request.key, await this.#send(ownerProof ? { ...request, ownerProof } : request))
   }
 
   async inspect(key: string): Promise<Inspection> {

@@ -104,7 +104,7 @@ export interface PutRequest extends Extensible {
   readonly expiresAt?: Millis
   /** With `over: 'set'`, instead of `expiresAt`: the value expires when the last of the versions that it replaces would have. */
   readonly keeps?: 'lifetime'
-  /** For the catalog of classes: shows that the owner of a class has asked for its change. */
+  /** For the catalog of classes and the releases: shows that their owner has asked for the change. */
   readonly ownerProof?: string
   /** The hash of the code that the object is expected to have. If it has other code, the put fails. */
   readonly pin?: string

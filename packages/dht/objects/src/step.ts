@@ -39,7 +39,11 @@ import { tooLargeForHandlers } from './size-limits.ts'
 import { isForWatcher, type TurnRequest } from './turn-request.ts'
 
 /** Returns a failure if a stranger's request must not touch a class, because the class has an owner (ordered/classes/src/classes/guard.ts). */
-export type ClassGuard = (request: TurnRequest, live: readonly Sibling[]) => Failure | undefined
+export type ClassGuard = (
+  request: TurnRequest,
+  live: readonly Sibling[],
+  stranger: NodeId
+) => Failure | undefined
 
 /** Everything that the next step depends on. */
 export interface EventFacts<Request extends TurnRequest = TurnRequest> {

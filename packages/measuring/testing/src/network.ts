@@ -237,7 +237,7 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
     rejecting: (id, rejected) => logs.get(id)?.rejected(rejected),
     classesOf: (id) => ({
       classOf: (key): ClassVersion | undefined => made.get(id)?.classes.catalog.classOf(key),
-      classGuard: (request, live): Failure | undefined => made.get(id)?.classes.guard(request, live)
+      classGuard: (...asked): Failure | undefined => made.get(id)?.classes.guard(...asked)
     }),
     outside: {
       indexes: (id) => made.get(id)?.classes.indexes.wanted,

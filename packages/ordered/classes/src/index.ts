@@ -37,6 +37,7 @@ export type {
 export { Arrivals } from './classes/arrivals.ts'
 export { CATALOG_KEY } from './classes/catalog.ts'
 export { NodeClasses } from './classes/classes.ts'
+export { UNDER_HASH } from './classes/guard.ts'
 export { mentionsCache } from './classes/mentions-cache.ts'
 export { type NewerClass, newerClasses } from './classes/newer-features.ts'
 export { objectOf, queriesOf } from './classes/object.ts'

@@ -130,8 +130,9 @@ export function readPut(from: Reader, put: Mutable<PutRequest>): PutRequest {
 
 /** Refuses a value that is too large, and modes that contradict each other. */
 export function checkedPut(put: PutRequest): PutRequest {
-  const { key, code, value, conditions = {}, restored, over, keeps } = put
-  if (restored !== undefined) return restoreRequest(key, restored, conditions)
+  const { key, code, value, conditions = {}, restored, over, keeps, ownerProof } = put
+  if (restored !== undefined)
+    return { ...restoreRequest(key, restored, conditions), ...(ownerProof && { ownerProof }) }
   const allowed = code === undefined ? PLAIN_VALUE_BYTES : HIGHEST_OBJECT_LIMITS.stateBytes
   if (value !== undefined && value.length > allowed)
     throw new WireError(`the value is ${value.length}; at most ${allowed} bytes are allowed`)

@@ -243,8 +243,8 @@ export const NOT_UPGRADED: Failure = {
 }
 
 /** Refuses requests that would bypass a class: a raw get or put cannot run a method, create an instance, or replace an instance's code. */
-export function bypassFailure({ request, live, target, stranger }: EventFacts): Failure | undefined {
-  const unowned = stranger?.guard?.(request, live)
+export function bypassFailure({ request, live, caller, target, stranger }: EventFacts): Failure | undefined {
+  const unowned = stranger?.guard?.(request, live, caller.id)
   if (unowned !== undefined) return unowned
   if (request.op === 'put' && parseStub(request.code) !== undefined)
     return { code: 'CODE_INVALID', message: 'this is the code of an instance, which only a call can create' }

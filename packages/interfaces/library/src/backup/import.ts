@@ -9,10 +9,10 @@
 // To stage rows is to store them aside, where they are hidden until the object is stored, and otherwise expire. A dry run ends after the check
 // against the class.
 import type { Arrivals } from '@halley/classes'
-import { CATALOG_KEY } from '@halley/classes'
+import { CATALOG_KEY, UNDER_HASH } from '@halley/classes'
 import type { Client, ExportedVersion, WriteResult } from '@halley/local-client'
 import { checkGuards, errorOf, HalleyError } from '@halley/local-client'
-import { isOwned, isPlainObject, type Key, RESERVED_PREFIX, sha256 } from '@halley/model'
+import { isOwned, isPlainObject, type Key, sha256 } from '@halley/model'
 import { OWN_QUORUM, replicaRefusal, SEVERAL_VERSIONS } from '@halley/objects'
 import type { ImportOptions, OrderedObjects } from '../api/api.ts'
 import type { Ask } from './ask.ts'
@@ -44,7 +44,7 @@ export async function importAlwaysWritable(
   const nothing = await checkForm(client, key, given, options)
   const { versions } = await parts.admit(key, given, options, options.whileHeld)
   if (options.dryRun) return nothing
-  return parts.importing(() => client.restore(key, versions, options), key, versions)
+  return parts.importing(() => client.restore(key, versions, options), key, versions, options)
 }
 
 /** @param fullKey the key, marked as ordered */
@@ -80,8 +80,8 @@ export async function importOrdered(
   if (part?.rows !== undefined) await parts.importing(() => stageRows(ask, fullKey, part))
   else if (part !== undefined && raise !== undefined) await confirmRows(ask, fullKey, part.token)
   await raise?.()
-  const store = () => client.restore(key, versions, options, part?.token)
-  return parts.importing(store, fullKey, versions)
+  const store = () => client.restore(key, versions, options, part?.token, admitted.ownerProof)
+  return parts.importing(store, fullKey, versions, options)
 }
 
 /** Validates the entry by a dry run. Resolves to the result of an import that stores nothing. @param staged the token that names the entry's rows */
@@ -99,9 +99,6 @@ async function checkForm(
     throw new HalleyError('REQUEST_INVALID', 'the versions are a list of objects, each with a "value"')
   return client.restore(key, versions, { ...options, dryRun: true }, staged)
 }
-
-/** The keys under which Halley stores a value by its SHA-256: the sources of classes, and the pieces of a page's files. */
-const UNDER_HASH = new RegExp(`^${RESERVED_PREFIX}(?:source|page)/([0-9a-f]{64})$`)
 
 /** Refuses what the leader would refuse (dht/objects/src/events/ordered.ts), and what would damage Halley's own objects. */
 function checkOrdered(key: string, versions: readonly ExportedVersion[]): void {

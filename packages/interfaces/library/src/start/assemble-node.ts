@@ -181,7 +181,7 @@ async function createCores(opened: Opened, classes: () => NodeClasses, closers: 
     sources: diskSources(storage),
     electorate: () => electorate.current,
     classOf: (key) => classes().catalog.classOf(key),
-    classGuard: (request, live) => classes().guard(request, live),
+    classGuard: (...asked) => classes().guard(...asked),
     indexes: () => classes().indexes.wanted,
     verifier
   })

@@ -9,7 +9,8 @@ import { CodedError, isPlainObject, orderedKey, parseStub, type Value } from '@h
 import { migrationTimerOf } from '@halley/objects'
 import type { Ownership } from './api.ts'
 import { CATALOG_KEY, type Catalog, type Change, merged } from './catalog.ts'
-import { adopted, checkOwner, ownedRelease, RELEASES_KEY } from './owners.ts'
+import { NO_IMPORTER } from './guard.ts'
+import { adopted, checkOwner, ownedRelease, proofOf, RELEASES_KEY } from './owners.ts'
 import type { ClassParts } from './parts.ts'
 import { type ClassRecord, lapsedHold, latestOf, reopened, unlessRemoved } from './record.ts'
 import type { Admitted, Seeds } from './seeds.ts'
@@ -23,6 +24,8 @@ const CHECK_MS = 500
 const CATALOG_WAIT_MS = 1_000
 /** A hold (`Classes.hold`) must have this long left, so that it outlasts the import that relies on it, also by the clocks of other nodes. */
 const HOLD_MARGIN_MS = 15_000
+/** How long this node may import the instances of a guarded class, once the owner has named it. */
+const IMPORTER_MS = 300_000
 
 export class Arrivals {
   readonly #parts: ClassParts
@@ -30,6 +33,8 @@ export class Arrivals {
   readonly #seeds: Seeds
   /** The classes to sweep, and when the catalog was last told. */
   readonly #due = new Map<string, number>()
+  /** The writes of the catalog in flight that name this node as an importer, by class. */
+  readonly #naming = new Map<string, Promise<void>>()
   #inFlight = 0
   #lastAt = Number.NEGATIVE_INFINITY
   #isRunning = false
@@ -78,7 +83,8 @@ export class Arrivals {
     return {
       versions: versions.map((one) =>
         Array.isArray(one.value) ? { ...one, value: one.value.map(adopt) } : one
-      )
+      ),
+      ownerProof: parts.open && proofOf(parts, ownership)
     }
   }
 
@@ -86,7 +92,8 @@ export class Arrivals {
   readonly importing = async <T>(
     step: () => Promise<T>,
     key = '',
-    versions: readonly ExportedVersion[] = []
+    versions: readonly ExportedVersion[] = [],
+    ownership: Ownership = {}
   ): Promise<T> => {
     this.#inFlight++
     try {
@@ -95,11 +102,36 @@ export class Arrivals {
         this.#add([name])
         await Promise.race([this.#tell(name, true), this.#parts.sleep(CATALOG_WAIT_MS)])
       }
-      return await step()
+      return await step().catch(async (error) => {
+        if (error?.message !== NO_IMPORTER.message) throw error
+        await this.#becomeImporter(this.#catalog.nameOf(key), ownership)
+        return step()
+      })
     } finally {
       this.#inFlight--
       this.#lastAt = this.#parts.steady()
     }
+  }
+
+  /**
+   * Names this node in the catalog, so that the replicas take its imports (guard.ts). They do not get the owner's proof instead, because any of
+   * them could then act as the owner.
+   */
+  #becomeImporter(name: string, ownership: Ownership): Promise<void> {
+    const { self, wall } = this.#parts
+    const change = (record: ClassRecord | undefined): ClassRecord | undefined => {
+      checkOwner(this.#parts, `the class ${name}`, record, ownership)
+      const others = Object.entries(record?.importers ?? {}).filter(([, until]) => until > wall())
+      return record && { ...record, importers: Object.fromEntries([...others, [self, wall() + IMPORTER_MS]]) }
+    }
+    const naming =
+      this.#naming.get(name) ??
+      this.#catalog
+        .update(name, change, ownership)
+        .then(() => this.#catalog.spread())
+        .finally(() => this.#naming.delete(name))
+    this.#naming.set(name, naming)
+    return naming
   }
 
   /** Imports the catalog, and restarts the sweeps of its classes: instances may have arrived before their class, or its present version. */

@@ -2,74 +2,128 @@
 // requests of all others:
 //
 //   the catalog   Without the owner's proof, a write may note the progress of background work, but not change which code runs.
-//   an instance   It gets only code that the catalog lists (sources.ts), and is removed only with its class.
+//   an instance   It gets only code that the catalog lists (sources.ts), and is removed only with its class. It is imported only by a node
+//                 that the owner has named in the catalog (arrivals.ts).
+//   the releases  Every write needs the owner's proof.
+//   a source, or  Once it is stored under its hash, it stays as it is. A source may be deleted when no guarded class needs it.
+//   a page's piece
 //
-// A node of 0.4.0 sends no proof. So a class is guarded only from its first deploy through a later release.
+// A node of 0.4.0 sends no proof. So a class, or the list of releases, is guarded only from its first deploy through a later release.
 import {
+  bareKey,
   CodedError,
   decodeValue,
   type EncodedValue,
   encodeValue,
   type Failure,
   isOrdered,
-  orderedKey,
+  type PutRequest,
   parseStub,
+  RESERVED_PREFIX,
+  type Sibling,
+  sha256,
   type Value
 } from '@halley/model'
 import type { ClassGuard } from '@halley/objects'
-import type { VersionView } from './api.ts'
-import { CATALOG_KEY, type Catalog, type Records, recordsOf } from './catalog.ts'
-import { checkOwner } from './owners.ts'
+import type { Ownership, VersionView } from './api.ts'
+import { CATALOG_KEY, type Catalog, recordsOf } from './catalog.ts'
+import { checkOwner, hasGuardedRelease, ownedRelease, RELEASES_KEY } from './owners.ts'
 import type { ClassParts } from './parts.ts'
 import { type ClassRecord, isGuarded, latestOf, takesCalls } from './record.ts'
 
 /** A request may name a version that this node has yet to hear of, up to this far ahead. A much higher one would shut out later deploys. */
 const VERSIONS_AHEAD = 1_000
 
+/** The keys under which Halley stores a value by its SHA-256: the sources of classes, and the pieces of a page's files. */
+export const UNDER_HASH = new RegExp(`^${RESERVED_PREFIX}(?:source|page)/([0-9a-f]{64})$`)
+
 export function guardOf(parts: ClassParts, catalog: Catalog): ClassGuard {
-  return (request, live) => {
-    if (request.key === orderedKey(CATALOG_KEY)) {
-      if (request.op !== 'put')
-        return request.op === 'delete' || 'instance' in request ? ONLY_PUTS : undefined
-      const { value, code, expiresAt, over, ownerProof } = request
-      if (value === undefined || (code ?? expiresAt ?? over) !== undefined) return ONLY_PUTS
-      return changeFailure(parts, live[0]?.state, value, ownerProof)
-    }
-    const record = catalog.records.get(catalog.nameOf(request.key))
-    if (!isGuarded(record) || !takesCalls(record) || record.ordered !== isOrdered(request.key))
+  return (request, live, caller) => {
+    const key = isOrdered(request.key) ? bareKey(request.key) : ''
+    if (key !== CATALOG_KEY && key !== RELEASES_KEY && !UNDER_HASH.test(key))
+      return instanceFailure(parts, catalog, request, live, caller)
+    if ('instance' in request) return ONLY_PUTS
+    if (request.op !== 'put' && request.op !== 'delete') return undefined
+    const put = request.op === 'put' ? request : undefined
+    const offered = put && plainValueOf(put)
+    if (put !== undefined && offered === undefined) return ONLY_PUTS
+    const ownership = put?.ownerProof === undefined ? {} : { ownerProof: put.ownerProof }
+    try {
+      const [before, after] = [decoded(live[0]?.state), decoded(offered)]
+      if (key === CATALOG_KEY) return put ? checkCatalog(parts, before, after, ownership) : ONLY_PUTS
+      if (key !== RELEASES_KEY) return contentFailure(catalog, key, before, put && after)
+      if (hasGuardedRelease(before))
+        checkOwner(parts, 'the list of releases', ownedRelease(before), ownership)
       return undefined
-    if (request.op === 'put')
-      return request.code !== undefined && live.some(({ code }) => parseStub(code?.source))
-        ? OWN_CODE
-        : undefined
-    const terms = 'instance' in request ? request.instance : undefined
-    const isAhead = terms !== undefined && terms.version > latestOf(record).version + VERSIONS_AHEAD
-    return isAhead || terms?.mode === 'remove' ? NOT_LISTED : undefined
+    } catch (error) {
+      if (!(error instanceof CodedError)) throw error
+      return { code: error.code, message: error.message }
+    }
   }
 }
 
-function recordsIn(state: EncodedValue | undefined): Records {
-  return recordsOf(
-    state === undefined ? null : (decodeValue(state, 'the catalog', Number.POSITIVE_INFINITY) as object)
-  )
-}
-
-function changeFailure(
-  parts: ClassParts,
-  stored: EncodedValue | undefined,
-  offered: EncodedValue,
-  proof?: string
+function instanceFailure(
+  { wall }: ClassParts,
+  catalog: Catalog,
+  ...[request, live, caller]: Parameters<ClassGuard>
 ): Failure | undefined {
-  try {
-    const after = recordsIn(offered)
-    for (const [name, record] of recordsIn(stored))
-      if (isGuarded(record) && !isRoutine(record, after.get(name)))
-        checkOwner(parts, `the class ${name}`, record, proof === undefined ? {} : { ownerProof: proof })
-    return undefined
-  } catch (error) {
-    if (!(error instanceof CodedError)) throw error
-    return { code: error.code, message: error.message }
+  const record = catalog.records.get(catalog.nameOf(request.key))
+  if (!isGuarded(record) || !takesCalls(record)) return undefined
+  const isOfKind = record.ordered === isOrdered(request.key)
+  if (request.op === 'put' && request.restored !== undefined) {
+    // An instance in the other key space takes no calls, but its sends would have the name of the class.
+    const isOfClass = isOfKind || request.restored.siblings.some(hasStub)
+    return isOfClass && (record.importers?.[caller] ?? 0) <= wall() ? NO_IMPORTER : undefined
   }
+  if (!isOfKind) return undefined
+  if (request.op === 'put') return request.code !== undefined && live.some(hasStub) ? OWN_CODE : undefined
+  const terms = 'instance' in request ? request.instance : undefined
+  const isAhead = terms !== undefined && terms.version > latestOf(record).version + VERSIONS_AHEAD
+  return isAhead || terms?.mode === 'remove' ? NOT_LISTED : undefined
+}
+
+function hasStub({ code }: Sibling): boolean {
+  return parseStub(code?.source) !== undefined
+}
+
+/** What the put or the import would store, unless that has code or a lifetime. */
+function plainValueOf({ value, restored, code, expiresAt, over }: PutRequest): EncodedValue | undefined {
+  if (restored === undefined) return (code ?? expiresAt ?? over) === undefined ? value : undefined
+  const [version] = restored.siblings
+  return version?.kind === 'value' && (version.code ?? version.expiresAt) === undefined
+    ? version.state
+    : undefined
+}
+
+function decoded(state: EncodedValue | undefined): Value {
+  return state === undefined ? null : decodeValue(state, 'the value', Number.POSITIVE_INFINITY)
+}
+
+/** @throws HalleyError NOT_OWNER */
+function checkCatalog(parts: ClassParts, before: Value, after: Value, ownership: Ownership): undefined {
+  const offered = recordsOf(after as object)
+  for (const [name, record] of recordsOf(before as object))
+    if (isGuarded(record) && !isRoutine(record, offered.get(name)))
+      checkOwner(parts, `the class ${name}`, record, ownership)
+}
+
+/** @param after undefined for a deletion */
+function contentFailure(
+  catalog: Catalog,
+  key: string,
+  before: Value,
+  after: Value | undefined
+): Failure | undefined {
+  const hash = UNDER_HASH.exec(key)?.[1]
+  const isSource = key.startsWith(`${RESERVED_PREFIX}source/`)
+  const isIntact = (value: Value | undefined): boolean =>
+    (isSource ? typeof value === 'string' : value instanceof Uint8Array) &&
+    sha256(value as string | Uint8Array) === hash
+  if (!isIntact(before) || isIntact(after)) return undefined
+  const needsIt = (record: ClassRecord) =>
+    isGuarded(record) && record.versions.some((one) => one.hash === hash)
+  // A stranger cannot list the pieces of pages, so it has no reason to delete one.
+  return isSource && after === undefined && !catalog.records.values().some(needsIt) ? undefined : IN_USE
 }
 
 /** Whether the background work of any node could have made the change. It may drop old versions, and give the latest a higher number. */
@@ -106,7 +160,21 @@ function isEqual(a: object, b: object): boolean {
   return Buffer.compare(bytesOf(a), bytesOf(b)) === 0
 }
 
-const ONLY_PUTS: Failure = { code: 'REFUSED', message: 'the catalog of classes takes only plain values' }
+const ONLY_PUTS: Failure = {
+  code: 'REFUSED',
+  message: "the key is Halley's own, and takes only plain values"
+}
+
+const IN_USE: Failure = {
+  code: 'REFUSED',
+  message: 'the key holds a part of a class or a page that may be in use'
+}
+
+export const NO_IMPORTER: Failure = {
+  code: 'NOT_OWNER',
+  message:
+    'the node of this instance has not heard that the owner of its class imports through this node; nothing was done'
+}
 
 const OWN_CODE: Failure = {
   code: 'REFUSED',

@@ -1,5 +1,5 @@
 // Owners of classes and releases on an open network (docs/build/owners.md). An owner is an Ed25519 key, so that its holder can deploy
-// through any node. The node that takes a command checks it, and so does the leader of the catalog's group (guard.ts).
+// through any node. The node that takes a command checks it, and so do the leaders of the groups with the catalog and the releases (guard.ts).
 //
 // A program gives its own node the private key. A remote node gets a proof instead:
 //
@@ -44,7 +44,7 @@ export function checkOwner(parts: Parts, what: string, { owner }: Owned = {}, gi
   throw new HalleyError('NOT_OWNER', `${what} belongs to the key ${owner}, and ${why}`, { owner })
 }
 
-/** The proof that goes with a write of the catalog, for the leader of its group to check (guard.ts). */
+/** The proof that goes with a write of the catalog or the releases, for the leader of its group to check (guard.ts). */
 export function proofOf({ wall }: Parts, { ownerKey, ownerProof }: Ownership): string | undefined {
   return ownerKey === undefined ? PROOF.exec(ownerProof ?? '')?.[0] : proveOwner(ownerKey, wall())
 }
@@ -70,6 +70,11 @@ export function adopted<T extends Owned>(parts: Parts, what: string, item: T, gi
 /** The latest release that has an owner. Nodes of an older Halley add releases without one. */
 export function ownedRelease(releases: unknown): Owned | undefined {
   return Array.isArray(releases) ? releases.findLast((one) => typeof one?.owner === 'string') : undefined
+}
+
+/** Whether the nodes that store the releases check their owner too (guard.ts). */
+export function hasGuardedRelease(releases: unknown): boolean {
+  return Array.isArray(releases) && releases.some((one) => one?.isGuarded === true)
 }
 
 /** The public key whose private one the caller holds, if any. */

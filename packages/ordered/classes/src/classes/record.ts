@@ -32,6 +32,8 @@ export interface ClassRecord
   readonly heldUntil?: number
   /** The nodes that store the class check its owner too (guard.ts). */
   readonly isGuarded?: true
+  /** The nodes through which the owner imports instances, and until when, in milliseconds since 1970. */
+  readonly importers?: Readonly<Record<string, number>>
 }
 
 /** Why the sweep of a rollout cannot finish. */
@@ -280,7 +282,7 @@ export function rolledBack(record: ClassRecord, wantedHash: string): ClassRecord
 export function imported(
   name: string,
   own: ClassRecord | undefined,
-  { progress: _, heldUntil: __, ...given }: ClassRecord
+  { progress: _, heldUntil: __, importers: ___, ...given }: ClassRecord
 ): ClassRecord | undefined {
   const other = { ...given, ...holdOf(own) }
   if (other.state === 'removed' || other.state === 'removing') return own

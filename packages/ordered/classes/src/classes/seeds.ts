@@ -46,6 +46,8 @@ export interface Admitted {
   readonly versions: readonly ExportedVersion[]
   /** The rows that the constructor has put. */
   readonly rows?: readonly ExportedRow[]
+  /** For the leader that stores the entry. */
+  readonly ownerProof?: string | undefined
 }
 
 type State = Record<string, Value>

@@ -16,6 +16,7 @@ import { UnfinishedMigrations } from './migrations.ts'
 import type { ClassParts, Scan, ScannedPage } from './parts.ts'
 import {
   type ClassRecord,
+  isGuarded,
   isSameRollout,
   latestOf,
   MAX_REPORTED_FAILURES,
@@ -255,6 +256,8 @@ export class Sweeps {
     for (const hash of hashesIn([record])) {
       if (hashesInUse.has(hash)) continue
       if (takesCalls(record)) await this.#keepFields(name, record, hash)
+      // The leader of the source's group keeps it until it has heard that the class no longer needs it (guard.ts).
+      if (isGuarded(record)) await this.#catalog.spread()
       await this.#sources.delete(hash, isNeeded)
     }
   }

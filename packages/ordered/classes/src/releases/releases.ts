@@ -5,7 +5,14 @@ import { keptPages, PAGE_LIMITS, type PageFile, parsePageFiles } from '@halley/c
 import { checked, HalleyError } from '@halley/local-client'
 import { CodedError, isPlainObject, type Value } from '@halley/model'
 import type { Classes, ClassView, Ownership } from '../classes/api.ts'
-import { checkOwner, newOwner, ownedRelease, RELEASES_KEY } from '../classes/owners.ts'
+import {
+  checkOwner,
+  hasGuardedRelease,
+  newOwner,
+  ownedRelease,
+  proofOf,
+  RELEASES_KEY
+} from '../classes/owners.ts'
 import type { ClassParts } from '../classes/parts.ts'
 import { unlessUnmet } from '../classes/unmet.ts'
 import type { Release, ReleaseOptions, Releases } from './api.ts'
@@ -13,6 +20,9 @@ import { Pieces } from './pieces.ts'
 
 /** The code of one class in a release: `hash` is its stable code, and `share` the hash of its canary, if it has one. */
 type Code = Release['classes'][number]
+
+/** `isGuarded`: the nodes that store the list check its owner too (../classes/guard.ts). */
+type Stored = Release & { readonly isGuarded?: true }
 
 const WHAT = 'the list of releases'
 
@@ -38,15 +48,23 @@ export function releasesOf(parts: ClassParts, classes: Classes): Releases {
   }
 
   // Reading would create the Raft groups in a cluster that has none.
-  const list = async () => ((await parts.hasGroups()) ? (await read()).releases : [])
+  const list = async () => ((await parts.hasGroups()) ? (await read()).releases.map(shown) : [])
 
   /** Returns the list before and after. `change` returns undefined to leave it as it is. */
-  async function update(change: (releases: readonly Release[]) => readonly Release[] | undefined) {
+  async function update(
+    change: (releases: readonly Release[]) => readonly Release[] | undefined,
+    ownership: Ownership = {}
+  ) {
     for (;;) {
       const { releases: before, unchanged } = await read()
       const after = change(before)
       if (after === undefined) return { before, after: before }
-      if (await unlessUnmet(ordered.put(RELEASES_KEY, { value: after as unknown as Value, ...unchanged })))
+      const proof = hasGuardedRelease(before) ? proofOf(parts, ownership) : undefined
+      if (
+        await unlessUnmet(
+          ordered.put(RELEASES_KEY, { value: after as unknown as Value, ...unchanged }, proof)
+        )
+      )
         return { before, after }
     }
   }
@@ -120,12 +138,12 @@ export function releasesOf(parts: ClassParts, classes: Classes): Releases {
         at: Math.round(parts.wall()),
         classes: code,
         ...(page && { page }),
-        ...(owner && { owner })
+        ...(owner && { owner, isGuarded: true })
       })
-    })
+    }, ownership)
     // The release that has just left the list keeps its pieces this once, because a concurrent deploy may count on them.
     if (after !== before && keptPages(before).length > 0) void sweep([...before, ...after])
-    return after.findLast(isInForce) as Release
+    return shown(after.findLast(isInForce) as Release)
   }
 
   async function sweep(releases: readonly Release[]): Promise<void> {
@@ -168,8 +186,10 @@ export function releasesOf(parts: ClassParts, classes: Classes): Releases {
     const views: ClassView[] = []
     for (const { name, version } of steps) views.push(await classes.rollback(name, version, ownership))
     if (release !== current)
-      await update((releases) =>
-        releases.map((one) => (one.number === current.number ? { ...one, isRolledBack: true } : one))
+      await update(
+        (releases) =>
+          releases.map((one) => (one.number === current.number ? { ...one, isRolledBack: true } : one)),
+        ownership
       )
     return { release, classes: views }
   }
@@ -198,8 +218,12 @@ export function releasesOf(parts: ClassParts, classes: Classes): Releases {
   }
 }
 
+function shown({ isGuarded: _, ...release }: Stored): Release {
+  return release
+}
+
 /** The list with a new release. If the list is full, another one leaves it, and its page is retired. */
-function appended(releases: readonly Release[], release: Release): Release[] {
+function appended(releases: readonly Release[], release: Stored): Release[] {
   // A release that was rolled back is the first to go, so that a series of failed attempts keeps the last good release.
   const surplus =
     releases.length < KEPT ? undefined : (releases.find((one) => !isInForce(one)) ?? releases[0])
