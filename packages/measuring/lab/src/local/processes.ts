@@ -13,12 +13,14 @@ interface Waiting {
 }
 
 export class Processes {
+  readonly count: number
   readonly #children: readonly ChildProcess[]
   readonly #waiting = new Map<number, Waiting>()
   #calls = 0
   #isClosing = false
 
   constructor(count: number) {
+    this.count = count
     // Advanced serialization carries bytes and maps.
     const options = { serialization: 'advanced', stdio: ['ignore', 'ignore', 'inherit', 'ipc'] } as const
     this.#children = Array.from({ length: count }, () =>

@@ -17,8 +17,8 @@ import type { Request } from './node.ts'
 import type { NodeStats, Traffic } from './process.ts'
 import { Processes } from './processes.ts'
 
-/** The number of initial nodes that join concurrently. */
-const JOINING = 8
+/** The number of initial objects that are stored concurrently. */
+const STORING = 8
 /** The number of bootstrap contacts of a joining node. */
 const CONTACTS = 3
 const PROCESSES = 4
@@ -119,7 +119,11 @@ class Run {
     this.#recorder.progress(1)
   }
 
-  /** Joins the initial nodes, a few at a time. Each then looks up its own id again, to find neighbours that joined later. */
+  /**
+   * Joins the initial nodes. Each then looks up its own id again, to find neighbours that joined later.
+   *
+   * A join keeps a core busy, so only one node for each process joins at a time. More would exceed each other's timeouts, and the redials would add to the load.
+   */
   async #begin(): Promise<void> {
     const isHidden = (node: number): boolean => this.#script.isHidden(node)
     const { first } = this.#script
@@ -127,45 +131,42 @@ class Run {
     const [founder, ...others] = inOrder
     if (founder === undefined) return
     await this.#join(founder)
-    for (const again of [false, true])
-      for (let at = 0; at < others.length; at += JOINING) {
-        this.#signal.throwIfAborted()
-        const some = others.slice(at, at + JOINING)
-        await Promise.all(
-          some.map((node) => (again ? this.#processes.of('refreshTable', node) : this.#join(node)))
-        )
-      }
-    await this.#store()
+    const { count } = this.#processes
+    await this.#each(others, count, (node) => this.#join(node))
+    await this.#each(others, count, (node) => this.#processes.of('refreshTable', node))
+    await this.#each(Array(this.#script.objects).keys(), STORING, (object) => this.#store(object))
     await this.#processes.all('addLatency')
     this.#beganAt = steadyMs()
   }
 
-  /** Stores the objects, a few at a time. */
-  async #store(): Promise<void> {
-    const { timeout } = this.#settings.workload
-    const { first, objects } = this.#script
-    let next = 0
+  /** Calls `act` for the items in order, with `atOnce` calls in flight. */
+  async #each(items: Iterable<number>, atOnce: number, act: (item: number) => Promise<void>): Promise<void> {
+    const left = Iterator.from(items)
     const line = async (): Promise<void> => {
-      while (next < objects) {
+      for (const item of left) {
         this.#signal.throwIfAborted()
-        const object = next++
-        const key = this.#keyOf(object)
-        const request = { kind: 'put', key, bytes: this.#script.sizeOf(object) } as const
-        const node = first[object % first.length] as number
-        for (let tries = 1; this.#users.putsOf(key) === 0 && !this.#holders.has(key); tries++) {
-          const outcome = await this.#processes.of('ask', node, request, timeout)
-          // A kad-dht node also stores its own puts.
-          if (outcome?.holders !== undefined)
-            this.#holders.set(key, new Set([...outcome.holders, (this.#online.get(node) as Online).id]))
-          else if (outcome?.context !== undefined)
-            this.#users.observe('put', key, decodeContext(key, outcome.context))
-          else if (tries === TRIES)
-            throw new Error(`object ${object} could not be stored before the run: ${outcome?.error}`)
-          else await setTimeout(PAUSE_MS)
-        }
+        await act(item)
       }
     }
-    await Promise.all(Array.from({ length: JOINING }, line))
+    await Promise.all(Array.from({ length: atOnce }, line))
+  }
+
+  async #store(object: number): Promise<void> {
+    const { first } = this.#script
+    const key = this.#keyOf(object)
+    const request = { kind: 'put', key, bytes: this.#script.sizeOf(object) } as const
+    const node = first[object % first.length] as number
+    for (let tries = 1; this.#users.putsOf(key) === 0 && !this.#holders.has(key); tries++) {
+      const outcome = await this.#processes.of('ask', node, request, this.#settings.workload.timeout)
+      // A kad-dht node also stores its own puts.
+      if (outcome?.holders !== undefined)
+        this.#holders.set(key, new Set([...outcome.holders, (this.#online.get(node) as Online).id]))
+      else if (outcome?.context !== undefined)
+        this.#users.observe('put', key, decodeContext(key, outcome.context))
+      else if (tries === TRIES)
+        throw new Error(`object ${object} could not be stored before the run: ${outcome?.error}`)
+      else await setTimeout(PAUSE_MS)
+    }
   }
 
   #keyOf(object: number): string {
