@@ -1,4 +1,4 @@
-// Regenerates the measured sections of the manual's pages on performance, and their chart, from benchmarks/results. A section whose heading
+// Regenerates the measured sections of the manual's pages on performance, their chart and the README's first table of speed, from benchmarks/results. A section whose heading
 // belongs to no suite is hand-written, and is left unchanged.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -7,6 +7,7 @@ import { drawCalls } from './chart.ts'
 import { percent } from './figures.ts'
 import { BUSY, readResult, type Written } from './results.ts'
 import type { CountersResult } from './suites/counters.ts'
+import { type PeersResult, SUMMARISED_NODES, summaryOf } from './suites/peers.ts'
 import { SUITES } from './suites.ts'
 
 const DOCS = fileURLToPath(new URL('../../docs', import.meta.url))
@@ -16,6 +17,7 @@ export const PAGES = ['objects', 'classes', 'clusters', 'applications'].map(
   (name) => `reference/performance-${name}.md`
 )
 export const CHART = 'images/calls.svg'
+export const README = '../README.md'
 
 /** @param docs the folder that the pages and the chart are written to; tests choose another one */
 export async function renewPage(docs = DOCS): Promise<void> {
@@ -34,6 +36,24 @@ export async function renewPage(docs = DOCS): Promise<void> {
     writeFileSync(join(docs, path), `${[...sections.values()].join('\n\n')}\n`)
   const { rows } = (readResult('counters') as Written).result as CountersResult
   writeFileSync(join(docs, CHART), drawCalls(rows))
+  writeFileSync(join(docs, README), withSummary(readFileSync(join(DOCS, README), 'utf8')))
+}
+
+/** Replaces the table of the hash tables, and the name of the suite above it, by the latest result. */
+function withSummary(readme: string): string {
+  const results = ['peers', 'dht'].flatMap((suite) => {
+    const written = readResult<PeersResult>(suite)
+    const network = written?.result.networks.find(({ nodes }) => nodes === SUMMARISED_NODES)
+    return written && network ? { suite, at: written.at, network } : []
+  })
+  const [latest] = results.sort((a, b) => b.at.localeCompare(a.at))
+  if (latest === undefined) return readme
+  const place = /(?<=npm run bench -- )(?:peers|dht)(`[^|]*)(?:\|.*\n)+/
+  if (!place.test(readme)) throw new Error('the README has no table after "npm run bench -- peers"')
+  return readme.replace(
+    place,
+    (_, between: string) => `${latest.suite}${between}${summaryOf(latest.network)}`
+  )
 }
 
 /** The text of each section of a page, by its first line. */

@@ -58,6 +58,17 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     heading: 'Beside other systems',
     load: () => import('./suites/peers.ts')
   },
+  dht: {
+    what: 'only the README’s table from peers: Halley, hyperdht and kad-dht with 20 nodes each',
+    takes: '6 min',
+    load: async () => {
+      const { bench, show, SUMMARISED, SUMMARISED_NODES } = await import('./suites/peers.ts')
+      return {
+        show,
+        bench: (_, isShort) => bench([SUMMARISED_NODES, ...Object.keys(SUMMARISED)].join(), isShort)
+      }
+    }
+  },
   joins: {
     what: 'what joins, visitors, lookups and connections cost as a network grows, beside hyperdht and kad-dht',
     takes: '9 min',

@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { temporaryFolder } from '../../test/support/folder.ts'
-import { CHART, PAGES, renewPage } from '../src/page.ts'
+import { CHART, PAGES, README, renewPage } from '../src/page.ts'
 import { EXPERIMENTS, SUITES } from '../src/suites.ts'
 
 function run(...words: readonly string[]) {
@@ -28,7 +28,7 @@ test('a wrong name or input ends the program before it measures anything', () =>
   assert.deepEqual([wrong.status, wrong.stdout], [2, ''])
   assert.match(
     wrong.stderr,
-    /^There is no suite piers\. The suites are counters, compare, peers, joins, load, /
+    /^There is no suite piers\. The suites are counters, compare, peers, dht, joins, load, /
   )
   assert.match(run('Bulk=3').stderr, /^bulk takes no input/)
   const peers = run('peers=3,reddis', '--short')
@@ -45,11 +45,11 @@ test('suites that the lab has taken over name their experiments, which are there
     )
 })
 
-test('the page on performance and its chart agree with the results; npm run bench -- page renews them', async (t) => {
-  const folder = temporaryFolder(t)
+test('the pages on performance, their chart and the README’s first table agree with the results; npm run bench -- page renews them', async (t) => {
+  const folder = join(temporaryFolder(t), 'docs')
   for (const path of [...PAGES, CHART]) mkdirSync(join(folder, dirname(path)), { recursive: true })
   await renewPage(folder)
-  for (const path of [...PAGES, CHART]) {
+  for (const path of [...PAGES, CHART, README]) {
     const committed = readFileSync(join(import.meta.dirname, '../../docs', path), 'utf8')
     assert.equal(readFileSync(join(folder, path), 'utf8'), committed)
   }

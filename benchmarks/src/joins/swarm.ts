@@ -47,14 +47,12 @@ const swarm = {
     return nodes[0]!.addresses
   },
 
-  /** Starts nodes one after the other. Gives up when one fails, or the rest would take longer than `limitMs` at the present pace. */
+  /** Starts nodes one after the other. Gives up when the rest would take longer than `limitMs` at the present pace. */
   async grow(bootstrap: readonly string[], size: number, limitMs: number) {
     const times = [performance.now()]
     const cost = await timed(async () => {
       while (nodes.length < size) {
-        const node = await start({ bootstrap }).catch((error: unknown) => console.error(error))
-        if (node === undefined) return
-        nodes.push(node)
+        nodes.push(await start({ bootstrap }))
         times.push(performance.now())
         const paceMs = (times.at(-1)! - (times.at(-1 - PACE_JOINS) ?? times[0]!)) / PACE_JOINS
         if (times.at(-1)! - times[0]! + (size - nodes.length) * paceMs > limitMs) return

@@ -26,20 +26,23 @@ export class Network implements AsyncDisposable {
   readonly pids: number[] = []
   readonly #nodes: ChildProcess[] = []
   readonly #folder: string
+  readonly #callMs: number | undefined
 
   /**
    * Starts a network of `size` nodes. Each node but the first joins through the first, a few at a time.
    *
    * @param like a Halley network whose node identities to reuse. Then each key has the same homes in both, and requests take the same
    * routes.
+   * @param callMs a node that does not answer a call within this time is killed
    */
   static async start(
     system: string,
     size: number,
     options: Partial<Omit<StartOptions, 'data'>> = {},
-    like?: Network
+    like?: Network,
+    callMs?: number
   ): Promise<Network> {
-    const network = new Network(await mkdtemp(join(tmpdir(), `halley-bench-${system}-`)))
+    const network = new Network(await mkdtemp(join(tmpdir(), `halley-bench-${system}-`)), callMs)
     try {
       let { bootstrap = [] } = options
       const begin = async (at: number): Promise<readonly string[]> => {
@@ -62,8 +65,9 @@ export class Network implements AsyncDisposable {
     }
   }
 
-  private constructor(folder: string) {
+  private constructor(folder: string, callMs: number | undefined) {
     this.#folder = folder
+    this.#callMs = callMs
   }
 
   get size(): number {
@@ -79,10 +83,13 @@ export class Network implements AsyncDisposable {
     const child = this.#nodes[node]
     if (child === undefined) throw new Error(`there is no node ${node}`)
     const over = new AbortController()
+    const late = this.#callMs && globalThis.setTimeout(() => child.kill('SIGKILL'), this.#callMs)
     try {
       const answered = once(child, 'message', over)
       const ended = once(child, 'exit', over).then(([code]) => {
-        throw new Error(`a node ended with exit code ${code}`)
+        throw new Error(
+          child.killed ? 'a node did not answer in time' : `a node ended with exit code ${code}`
+        )
       })
       // The one that loses the race is aborted below.
       for (const pending of [answered, ended]) pending.catch(() => {})
@@ -92,6 +99,7 @@ export class Network implements AsyncDisposable {
       return answer.result as Awaited<ReturnType<Worker[Name]>>
     } finally {
       over.abort()
+      clearTimeout(late)
     }
   }
 
@@ -113,7 +121,14 @@ export class Network implements AsyncDisposable {
   }
 
   #signal(name: 'SIGSTOP' | 'SIGCONT'): void {
-    if (process.platform !== 'win32') for (const pid of this.pids) process.kill(pid, name)
+    for (const pid of process.platform === 'win32' ? [] : this.pids) {
+      try {
+        process.kill(pid, name)
+      } catch (cause) {
+        // The other processes have to wake up, or they could not end.
+        if (name === 'SIGSTOP') throw new Error('a node has ended', { cause })
+      }
+    }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -13,8 +13,9 @@ const SIZES = [20, 50, 200]
 /** With this word, many further nodes join the last network at once. */
 const BURST = 'burst'
 
-const FULL = { limitMs: 240_000, aftermathMs: 20_000, keys: 12, burst: 100 }
-const SHORT = { limitMs: 240_000, aftermathMs: 200, keys: 2, burst: 2 }
+/** `limitMs` is for starting all nodes of a system, and `stepMs` for any other step. */
+const FULL = { limitMs: 240_000, stepMs: 60_000, aftermathMs: 20_000, keys: 12, burst: 100 }
+export const SHORT = { ...FULL, aftermathMs: 200, keys: 2, burst: 2 }
 type Plan = typeof FULL
 /** A slow network gets fewer visitors. */
 const VISITS_MS = 12_000
@@ -38,16 +39,21 @@ const LABELS = {
 
 type Figures = Partial<Record<keyof typeof LABELS, number>>
 
+/** A network that has failed, or did not reach its size in time, has no figures. It is the last one of its system. */
+interface Measured {
+  readonly system: string
+  readonly size: number
+  readonly started: number
+  readonly seconds: number
+  readonly figures: Figures
+  readonly failure?: Failure
+}
+
+type Failure = 'crashed' | 'hung'
+
 export interface JoinsResult {
   readonly bareConnectionMs: number
-  /** A network that did not reach its size in time has no figures. */
-  readonly networks: readonly {
-    readonly system: string
-    readonly size: number
-    readonly started: number
-    readonly seconds: number
-    readonly figures: Figures
-  }[]
+  readonly networks: readonly Measured[]
 }
 
 export async function bench(input = '', isShort = false): Promise<JoinsResult> {
@@ -63,7 +69,7 @@ export async function bench(input = '', isShort = false): Promise<JoinsResult> {
 }
 
 async function bareConnection(times: number): Promise<number> {
-  using bare = await startSwarm('kad-dht')
+  using bare = await startSwarm('kad-dht', FULL)
   return figure(await bare.call('bareConnection', times))
 }
 
@@ -82,9 +88,30 @@ function chosen(input: string) {
   }
 }
 
-async function* measure(system: string, sizes: readonly number[], hasBurst: boolean, plan: Plan) {
-  using swarm = await startSwarm(system)
-  using others = await startSwarm(system)
+/** Yields the networks of one system. Its failure is a result too, and leaves the other systems to be measured. */
+export async function* measure(
+  system: string,
+  sizes: readonly number[],
+  hasBurst: boolean,
+  plan: Plan
+): AsyncGenerator<Measured> {
+  let last = { size: 0, started: 0, seconds: 0 }
+  try {
+    for await (const network of grow(system, sizes, hasBurst, plan)) {
+      last = network
+      yield network
+    }
+  } catch (error) {
+    const failure = (error as Error).cause
+    if (failure !== 'crashed' && failure !== 'hung') throw error
+    const { started, seconds } = last
+    yield { system, size: sizes.find((size) => size > last.size)!, started, seconds, figures: {}, failure }
+  }
+}
+
+async function* grow(system: string, sizes: readonly number[], hasBurst: boolean, plan: Plan) {
+  using swarm = await startSwarm(system, plan)
+  using others = await startSwarm(system, plan)
   const bootstrap = await swarm.call('found')
   const empty = await swarm.call('memory')
   let [before, startMs] = [1, 0]
@@ -173,38 +200,46 @@ async function burst({ swarm, others, bootstrap, plan, firstKey }: Scene, keys: 
 
 type Child = Awaited<ReturnType<typeof startSwarm>>
 
-async function startSwarm(system: string) {
+/** If the process ends or exceeds its time, calls reject with a `Failure` as the cause. */
+async function startSwarm(system: string, { limitMs, stepMs }: Plan) {
   const child = fork(new URL('../joins/swarm.ts', import.meta.url), [system], {
     execArgv: [...process.execArgv, '--expose-gc'],
     serialization: 'advanced'
   })
   const ended = new AbortController()
-  child.once('exit', (code, signal) => ended.abort(`the process of ${system} has ended: ${code ?? signal}`))
-  const answer = async () => (await once(child, 'message', { signal: ended.signal }))[0]
-  await answer()
+  const end = (failure: Failure): void => {
+    ended.abort(failure)
+    child.kill('SIGKILL')
+  }
+  child.once('exit', () => end('crashed'))
+  const answer = async (ms: number) => {
+    const late = setTimeout(end, ms, 'hung')
+    const [message] = await once(child, 'message', ended).finally(() => clearTimeout(late))
+    return message
+  }
+  await answer(FULL.stepMs)
   return {
     call<Name extends keyof Swarm>(name: Name, ...args: Parameters<Swarm[Name]>) {
-      child.send([name, ...args])
-      return answer() as ReturnType<Swarm[Name]>
+      child.send([name, ...args], (error) => error && end('crashed'))
+      const growMs = name === 'grow' ? (args[2] as number) : name === 'burst' ? limitMs : 0
+      return answer(growMs + stepMs) as ReturnType<Swarm[Name]>
     },
-    [Symbol.dispose]: () => void child.kill()
+    [Symbol.dispose]: () => void child.kill('SIGKILL')
   }
 }
 
 export function show({ bareConnectionMs, networks }: JoinsResult): string {
-  const measured = networks.filter(({ size, started }) => started === size)
   const rows = (Object.entries(LABELS) as [keyof Figures, string][])
-    .filter(([name]) => measured.some(({ figures }) => name in figures))
-    .map(([name, label]) => [label, ...measured.map(({ figures }) => figures[name])])
-  const unfinished = networks
-    .filter(({ size, started }) => started < size)
-    .map(
-      ({ system, size, started, seconds }) =>
-        ` ${system} had started ${started} nodes after ${count(seconds)} s, and then failed or was too slow to reach ${size} within ${FULL.limitMs / 1_000} s.`
-    )
+    .filter(([name]) => networks.some(({ figures }) => name in figures))
+    .map(([name, label]) => [label, ...networks.map(({ figures }) => figures[name])])
+  const reasons = networks.map(
+    ({ failure, size, started, seconds }) =>
+      failure ?? (started < size ? `only ${started} in ${count(seconds)} s` : '')
+  )
+  if (reasons.some((reason) => reason !== '')) rows.push(['not measured', ...reasons])
   const seconds = FULL.aftermathMs / 1_000
   return [
-    `Each network grows from size to size in one process, without data folders, and visitors run in a second one. The cost of a join is the mean since the size before, with the ${seconds} s after the last join. Rest is the second half of that time, so the network is young. hyperdht asks by unencrypted UDP, and has no connections. A connection in bare libp2p costs both ends ${count(bareConnectionMs)} ms of CPU on this machine.${unfinished.join('')}`,
-    table(['', ...measured.map(({ system, size }) => `${system}, ${size}`)], rows)
+    `Each network grows from size to size in one process, without data folders, and visitors run in a second one. The cost of a join is the mean since the size before, with the ${seconds} s after the last join. Rest is the second half of that time, so the network is young. hyperdht asks by unencrypted UDP, and has no connections. A connection in bare libp2p costs both ends ${count(bareConnectionMs)} ms of CPU on this machine. A system has ${FULL.limitMs / 1_000} s to start its nodes.`,
+    table(['', ...networks.map(({ system, size }) => `${system}, ${size}`)], rows)
   ].join('\n\n')
 }

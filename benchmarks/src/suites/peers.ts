@@ -87,13 +87,19 @@ export const HANDLERS = {
 }`
 } as const
 
-const SIZES = [20, 3]
+/** The systems in the README, with their names there, and the size of their networks. */
+export const SUMMARISED = { halley: 'Halley', hyperdht: 'hyperdht', 'kad-dht': "libp2p's kad-dht" }
+export const SUMMARISED_NODES = 20
+
+const SIZES = [SUMMARISED_NODES, 3]
 const OBJECTS = { count: 50, valueBytes: 128 }
 const IN_FLIGHT = [1, 32] as const
 
 /** A slow machine takes fewer rounds, so that the suite ends in time. The second size needs seven minutes of it. */
 const MAX_MS = 22 * 60_000
 const NEXT_SIZE_MS = 7 * 60_000
+/** A node that takes longer for one step counts as failed. */
+const CALL_MS = 120_000
 
 interface Plan {
   readonly rounds: number
@@ -124,6 +130,8 @@ export interface PeersResult {
     readonly rows: readonly Row[]
     /** Megabytes of one node's processes, by system. */
     readonly residentMb: Readonly<Record<string, number>>
+    /** Why a system has no rows. */
+    readonly failures?: Readonly<Record<string, string>>
   }[]
 }
 
@@ -137,20 +145,12 @@ export async function bench(input = '', isShort = false): Promise<PeersResult> {
   for (const [at, nodes] of sizes.entries()) {
     const endMs = begun + MAX_MS - NEXT_SIZE_MS * (sizes.length - 1 - at)
     await using opened = new AsyncDisposableStack()
-    const measured = []
+    const entries: Entry[] = []
     for (const peer of there) {
       process.stderr.write(`${nodes} nodes: starting ${peer.name}\n`)
-      const network = opened.use(await Network.start(peer.name, peer.isSingle ? 1 : nodes))
-      if (!isShort) await settle(network)
-      measured.push({
-        peer,
-        network,
-        residentMb: residentMbOf(network),
-        steps: new Map<string, Measured[]>()
-      })
-      await fillAll(peer, network)
-      await warmUp(network, plan)
-      network.pause()
+      const entry = opened.use(new Entry(peer))
+      entries.push(entry)
+      await entry.start(peer.isSingle ? 1 : nodes, plan)
     }
     for (let round = 0, tookMs = 0; round < plan.rounds; round++) {
       const roundBegun = performance.now()
@@ -158,25 +158,84 @@ export async function bench(input = '', isShort = false): Promise<PeersResult> {
         rounds = Math.min(rounds, round)
         break
       }
-      for (const { peer, network, steps } of measured) {
-        process.stderr.write(`${nodes} nodes, round ${round + 1} of ${plan.rounds}: ${peer.name}\n`)
-        await network.resume()
-        await takeSteps(peer, network, round, plan, steps)
-        network.pause()
+      for (const entry of entries) {
+        process.stderr.write(`${nodes} nodes, round ${round + 1} of ${plan.rounds}: ${entry.peer.name}\n`)
+        await entry.takeRound(round, plan)
       }
       tookMs = performance.now() - roundBegun
     }
-    networks.push({
-      nodes,
-      rows: measured.flatMap(({ peer, steps }) =>
-        [...steps].map(([step, rounds]): Row => ({ peer: peer.name, step, ...combined(rounds) }))
-      ),
-      residentMb: Object.fromEntries(measured.map(({ peer, residentMb }) => [peer.name, residentMb]))
-    })
+    networks.push(resultOf(nodes, entries))
   }
   const versions = there.flatMap(({ name, package: of }) => (of === undefined ? [] : [[name, versionOf(of)]]))
   const { seconds, warmUpSeconds } = plan
   return { rounds, seconds, warmUpSeconds, versions: Object.fromEntries(versions), networks }
+}
+
+/** The network of one system, and what was measured of it. Its failure is a result too, and leaves the other systems to be measured. */
+export class Entry implements AsyncDisposable {
+  readonly peer: Peer
+  readonly steps = new Map<string, Measured[]>()
+  residentMb = Number.NaN
+  failure: string | undefined
+  network: Network | undefined
+
+  constructor(peer: Peer) {
+    this.peer = peer
+  }
+
+  start(nodes: number, plan = SHORT): Promise<void> {
+    return this.#attempt(async () => {
+      const network = await Network.start(this.peer.name, nodes, {}, undefined, CALL_MS)
+      this.network = network
+      if (plan !== SHORT) await settle(network)
+      this.residentMb = residentMbOf(network)
+      await fillAll(this.peer, network)
+      await warmUp(network, plan)
+      network.pause()
+    })
+  }
+
+  takeRound(round: number, plan = SHORT): Promise<void> {
+    return this.#attempt(async () => {
+      const network = this.network!
+      await network.resume()
+      await takeSteps(this.peer, network, round, plan, this.steps)
+      network.pause()
+    })
+  }
+
+  async #attempt(act: () => Promise<void>): Promise<void> {
+    if (this.failure !== undefined) return
+    try {
+      await act()
+    } catch (error) {
+      console.error(error)
+      this.failure = (error as Error).message.split('\n', 1)[0]
+      this.steps.clear()
+      await this[Symbol.asyncDispose]()
+    }
+  }
+
+  /** A node that fails to stop spoils no figure. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    const { network } = this
+    this.network = undefined
+    await network?.[Symbol.asyncDispose]().catch(console.error)
+  }
+}
+
+export function resultOf(nodes: number, entries: readonly Entry[]): PeersResult['networks'][number] {
+  const failures = entries.flatMap(({ peer, failure }) =>
+    failure === undefined ? [] : [[peer.name, failure]]
+  )
+  return {
+    nodes,
+    rows: entries.flatMap(({ peer, steps }) =>
+      [...steps].map(([step, rounds]): Row => ({ peer: peer.name, step, ...combined(rounds) }))
+    ),
+    residentMb: Object.fromEntries(entries.map(({ peer, residentMb }) => [peer.name, residentMb])),
+    ...(failures.length > 0 && { failures: Object.fromEntries(failures) })
+  }
 }
 
 /** @param input such as `20,3,halley,redis` */
@@ -287,9 +346,11 @@ export function show({ networks, rounds, seconds, warmUpSeconds, versions }: Pee
   ].join('\n\n')
 }
 
-function tableOf({ rows, residentMb }: PeersResult['networks'][number]): string {
+export function tableOf({ rows, residentMb, failures }: PeersResult['networks'][number]): string {
   const lines = PEERS.filter(({ name }) => name in residentMb).flatMap(
     ({ name, acknowledged, hasHandlers }) => {
+      if (failures?.[name] !== undefined)
+        return [[`${name} (failed: ${failures[name]})`, ...Array(6).fill('–')]]
       const row = (step: string) => rows.find((one) => one.peer === name && one.step === step)
       const latency = (step: string) => {
         const found = row(`${step}, ${IN_FLIGHT[0]} in flight`)
@@ -317,6 +378,27 @@ function tableOf({ rows, residentMb }: PeersResult['networks'][number]): string 
     }
   )
   return table(['', 'get, ms', 'put, ms', 'gets a second', 'puts a second', 'a put is', 'MB a node'], lines)
+}
+
+/** The table that begins the README's section on speed. */
+export function summaryOf({ rows, failures }: PeersResult['networks'][number]): string {
+  const lines = Object.entries(SUMMARISED).map(([name, label]) => {
+    const row = (step: string, inFlight: number) =>
+      rows.find((one) => one.peer === name && one.step === `${step}, ${inFlight} in flight`)
+    const ms = (...steps: string[]): string => {
+      const times = steps.flatMap((step) => row(step, IN_FLIGHT[0])?.p50Ms ?? []).sort((a, b) => a - b)
+      const texts = times.map((time) => count(time < 10 ? Number(time.toPrecision(2)) : Math.round(time)))
+      return texts.length === 0 ? '–' : `${texts.join(' to ')} ms`
+    }
+    const rates = ['get', 'put'].map((step) =>
+      count(Math.round(row(step, IN_FLIGHT[1])?.perSecond ?? Number.NaN))
+    )
+    const handlers = ms(...Object.keys(HANDLERS).map((kind) => `get ${kind}`))
+    const { acknowledged } = PEERS.find((peer) => peer.name === name)!
+    const title = failures?.[name] === undefined ? label : `${label} (failed)`
+    return `| ${[title, ms('get'), handlers, ms('put'), ...rates, acknowledged].join(' | ')} |\n`
+  })
+  return `| | get | get with a handler | put | gets a second | puts a second | a put is |\n| --- | ---: | ---: | ---: | ---: | ---: | --- |\n${lines.join('')}`
 }
 
 function versionOf(name: string): string {
