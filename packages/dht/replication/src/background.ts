@@ -128,6 +128,7 @@ export class Background {
   readonly #absence: Absence
   readonly #quarantine: Quarantine
   readonly #homeRanges: HomeRanges
+  readonly #tenures: Tenures
   readonly #vigil: Vigil
   #ranges: Ranges | undefined
   #isVacating = false
@@ -158,7 +159,8 @@ export class Background {
       isCatchingUp: () => this.#isVacating || this.#exchanges.isCatchingUp,
       changed: () => this.#remember(this.#uptime)
     })
-    const tenures = new Tenures({ ...parts, before: init.uptime?.outages?.homes ?? [] })
+    const tenures = new Tenures(parts)
+    this.#tenures = tenures
     this.#homeRanges = new HomeRanges(
       self,
       options,
@@ -167,8 +169,9 @@ export class Background {
         if (options.isOpenNetwork) this.#vigil.rangesChanged([ranges, all], now)
       },
       (up, settledAt) => {
-        this.outages.update(up, settledAt)
+        // First, because `outages` stores the uptime record.
         if (options.isOpenNetwork) tenures.update(up)
+        this.outages.update(up, settledAt)
       }
     )
     this.#vigil = new Vigil({ ...parts, homeRanges: this.#homeRanges })
@@ -416,7 +419,8 @@ export class Background {
     if (uptime === undefined) return
     this.#uptime = uptime
     const outages = this.outages.stored
-    this.#init.emit({ type: 'storage.remember', uptime: { ...uptime, ...(outages && { outages }) } })
+    const homes = outages && { outages, arrivals: this.#tenures.arrivals(outages.homes) }
+    this.#init.emit({ type: 'storage.remember', uptime: { ...uptime, ...homes } })
   }
 
   #isOld(record: ObjectRecord): boolean {

@@ -142,6 +142,8 @@ export interface UptimeRecord {
   readonly alone?: { readonly from: Millis; readonly until: Millis } | undefined
   /** The other homes, and which of them went away together. */
   readonly outages?: StoredOutages | undefined
+  /** Those of these homes that have come up lately, each with the time at which it did (replica/tenures.ts). */
+  readonly arrivals?: readonly (readonly [word: number, at: Millis])[] | undefined
 }
 
 /** A node was away for longer than the grace time, and has not yet compared all its copies with the other homes. */

@@ -2,15 +2,19 @@
 // has not. A node has not if N nodes that are nearer to the key have been up throughout the last ten minutes.
 //
 // A node that was away could hand nothing over. So if it went within the grace time, it is judged by the situation when it went.
+//
+// After a restart, a former neighbour that is soon met again counts as having stayed up, since the time that this node had stored for it.
 import { type Key, LruMap, type Millis, type NodeId, positionOf } from '@halley/model'
+import type { UptimeRecord } from '../effects.ts'
 import { firstWord, type Neighbour } from '../repair/home-ranges.ts'
 
 export interface TenuresInit {
   readonly self: NodeId
   readonly options: { readonly graceMs: Millis }
-  /** The first 32 bits of the positions of the homes that were up when this node stopped. */
-  readonly before: readonly number[]
+  /** What this node had stored when it stopped. */
+  readonly uptime: Pick<UptimeRecord, 'outages' | 'arrivals'> | undefined
   readonly now: () => Millis
+  readonly wall: () => Millis
 }
 
 interface Tenure {
@@ -40,20 +44,36 @@ export class Tenures {
 
   /** The homes that are up have changed. */
   update(neighbours: readonly Neighbour[]): void {
-    const { self, before } = this.#init
+    const { self } = this.#init
     const now = this.#init.now()
     this.#startedAt ??= now
     const up = new Map<NodeId, Tenure>()
     for (const { id, position } of neighbours) {
       const tenure = this.#tenures.get(id) ?? { word: firstWord(position), since: undefined }
       const mayHaveStayed = id !== self && tenure.wentAt === undefined && now - this.#startedAt < MEETING_MS
-      tenure.since ??= mayHaveStayed && before.includes(tenure.word) ? Number.NEGATIVE_INFINITY : now
+      tenure.since ??= mayHaveStayed ? now - this.#storedAgeOf(tenure.word) : now
       this.#tenures.set(id, tenure)
       up.set(id, tenure)
     }
     for (const [id, tenure] of this.#up)
       if (!up.has(id)) Object.assign(tenure, { since: undefined, wentAt: now })
     this.#up = up
+  }
+
+  /** How long the node has been up, if it has stayed since this node stopped. */
+  #storedAgeOf(word: number): Millis {
+    const { uptime, wall } = this.#init
+    if (!uptime?.outages?.homes.includes(word)) return 0
+    const [, at = Number.NEGATIVE_INFINITY] = uptime.arrivals?.find(([other]) => other === word) ?? []
+    return Math.max(0, wall() - at)
+  }
+
+  /** Those of the homes that have come up lately, to be stored. */
+  arrivals(homes: readonly number[]): NonNullable<UptimeRecord['arrivals']> {
+    const [now, wall] = [this.#init.now(), this.#init.wall()]
+    return [...this.#up.values()].flatMap(({ word, since = now }) =>
+      now - since <= LATELY_MS && homes.includes(word) ? [[word, wall - (now - since)] as const] : []
+    )
   }
 
   /** Whether the node has not been a home or stand-in of the key lately. @param isAbsent whether a node that is up takes no copies */
