@@ -42,6 +42,7 @@ export function warningsOf(code: string, handlers: readonly string[]): Warning[]
     ...(hasIntl(code) ? [] : [localeArguments])
   ]
   const found = [...misnamed(module, handlers), ...checks.flatMap((check) => check(module))]
+  // Each message is reported once. A Map keeps the last of equal keys, so reversing keeps the first place.
   const first = new Map(found.toReversed().map(({ message, at }) => [message, at?.loc?.start]))
   return [...first]
     .map(([message, at]): Warning => ({ message, ...(at && { line: at.line, column: at.column + 1 }) }))
@@ -223,6 +224,7 @@ function isRows(module: ObjectModule, variable: Node): boolean {
 function runByHandlers(module: ObjectModule): ReadonlySet<Node | undefined> {
   const running = new Set<Node>()
   const seen = new Set<string>()
+  // `isLoading`: the node is evaluated while the module loads. `isCalled`: it is the callee or an argument of a call.
   const open = [{ node: module.exported, isLoading: true, isCalled: false }]
   for (let next = open.pop(); next !== undefined; next = open.pop()) {
     const { node, isCalled } = next
@@ -272,6 +274,7 @@ function arrowsWithThis(module: ObjectModule): Finding[] {
 function changingGet(module: ObjectModule): Finding[] {
   if (module.nodes.some((node) => lastNameIn(node) === 'watching')) return []
   const names = new Set(['onGet'])
+  // The loop also visits the names that it adds: the methods that onGet calls, directly or not.
   for (const name of names) {
     const member = module.members.get(name)
     const body = member === undefined ? [] : descendantsOf(module.resolve(member))
@@ -331,8 +334,9 @@ function privateFields(module: ObjectModule): Finding[] {
 function localeArguments({ nodes }: ObjectModule): Finding[] {
   return nodes.flatMap((node) => {
     const { method = '', operands = [] } = methodCall(node) ?? {}
-    const own = method === 'localeCompare' ? 1 : /^toLocale(?:Date|Time)?String$/.test(method) ? 0 : undefined
+    const takesLocale = /^(?:localeCompare|toLocale(?:Date|Time)?String)$/.test(method)
+    const localeAt = method === 'localeCompare' ? 1 : 0
     const message = `${method}() gets a locale or options, but this code is not bundled with Intl: English changes nothing, and anything else throws`
-    return own !== undefined && operands.length > own ? { message, at: node } : []
+    return takesLocale && operands.length > localeAt ? { message, at: node } : []
   })
 }

@@ -38,6 +38,7 @@ export class HeaderRules {
     for (const [at, untrimmed] of text.split(/\r\n?|\n/).entries()) {
       const line = untrimmed.trim()
       if (line === '' || line.startsWith('#')) continue
+      // An unindented line that is no header counts as a mistyped path, so that the headers below it do not join the rule above.
       const isPath = /^(?:\/|https?:\/\/)/i.test(line) || (line === untrimmed.trimEnd() && !/^!|:/.test(line))
       const parsed = isPath ? parsePath(line) : parseHeader(line)
       const ignore = (why: string) => this.problems.push(`${HEADERS_FILE}:${at + 1} is ignored: ${why}`)

@@ -77,7 +77,6 @@ export class RowTransaction {
   /** Set if the handler wrote a value that the sandbox allows, but that cannot be stored. */
   #invalid: Failure | undefined
   #room: RoomTransaction | undefined
-
   readonly #maxBytes: number
 
   /** @param maxBytes what the handler may read */

@@ -66,7 +66,7 @@ interface Built {
   readonly map: string
 }
 
-/** Builds once with the imports that `verbatimModuleSyntax` keeps, and, if there are any, once more without them, to compare. @throws SourceError */
+/** Builds the `full` bundle, with the imports that only `verbatimModuleSyntax` keeps, and if there are any also a `lean` one without them. @throws SourceError */
 export async function bundle(file: string, text: string, onImport?: (path: string) => void): Promise<string> {
   // esbuild resolves links, and must arrive at the same path if a file imports the main one. Text from a pipe has no file.
   const main = await realpath(file).catch(() => resolve(file))
@@ -91,6 +91,7 @@ function textOf({ className, code, map }: Built, warnings: readonly BundleWarnin
 
 /** Builds the code in three steps: esbuild bundles the files, the output is checked and edited, and esbuild adds the banner and removes whitespace. */
 async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> {
+  // The compilers need esbuild's resolver, so they run while it loads the entry, and leave their findings in these variables.
   let className: string | undefined
   let classLines = ''
   let isWorkflow = false

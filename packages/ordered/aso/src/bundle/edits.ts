@@ -18,6 +18,7 @@ interface SourceMap {
 /** @param code ends with its source map @param edits those at the same place keep their order */
 export function edited(code: string, edits: readonly Edit[]): string {
   const sorted = edits.toSorted((a, b) => a.at - b.at)
+  // The map is a data URL, whose base64 follows the last comma of the code.
   const mapAt = code.lastIndexOf(',') + 1
   let [result, done] = ['', 0]
   for (const { at, text, removed = 0 } of sorted) {
@@ -26,6 +27,7 @@ export function edited(code: string, edits: readonly Edit[]): string {
   }
   const map = JSON.parse(Buffer.from(code.slice(mapAt), 'base64').toString()) as SourceMap
   const generated = map.sources.push('generated:edits') - 1
+  // Moves each segment of the map by the edits before it in its line. `lineAt` is where that line begins in the old code.
   let [lineAt, next] = [0, 0]
   const lines = decode(map.mappings).map((segments) => {
     while ((sorted[next]?.at ?? lineAt) < lineAt) next++

@@ -13,12 +13,14 @@ export function withoutNeedlessNames(code: string, program: Node): string {
   const needless: [start: number, end: number][] = []
   const remove = ({ start, end }: Node) => needless.push([start ?? 0, end ?? 0])
   walk(program, (node, parent) => {
+    // class A { static { __name(this, "A") } }
     if (node.type === 'ClassDeclaration' || node.type === 'ClassExpression') {
       const name = node.id?.name ?? impliedName(parent)
       for (const member of node.body.body)
         if (member.type === 'StaticBlock' && member.body.length === 1 && restores(member.body[0], name))
           remove(member)
     }
+    // function f() {} __name(f, "f")
     if ('body' in node && Array.isArray(node.body))
       for (const [at, statement] of node.body.entries()) {
         const [previous, target] = [node.body[at - 1], namingOf(statement)?.target]
@@ -26,12 +28,13 @@ export function withoutNeedlessNames(code: string, program: Node): string {
         if (target?.type === 'Identifier' && target.name === name && restores(statement, name))
           remove(statement)
       }
+    // const f = __name(() => {}, "f"), of which only the call around the function is removed
     const target = node.type === 'CallExpression' ? namingOf(node)?.target : undefined
     if (target?.type !== 'ArrowFunctionExpression' && target?.type !== 'FunctionExpression') return
     const id = 'id' in target ? target.id?.name : undefined
     if (!restores(node, id ?? impliedName(parent))) return
-    // Where it may begin a statement, a function needs the parentheses.
     const [start, end] = [node.start ?? 0, node.end ?? 0]
+    // Where it may begin a statement, a function needs the call's parentheses, so one character is kept at each end.
     const kept = start === parent?.start || parent?.type === 'ExportDefaultDeclaration' ? 1 : 0
     needless.push([start, start + `${HELPER}(`.length - kept], [code.lastIndexOf(',', end - 1), end - kept])
   })

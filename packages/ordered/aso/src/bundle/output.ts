@@ -32,14 +32,13 @@ export function checkOutput(
   const sends = isClass && /\bcomet\d*\.(?:send|webhook)\(/.test(code) ? awaitedSends(program) : []
   const reads = isClass && /\bcomet\d*\.(?:object|queries)\(/.test(code) ? unawaitedReads(program) : []
   const unseen = isClass && /\b(?:cached|object|queries)\b/.test(code) ? unseenMembers(program) : undefined
-  if (
-    sends.length + reads.length + (unseen?.names.length ?? 0) === 0 &&
-    !/import\.meta|(?:constructor|new\.target)\.name/.test(code)
-  )
-    return
+  const hasFindings = sends.length + reads.length + (unseen?.names.length ?? 0) > 0
+  // Decoding the source map and walking the program are slow, so most bundles end here.
+  if (!hasFindings && !/import\.meta|(?:constructor|new\.target)\.name/.test(code)) return
   const map = new SourceMap(
     JSON.parse(Buffer.from(code.slice(code.lastIndexOf(',') + 1), 'base64').toString())
   )
+  /** Where the node stands in the author's files. Falsy for the code of a package, which gets no warning. */
   const ownPlace = ({ loc }: Node) => {
     const origin = map.findOrigin(loc?.start.line ?? 1, (loc?.start.column ?? 0) + 1)
     const file = 'fileName' in origin ? ownName(origin.fileName) : undefined
@@ -57,6 +56,7 @@ export function checkOutput(
           `comet is passed on here, and comet.${name} ${name === 'cached' ? 'keeps nothing' : 'fails'} unless the code names it; if the class uses it, write comet.${name}(…) in the wrapper`
         )
       )
+  // esbuild turns a class A that refers to itself into `class _A`, and earlier releases of Halley showed that name in `constructor.name`.
   let [readsName, hasRenamed] = [false, false]
   walk(program, (node, parent) => {
     const property = propertyOf(node, parent)

@@ -18,6 +18,7 @@ const BROWSER: BuildOptions = { platform: 'browser' }
 const MISSING_GLOBALS = 'document window navigator DOMParser HTMLElement XMLHttpRequest process Buffer'.split(
   ' '
 )
+/** A trial renames each missing global with this prefix, so that a text search finds its uses, and no local variable of the same name. */
 const MARK = '__halley_lacks_'
 const PACKAGE = /^[^./]/
 
@@ -37,15 +38,15 @@ export function choosePackageBuilds(bundler: PluginBuild, sources: Sources): voi
     const { path: specifier, kind, resolveDir, pluginData } = request
     if (pluginData === AS_FOR_BROWSERS || resolveDir === '') return undefined
     const options = { kind, resolveDir, namespace: 'file', pluginData: AS_FOR_BROWSERS }
-    const usual = await bundler.resolve(specifier, options)
-    const manifest = usual.namespace === 'file' ? await manifestOf(usual.path) : ''
-    const forWorkers = usual.errors.length > 0 || /"workerd?"\s*:/.test(manifest)
+    const forBrowsers = await bundler.resolve(specifier, options)
+    const manifest = forBrowsers.namespace === 'file' ? await manifestOf(forBrowsers.path) : ''
+    const forWorkers = forBrowsers.errors.length > 0 || /"workerd?"\s*:/.test(manifest)
     if (!forWorkers && !/"browser"\s*:/.test(manifest)) return undefined
-    const id = `${kind} ${usual.path || `${resolveDir} ${specifier}`}`
+    const id = `${kind} ${forBrowsers.path || `${resolveDir} ${specifier}`}`
     if (!choices.has(id))
       choices.set(id, choose(request, forWorkers ? [WORKER, BROWSER] : [BROWSER, DEFAULT]))
     const chosen = await choices.get(id)
-    if (chosen === undefined || chosen.path === usual.path) return undefined
+    if (chosen === undefined || chosen.path === forBrowsers.path) return undefined
     const message = `"${specifier}" is no longer bundled in its build for web pages; check the methods that use it`
     sources.warnings.push({ kind: 'change', message })
     return { path: chosen.path, sideEffects: chosen.sideEffects }
@@ -60,6 +61,7 @@ async function manifestOf(file: string): Promise<string> {
   return text.includes('"name"') ? text : text + (await manifestOf(dirname(path)))
 }
 
+/** The first build that fits. If none does, the first that could be bundled, unless that is the default build, which may be meant for Node.js. */
 async function choose(request: OnResolveArgs, builds: readonly BuildOptions[]): Promise<Trial | undefined> {
   let fallback: Trial | undefined
   for (const options of builds) {
@@ -79,6 +81,7 @@ async function trial(
   const setup = (bundler: PluginBuild) =>
     bundler.onResolve({ filter: PACKAGE }, async ({ path, importer, pluginData }) => {
       if (importer === '<stdin>') found = await bundler.resolve(path, { kind, resolveDir, pluginData: true })
+      // `pluginData` marks the request of the line above, which comes through this hook again.
       const isOther = importer !== '<stdin>' && !pluginData && !isBuiltin(path) && !/^#|:/.test(path)
       return isOther ? { external: true } : undefined
     })

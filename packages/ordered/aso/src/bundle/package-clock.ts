@@ -31,36 +31,38 @@ const IMPORT = /^(?:var [\w$]+ = )?(?:await |__toESM\(|__reExport\([\w$]+, )*([\
 /** Keeps the lines of the code, and the columns of the author's, so that its source map still holds. */
 export function withPackageClock(code: string, program: Node, sections: readonly Section[]): string {
   const textOf = ({ start, end }: Node) => code.slice(start ?? 0, end ?? 0)
-  const foreign = new Set(
+  const ofPackages = new Set(
     sections.filter(({ source }) => packageOf(source) !== undefined).map(({ statement }) => statement)
   )
-  const readers = [...foreign].filter((node) => /\bDate\d*\.now\b|\bnew Date\(\)/.test(textOf(node)))
-  const drawers = sections.flatMap(({ source, statement }) =>
+  const withClock = [...ofPackages].filter((node) => /\bDate\d*\.now\b|\bnew Date\(\)/.test(textOf(node)))
+  const withRandom = sections.flatMap(({ source, statement }) =>
     NEEDS_NO_CHANCE.includes(packageOf(source) ?? '') && textOf(statement).includes('Math.random()')
       ? statement
       : []
   )
-  if (readers.length === 0 && drawers.length === 0) return code
+  if (withClock.length === 0 && withRandom.length === 0) return code
 
   const result = new MagicString(code)
+  // The switch replaces only `Date.now`, so `new Date()` becomes `new Date(Date.now())`.
   if (!declaredIn(program).has('Date'))
-    for (const reader of readers)
-      walk(reader, (node) => {
+    for (const statement of withClock)
+      walk(statement, (node) => {
         if (node.type === 'NewExpression' && textOf(node) === 'new Date()')
           result.appendLeft((node.end ?? 0) - 1, 'Date.now()')
       })
-  for (const drawer of drawers)
-    walk(drawer, (node) => {
+  for (const statement of withRandom)
+    walk(statement, (node) => {
       if (node.type === 'CallExpression' && textOf(node) === 'Math.random()')
         result.update(node.start ?? 0, node.end ?? 0, `(${SWITCH}.isOn?${FIXED_NUMBER}:Math.random())`)
     })
-  const wrappers = new Set([...foreign].flatMap((node) => WRAPPER.exec(textOf(node))?.[1] ?? []))
-  const starts = sections.map(
-    ({ statement }) => foreign.has(statement) || wrappers.has(IMPORT.exec(textOf(statement))?.[1] ?? '')
+  const wrappers = new Set([...ofPackages].flatMap((node) => WRAPPER.exec(textOf(node))?.[1] ?? []))
+  const runsPackage = sections.map(
+    ({ statement }) => ofPackages.has(statement) || wrappers.has(IMPORT.exec(textOf(statement))?.[1] ?? '')
   )
+  // The switch is on during each stretch of statements that are a package's, or that make one run.
   for (const [at, { statement }] of sections.entries()) {
-    if (starts[at] && !starts[at - 1]) result.appendLeft(statement.start ?? 0, `${SWITCH}(true);`)
-    if (starts[at] && !starts[at + 1]) result.appendLeft(statement.end ?? 0, `${SWITCH}(false);`)
+    if (runsPackage[at] && !runsPackage[at - 1]) result.appendLeft(statement.start ?? 0, `${SWITCH}(true);`)
+    if (runsPackage[at] && !runsPackage[at + 1]) result.appendLeft(statement.end ?? 0, `${SWITCH}(false);`)
   }
   return result.toString()
 }

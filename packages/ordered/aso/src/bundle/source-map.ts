@@ -21,6 +21,7 @@ export function inlineMap(map: string, ownName: (source: string) => string | und
       const { isOwn = false, name } = origins[source] ?? {}
       const index = name === undefined ? undefined : names.indexOf(name)
       if (isOwn) kept.push([at, index ?? 0, line, column])
+      // Other code needs a segment only where its source changes. A segment of one number maps to no source.
       else if (kept.at(-1)?.[1] !== index) kept.push(index === undefined ? [at] : [at, index, 0, 0])
     }
     return kept

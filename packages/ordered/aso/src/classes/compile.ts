@@ -82,12 +82,7 @@ export async function compileClass(
     import { withRoom } from 'halley:guest/room.js'
     ${checks.source}
     export default ${object}`
-  return {
-    name,
-    entry,
-    limits: declaredLimits(chain),
-    hasFilters: usesFilters(chain)
-  }
+  return { name, entry, limits: declaredLimits(chain), hasFilters: usesFilters(chain) }
 }
 
 /** Whether the class directly extends the `Room` of 'halley-dht/object', as opposed to another class of that name. */

@@ -172,6 +172,7 @@ function typed(definition: IndexDefinition, fields: Fields, refuse: Refuse): Ind
     const { shapes, list } = follow(field, fields, refuse)
     if (list !== undefined && !(lists.has(list) && carried.includes(field)))
       refuse(`names ${field}; only its key, and then "with", can lead into the list ${list}`, field)
+    // Null stands for no comparison too, because every field may hold null.
     const wanted = typeof where === 'string' || !Object.hasOwn(where, field) ? null : where[field]
     if (wanted !== null && !shapes.some((shape) => canHold(shape, wanted)))
       refuse(`compares ${field} with ${JSON.stringify(wanted)}, which that field cannot hold`)
@@ -234,14 +235,12 @@ function checkQueries(
           call,
           `a method cannot ${kind}, because a call is a transaction of one instance. Move this into a "static async" method; a client or a workflow can call that, and pass the result to the method`
         )
-      if (
-        member.type === 'ClassProperty'
-          ? isMeantAsPublic(member)
-          : member.type === 'ClassMethod' && !member.async && isMeantAsPublic(member)
-      )
+      const isMisdeclared =
+        member.type === 'ClassProperty' || (member.type === 'ClassMethod' && !member.async)
+      if (isMisdeclared && isMeantAsPublic(member))
         throw module.mistake(
           member,
-          `a query function is a "static async" method; write ${keyOf(member as { key: Node })} as one, or make it private`
+          `a query function is a "static async" method; write ${keyOf(member)} as one, or make it private`
         )
       if (index?.type !== 'StringLiteral') return
       if (!Object.hasOwn(definitions, index.value))

@@ -31,7 +31,8 @@ export function checkInitialValues(chain: readonly Declared[]): void {
   for (const { name, value, module, isInConstructor } of initial) {
     // Other code may replace the value before the instance is first stored.
     if (initial.some((other) => other.name === name && other.value !== value)) continue
-    if (inCreators.filter((node) => mayChange(node, name)).length > (isInConstructor ? 1 : 0)) continue
+    const ownAssignments = isInConstructor ? 1 : 0
+    if (inCreators.filter((node) => mayChange(node, name)).length > ownAssignments) continue
     // The constructor's own variables may hide constants.
     const problem = problemIn(value, module, isInConstructor ? new Map() : constantsOf(module))
     if (problem === undefined) continue

@@ -51,6 +51,7 @@ export function changesPrevious(chain: readonly Declared[]): boolean {
     isChanged ||= CHANGING.test(propertyOf(callee))
     if (propertyOf(callee) === 'forEach' && first !== undefined && 'params' in first) bind(first.params[0])
   })
+  // An onUpgrade that never uses `this` can migrate only through `previous`, perhaps in a helper that this file cannot follow.
   return isChanged || !usesThis
 }
 

@@ -59,6 +59,7 @@ export async function publicMethods(
   for (const [at, declarer] of chain.entries())
     levels.push(await levelOf(declarer, modules.slice(0, at), sources, isStatic))
   const found: PublicMethod[] = []
+  // The nearest class that has a member of a name decides about it. Handlers are never public.
   const taken = new Set(HANDLERS)
   for (const [at, level] of levels.entries()) {
     const { declarer } = level

@@ -4,6 +4,11 @@
 //   a client               calls the public methods, except those in `static senders`
 //   another object         sends messages to the methods whose `senders` list its class
 //   the run of a workflow  calls through onGet, like a client, and may also call the methods whose `senders` list its workflow
+//
+// A call is a get with the payload `[method, ...args]`, and the empty call `[]` asks for a description of the class. The compiler gives each
+// public method a signature (../classes/arguments.ts), which this file reads by index:
+//
+//   [0] the parameters as written   [1] the fewest arguments   [2] the most   [3] a check of their types, if any is needed
 /** @import { AuthorClass, DeclaredFields, Handlers, Signatures, State } from './types.js' */
 import { MIGRATIONS_FIELD } from './host.js'
 import {
@@ -27,8 +32,8 @@ const shown = (result, state) =>
   result === state ? Object.fromEntries(Object.entries(state).filter(([field]) => field[0] !== '#')) : result
 
 /**
- * Reads `static senders`, and moves the methods that it names from `methods` to `received`. A class adds to the lists of its base classes, and
- * replaces their entry only for a method that it names.
+ * Reads `static senders`, from the class up through its bases. The nearest entry for a method wins. The methods that it names are deleted from
+ * `methods`, so that clients cannot call them. Returns, by method, who may send it (`senders`) and its signature (`received`).
  * @param {AuthorClass} Class @param {string} name @param {Signatures} methods @param {boolean} ordered
  */
 function readSenders(Class, name, methods, ordered) {
@@ -44,12 +49,14 @@ function readSenders(Class, name, methods, ordered) {
       )
     for (const [method, classes] of Object.entries(listed)) {
       if (senders[method]) continue
+      // A base class may list a method that is not public in this class. That has no signature, and so takes any arguments.
       if (Owner === Class ? !methods[method] : typeof Class.prototype[method] !== 'function')
         throw new TypeError(`${name}.senders names ${method}, which is not a public method`)
       if (!Array.isArray(classes) || classes.some((one) => typeof one !== 'string'))
         throw new TypeError(
           `${name}.senders.${method} must be an array of the names of classes, such as ["account"], or ["*"] for all ordered objects`
         )
+      // An always-writable class may hide an inherited list behind an empty one. Nobody can then reach the inherited list's methods.
       if (!ordered && listed === Class.senders)
         throw new TypeError(`${name} has senders, but only ordered classes take messages`)
       senders[method] = classes
@@ -95,7 +102,8 @@ function stateHandlersOf(Class, declared) {
 }
 
 /**
- * Names the argument that has failed its check, and for an object the field: the last one that the check reads.
+ * Names the argument that has failed its check. For an object it names the field too: the check runs again on a proxy, and the last field
+ * that it reads is the wrong one.
  * @param {Signature} signature @param {unknown[]} args @param {number} index
  */
 function wrongPart(signature, args, index) {
@@ -136,6 +144,7 @@ export function adapt(Class, name, methods, fields) {
    */
   const run = (state, method, signature, args) => {
     while (args.length > signature[2] && args.at(-1) === undefined) args.pop()
+    // Undefined if the arguments fit, -1 if their number is wrong, and otherwise the index of the first one with a wrong type.
     const wrong = args.length < signature[1] || args.length > signature[2] ? -1 : signature[3]?.(args)
     if (wrong !== undefined) {
       const count = `${args.length} argument${args.length === 1 ? '' : 's'}`

@@ -10,6 +10,7 @@ export function withHttp(Class, methods) {
   // The bundler looks for this symbol, and then asks the sandbox for `Request` and its relatives (../bundle/globals.ts).
   Class[Symbol.for('halley.http')] = true
   delete methods.onRequest
+  // A signature (class.js): exactly one argument, of any type.
   methods[HTTP_METHOD] = [['request'], 1, 1]
   Object.defineProperty(own, HTTP_METHOD, {
     /** @this {Prototype} @param {HttpRequest} request */

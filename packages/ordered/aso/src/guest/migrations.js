@@ -31,7 +31,7 @@ function checkMigration(name, migration) {
     )
 }
 
-/** Undefined if these rows are far larger than those before them. @param {Migration} migration @param {unknown} after @param {number} limit */
+/** The next rows. Undefined if they are more than one event may read, which ends the batch; the next begins with a page of four. @param {Migration} migration @param {unknown} after @param {number} limit */
 function pageOfMigration({ prefix, start, end }, after, limit) {
   try {
     return globalThis.comet.rows.list({ prefix, start, end, after, limit })
@@ -51,7 +51,7 @@ export function migrations(declared) {
   /** @param {State} state */
   const pending = (state) => names.filter((name) => progressOf(state)[name] !== true)
 
-  /** @param {State} state */
+  /** Runs one batch, and sets the timer for the next. @param {State} state */
   const step = (state) => {
     const progress = progressOf(state)
     let [rows, bytes] = [0, 0]

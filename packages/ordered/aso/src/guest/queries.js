@@ -11,7 +11,7 @@
 
 /** @typedef {(Class: object | undefined, index: string, range?: { where?: object, filter?: object }) => Promise<unknown>} Query */
 
-/** The query function that runs. @type {{ Class: AuthorClass, definitions: object, needs: string[] } | undefined} */
+/** The query function that is running. `needs` collects the hidden properties that it has asked for. @type {{ Class: AuthorClass, definitions: object, needs: string[] } | undefined} */
 let running
 
 /** @param {object} declared */
@@ -128,6 +128,7 @@ export function withQueries(adapt, object, Class, name, definitions, functions) 
 
   const { onGet } = object
   object.onGet = function (caller) {
+    // The empty call `[]` asks for a description of the class (class.js).
     if (/** @type {{ length?: number }} */ (caller.payload)?.length === 0 && Array.isArray(caller.payload))
       return {
         ...describe({ onGet }, this, caller),

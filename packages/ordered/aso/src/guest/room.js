@@ -1,5 +1,13 @@
 // What a bundle gets for `Room` (../rooms/room.ts), and the adapter that runs a room's hooks. It reaches the connections and sends broadcasts
 // through a second collection of rows (ordered/class-model/src/rooms.ts). A bundle without a room keeps none of this code.
+//
+// A connection's row is in CONNECTIONS_TABLE, or in LEAVING_TABLE between `disconnect` and its `onLeave`. A row with `graceMs` is "away": its
+// client is gone, and its grace period is running. A put under the empty key is a broadcast. The node sends these calls for a connection:
+//
+//   join    [JOIN_METHOD, ...args]                 admits it
+//   leave   [LEAVE_METHOD, reason, mayBeginGrace]  removes it, or marks it as away
+//   emit    [JOIN_METHOD, ...args]                 checks that `onJoin` would still admit it
+//   other   [method, ...args]                      an ordinary call, made as the connection's user
 /** @import { AuthorClass, Description, Handlers, Signatures, State } from './types.js' */
 import {
   CONNECTIONS_TABLE,
@@ -223,6 +231,7 @@ export function withRoom(Class, methods, adapt) {
     }
     const connection = shownConnection(stored)
     const all = [connection, ...args]
+    // A signature is [parameters, fewest arguments, most arguments, check], and its check returns undefined if the types fit (class.js).
     if (signature && (all.length < signature[1] || signature[3]?.(all) !== undefined))
       throw roomError(
         'ARGUMENTS_INVALID',
@@ -257,7 +266,7 @@ export function withRoom(Class, methods, adapt) {
    * @param {State} state @param {Caller} caller @param {StoredConnection} stored @param {unknown[]} args
    */
   const check = (state, caller, { info, ...stored }, args) => {
-    // The class moves what it keeps under one id to that of the successor.
+    // With a grace period, the class moves what it keeps under one id to that of the successor. So the check needs a second id, and reverses the first.
     const next = graceMs > 0 ? { ...stored, id: [...stored.id].reverse().join('') } : stored
     const connection = shownConnection(next)
     Object.assign(caller, { watching: true })
@@ -294,7 +303,6 @@ export function withRoom(Class, methods, adapt) {
     if (terms.event === 'join' && payload[0] === JOIN_METHOD)
       return join(this, caller, terms.id, payload.slice(1))
     if (terms.event === 'leave' && payload[0] === LEAVE_METHOD)
-      // The last element says that the leader will end a grace period, and has not seen one begin.
       return payload[2] && beginGrace(terms.id, payload[1])
         ? undefined
         : leave(this, caller, terms.id, payload[1])

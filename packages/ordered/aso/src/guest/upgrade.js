@@ -53,7 +53,7 @@ const classMember = (Class, name) => {
     if (Object.hasOwn(at, name) && name !== 'constructor') return Object.getOwnPropertyDescriptor(at, name)
 }
 
-/** Makes the state that of a new instance, and answers with the ClassFields. @param {AuthorClass} Class @param {DeclaredFields} declared @param {State} state */
+/** Makes the state that of a new instance, and reports its fields as `ClassFields` (upgrade-plan.ts), in which `valued` ones have an initial value. @param {AuthorClass} Class @param {DeclaredFields} declared @param {State} state */
 const answerTrial = (Class, { optional, initialised }, state) => {
   /** @type {State} */
   let fields = {}
@@ -119,7 +119,11 @@ const removeHidingField = (Class, state, name, wasRead) => {
   logWarning(`${clash}, and stays in the state; ${advice}`)
 }
 
-/** A field that has come back to the class needs a value from the author's onUpgrade. @param {State} state @param {State} initial @param {UpgradePlan} plan */
+/**
+ * A field needs a value from the author's onUpgrade if an earlier version has removed it (`lost`) or had an accessor in its place (`converted`).
+ * Those in `unkept` may begin again with their initial values, because the old value cannot have moved elsewhere, unless into a row.
+ * @param {State} state @param {State} initial @param {UpgradePlan} plan
+ */
 const checkReturningFields = (state, initial, { lost, converted = [], unkept = [] }) => {
   for (const field of unkept)
     if (!Object.hasOwn(state, field) && Object.hasOwn(initial, field) && !instanceHasRows()) {
@@ -169,6 +173,7 @@ export const upgradeHandlerOf = (Class, declared) => {
       read.push(name)
       return target[name]
     }
+    // The proxy records which fields onUpgrade reads. A hiding field that it has read counts as migrated.
     const given = hiding.length === 0 ? previous : new Proxy(previous, { get })
 
     return afterHook(own.onUpgrade?.call(state, given, caller), (result) => {

@@ -311,7 +311,7 @@ class Handle {
     if (isAgain) this.#tell(MISSED)
   }
 
-  /** Handles the end of a connection: either stays `left`, or joins again after a backoff. */
+  /** Handles the end of a connection: either stays `left`, or joins again after a backoff. `recoveryOf` says what could cure an error. */
   async #left(update: Left): Promise<void> {
     const { reason, error = this.#notJoined() } = update
     const recovery = recoveryOf(error)
@@ -320,20 +320,20 @@ class Handle {
     this.#link = this.id = undefined
     if (this.#isLeaving) return this.#finish()
     if (!isLost && (!isRefused || recovery === 'never')) return this.#show('left', error)
-    const isPassing = isLost || this.#transport.awaitsLogin?.(error) === true
-    const hasRead = (error as Failed).details?.reads !== undefined
-    // A refused first join is final, so that a program with a mistake fails. A later refusal is final only if it was deliberate, and read no other
-    // instance.
-    const mayReturn = this.#ownIds.length > 0 && (hasRead || (recovery !== 'login' && recovery !== 'consent'))
-    if (!isPassing && !mayReturn && !this.#keepsTrying) return this.#show('left', error)
+    const isTemporary = isLost || this.#transport.awaitsLogin?.(error) === true
+    const hasReadOthers = (error as Failed).details?.reads !== undefined
+    const isDeliberate = recovery === 'login' || recovery === 'consent'
+    // A refused first join is final, so that a program with a mistake fails. A later one is final only if it was deliberate, and read no other instance.
+    const mayReturn = this.#ownIds.length > 0 && (hasReadOthers || !isDeliberate)
+    if (!isTemporary && !mayReturn && !this.#keepsTrying) return this.#show('left', error)
     // A listener may end the pause, by `leave` or `rejoin`.
     this.#pause = new AbortController()
     const { signal } = this.#pause
     // A reconnect is routine, so it shows no error.
     const isRoutine = isLost && (this.status === 'joined' || recovery === 'now')
-    this.#show(isPassing && this.status !== 'left' ? 'joining' : 'left', isRoutine ? this.error : error)
+    this.#show(isTemporary && this.status !== 'left' ? 'joining' : 'left', isRoutine ? this.error : error)
     const paused = this.#transport.backOff(this.#failures++, update, signal)
-    const mayJoin = await (hasRead && !signal.aborted ? this.#untilReadsChange(paused, signal) : paused)
+    const mayJoin = await (hasReadOthers && !signal.aborted ? this.#untilReadsChange(paused, signal) : paused)
     if (signal.aborted) return
     if (mayJoin) this.#join()
     else this.#show('left', error)

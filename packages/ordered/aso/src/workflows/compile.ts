@@ -7,6 +7,7 @@ import type { PluginBuild } from 'esbuild'
 import { type Module, nameOf } from '../bundle/module.ts'
 import type { Sources } from '../bundle/sources.ts'
 import { ArgumentChecks } from '../classes/arguments.ts'
+import { withoutTypes } from '../classes/fields.ts'
 import { TypeNames } from '../classes/types.ts'
 
 export const RUN = 'globalThis[Symbol.for("halley.run")]'
@@ -56,8 +57,8 @@ function rulesIn({ statements }: Module): number | undefined {
       ? node.declaration.declarations
       : []
   )
-  let value = exported.find(({ id }) => id.type === 'Identifier' && id.name === 'rules')?.init
-  while (value?.type === 'TSAsExpression' || value?.type === 'TSSatisfiesExpression') value = value.expression
+  const typed = exported.find(({ id }) => id.type === 'Identifier' && id.name === 'rules')?.init
+  const value = typed && withoutTypes(typed)
   return value?.type === 'StringLiteral' ? rulesNamed(value.value) : undefined
 }
 

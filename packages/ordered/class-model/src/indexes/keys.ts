@@ -109,6 +109,7 @@ export function spanOfRange({ key, types }: IndexDefinition, { where = {} }: Ind
   return { after: start, before: start + END }
 }
 
+/** The positions whose next field is within bounds such as `{ gte: 5 }`. @param start the key of the fields before it */
 export function spanOfBounds(
   field: string,
   bounds: Record<string, unknown>,
@@ -125,11 +126,13 @@ export function spanOfBounds(
       )
     if (value === null || (name === 'prefix' && typeof value !== 'string'))
       throw invalid(`"${name}" of ${field} must be ${name === 'prefix' ? 'text' : 'a value other than null'}`)
+    // A prefix is a text without its closing 0.
     const bound = name === 'prefix' ? keyOf(value).slice(0, -1) : keyOf(value)
     if (tag !== undefined && !bound.startsWith(tag)) throw invalid(`the bounds of ${field} have mixed types`)
     tag = bound.charAt(0)
     if (!name.startsWith('lt')) lower.push(name === 'gt' ? bound + END : bound)
     if (!name.startsWith('gt')) upper.push(name === 'lt' ? bound : bound + END)
+    // An open end stops at the values of another type.
     lower.push(tag)
     upper.push(String.fromCharCode(tag.charCodeAt(0) + 1))
   }

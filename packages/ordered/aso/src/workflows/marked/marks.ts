@@ -71,6 +71,7 @@ class Marker {
   /** The texts around the nodes that are still to be visited, the outermost first. */
   readonly #wrappers = new Map<Node, [before: string, after: string][]>()
   readonly #retries = new Set<Node>()
+  /** Numbers the marked places in the author's code. The functions of packages all have the site 0. */
   #sites = 0
 
   constructor(code: string, hasNativePromise: boolean) {
@@ -80,6 +81,7 @@ class Marker {
 
   /** The walk does not recurse, because libraries have very deep expressions. */
   markAll(root: Node, place: Place): void {
+    // An Edit on the stack is the closing text of a wrapper. It is taken once the children of its node have been visited.
     const waiting: ([Node, Place] | Edit)[] = [[root, place]]
     for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
       if (!Array.isArray(next)) {
@@ -114,6 +116,7 @@ class Marker {
     if (isOwn && node.type === 'CallExpression') this.#markCallbacks(node, place)
     if (marked === undefined) return undefined
     if (node.type === 'AwaitExpression') {
+      // 0: the awaited value is used. 1: it is not. 2: it is not, and a `catch` guards the `await` (IGNORED_BY_USE in frames.js).
       const use = parent.type === 'ExpressionStatement' ? (isGuarded ? 2 : 1) : 0
       this.#wrap(node.argument, ` ${FRAME}.wait((`, `),${use},${isInTry})`)
     }
@@ -167,6 +170,7 @@ class Marker {
   /** Replaces the first words of a node. That has to follow the texts that are inserted in front of it. */
   #replace(node: Node, { isOwn }: Place): void {
     const start = node.start ?? 0
+    // `#markFunction` has moved this function's body into an async arrow function, so the function itself loses its `async`.
     if (isFunction(node) && this.#wrappers.get(node.body)?.[0]?.[0] === '=>')
       this.#insert(this.#code.indexOf('async', start), '     ', 'async'.length)
     const isPromise = node.type === 'NewExpression' && this.#code.startsWith('new Promise(', start)
@@ -206,6 +210,7 @@ class Marker {
     const { block, handler, finalizer } = node
     const [mayBeCancelled, isIgnoring] = [awaits(block), ignoresErrors(node)]
     if (handler && mayBeCancelled) {
+      // What the code after the `catch` knows of a cancellation. 0: nothing. 1: its error was ignored. 2: it was caught (TOLD in frames.js).
       const told = isIgnoring ? (isGuarded ? 0 : 1) : 2
       this.#wrap(handler.body, `{${FRAME}.caught(${told});`, '}')
     }

@@ -106,7 +106,7 @@ export function pausesIn(node: Node, retries: readonly Node[], repeats: boolean,
   )
 }
 
-/** Whether the expression may name a state. Counters, and the items of a list, do not. */
+/** Whether the expression may name a state. Counters, and the items of a list, do not. @param path the state's variable; the default matches none */
 function isName(node: Node, path = '.'): boolean {
   if (node.type === 'ConditionalExpression')
     return isName(node.consequent, path) || isName(node.alternate, path)
