@@ -235,13 +235,14 @@ export class Connection implements Transport {
       this.#waiting.add(request)
       return
     }
-    const isRefused = causeOf(error) === 'load'
+    const isOverloaded = causeOf(error) === 'load'
     const isUndecided = effectOf(error) === 'unknown'
     const hasId = request.idempotencyKey !== undefined || request.isOwnId === true
-    const isTransient = !isRefused && retryOf(error) === 'now' && !(hasId && isRemembered(error))
+    // Nodes give every retry with the same id a remembered error again, so that is not transient.
+    const isTransient = !isOverloaded && retryOf(error) === 'now' && !(hasId && isRemembered(error))
     if (isTransient && this.#nodes.length > 1) this.#failOver(link)
-    if (isRefused || (isTransient && isSafeToRetry(request))) {
-      if (!isRefused && (isUndecided || !hasId)) request.mayHaveRun = true
+    if (isOverloaded || (isTransient && isSafeToRetry(request))) {
+      if (!isOverloaded && (isUndecided || !hasId)) request.mayHaveRun = true
       if (effectOf(error) === 'value' && ['PUT', 'DELETE'].includes(request.http.method))
         request.mayAppear = true
       this.#retry(request, error, retryAfterMs(error))
@@ -250,9 +251,9 @@ export class Connection implements Transport {
       request.done(request.mayHaveRun ? lastError(request, error) : reply)
     } else {
       // Only the object's own answer to a request with an id settles what earlier attempts did. Without an id, a node judges each attempt by itself.
-      const isOpen =
+      const isUnsettled =
         (request.mayHaveRun || request.mayAppear) && !(hasId && isVerdict(reply)) && code !== 'NOT_FOUND'
-      request.done((isOpen || isUndecided) && mayAct(request.http, request) ? inDoubt(error) : reply)
+      request.done((isUnsettled || isUndecided) && mayAct(request.http, request) ? inDoubt(error) : reply)
     }
   }
 

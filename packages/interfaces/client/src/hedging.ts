@@ -137,6 +137,7 @@ class Call {
     })
   }
 
+  /** Sets the deadline. That of a call moves while the calls in front of it keep running. */
   #expireIn(ms: number): void {
     const expire = () => {
       const leftMs = (this.#terms.turn?.queue.progressMs ?? -Infinity) + this.#nodes.retryMs - steadyMs()
@@ -237,6 +238,7 @@ class Call {
       if (turn !== undefined && turn.lead === lead) turn.lead = undefined
       this.#ended(at, outcome, idempotencyKey !== undefined && isFirst, 'halley-after' in after)
     }
+    // The answers of a watch. If its node has no leader, the watch ends there, so that it can continue at another node.
     const watched = (reply: Reply) => {
       this.#hasBegun = true
       onPart?.(reply)
@@ -244,6 +246,7 @@ class Call {
       ended(reply)
       attempt.abort()
     }
+    // A method that will reply later has run, so the next calls need not wait for its reply.
     const waiting = () => {
       turn?.queue.ran(turn)
       turn?.queue.leave(turn)
@@ -282,6 +285,7 @@ class Call {
     }
     const error = ownError(outcome)
     const isCall = isForClass(this.#http)
+    // The node cannot pipeline, or the predecessor has not run there. After the latter, `#proceed` sends the call again when the queue moves.
     if (error !== undefined && hasFollowed) {
       const isOlder = refusesHeader(error, 'halley-after')
       if (isOlder) this.#nodes.unpipelined.add(at)
@@ -309,8 +313,8 @@ class Call {
       // Nodes do not record these failures, so another attempt may still succeed.
       const isUnrecorded = isAboutCaller(error) || outcome.status === 500 || outcome.status === 507
       if (isUnrecorded && this.#isInDoubt) return this.#giveUp(error)
-      const isOpen = effectOf(error) === 'unknown' || (this.#mayHaveArrived && !isVerdict(outcome))
-      if (isOpen && mayAct(this.#http, this.#terms)) return this.#fail(inDoubt(error))
+      const isUnsettled = effectOf(error) === 'unknown' || (this.#mayHaveArrived && !isVerdict(outcome))
+      if (isUnsettled && mayAct(this.#http, this.#terms)) return this.#fail(inDoubt(error))
     }
     // Nodes keep no receipt for a first attempt of a call or a get that changes nothing. Another attempt may then have changed something, and its
     // result would reach nobody. So the request is sent again as a retry, whose answer counts.

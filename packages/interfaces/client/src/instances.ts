@@ -47,11 +47,8 @@ export class Instances {
         call: async (called, args) => {
           const { path, query, body, signed } = requestOf(name, QUERIES, called, args)
           const terms = { isRepeatable: true, timeoutMs: this.#timeoutMs, signal }
-          const reply = await this.#caller.ask(
-            { method: 'POST', path: withQuery(path, query), body },
-            signed,
-            terms
-          )
+          const http = { method: 'POST', path: withQuery(path, query), body } as const
+          const reply = await this.#caller.ask(http, signed, terms)
           return decoded(() => resultOf(reply.status === 200 ? reply.body.value : undefined))
         },
         watch: (called, args) => this.#watch(() => [requestOf(name, QUERIES, called, args)], signal)

@@ -265,15 +265,9 @@ function payloadOf({ payload }: { readonly payload?: unknown }): unknown {
   return payload === undefined ? undefined : toJson(payload, 'the payload', 'payload')
 }
 
-type Conditions = Pick<PutOptions, 'context' | 'pin' | 'update' | 'ifMatch' | 'ifNoneMatch'>
+type Conditions = Pick<Signed, 'context' | 'pin' | 'update' | 'ifMatch' | 'ifNoneMatch'>
 
-function headersOf({
-  context,
-  pin,
-  update,
-  ifMatch,
-  ifNoneMatch
-}: { readonly [N in keyof Conditions]: Conditions[N] | undefined }) {
+function headersOf({ context, pin, update, ifMatch, ifNoneMatch }: Conditions) {
   return {
     ...(context !== undefined && { 'halley-context': context }),
     ...(pin !== undefined && { 'halley-pin': pin }),
@@ -284,12 +278,9 @@ function headersOf({
 }
 
 function tagsOf(contexts: string | readonly string[]): string {
-  return contexts === '*'
-    ? '*'
-    : [contexts]
-        .flat()
-        .map((context) => `"${context}"`)
-        .join(', ')
+  if (contexts === '*') return '*'
+  const tags = [contexts].flat().map((context) => `"${context}"`)
+  return tags.join(', ')
 }
 
 function contextOf({ headers }: Reply): string {

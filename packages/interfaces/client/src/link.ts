@@ -87,7 +87,7 @@ export class Link<Request extends LinkRequestOptions> {
   #keepAliveMs = steadyMs()
   /** Consecutive checks at which the node was overdue. */
   #overdue = 0
-  /** The pieces of an answer so far. Undefined until the node has shown that it sends pieces. */
+  /** The pieces of an answer so far; empty between answers. Undefined until the node has shown that it sends pieces, and so reports progress. */
   #pieces: string | undefined
   /** Characters that were sent since the node was last heard. */
   #unconfirmed = 0

@@ -37,10 +37,10 @@ export async function update<T>(
   for (let attempts = 0; ; attempts++) {
     const read = await object.get()
     const { found, value: before, context, siblings = [] } = read
-    // Serialized first, because `change` may mutate its argument.
-    const text = found && siblings.length === 0 && isValueOnly ? textOf(before) : undefined
+    // The result that needs no write, if there is one. It is serialized first, because `change` may mutate its argument.
+    const unchanged = found && siblings.length === 0 && isValueOnly ? textOf(before) : undefined
     const value = await applyChange(change, before, siblings)
-    if (textOf(value) === text) return updated(value, read)
+    if (textOf(value) === unchanged) return updated(value, read)
     try {
       const terms = found ? { ...(await quorumFor(object, options)), ifMatch: context } : { ifAbsent: true }
       const written = await replace(object, value, { ...options, ...terms, ttl })
@@ -81,7 +81,7 @@ async function applyChange<T>(
   const value = await change(before, siblings)
   if (value === undefined)
     throw new HalleyError('VALUE_INVALID', 'the function returned nothing; it has to return the new value')
-  // A function may return the list itself.
+  // A function may return the list of siblings itself. Serializing its result runs their getters, which counts as reading them.
   textOf(value)
   if (isRead) return value
   const message = `the object has ${versions.length} concurrent versions, and nothing was written; the function gets them as its second argument, and has to make one value of them`

@@ -76,25 +76,16 @@ export function hexOf(bytes: Uint8Array): string {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('')
 }
 
-function textOf({
-  op,
-  key,
-  value,
-  code,
-  signature,
-  payload,
-  context,
-  pin,
-  update,
-  over,
-  ...conditions
-}: Signed): string {
+/** The text whose hash is signed. Nodes build the same list, so its order is fixed. A value is wrapped in a list, to tell null from none. */
+function textOf(signed: Signed): string {
+  const { op, key, value, code, signature, payload, context, ifMatch, ifNoneMatch, pin, update, over } =
+    signed
   const contextsOf = (match: Signed['ifMatch']) =>
     typeof match === 'string' && match !== '*' ? [match] : match
   return JSON.stringify([
     ...[op, String(key), value === undefined ? value : [value], code, signature],
     ...[payload === undefined ? payload : [payload], context],
-    ...[contextsOf(conditions.ifMatch), contextsOf(conditions.ifNoneMatch), pin, update || undefined, over]
+    ...[contextsOf(ifMatch), contextsOf(ifNoneMatch), pin, update || undefined, over]
   ])
 }
 

@@ -91,6 +91,7 @@ export class Watch<State extends { readonly error?: HalleyError }> {
           request = request.earlier
           return undefined
         })
+        // A new user's round begins at once. Any other begins after a pause, which has its own controller so that a stop or a new user can end it.
         if (this.#isStopped || this.#hasNewLogin) continue
         this.#round = new AbortController()
         const { signal } = this.#round

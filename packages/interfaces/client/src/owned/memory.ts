@@ -76,14 +76,15 @@ function gapsIn(key: string, entries: readonly SignedEntry[], seen: Seen): Gap[]
   if (lacking.length === 0) return []
   const [owner, rules, seenRules] = [ownerOf(key) as string, rulesOf(entries), seen.rules ?? 0]
   const { writers, banned, validator = 0 } = rules.history ?? {}
-  return lacking.flatMap(([slot, signed]) => {
+  return lacking.flatMap(([slot, remembered]) => {
     const author = slot === 'rules' ? owner : slot.slice(0, owner.length)
-    const entry = { author, name: slot.slice(owner.length + 1), seq: Math.abs(signed) }
+    const entry = { author, name: slot.slice(owner.length + 1), seq: Math.abs(remembered) }
     const standing = standingOf(key, rules, entry)
+    // When the rules last changed this author's rights. A change after the rules that the client has seen may have removed the entry.
     const changes = [writers?.[author] ?? 0, banned?.[author] ?? 0, standing === 'guest' ? validator : 0]
     const mayBeRemoved =
       author !== owner && (shown.rules ?? 0) > seenRules && Math.max(...changes) > seenRules
-    const isRequired = signed > 0 && !mayBeRemoved
+    const isRequired = remembered > 0 && !mayBeRemoved
     return standing === 'stranger' ? [] : { ...entry, slot, standing, isRequired, isOlder: slot in shown }
   })
 }

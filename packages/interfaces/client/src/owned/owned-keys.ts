@@ -294,6 +294,7 @@ export class OwnedKeys {
         }
       )
       const latest = entries.findLast((other) => competes(entry, slotOf(other)))
+      // 0: the key shows this entry. Positive: another has superseded it. Negative: the key shows an earlier one, or none.
       const order = latest === undefined ? -1 : compareEntries(latest, signed)
       if (order === 0 || (order > 0 && isLast)) return signed.seq
       if (order < 0 && refusal === undefined)

@@ -153,6 +153,7 @@ export class PagedList<Item extends Identified> {
       const ids = new Set(items.map(({ id }) => id))
       const first = { after, until: cut, items, splits: 0 }
       const rest = { after: cut, until, items: before.filter(({ id }) => !ids.has(id)), splits: splits + 1 }
+      // Items that would only extend the end of the list are left for `loadMore`.
       const endsHere = splits >= MAX_SPLITS || (until === END && rest.items.length === 0)
       return endsHere ? this.#replace(at, Infinity, first) : this.#replace(at, 1, first, rest)
     }
@@ -190,6 +191,7 @@ export class PagedList<Item extends Identified> {
       const [were, are] = [countsOf(this.#shown), countsOf(reported)]
       for (const id of [...were.keys(), ...are.keys()]) {
         const count = are.get(id) ?? 0
+        // A new id with one item is shown at once, because it cannot be moving.
         if (count !== (were.get(id) ?? 1) && !isConfirmed(id, count)) this.#doubted.add(id)
       }
     }

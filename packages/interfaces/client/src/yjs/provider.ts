@@ -75,13 +75,14 @@ export class HalleyProvider {
   #status: ProviderStatus = 'disconnected'
   #isSynced = false
   #isSaved = true
-  /** The document has all entries of the log up to this key. */
+  /** The document has all entries of the log up to this key. Empty until it has read any. */
   #position = ''
   /**
    * The key of the last snapshot with copied values (overwritten.ts) before this page's last update. The copies may have displaced the page's
    * edits, so these count as saved only when `#position` has reached this key.
    */
   #written = ''
+  /** Broadcasts may have been missed, so the log has to be read before those in `#inbox` are applied. */
   #isBehind = true
   #inbox: Appended[] = []
   /**
@@ -90,6 +91,7 @@ export class HalleyProvider {
    */
   readonly #loaded: Displaced[]
   #canWrite: boolean | undefined
+  /** Set while the provider polls whether it may write. */
   #rightsTimer: ReturnType<typeof setTimeout> | undefined
   readonly #running = new Set<Loop>()
   /** Ends the pause after a refused update. */

@@ -147,6 +147,7 @@ function withoutDeleted(update: Uint8Array, doc: Y.Doc): Uint8Array {
     Y.encodeStateAsUpdate(copy, vector)
   ) as [Uint8Array, Uint8Array]
   copy.destroy()
+  // An update is its structs and then its deletions. Without structs, their part is one byte, hence the 1 here and below.
   const structs = difference.subarray(0, difference.length - allDeletions.length + 1)
   return joined([structs, Y.diffUpdate(update, all).subarray(1)])
 }
