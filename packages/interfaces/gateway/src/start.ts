@@ -139,6 +139,7 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
     return Promise.all(apps.map((app) => app.close()))
   }
 
+  // Each address has a server of its own. Status and metrics show the counts of the main one (`http`), so the others get a copy.
   const createApp = (counts: ConnectionCounts, needsToken: boolean) => {
     const app = createServer(isProxy, onFault, certificate?.current.context)
     const connections = new Connections(app.server, {
@@ -167,7 +168,7 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
     return app
   }
   let pagePort: number | undefined
-  const create = (host: string, counts: ConnectionCounts, isPublic: boolean) => {
+  const createApi = (host: string, counts: ConnectionCounts, isPublic: boolean) => {
     const { app, connections } = createApp(counts, tokens !== undefined)
     const endpoint: Endpoint = {
       isStopping: () => isStopping,
@@ -194,8 +195,8 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
     serveInOrder(app, connections, serveFastPath(app, endpoint))
     return app
   }
-  const main = create(options.host, http, admin !== undefined)
-  const adminApp = admin && create(admin.host, { ...http }, false)
+  const main = createApi(options.host, http, admin !== undefined)
+  const adminApp = admin && createApi(admin.host, { ...http }, false)
   const pageApp = page && createPage()
   const apps = [main, adminApp, pageApp].filter((app) => app !== undefined)
   try {

@@ -72,8 +72,8 @@ function dropAbandonedWrites(app: FastifyInstance): void {
 function serveRoutes(app: FastifyInstance, endpoint: Endpoint, sockets: Sockets): void {
   const { connections } = endpoint
   const serve = async ({ about, answer }: Route, request: FastifyRequest, reply: FastifyReply) => {
-    const usual = toCall(request, reply, about, endpoint)
-    const call = about.isForClass ? withOriginal(usual, request, endpoint.tokens?.()) : usual
+    const base = toCall(request, reply, about, endpoint)
+    const call = about.isForClass ? withOriginal(base, request, endpoint.tokens?.()) : base
     if (opensSocket(request.raw)) {
       readQuery(call)
       return sockets.open(reply, call)

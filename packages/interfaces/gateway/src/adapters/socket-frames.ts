@@ -108,7 +108,7 @@ export class Outbox {
     this.#queued = []
     this.#queuedCharacters = 0
     this.#onWritten = []
-    const frames = toFrames(this.#socket.protocol === PIECES_PROTOCOL ? texts.flatMap(toPieces) : texts)
+    const frames = toFrames(this.sendsPieces ? texts.flatMap(toPieces) : texts)
     const done = () => {
       this.#connections.hold(this.#connection, -frames.length)
       for (const resolve of waiting) resolve()

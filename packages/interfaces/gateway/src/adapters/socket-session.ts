@@ -217,21 +217,20 @@ export class Session {
   #checkLimits(route: Route | undefined, method: string, path: string): void {
     const endpoint = this.#endpoint
     // During a shutdown, `admit` refuses everything with STOPPING, which sends the client to another node.
-    if (!endpoint.isStopping()) {
-      const allowed = GATEWAY_LIMITS.socketRequests
-      if (this.#inFlight.size > allowed)
-        throw new HalleyError('BUSY', `${allowed} requests are in flight on this connection`, { allowed })
-      endpoint.connections.checkMemory(this.#connection)
-      if (route === undefined) throw endpoint.routes.missing(method, path)
-      const { right } = route.about
-      if (!route.isOnSockets && right !== 'read' && right !== 'none')
-        throw new GatewayError(
-          'ROUTE_UNKNOWN',
-          'a WebSocket carries requests for objects only; send this one by HTTP'
-        )
-      // On a WebSocket, ADMIN_ONLY takes precedence over the errors about tokens.
-      checkPublic(endpoint, right)
-    }
+    if (endpoint.isStopping()) return
+    const allowed = GATEWAY_LIMITS.socketRequests
+    if (this.#inFlight.size > allowed)
+      throw new HalleyError('BUSY', `${allowed} requests are in flight on this connection`, { allowed })
+    endpoint.connections.checkMemory(this.#connection)
+    if (route === undefined) throw endpoint.routes.missing(method, path)
+    const { right } = route.about
+    if (!route.isOnSockets && right !== 'read' && right !== 'none')
+      throw new GatewayError(
+        'ROUTE_UNKNOWN',
+        'a WebSocket carries requests for objects only; send this one by HTTP'
+      )
+    // On a WebSocket, ADMIN_ONLY takes precedence over the errors about tokens.
+    checkPublic(endpoint, right)
   }
 
   #toCall({ id, signal }: Pending, match: Match, query: string, message: Message): Call {
@@ -342,6 +341,7 @@ export class Session {
   #countBytes(bytes: number): void {
     const { connections } = this.#endpoint
     const isTrusted = connections.isTrusted(this.#connection)
+    // A read that completes a message releases the charge. Without a token the bytes keep adding up, towards the limit for strangers.
     const change = this.#hasMessage && isTrusted ? -this.#arrivingBytes : bytes
     if (isTrusted && !this.#hasMessage) {
       // A long message on a slow link: the connection is neither idle nor dead.

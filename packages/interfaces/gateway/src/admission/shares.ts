@@ -93,7 +93,7 @@ class Account {
     this.watching = new TokenBucket(RATES.watching, now)
   }
 
-  /** Milliseconds until `heavy` is no longer overdrawn. */
+  /** Refills `heavy`, more slowly during a penalty, and returns the milliseconds until it is no longer overdrawn. */
   heavyWaitMs(now: Millis): Millis {
     if (this.heavy.at < this.penaltyUntil) this.heavy.refill(Math.min(now, this.penaltyUntil), SLOWDOWN)
     const waitMs = waitOf(this.heavy, 'heavy', now)
@@ -159,6 +159,7 @@ export class Shares {
     const account = this.#accountOf(visitor, now)
     const price = inputMs + workMs
     this.#remember(account, visit, workMs, now)
+    // A request that was expected to be light may turn out heavy, or the reverse. Its real price decides which bucket pays.
     const [heavyMs, paidHeavyMs] = [price > HEAVY_MS ? price : 0, paidMs > HEAVY_MS ? paidMs : 0]
     if (heavyMs !== paidHeavyMs) this.#chargeHeavy(account, visitor, heavyMs - paidHeavyMs, now)
     if (heavyMs === 0) {
@@ -200,6 +201,7 @@ export class Shares {
 
   /** Charges the bucket `heavy`. On an otherwise idle node it is at most emptied, so that the visitor is left without a debt. */
   #chargeHeavy(account: Account, visitor: Visitor, ms: number, now: Millis): void {
+    // Called only to refill the bucket.
     account.heavyWaitMs(now)
     const { heavy } = account
     heavy.charge(this.#hurtsOthers(visitor, now) ? ms : Math.min(ms, Math.max(0, heavy.tokens)))

@@ -41,6 +41,7 @@ export function valuesOf(route: Route, { body, query }: Call): number {
     const message = `the body has ${used} values; at most ${allowed} are allowed`
     throw new HalleyError('VALUE_TOO_LARGE', message, { used, allowed })
   }
+  // JSON in a query is not parsed yet, so its values are estimated from its commas and opening brackets.
   return query === '' ? used : used + (query.match(/[,[]|%2C|%5B/gi)?.length ?? 0)
 }
 

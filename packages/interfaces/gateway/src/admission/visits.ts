@@ -200,7 +200,7 @@ export class Visits {
     states: AsyncIterable<State>,
     overdrawn: AbortController
   ): AsyncGenerator<State, void, void> {
-    // Until its first state, a watch is charged like a call.
+    // Until its first state, a watch is charged like a call, whose work `firstMs` adds up. Afterwards that is undefined, and work is charged as it comes.
     let firstMs: number | undefined = 0
     const settle = (hasFailed: boolean): void => {
       if (firstMs !== undefined) this.#shares.settle(visit, paidMs, firstMs, hasFailed, this.#now())

@@ -33,11 +33,9 @@ export function chargeMemory(app: FastifyInstance, connections: Connections): vo
   })
 }
 
-export function connectionMetrics({
-  counts,
-  errors,
-  drops
-}: Pick<ConnectionOptions, 'counts' | 'errors' | 'drops'>): readonly ExternalMetric[] {
+type Counted = Pick<ConnectionOptions, 'counts' | 'errors' | 'drops'>
+
+export function connectionMetrics({ counts, errors, drops }: Counted): readonly ExternalMetric[] {
   return [
     {
       name: 'http_connections',

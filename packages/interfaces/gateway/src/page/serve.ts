@@ -23,15 +23,8 @@ export interface PageParts {
 export function servePage(app: FastifyInstance, parts: PageParts): void {
   const { connections, options, port, answered, onFault } = parts
   const site = new Site(parts.releases)
-  const answer = async ({
-    method,
-    url,
-    headers,
-    socket,
-    ip,
-    protocol,
-    hostname
-  }: FastifyRequest): Promise<Answer> => {
+  const answer = async (request: FastifyRequest): Promise<Answer> => {
+    const { method, url, headers, socket, ip, protocol, hostname } = request
     if (method !== 'GET' && method !== 'HEAD')
       return plain(405, 'This address only serves the page.', { allow: 'GET, HEAD', connection: 'close' })
     try {

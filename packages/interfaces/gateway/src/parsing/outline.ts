@@ -24,6 +24,7 @@ export function outlineOf(text: string, from = 0): Outline {
     if (code <= SPACE) continue
     const closes = code === CLOSE_ARRAY || code === CLOSE_OBJECT
     if (depth === 0 && (closes || code === COMMA)) return { end: at, values }
+    // A value begins after each comma, and after an opening bracket unless that closes at once.
     if (code === COMMA || (isOpened && !closes)) values++
     isOpened = code === OPEN_ARRAY || code === OPEN_OBJECT
     if (isOpened) depth++

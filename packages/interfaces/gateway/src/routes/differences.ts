@@ -38,6 +38,7 @@ async function* patched(states: AsyncIterable<State>, doubtful: unknown): AsyncG
     const value = shown instanceof JsonText ? comparable(shown) : shown
     const patch = last === undefined || value === undefined ? undefined : differences(last, value)
     last = state.tag === doubtful ? undefined : value
+    // A patch with the empty path replaces the whole value, so the value itself is sent.
     yield patch === undefined || patch[0]?.path === '' ? state : { ...state, body: { patch, ...rest } }
   }
 }
@@ -131,6 +132,7 @@ function inArray(
   const patch: Operation[] = []
   while (old.at < before.length || wanted.at < after.length) {
     const path = `${base}/${wanted.at}`
+    // How far ahead the old item is in the new array, and the new item in the old one: 0 if they are equal, and Infinity if it is not there.
     const [untilWanted, untilThere] = [wanted.distanceTo(old.text), old.distanceTo(wanted.text)]
     const [item, next] = [before[old.at], after[wanted.at]]
     const isGone = untilWanted === Number.POSITIVE_INFINITY
@@ -145,6 +147,7 @@ function inArray(
       old.take()
       wanted.take()
     } else if (item !== undefined && untilWanted >= untilThere) {
+      // The arrays match again sooner without the old item. If it has only moved, it is added at its new place.
       patch.push({ op: 'remove', path })
       old.take()
     } else {

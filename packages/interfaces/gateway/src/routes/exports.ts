@@ -1,7 +1,7 @@
 // The routes that export and import all objects of a network, and that copy one node's database. They bypass handlers, which may hide or
 // protect an object, so they need the right `operate`.
 import { Readable } from 'node:stream'
-import { CodedError, fromJson, isPlainObject, ModelError, parseKey } from '@halley/model'
+import { CodedError, fromJson, isPlainObject, parseKey } from '@halley/model'
 import {
   type ExportedObject,
   type ExportedRows,
@@ -12,7 +12,7 @@ import {
 } from 'halley'
 import type { Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
-import { readFlag, readOwner, readProperties, readQuery } from '../parsing/read-request.ts'
+import { invalid, readFlag, readOwner, readProperties, readQuery } from '../parsing/read-request.ts'
 import { OWNER_HEADER, type RouteDescription } from './description.ts'
 import { jsonRoute } from './json-route.ts'
 
@@ -147,7 +147,7 @@ export function exportRoutes(node: HalleyNode): Route[] {
         const query = readQuery(call)
         const { ifNoneMatch } = query
         if (ifNoneMatch !== undefined && ifNoneMatch !== '*')
-          throw new ModelError('REQUEST_INVALID', 'here, "ifNoneMatch" can only be *')
+          throw invalid('here, "ifNoneMatch" can only be *')
         const options = {
           ifAbsent: ifNoneMatch === '*',
           ...(readFlag(query, 'dryRun') && { dryRun: true }),
@@ -173,6 +173,7 @@ function orderedCursor(silent: readonly string[], cursor = ''): string {
   return `ordered.${silent.join('~')}.${cursor}`
 }
 
+/** A page of one key, or of the whole export. That has the always-writable objects first, and their last page leads on with an `orderedCursor`. */
 async function exportPage(
   node: HalleyNode,
   query: Record<string, string>
@@ -184,7 +185,7 @@ async function exportPage(
         ...(await node.ordered.exportOne(query.key, { next: query.next, withRows: readFlag(query, 'rows') })),
         ordered
       }
-    if (query.next !== undefined) throw new ModelError('REQUEST_INVALID', 'with "key" there is only one page')
+    if (query.next !== undefined) throw invalid('with "key" there is only one page')
     return node.exportOne(query.key)
   }
   const { next = ordered ? orderedCursor([]) : undefined } = query
@@ -221,8 +222,7 @@ async function importOne(
   given: ImportOptions
 ) {
   const { key, ordered, versions, ...rows } = readObject(line)
-  if (typeof (ifMatch ?? '') !== 'string')
-    throw new ModelError('REQUEST_INVALID', '"ifMatch" has to be a context, or null')
+  if (typeof (ifMatch ?? '') !== 'string') throw invalid('"ifMatch" has to be a context, or null')
   const { keepRevisions, ...options } = {
     ...given,
     ...(ifMatch === null && { ifAbsent: true }),
@@ -243,8 +243,7 @@ function importAll(
 ): Promise<object[]> {
   const isList = Array.isArray(objects) && objects.length <= BATCH_OBJECTS && objects.every(isPlainObject)
   if (!isList || Object.keys(others).length > 0)
-    throw new ModelError(
-      'REQUEST_INVALID',
+    throw invalid(
       `"objects" has to be a list of at most ${BATCH_OBJECTS} objects, and replaces the other properties`
     )
   const failed = (error: unknown): object => {
@@ -256,25 +255,25 @@ function importAll(
 
 function readObject(properties: Record<string, unknown>): ExportedObject {
   const { key, ordered = false, versions, rows, series, part, ...only } = properties
-  if (typeof ordered !== 'boolean')
-    throw new ModelError('REQUEST_INVALID', '"ordered" has to be true or false')
+  if (typeof ordered !== 'boolean') throw invalid('"ordered" has to be true or false')
   if (!ordered && (rows ?? series ?? part) !== undefined)
-    throw new ModelError('REQUEST_INVALID', 'only an ordered object has rows; add "ordered": true')
+    throw invalid('only an ordered object has rows; add "ordered": true')
   // The node checks the types of these.
   const parts = { series, part, rows: Array.isArray(rows) ? rows.map(readRow) : rows } as ExportedRows
   const name = { key: parseKey(key), ...(ordered && { ordered, ...parts }) }
+  // A part of a series of rows has no state, unless it is the last.
   if (part !== undefined && rows !== undefined && versions === undefined && Object.keys(only).length === 0)
     return { ...name, versions: [] }
   if (versions === undefined) return { ...name, versions: [readVersion(only)] }
   if (Array.isArray(versions) && versions.length > 0 && Object.keys(only).length === 0)
     return { ...name, versions: versions.map(readVersion) }
-  throw new ModelError('REQUEST_INVALID', '"versions" has to be a list, and replaces the other properties')
+  throw invalid('"versions" has to be a list, and replaces the other properties')
 }
 
 function readRow(row: unknown): unknown {
   if (isPlainObject(row) && Object.keys(row).length === ('connection' in row ? 3 : 2) && 'value' in row)
     return { ...row, value: fromJson(row.value) }
-  throw new ModelError('REQUEST_INVALID', 'a row has a "key" and a "value", and nothing else')
+  throw invalid('a row has a "key" and a "value", and nothing else')
 }
 
 function readVersion(version: unknown): ExportedVersion {
@@ -282,7 +281,7 @@ function readVersion(version: unknown): ExportedVersion {
   const unknown = Object.keys(others).find((name) => !Object.hasOwn(VERSION, name))
   if (value === undefined || unknown !== undefined) {
     const what = value === undefined ? 'no "value"' : `an unknown property ${JSON.stringify(unknown)}`
-    throw new ModelError('REQUEST_INVALID', `a version has ${what}`)
+    throw invalid(`a version has ${what}`)
   }
   // The node checks the types of the other properties.
   return { ...others, value: fromJson(value) }

@@ -1,8 +1,7 @@
 // The operator's routes that list and recover the Raft groups, which hold the ordered (linearizable) objects. See docs/build/ordered.md.
-import { ModelError } from '@halley/model'
 import type { OrderedObjects } from 'halley'
 import type { Route } from '../call.ts'
-import { readProperties } from '../parsing/read-request.ts'
+import { invalid, readProperties } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
 import { jsonRoute } from './json-route.ts'
 
@@ -34,16 +33,10 @@ const RECOVER: RouteDescription = {
 export function groupRoutes(ordered: OrderedObjects): Route[] {
   return [
     jsonRoute('GET', '/v1/groups', GROUPS, async () => ({ groups: await ordered.groups() })),
-    {
-      method: 'POST',
-      path: '/v1/recover',
-      about: RECOVER,
-      answer: async (call) => {
-        const { dryRun = false } = readProperties(call, 'a recovery needs a body: {}, or {"dryRun": true}')
-        if (typeof dryRun !== 'boolean')
-          throw new ModelError('REQUEST_INVALID', '"dryRun" has to be true or false')
-        return { status: 200, body: await ordered.recover({ dryRun }) }
-      }
-    }
+    jsonRoute('POST', '/v1/recover', RECOVER, ({ call }) => {
+      const { dryRun = false } = readProperties(call, 'a recovery needs a body: {}, or {"dryRun": true}')
+      if (typeof dryRun !== 'boolean') throw invalid('"dryRun" has to be true or false')
+      return ordered.recover({ dryRun })
+    })
   ]
 }

@@ -74,7 +74,7 @@ const WRITTEN = {
   value: 'what a handler passed to `comet.answer`; absent if nothing',
   ...WORK
 }
-const STANDING = {
+const AFTER_PUT = {
   code: 'SHA-256 of the code that the object has now; absent if it has none',
   codeKept: '`true` if code was sent and the object has kept its former code',
   concurrent: 'names of all versions that are there now, if there are several',
@@ -130,7 +130,7 @@ const PUT: RouteDescription = {
   },
   statuses: { 200: 'the object is durable at `w` nodes' },
   answerHeaders: { ...ANSWER_HEADERS, ...TAG },
-  answer: { ...WRITTEN, ...STANDING },
+  answer: { ...WRITTEN, ...AFTER_PUT },
   errors: PUT_ERRORS,
   example: `-X PUT http://127.0.0.1:7070/v1/objects/colour -H 'content-type: application/json' -d '{"value": "blue"}'`
 }
@@ -155,7 +155,7 @@ const DEPLOY: RouteDescription = {
   body: { code: CODE, signature: SIGNATURE },
   statuses: { 200: 'the object has the new code, durable at `w` nodes' },
   answerHeaders: ANSWER_HEADERS,
-  answer: { ...WRITTEN, ...STANDING },
+  answer: { ...WRITTEN, ...AFTER_PUT },
   errors: PUT_ERRORS,
   example: `http://127.0.0.1:7070/v1/objects/greeting/code -H 'content-type: text/javascript' -d 'export default { onGet() { return "hello" } }'`
 }
@@ -420,11 +420,7 @@ function inspectBody({
     outbox,
     revision,
     coordinator,
-    limits: {
-      ...limits,
-      valueBytes: PLAIN_VALUE_BYTES,
-      siblings: SIBLINGS
-    }
+    limits: { ...limits, valueBytes: PLAIN_VALUE_BYTES, siblings: SIBLINGS }
   }
 }
 

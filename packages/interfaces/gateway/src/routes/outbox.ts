@@ -4,7 +4,7 @@ import type { Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
 import { readKey, readProperties } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
-import { jsonRoute } from './json-route.ts'
+import { type Asked, jsonRoute } from './json-route.ts'
 import { ORDERED_PATH } from './key-spaces.ts'
 
 const JSON_POST = "-X POST -H 'content-type: application/json'"
@@ -111,55 +111,29 @@ const SENDS: RouteDescription = {
 
 // The node checks the types of the properties.
 export function outboxRoutes(ordered: OrderedObjects): Route[] {
+  const importSends = async ({ call }: Asked) => {
+    const { sends, dryRun = false } = readProperties(call, 'an import needs a body: {"sends": […]}')
+    await ordered.importSends(sends as ExportedSend[], { dryRun: dryRun !== false })
+    return {}
+  }
   return [
-    {
-      method: 'POST',
-      path: `${ORDERED_PATH}/cancel`,
-      about: CANCEL,
-      answer: async (call) => {
-        const options = readProperties(call, 'cancelling needs a body: {}, or {"id": …}') as CancelOptions
-        return { status: 200, body: { cancelled: await ordered.cancel(readKey(call), options) } }
-      }
-    },
+    jsonRoute('POST', `${ORDERED_PATH}/cancel`, CANCEL, async ({ call }) => {
+      const options = readProperties(call, 'cancelling needs a body: {}, or {"id": …}') as CancelOptions
+      return { cancelled: await ordered.cancel(readKey(call), options) }
+    }),
     jsonRoute('GET', '/v1/sends/failed', FAILED, ({ query }) => ordered.failed.list(query)),
-    {
-      method: 'POST',
-      path: '/v1/sends/failed/resend',
-      about: RESEND,
-      answer: async (call) => {
-        const options = readProperties(call, 'resending needs a body, such as {"to": …}')
-        return { status: 200, body: await ordered.failed.resend(options) }
-      }
-    },
-    {
-      method: 'POST',
-      path: '/v1/sends/failed/discard',
-      about: DISCARD,
-      answer: async (call) => {
-        const filter = readProperties(call, 'discarding needs a body, such as {"to": …}')
-        return { status: 200, body: { discarded: await ordered.failed.discard(filter) } }
-      }
-    },
+    jsonRoute('POST', '/v1/sends/failed/resend', RESEND, ({ call }) =>
+      ordered.failed.resend(readProperties(call, 'resending needs a body, such as {"to": …}'))
+    ),
+    jsonRoute('POST', '/v1/sends/failed/discard', DISCARD, async ({ call }) => {
+      const filter = readProperties(call, 'discarding needs a body, such as {"to": …}')
+      return { discarded: await ordered.failed.discard(filter) }
+    }),
     jsonRoute('GET', '/v1/sends/traffic', TRAFFIC, async () => ({ counts: await ordered.traffic() })),
-    {
-      method: 'POST',
-      path: '/v1/cuts',
-      about: CUTS,
-      answer: async (call) => {
-        const options = readProperties(call, 'a consistent snapshot needs a body: {"leaseMs": …}')
-        return { status: 200, body: await ordered.cut(options as unknown as CutOptions) }
-      }
-    },
-    {
-      method: 'POST',
-      path: '/v1/sends',
-      about: SENDS,
-      bodyLimit: BODY_LIMITS.object,
-      answer: async (call) => {
-        const { sends, dryRun = false } = readProperties(call, 'an import needs a body: {"sends": […]}')
-        await ordered.importSends(sends as ExportedSend[], { dryRun: dryRun !== false })
-        return { status: 200, body: {} }
-      }
-    }
+    jsonRoute('POST', '/v1/cuts', CUTS, ({ call }) => {
+      const options = readProperties(call, 'a consistent snapshot needs a body: {"leaseMs": …}')
+      return ordered.cut(options as unknown as CutOptions)
+    }),
+    jsonRoute('POST', '/v1/sends', SENDS, importSends, BODY_LIMITS.object)
   ]
 }

@@ -1,9 +1,9 @@
 // The maintenance routes. /v1/repair immediately repairs the copies of one key, or of all keys at this node, which anti-entropy would
 // otherwise do later. /v1/compact shrinks the database.
-import { ModelError, parseKey } from '@halley/model'
+import { parseKey } from '@halley/model'
 import type { HalleyNode } from 'halley'
 import type { Call, Route } from '../call.ts'
-import { readProperties } from '../parsing/read-request.ts'
+import { invalid, readProperties } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
 import { jsonRoute } from './json-route.ts'
 
@@ -54,7 +54,6 @@ export function repairRoutes(node: HalleyNode): Route[] {
 function readRepair(call: Call): { readonly key?: string } {
   const { key, all } = readProperties(call, 'a repair needs a body: {"key": KEY}, or {"all": true}')
   if (all === true && key === undefined) return {}
-  if (all !== undefined || key === undefined)
-    throw new ModelError('REQUEST_INVALID', 'send either {"key": KEY} or {"all": true}')
+  if (all !== undefined || key === undefined) throw invalid('send either {"key": KEY} or {"all": true}')
   return { key: parseKey(key) }
 }

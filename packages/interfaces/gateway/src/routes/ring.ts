@@ -1,9 +1,8 @@
 // The routes for a cluster with ring placement (docs/operate/ring.md): one shows the members as this node knows them, and one removes a member
 // permanently.
-import { ModelError } from '@halley/model'
 import { HalleyError, type HalleyNode, type RingView } from 'halley'
 import type { Call, Route } from '../call.ts'
-import { readProperties } from '../parsing/read-request.ts'
+import { invalid, readProperties } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
 import { jsonRoute } from './json-route.ts'
 
@@ -80,6 +79,6 @@ function readLeave(call: Call): { readonly member?: string } {
     'this request needs a body: {} for this node, or {"member": ID} for another member'
   )
   if (member === undefined) return {}
-  if (typeof member !== 'string') throw new ModelError('REQUEST_INVALID', '"member" has to be a string')
+  if (typeof member !== 'string') throw invalid('"member" has to be a string')
   return { member }
 }

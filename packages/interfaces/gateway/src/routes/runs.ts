@@ -7,6 +7,7 @@ import { BODY_LIMITS } from '../limits.ts'
 import { callerOptions, invalid, jsonOf, readProperties, readQuery } from '../parsing/read-request.ts'
 import { ACTING_QUERY, JWT_HEADER, type RouteDescription } from './description.ts'
 import { jsonWriterFor, TYPES_HEADER } from './json-forms.ts'
+import { jsonRoute } from './json-route.ts'
 import { argumentsOf, readCall, runRights, shown, watchAnswer } from './methods.ts'
 import { RETRY_HEADERS } from './objects.ts'
 import { Timeline } from './timeline.ts'
@@ -290,8 +291,10 @@ export function runRoutes(classes: Classes, stopping: AbortSignal): Route[] {
         ])
       )
     }),
-    { method: 'GET', path: '/v1/workflows/:workflow', about: LIST, answer: (call) => list(classes, call) },
-    { method: 'GET', path: '/v1/workflows', about: COUNT, answer: (call) => count(classes, call) }
+    jsonRoute('GET', '/v1/workflows/:workflow', LIST, ({ name, query: { state, limit = '100', next } }) =>
+      classes.runs(name, { state: state as RunState | undefined, limit: wholeNumber('limit', limit), next })
+    ),
+    jsonRoute('GET', '/v1/workflows', COUNT, ({ query }) => count(classes, query.name))
   ]
 }
 
@@ -347,6 +350,7 @@ class AskedRun {
       for await (const seen of this.#classes.watch(name, id, 'status', [], options)) {
         const isUnknown = seen.error?.code === 'RUN_UNKNOWN'
         if (seen.error?.code === 'RUN_FORBIDDEN' || (isUnknown && status !== undefined)) throw seen.error
+        // The timer starts with the first result, and again with the first status, because a run that is unknown at first gets a shorter wait.
         if (status === undefined && (seen.value !== undefined || timer === undefined)) {
           clearTimeout(timer)
           timer = setTimeout(
@@ -405,14 +409,7 @@ async function timeline(run: AskedRun): Promise<Answer> {
   })
 }
 
-async function list(classes: Classes, call: Call): Promise<Answer> {
-  const { state, limit, next } = readQuery(call)
-  const options = { state: state as RunState | undefined, limit: wholeNumber('limit', limit ?? '100'), next }
-  return { status: 200, body: await classes.runs(call.params[0] ?? '', options) }
-}
-
-async function count(classes: Classes, call: Call): Promise<Answer> {
-  const { name: only } = readQuery(call)
+async function count(classes: Classes, only: string | undefined): Promise<object> {
   const all = async () =>
     (await classes.list()).flatMap(({ name, isWorkflow, state }) =>
       isWorkflow && state !== 'removing' ? name : []
@@ -420,7 +417,7 @@ async function count(classes: Classes, call: Call): Promise<Answer> {
   const workflows = []
   for (const name of only === undefined ? await all() : [only])
     workflows.push({ name, runs: await classes.countRuns(name) })
-  return { status: 200, body: { workflows } }
+  return { workflows }
 }
 
 function wholeNumber(name: string, text = '0'): number {

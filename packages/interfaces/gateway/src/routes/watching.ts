@@ -55,25 +55,14 @@ export const WATCH: RouteDescription = {
 
 /** @param stopping ends all watches */
 export function watchRoute(path: string, store: Pick<HalleyNode, 'watch'>, stopping: AbortSignal): Route {
-  return {
-    method: 'GET',
-    path,
-    about: WATCH,
-    answer: (call) => ({
-      status: 200,
-      changes: withPatches(
-        call,
-        'version',
-        statesOf(
-          store.watch(readKey(call), {
-            ...resultsAsJson(call, readWatch(call)),
-            signal: AbortSignal.any([stopping, call.signal()])
-          }),
-          jsonWriterFor(call)
-        )
-      )
+  const answer: Route['answer'] = (call) => {
+    const changes = store.watch(readKey(call), {
+      ...resultsAsJson(call, readWatch(call)),
+      signal: AbortSignal.any([stopping, call.signal()])
     })
+    return { status: 200, changes: withPatches(call, 'version', statesOf(changes, jsonWriterFor(call))) }
   }
+  return { method: 'GET', path, about: WATCH, answer }
 }
 
 export async function* statesOf(
