@@ -31,7 +31,10 @@ function checkMigration(name, migration) {
     )
 }
 
-/** The next rows. Undefined if they are more than one event may read, which ends the batch; the next begins with a page of four. @param {Migration} migration @param {unknown} after @param {number} limit */
+/**
+ * The next rows. Undefined if they are more than one event may read, which ends the batch; the next begins with a page of four.
+ * @param {Migration} migration @param {unknown} after @param {number} limit
+ */
 function pageOfMigration({ prefix, start, end }, after, limit) {
   try {
     return globalThis.comet.rows.list({ prefix, start, end, after, limit })

@@ -11,7 +11,10 @@
 
 /** @typedef {(Class: object | undefined, index: string, range?: { where?: object, filter?: object }) => Promise<unknown>} Query */
 
-/** The query function that is running. `needs` collects the hidden properties that it has asked for. @type {{ Class: AuthorClass, definitions: object, needs: string[] } | undefined} */
+/**
+ * The query function that is running. `needs` collects the hidden properties that it has asked for.
+ * @type {{ Class: AuthorClass, definitions: object, needs: string[] } | undefined}
+ */
 let running
 
 /** @param {object} declared */

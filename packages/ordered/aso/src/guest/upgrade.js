@@ -53,7 +53,10 @@ const classMember = (Class, name) => {
     if (Object.hasOwn(at, name) && name !== 'constructor') return Object.getOwnPropertyDescriptor(at, name)
 }
 
-/** Makes the state that of a new instance, and reports its fields as `ClassFields` (upgrade-plan.ts), in which `valued` ones have an initial value. @param {AuthorClass} Class @param {DeclaredFields} declared @param {State} state */
+/**
+ * Makes the state that of a new instance, and reports its fields as `ClassFields` (upgrade-plan.ts), in which `valued` ones have an initial value.
+ * @param {AuthorClass} Class @param {DeclaredFields} declared @param {State} state
+ */
 const answerTrial = (Class, { optional, initialised }, state) => {
   /** @type {State} */
   let fields = {}
