@@ -216,8 +216,8 @@ describe('quorum read: the object seems not to exist', () => {
     assert.deepEqual(
       reading(setting)
         .hear(...empty)
-        .slice(1, 2),
-      ['reading, asks DEFGH']
+        .slice(1, 3),
+      ['reading, asks DE', 'reading, asks FGH']
     )
     assert.equal(
       reading(setting)
@@ -235,17 +235,26 @@ describe('quorum read: the object seems not to exist', () => {
 
   it('asks the whole list if it knows no former homes, unless it reads for a put', () => {
     const setting = { list: 'ABCDEFG', fresh: 'ABCDEF' }
-    assert.equal(reading(setting).hear('A says {}', 'B says {}')[1], 'reading, asks DEFG')
-    assert.equal(
-      reading({ ...setting, maybeNew: true }).hear('A says {}', 'B says {}')[1],
-      'reading, asks DE'
-    )
+    const empty = ['A says {}', 'B says {}', 'C says {}']
+    assert.equal(reading(setting).hear(...empty)[2], 'reading, asks FG')
+    assert.equal(reading({ ...setting, maybeNew: true }).hear(...empty)[2], 'reading')
   })
+
+  for (const [early, steps] of [
+    ['BDE', ['reading, asks DE', 'settled']],
+    ['BD', ['reading, asks DE', 'reading, asks FGHIJKL']]
+  ] as const)
+    it(`asks new nodes until N of them are early, if ${early} are`, () => {
+      const { machine, hear } = reading({ list: 'ABCDEFGHIJKL', fresh: 'ABCDEFGHIJKL' })
+      for (const node of early) machine.early.add(node)
+      const heard = hear(...[...'ABCDE'].map((node) => `${node} says {}`))
+      assert.deepEqual([heard[1], heard[4]], steps)
+    })
 
   it('asks the former homes that newcomers have pushed off the list, and needs R of them', () => {
     const list = 'ABCDEFGHIJKLMNOPQRST'
     const { hear, machine } = reading({ list, fresh: `${list}U`, beyond: 'UVWXY' })
-    assert.equal(hear(...[...list].map((node) => `${node} says {}`))[1], `reading, asks ${list.slice(3)}VWX`)
+    assert.equal(hear(...[...list].map((node) => `${node} says {}`))[2], `reading, asks ${list.slice(5)}VWX`)
     assert.equal(hear('V says {}', 'W is silent', 'X is silent').at(-1), 'failed')
     assert.equal(machine.isUnsure, true)
   })

@@ -38,12 +38,15 @@ for (const isOpenNetwork of [true, false]) {
   const kind = isOpenNetwork ? 'an open network' : 'a private cluster'
   const options = { placement: 'xor', probationMs, isOpenNetwork, limitsCopies: isOpenNetwork } as const
 
-  test(`in ${kind} of 50 nodes that have just started, a free key costs few messages`, (t) => {
+  test(`in ${kind} of 50 young nodes a free key costs few messages, also after more have joined`, (t) => {
     const simulation = createSimulation({ nodes: 50, options, bytes: false })
-    simulation.advance(1_100)
-    const [gets, sets] = [messagesOf(simulation, get), messagesOf(simulation, (key) => set(`other ${key}`))]
-    t.diagnostic(`${gets} for a get, ${sets} for a set`)
-    assert.ok(gets <= 16 && sets <= 20)
+    for (const joining of [0, 5]) {
+      for (let at = 0; at < joining; at++) simulation.join(`n${simulation.nodes.length}`, { via: 'n0' })
+      simulation.advance(1_100)
+      const [gets, sets] = [get, set].map((of) => messagesOf(simulation, (key) => of(`${joining} ${key}`)))
+      t.diagnostic(`${simulation.nodes.length} nodes: ${gets} for a get, ${sets} for a set`)
+      assert.ok(gets! <= 16 && sets! <= 20)
+    }
   })
 
   test(`when ${kind} grows sixfold just after its first writes, no key seems free`, () => {

@@ -11,9 +11,10 @@
 // when the answers differ or know nothing.
 //
 // Objects that seem not to exist. If no node knows the object, more nodes are asked, and R homes have to confirm its absence, because fallbacks may know
-// nothing of an object that exists. New homes may not know it either, so R of the former homes have to confirm too. That is skipped if all homes are "early":
-// they came before anything was stored. The absence is never confirmed if a node withholds its copy, if W nodes are leaving (the object may be on its way to
-// its homes), or if a node has seen all homes go (repair/outages.ts). A put needs no confirmation, since its version becomes a sibling of whatever exists.
+// nothing of an object that exists. New homes may not know it either, so R of the former homes have to confirm too. No former home lies beyond N nodes
+// that are old, or "early": they came before anything was stored. The absence is never confirmed if a node withholds its copy, if W nodes are leaving (the
+// object may be on its way to its homes), or if a node has seen all homes go (repair/outages.ts). A put needs no confirmation, since its version becomes a
+// sibling of whatever exists.
 //
 // Full nodes. A home that refuses copies still answers reads, while fallbacks keep the writes for it. So its answer is merged, but R other
 // homes have to answer too. If there are fewer, the read asks the whole list and waits for all, and then every answer counts.
@@ -70,13 +71,14 @@ export class QuorumRead {
   /** In a narrow read: homes that are up and were not asked so far. */
   #spareHomes: NodeId[] = []
   #widened = false
-  #asksFormerHomes = false
+  /** How many nodes of the list a widened read has covered. */
+  #reach = 0
   /** The early nodes: those that became homes before their neighbours held any copy. The caller adds a node before it passes on the node's answer. */
   readonly early = new Set<NodeId>()
   /** A node has a copy, but does not take the reader for a home. */
   isWithheld = false
   /** Former homes that newcomers have pushed off the list. */
-  #displaced: readonly NodeId[] = []
+  #displaced: readonly NodeId[] | undefined
   /** A node without a copy has said that the object may exist at nodes that are missing. */
   isDoubted = false
   /** Nodes that have answered, but may have refused the latest write. */
@@ -217,23 +219,27 @@ export class QuorumRead {
   get #confirmations(): number {
     const { standings, leaving, isJoining } = this.#plan
     if (isJoining || this.isWithheld || this.isDoubted || leaving.length >= this.#quorum.w) return 0
-    if (this.#mayAllBeEarly) return this.#homesAnswered
-    const former = this.#homesWithout((node) => standings.isLatecomer(node))
+    const former = this.#homesWithout((node) => standings.isLatecomer(node) && !this.early.has(node))
     const confirming = former?.filter((node) => this.#answers.has(node))
     return Math.min(this.#homesAnswered, confirming?.length ?? Number.POSITIVE_INFINITY)
   }
 
-  /** Whether each home is early, or has yet to answer. */
-  get #mayAllBeEarly(): boolean {
-    const isPending = (home: NodeId): boolean => this.#asked.has(home) && !this.#failed.has(home)
-    return this.#plan.list
-      .slice(0, this.#quorum.n)
-      .every((home) => (this.#answers.has(home) ? this.early.has(home) : isPending(home)))
+  /** Whether N of the nodes within reach are old, are early, or may yet say so. Only in its first round does the read wait for latecomers to say that. */
+  get #reachesFormerHomes(): boolean {
+    const { list, standings } = this.#plan
+    const { n, w } = this.#quorum
+    const mayBeEarly = (node: NodeId, rank: number): boolean => {
+      if (this.#answers.has(node)) return this.early.has(node)
+      const isPending = this.#asked.has(node) && !this.#failed.has(node)
+      return isPending && (rank < n + (n - w + 1) || !standings.isLatecomer(node))
+    }
+    const within = list.slice(0, this.#reach)
+    return within.filter((node, rank) => !standings.isNew(node) || mayBeEarly(node, rank)).length >= n
   }
 
   /** The homes that the key would have without the nodes that came later. Undefined if fewer than N other nodes are known. */
   #homesWithout(isLater: (node: NodeId) => boolean): NodeId[] | undefined {
-    const former = [...this.#plan.list, ...this.#displaced]
+    const former = [...this.#plan.list, ...(this.#displaced ?? [])]
       .filter((node) => !isLater(node))
       .slice(0, this.#quorum.n)
     return former.length === this.#quorum.n ? former : undefined
@@ -284,22 +290,29 @@ export class QuorumRead {
       return []
     }
     this.#widened = true
+    this.#reach = n + (n - w + 1)
     const more = [...this.#askSpares(), ...this.#askMore(n - w + 1)]
     return [...more, ...this.#askUnlisted(leaving)]
   }
 
-  // If many nodes have joined, a widened read goes on to the last former home, or to the end of the list and the former homes beyond it.
+  // If many nodes have joined, a widened read goes on to the last former home, or to the end of the list and the former homes beyond it. Only its answer
+  // tells whether a node is early, so the read doubles its reach in each round.
   #askFormerHomes(): NodeId[] {
     const { list, standings, maybeNew, isDown } = this.#plan
-    if (!this.#widened || this.#asksFormerHomes || maybeNew || this.phase !== 'reading') return []
-    if (!this.#isUnknown || this.#mayAllBeEarly) return []
-    this.#asksFormerHomes = true
-    const { n, w } = this.#quorum
-    const last = this.#homesWithout((node) => standings.isNew(node))?.at(-1)
-    const reach = last === undefined ? list.length : list.indexOf(last) + 1
-    this.#displaced = this.#findDisplaced()
-    const displaced = this.#displaced.filter((node) => !isDown(node))
-    return [...this.#askMore(reach - n - (n - w + 1)), ...this.#askUnlisted(displaced)]
+    if (!this.#widened || maybeNew || this.phase !== 'reading' || !this.#isUnknown) return []
+    const toAsk: NodeId[] = []
+    while (this.#displaced === undefined && !this.#reachesFormerHomes) {
+      const before = this.#reach
+      if (before < list.length) {
+        const lastOld = this.#homesWithout((node) => standings.isNew(node))?.at(-1)
+        this.#reach = lastOld === undefined ? 2 * before : list.indexOf(lastOld) + 1
+        toAsk.push(...this.#askMore(this.#reach - before))
+      } else {
+        this.#displaced = this.#findDisplaced()
+        toAsk.push(...this.#askUnlisted(this.#displaced.filter((node) => !isDown(node))))
+      }
+    }
+    return toAsk
   }
 
   #askUnlisted(nodes: readonly NodeId[]): NodeId[] {
