@@ -32,6 +32,16 @@ async function pair(
 }
 
 describe('libp2p', () => {
+  it('leaves no timer that keeps the process alive after a stop', async (t) => {
+    const host = await startHost(t)
+    const { mock } = t.mock.method(globalThis, 'setTimeout')
+    const cleared = t.mock.method(globalThis, 'clearTimeout').mock
+    await host.stop()
+    const timers = mock.calls.map(({ result }) => result!).filter((timer) => timer.hasRef())
+    assert.ok(timers.length > 0)
+    for (const timer of timers) assert.ok(cleared.calls.some((call) => call.arguments[0] === timer))
+  })
+
   it('takes the limit of outbound streams from the handler, and not from newStream', async (t) => {
     const { host, peer, inward } = await pair(t)
     await host.handle(PROTOCOL, () => {})

@@ -191,6 +191,7 @@ export async function createHost(settings: HostSettings): Promise<Host> {
   })
   sendHeartbeats(host, tuning)
   pushProtocols(host)
+  cancelAddressUpdate(host)
   return host
 }
 
@@ -230,6 +231,14 @@ function pushProtocols(host: Host): void {
     if (host.status === 'started' && peer.protocols.join() !== previous?.protocols.join())
       void host.services.push.push()
   })
+}
+
+/** libp2p updates its own addresses a second after a listener has closed. That private timer would keep the process alive after a stop. */
+function cancelAddressUpdate(host: Host): void {
+  const { components } = host as unknown as {
+    components: { addressManager: { _updatePeerStoreAddresses: { stop(): void } } }
+  }
+  host.addEventListener('stop', () => components.addressManager._updatePeerStoreAddresses.stop())
 }
 
 /** The handler of pings echoes all that it gets, and buffers it without limit for a peer that does not read. */
