@@ -74,3 +74,22 @@ for (const isOpenNetwork of [true, false]) {
       )
     })
 }
+
+test('when a hundred nodes join five in a second, and push the homes out of sight, every get finds its object', () => {
+  const options = { placement: 'xor', probationMs, isOpenNetwork: true, limitsCopies: true } as const
+  const simulation = createSimulation({ nodes: 5, options, latencyMs: 40, bytes: false, story: false })
+  const keyOf = (at: number): string => `a ${at % 40}`
+  simulation.advance(1_000)
+  for (let at = 0; at < 40; at++) simulation.answer(simulation.ask(`n${at % 5}`, set(keyOf(at))))
+  const calls = Array.from({ length: 100 }, (_, at) => {
+    simulation.join(`m${at}`, { via: 'n0' })
+    const asked = [`m${at}`, `n${at % 5}`].map((node) => simulation.ask(node, get(keyOf(at))))
+    simulation.advance(10)
+    return asked
+  })
+  const answers = calls.flat().map((call) => simulation.answer(call))
+  assert.deepEqual(
+    answers.filter((one) => !(one.ok && one.op === 'get' && one.replies.length === 1)),
+    []
+  )
+})

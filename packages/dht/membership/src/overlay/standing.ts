@@ -186,14 +186,25 @@ export class Standing {
     return this.#init.isFresh && this.#mayLackCopies && this.isNew(this.#init.self)
   }
 
-  /** Whether this node is late, and has yet to reach so many neighbours that they alone may have acknowledged a write. */
+  /** Whether this node is late, and may have yet to meet all nodes that have acknowledged a write. */
   get isJoining(): boolean {
-    return this.#missesQuorum && this.isLate
+    return this.isLate && this.#hasJustArrived && (this.#missesQuorum || this.#isInCrowd)
+  }
+
+  get #hasJustArrived(): boolean {
+    const now = this.#init.now()
+    return now < (this.#metHomesAt ?? now) + JOINING_MS
   }
 
   get #missesQuorum(): boolean {
-    const { options, now } = this.#init
-    return this.#unmet >= options.quorum.w && now() < (this.#metHomesAt ?? now()) + JOINING_MS
+    return this.#unmet >= this.#init.options.quorum.w && this.#hasJustArrived
+  }
+
+  /** Whether latecomers may hide the former homes. A lookup finds only the k nearest nodes, so this node has to wait until the former homes hand over. */
+  get #isInCrowd(): boolean {
+    const homes = [...this.#since.keys()]
+    const earlier = homes.filter((node) => !this.isLatecomer(node))
+    return homes.length > BUCKET_SIZE && earlier.length < this.#init.options.quorum.n
   }
 
   /** Whether the node became a home after the other. This node cannot tell for those that were there when it came. */
