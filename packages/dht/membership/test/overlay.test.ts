@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { before, describe, it } from 'node:test'
 import { createPrng, Deadlines, memoize } from '@halley/model'
 import { BUCKET_SIZE as K, nearestTo, targetOf } from '../src/overlay/distance.ts'
-import { Lookup, PATHS, WARY_MS } from '../src/overlay/lookup.ts'
+import { LATE_AFTER, Lookup, PATHS, WARY_MS } from '../src/overlay/lookup.ts'
 import { type ClosestOptions, Overlay } from '../src/overlay/overlay.ts'
 import { Roster } from '../src/overlay/roster.ts'
 
@@ -268,6 +268,35 @@ for (const stores of [false, true])
     assert.ok(dials < 10 * K, `${dials} dials`)
   })
 
+for (const size of [8, 150])
+  it(`among ${size} nodes, one that names made-up nodes next to the key delays a first lookup only until they are late`, () => {
+    const network = new Network(size)
+    network.pass(10_000)
+    const dead = keys(4_000, 'dead')
+    for (const [at, key] of keys(6).entries()) {
+      network.odd.clear()
+      network.add(`visitor ${at}`, { stores: false })
+      const liar = network.truth(key).find((id) => id !== 'node 0')!
+      network.odd.set(liar, (position) => nearestTo(position, dead, positionOf, K))
+      const { list, ms, asked } = network.closest(`visitor ${at}`, key, 3)
+      assert.deepEqual(list, network.truth(key, 3))
+      assert.ok(asked.some((id) => dead.includes(id)))
+      assert.ok(ms < LATE_AFTER * OPTIONS.askTimeoutMs + 100, `${ms} ms`)
+    }
+  })
+
+it('a lookup follows the only honest path past dead nodes, although liars have finished the others', () => {
+  // Ids are distances. The honest seed 104 names 1 to 4, of which only the last is alive.
+  const seeds = [101, 102, 103, 104]
+  const init = { seeds, self: -1, distanceOf: (id: number) => id, acquaintanceOf: () => undefined }
+  const lookup = new Lookup({ ...init, width: 1, paths: PATHS, k: K, farProbes: 0 })
+  for (const id of lookup.next()) lookup.answered(id, id === 104 ? [1, 2, 3, 4] : [], true)
+  assert.deepEqual(lookup.next(), [1, 2, 3, 4])
+  for (const id of [1, 2, 3]) lookup.late(id)
+  lookup.next()
+  assert.equal(lookup.isOver, false)
+})
+
 it('a node that omits its neighbours is a liar only if it does so again', () => {
   // Ids are distances. Every node knows all others, except node 1.
   const all = Array.from({ length: K + 1 }, (_, at) => at + 1)
@@ -365,3 +394,14 @@ for (const stores of [true, false])
     network.pass(10_000)
     assert.deepEqual(network.closest('newcomer', 'key', 3).list, network.truth('key', 3))
   })
+
+it('a node whose contact has not answered counts all its neighbours as unmet, until it has met them', () => {
+  const network = new Network(12)
+  network.odd.set('node 0', () => undefined)
+  const { overlay, roster } = network.add('newcomer')
+  network.pass(OPTIONS.lookupTimeoutMs + 100)
+  assert.deepEqual([roster.size, overlay.unmet], [1, K])
+  network.odd.clear()
+  network.pass(30_000)
+  assert.deepEqual([roster.size, overlay.unmet], [12, 0])
+})

@@ -336,9 +336,9 @@ class Libp2pNetwork implements Network {
         bound?.rangeOf(host.getConnections(parsedPeerId(peer))[0]?.remoteAddr.toString() ?? ''),
       table: routingTableOf(dht),
       contact: this.#presence,
-      ask: (peer, key, signal) => {
+      ask: (peer, ...request) => {
         this.#idle.use(peer)
-        return askNearestBy(dht)(peer, key, signal)
+        return askNearestBy(dht)(peer, ...request)
       },
       tuning
     })

@@ -8,6 +8,8 @@
 //   4. If more than two nodes of one address range answer, one attacker may run them all. The paths then continue past them.
 //   5. Liars hide honest nodes by naming only each other. So the lookup ends with probes of the nodes that no nearer node has named: all
 //      among the k nearest, and as many farther ones as `Wariness` says.
+//   6. Once a path has finished, a node of which it has not heard is a rumour: either made up, or hidden by liars. Only asking can tell. So
+//      a path asks its α nearest rumours at once, and gives up all of them if those are late.
 //
 // A lookup that finds nothing new therefore costs one request for each path.
 import type { Millis } from '@halley/model'
@@ -154,10 +156,15 @@ export class Lookup<Id> {
         if (candidate.state === 'asked' || candidate.state === 'late') this.isOver = false
       }
     }
-    this.#dropRumours()
+    this.#dropDiscredited()
     this.isOver = true
+    const finished = this.#paths.reduce((bits, path) => (this.#isFinished(path) ? bits | path.bit : bits), 0)
     const arrived: Path[] = []
     for (const path of this.#paths) {
+      const rumours = this.#rumoursOf(path, finished)
+      const sample = rumours.slice(0, ALPHA)
+      if (!sample.every(({ state }) => state === 'late' || state === 'failed')) pursue(path, sample)
+      else for (const one of rumours.filter(isOpen)) one.state = 'failed'
       const heads = this.#headsOf(path)
       if (heads.length === 0) arrived.push(path)
       pursue(path, heads)
@@ -233,7 +240,7 @@ export class Lookup<Id> {
   }
 
   /** Gives up on the strangers that only discredited nodes have named. */
-  #dropRumours(): void {
+  #dropDiscredited(): void {
     const { isDiscredited, seeds } = this.#init
     if (!isDiscredited || !this.#candidates.some(({ id, named }) => named && isDiscredited(id))) return
     for (const one of [...this.#candidates]) {
@@ -245,6 +252,32 @@ export class Lookup<Id> {
         this.#byId.delete(one.id)
       }
     }
+  }
+
+  /** The candidates that the path is about to ask, or waits for. */
+  #awaitedBy(path: Path): Candidate<Id>[] {
+    const heads = this.#headsOf(path)
+    return heads.length > 0 ? heads : this.#soughtBy(path).filter(isOpen)
+  }
+
+  #isFinished(path: Path): boolean {
+    const isAnswered = this.#candidates.some(({ askedBy, named }) => askedBy === path && named !== undefined)
+    return isAnswered && this.#awaitedBy(path).length === 0
+  }
+
+  /**
+   * The rumours that the path has heard, if one of them delays it. A path that is still on its way meets nodes that only it knows, so those count only after a
+   * setback.
+   * @param finished the bits of the paths that have finished
+   */
+  #rumoursOf(path: Path, finished: number): Candidate<Id>[] {
+    if (finished === 0 || (finished & path.bit) !== 0) return []
+    const { seeds, k } = this.#init
+    const isRumour = ({ id, heardBy }: Candidate<Id>): boolean =>
+      (heardBy & (finished | path.bit)) === path.bit && !seeds.includes(id)
+    const awaited = this.#awaitedBy(path).find(isRumour)
+    const isDelayed = awaited !== undefined && (path.setbacks > 0 || this.#candidates.indexOf(awaited) < k)
+    return isDelayed ? this.#candidates.filter(isRumour) : []
   }
 
   #setBack(id: Id, state: 'late' | 'failed'): void {
@@ -344,6 +377,10 @@ export class Lookup<Id> {
     this.#byId.set(id, candidate)
     return candidate
   }
+}
+
+function isOpen({ state }: Candidate<unknown>): boolean {
+  return state === 'new' || state === 'asked' || state === 'late'
 }
 
 /** Whether the path may ask the candidate, waits for it, or has its answer. */

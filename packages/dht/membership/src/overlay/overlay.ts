@@ -104,8 +104,6 @@ interface Search {
   readonly target: Target
   readonly width: number
   readonly isFull?: boolean
-  /** Each request may take as long as the whole lookup. */
-  readonly isPatient?: boolean
   /** Checked when the search leaves the queue, because an earlier one may have made it unnecessary. */
   readonly isNeeded?: () => boolean
   /** If present, the search follows a single path, makes no region known, and ends as soon as this returns true. */
@@ -177,11 +175,13 @@ export class Overlay {
     })
   }
 
-  /** How many of the k nearest nodes that the last join has heard of have not answered so far. */
+  /** How many of the k nearest nodes that the last join has heard of have not answered so far. If its contacts have not answered, all k count. */
   get unmet(): number {
+    const { heard = [], respondents = [] } = this.#joinLookup ?? {}
+    if (heard.length > 0 && respondents.length === 0) return this.#init.options.k
     const isMet = (id: NodeId): boolean =>
       this.#init.roster.has(id) || this.#outsiders.peek(id)?.is === 'other'
-    return this.#joinLookup?.heard.filter((id) => !isMet(id)).length ?? 0
+    return heard.filter((id) => !isMet(id)).length
   }
 
   /** A node entered the roster. Unless a lookup found it, other new nodes may have joined with it, so its regions become stale. */
@@ -289,7 +289,7 @@ export class Overlay {
     for (const done of callers) done(bits)
   }
 
-  #run({ target, width, isFull, isPatient, until }: Search, done: OnSearched): void {
+  #run({ target, width, isFull, until }: Search, done: OnSearched): void {
     const { roster, options, positionOf, after, now } = this.#init
     const lookup = new Lookup<NodeId>({
       seeds: this.#seedsFor(target.position),
@@ -308,17 +308,13 @@ export class Overlay {
       isDiscredited: target === this.#own ? undefined : (id) => this.#isDiscredited(id),
       farProbes: this.#wariness.farProbes(now())
     })
-    if (target === this.#own && isFull) this.#joinLookup = lookup
-    const timeoutMs = isPatient ? options.lookupTimeoutMs : options.askTimeoutMs
+    if (target === this.#own && (isFull || this.#joinLookup?.respondents.length === 0))
+      this.#joinLookup = lookup
     let isEnded = false
     const end: OnSearched = (bits) => {
       if (isEnded) return
       isEnded = true
       done(bits)
-      // If no node has ever answered, the only contact may be too slow. The lookup is repeated with a long timeout, or this node would never learn of any
-      // other.
-      if (!this.#isAnswered && !isPatient && lookup.heard.length > 0)
-        this.#search({ target: this.#own, width: options.k, isFull: true, isPatient: true })
     }
     const advance = (): void => {
       if (isEnded || this.#isStopped || until?.()) return end()
@@ -326,11 +322,13 @@ export class Overlay {
       this.#wariness.note(lookup, now())
       if (lookup.isOver) return end(until === undefined ? this.#learn(target, lookup) : undefined)
       if (toAsk.length === 0) return
+      // The first contacts may take as long as the whole lookup. If they were too slow, this node would never learn of any other.
+      const isPatient = !this.#isAnswered
       for (const id of toAsk)
         this.#ask(
           id,
           target,
-          timeoutMs,
+          isPatient ? options.lookupTimeoutMs : options.askTimeoutMs,
           () => lookup.namersOf(id),
           (named) => {
             if (named === undefined) lookup.failed(id)
@@ -342,6 +340,11 @@ export class Overlay {
         for (const id of toAsk) lookup.late(id)
         advance()
       })
+      if (isPatient)
+        after(options.askTimeoutMs, () => {
+          if (this.#isAnswered) for (const id of toAsk) lookup.failed(id)
+          advance()
+        })
     }
     after(options.lookupTimeoutMs, () => end())
     advance()
@@ -382,8 +385,8 @@ export class Overlay {
       if (peer === undefined && named === undefined && pauseMs !== undefined)
         after(pauseMs, () => {
           if (this.#isStopped || roster.has(id)) return
-          const isRumour = namers().length > 0 && namers().every((namer) => this.#isDiscredited(namer))
-          if (target === this.#own || !isRumour) this.#ask(id, target, timeoutMs, namers, () => {}, later)
+          const isMadeUp = namers().length > 0 && namers().every((namer) => this.#isDiscredited(namer))
+          if (target === this.#own || !isMadeUp) this.#ask(id, target, timeoutMs, namers, () => {}, later)
         })
       done(named)
     }
