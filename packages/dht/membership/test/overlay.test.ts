@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { before, describe, it } from 'node:test'
 import { createPrng, Deadlines, memoize } from '@halley/model'
 import { BUCKET_SIZE as K, nearestTo, targetOf } from '../src/overlay/distance.ts'
-import { LATE_AFTER, Lookup, PATHS, WARY_MS } from '../src/overlay/lookup.ts'
+import { Lookup, PATHS, WARY_MS } from '../src/overlay/lookup.ts'
 import { type ClosestOptions, Overlay } from '../src/overlay/overlay.ts'
 import { Roster } from '../src/overlay/roster.ts'
 
@@ -269,7 +269,7 @@ for (const stores of [false, true])
   })
 
 for (const size of [8, 150])
-  it(`among ${size} nodes, one that names made-up nodes next to the key delays a first lookup only until they are late`, () => {
+  it(`among ${size} nodes, one that names made-up nodes next to the key delays a first lookup by one timeout`, () => {
     const network = new Network(size)
     network.pass(10_000)
     const dead = keys(4_000, 'dead')
@@ -281,7 +281,7 @@ for (const size of [8, 150])
       const { list, ms, asked } = network.closest(`visitor ${at}`, key, 3)
       assert.deepEqual(list, network.truth(key, 3))
       assert.ok(asked.some((id) => dead.includes(id)))
-      assert.ok(ms < LATE_AFTER * OPTIONS.askTimeoutMs + 100, `${ms} ms`)
+      assert.ok(ms < OPTIONS.askTimeoutMs + 100, `${ms} ms`)
     }
   })
 
@@ -291,8 +291,10 @@ it('a lookup follows the only honest path past dead nodes, although liars have f
   const init = { seeds, self: -1, distanceOf: (id: number) => id, acquaintanceOf: () => undefined }
   const lookup = new Lookup({ ...init, width: 1, paths: PATHS, k: K, farProbes: 0 })
   for (const id of lookup.next()) lookup.answered(id, id === 104 ? [1, 2, 3, 4] : [], true)
-  assert.deepEqual(lookup.next(), [1, 2, 3, 4])
-  for (const id of [1, 2, 3]) lookup.late(id)
+  assert.deepEqual(lookup.next(), [1])
+  lookup.late(1)
+  assert.deepEqual(lookup.next(), [2, 3, 4])
+  for (const id of [1, 2, 3]) lookup.failed(id)
   lookup.next()
   assert.equal(lookup.isOver, false)
 })

@@ -9,7 +9,7 @@
 //   5. Liars hide honest nodes by naming only each other. So the lookup ends with probes of the nodes that no nearer node has named: all
 //      among the k nearest, and as many farther ones as `Wariness` says.
 //   6. Once a path has finished, a node of which it has not heard is a rumour: either made up, or hidden by liars. Only asking can tell. So
-//      a path asks its α nearest rumours at once, and gives up all of them if those are late.
+//      after a setback a path probes its α nearest rumours at once. It gives up all rumours if one of those fails, and the others are late.
 //
 // A lookup that finds nothing new therefore costs one request for each path.
 import type { Millis } from '@halley/model'
@@ -161,10 +161,7 @@ export class Lookup<Id> {
     const finished = this.#paths.reduce((bits, path) => (this.#isFinished(path) ? bits | path.bit : bits), 0)
     const arrived: Path[] = []
     for (const path of this.#paths) {
-      const rumours = this.#rumoursOf(path, finished)
-      const sample = rumours.slice(0, ALPHA)
-      if (!sample.every(({ state }) => state === 'late' || state === 'failed')) pursue(path, sample)
-      else for (const one of rumours.filter(isOpen)) one.state = 'failed'
+      pursue(path, this.#testRumours(path, finished))
       const heads = this.#headsOf(path)
       if (heads.length === 0) arrived.push(path)
       pursue(path, heads)
@@ -266,18 +263,21 @@ export class Lookup<Id> {
   }
 
   /**
-   * The rumours that the path has heard, if one of them delays it. A path that is still on its way meets nodes that only it knows, so those count only after a
-   * setback.
+   * If a rumour delays the path, returns the rumours to probe, or gives them all up.
    * @param finished the bits of the paths that have finished
    */
-  #rumoursOf(path: Path, finished: number): Candidate<Id>[] {
-    if (finished === 0 || (finished & path.bit) !== 0) return []
-    const { seeds, k } = this.#init
+  #testRumours(path: Path, finished: number): Candidate<Id>[] {
+    if (path.setbacks === 0 || finished === 0) return []
     const isRumour = ({ id, heardBy }: Candidate<Id>): boolean =>
-      (heardBy & (finished | path.bit)) === path.bit && !seeds.includes(id)
-    const awaited = this.#awaitedBy(path).find(isRumour)
-    const isDelayed = awaited !== undefined && (path.setbacks > 0 || this.#candidates.indexOf(awaited) < k)
-    return isDelayed ? this.#candidates.filter(isRumour) : []
+      (heardBy & path.bit) !== 0 && (heardBy & finished) === 0 && !this.#init.seeds.includes(id)
+    if (!this.#awaitedBy(path).some(isRumour)) return []
+    const rumours = this.#candidates.filter(isRumour)
+    const sample = rumours.slice(0, ALPHA)
+    const states = sample.map(({ state }) => state)
+    if (states.includes('failed') && states.every((state) => state === 'late' || state === 'failed'))
+      for (const one of rumours.filter(isOpen)) one.state = 'failed'
+    for (const one of sample) if (one.state === 'new') one.isProbed = true
+    return sample
   }
 
   #setBack(id: Id, state: 'late' | 'failed'): void {
