@@ -159,6 +159,25 @@ describe('a cluster', () => {
       await refused('cluster', await start([], { ...GROUPS, kept: other }, { bootstrap: listen }), founder)
     })
 
+  for (const claims of [{ foundedAt: 1 }, { abandoned: 'own' }])
+    it(`gives up its Raft groups for two strangers that claim ${Object.keys(claims)}, but not for one`, async () => {
+      const listen = [`/ip4/127.0.0.1/tcp/${await freePort()}`]
+      const founder = await start([], GROUPS, { listen })
+      const [a, b] = [await start([founder], GROUPS), await start([founder], GROUPS)]
+      await connected(founder, a, b)
+      const said = 'abandoned' in claims ? { abandoned: idOf(founder) as string } : claims
+      const kept = { id: 'other', former: [], isShared: true, metAt: listen, ...said }
+      const stranger = await start(
+        [],
+        { ...GROUPS, kept },
+        { bootstrap: [...listen, ...a.network.addresses()] }
+      )
+      await refused('cluster', stranger, founder)
+      await refused('cluster', stranger, a)
+      await start([], { ...GROUPS, kept }, { bootstrap: listen })
+      await until(() => [founder, a, b].every((node) => idOf(node) === 'other'), 'all to yield')
+    })
+
   it('does not become young again by adopting the id of a peer', async () => {
     const own = await start([], { kept: { id: 'own', former: [], isShared: true, foundedAt: 1 } })
     const other = await start([own], {

@@ -62,7 +62,8 @@ test('the new cluster sets its groups aside and rejoins, and warns until their f
   }
   const watched = watch()
   await until(() => seen.includes('young'), 'the watch to begin')
-  await nodes.start('bc', joining)
+  // Together, because the word of one old node is not enough.
+  await Promise.all([nodes.start('b', joining), nodes.start('c', joining)])
   await assertRejoined(nodes)
   await until(() => seen.at(-1) === 'old', 'the watch to follow')
   watching.abort()
@@ -78,14 +79,14 @@ test('it also rejoins if its first node stops in the middle, and the others were
   await using nodes = new Nodes()
   const { first, joining } = await twoClusters(nodes)
   await nodes.stop()
-  await nodes.start('b', joining)
+  await nodes.start('bc', joining)
   const copied = Promise.withResolvers<void>()
   const log = ({ event }: { event: string }) => void (event === 'groups-set-aside' && copied.resolve())
   await nodes.start('d', { ...first, log })
   await copied.promise
   await nodes.stop('d')
   await nodes.start('d', first)
-  await nodes.start('cef', joining)
+  await nodes.start('ef', joining)
   await assertRejoined(nodes)
   assert.ok((await nodes.at('d').health()).warnings.some((text) => text.includes('set-aside')))
 })

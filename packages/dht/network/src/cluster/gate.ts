@@ -43,6 +43,7 @@ import {
 } from '../protocol.ts'
 import { Exchange } from './exchange.ts'
 import {
+  asksToYield,
   type ClusterOptions,
   compareGreetings,
   explainMismatch,
@@ -135,6 +136,8 @@ export class Gate {
   readonly #mismatches = new Map<string, ClusterClash & { readonly at: number }>()
   /** The peers that were found at bootstrap addresses, by address. */
   readonly #bootstrapPeers = new Map<string, NodeId>()
+  /** The refused peers that have asked this node to yield to their cluster (greeting.ts). */
+  readonly #claimants = new Set<NodeId>()
   #stored: StoredCluster
   /** The bootstrap addresses at which this node has met its cluster. They are saved with `#stored`, but held apart: a change of that restarts handshakes. */
   #metAt: readonly string[]
@@ -450,7 +453,7 @@ export class Gate {
       isFree: (isShared ? isFollowing : isJoining) || (isRedialled && isFounder === true && !hasGroups?.()),
       ...(isFounder ? { isReclaimable: true } : {}),
       ...(hasGroups?.() ? { hasGroups: true } : {}),
-      ...(isYoung(this.#stored, wallMs()) ? { isYoung: true } : {}),
+      ...(this.#mayYieldTo(remotePeer.toString()) ? { mayYield: true } : {}),
       ...(foundedAt === undefined ? {} : { foundedAt }),
       ...(abandoned === undefined ? {} : { abandoned }),
       ...(isEmpty() ? { isEmpty: true } : {}),
@@ -465,6 +468,20 @@ export class Gate {
       ...this.#role.claimFor(remotePeer.toString()),
       nonce: randomBytes(16).toString('hex')
     }
+  }
+
+  /**
+   * Whether this node would give up its Raft groups if the peer asked for that. No single stranger may have that power. So the peer must know the secret,
+   * or be a bootstrap node, or as many peers must have asked as this node knows other nodes.
+   */
+  #mayYieldTo(peer: NodeId): boolean {
+    if (!isYoung(this.#stored, wallMs())) return false
+    if (this.#keys.length > 0 && this.#options.secretOptional !== true) return true
+    if (this.#addressesOf(peer).length > 0) return true
+    const others = new Set(this.#options.known)
+    for (const [{ remotePeer }, { isParticipant }] of this.#connections())
+      if (isParticipant) others.add(remotePeer.toString())
+    return this.#claimants.size + (this.#claimants.has(peer) ? 0 : 1) >= others.size
   }
 
   /** Resolves to whether the peer knows a secret that this node knows, too. */
@@ -504,6 +521,9 @@ export class Gate {
       explainMismatch(clash, own, other, nameOf(connection))
     )
     if (own.isFree || isSameCluster(own, other)) this.#noteRefusal(connection, mismatch)
+    // The set stops growing once it is large enough, because the next claimant is then admitted.
+    if (clash === 'cluster' && isYoung(this.#stored, wallMs()) && asksToYield(other, own))
+      this.#claimants.add(mismatch.peer)
     this.#disconnect(connection, side)
   }
 

@@ -13,7 +13,8 @@
 // A node is also refused if its name, placement or secret does not match.
 //
 // Two sets of Raft groups cannot be merged. So if the founder and the other node both have groups, the founder's cluster "yields": each of its nodes sets
-// its groups aside when it adopts the id. A peer can claim anything, so a cluster yields only in its first hour, and only to an older one.
+// its groups aside when it adopts the id. A peer can claim anything, so a cluster yields only in its first hour, only to an older one, and not on one stranger's word
+// (gate.ts).
 import type { QuorumSettings } from '@halley/model'
 
 /** The id of a cluster that began with Halley's first release, whose nodes have none. Only a name tells such clusters apart. */
@@ -89,8 +90,8 @@ export interface Greeting {
   readonly reclaims?: true
   /** Whether the node knows of Raft groups. Two sets of them cannot be merged. */
   readonly hasGroups?: true
-  /** Whether the node's cluster is young enough to yield. */
-  readonly isYoung?: true
+  /** Whether the node would yield if this peer asked for that. */
+  readonly mayYield?: true
   /** These two are as in `StoredCluster`. */
   readonly foundedAt?: number
   readonly abandoned?: string
@@ -179,9 +180,14 @@ function isReclaimed(node: Greeting, peer: Greeting): boolean {
   return node.isReclaimable === true && peer.reclaims === true
 }
 
-/** Whether the node gives up its Raft groups to join the peer: as a founder that is reclaimed, or because the peer has yielded before it. */
+/** Whether the node gives up its Raft groups to join the peer. */
 export function yieldsTo(node: Greeting, peer: Greeting): boolean {
-  if (!node.isYoung || node.id === undefined) return false
+  return node.mayYield === true && asksToYield(peer, node)
+}
+
+/** Whether the peer reclaims the node as a founder although both have groups, or has itself yielded and left the node's cluster. */
+export function asksToYield(peer: Greeting, node: Greeting): boolean {
+  if (node.id === undefined) return false
   if (peer.abandoned === node.id) return true
   const isPeerOlder = (peer.foundedAt ?? 0) < (node.foundedAt ?? 0)
   return isReclaimed(node, peer) && isPeerOlder && node.hasGroups === true && peer.hasGroups === true
@@ -227,7 +233,7 @@ export function explainMismatch(
     case 'cluster':
       if (isOffshoot(own, other) || isOffshoot(other, own))
         return explained(
-          `${refused}: the first node of a cluster has lost its folder and founded another, and both have ordered objects. They merge only in the new one's first hour`,
+          `${refused}: the first node of a cluster has lost its folder and founded another, and both have ordered objects. They merge only in the new one's first hour, and if the old one is about as large`,
           'Export what the new cluster has, start its nodes on empty data folders with --bootstrap and a node of the old one, and import it'
         )
       return explained(
@@ -311,7 +317,7 @@ export function readGreeting(text: string): Greeting {
     ...(parsed.isReclaimable === true ? { isReclaimable: true } : {}),
     ...(parsed.reclaims === true ? { reclaims: true } : {}),
     ...(parsed.hasGroups === true ? { hasGroups: true } : {}),
-    ...(parsed.isYoung === true ? { isYoung: true } : {}),
+    ...(parsed.mayYield === true ? { mayYield: true } : {}),
     ...(Number.isSafeInteger(foundedAt) ? { foundedAt: foundedAt as number } : {}),
     ...(abandoned === undefined ? {} : { abandoned }),
     ...(parsed.isEmpty === true ? { isEmpty: true } : {}),
