@@ -20,6 +20,8 @@ const USES_HALLEY = /\bhalley-dht\/object\b|\bcomet\./
 const USES_COMET = /\bcomet\b/
 const CLASS = /^\s*(export\s+(?:default\s+)?)?(?:abstract\s+)?class\b/m
 const DEFAULT_EXPORT = /^\s*export\s+default\b|\bas\s+default\b/m
+/** A default export that is plainly neither a class to deploy nor a workflow. */
+const OTHER_DEFAULT = /^\s*export\s+default\s+(?:abstract\b|\{|function\b|new\b)/m
 const ASYNC_FUNCTION =
   /^\s*(?:export\s+(?:default\s+)?)?(?:async\s+function\b|const\s+\w+\s*=\s*async\b)|^\s*export\s+default\s+async\b/m
 /** A class of a page, such as a component or a custom element. */
@@ -47,16 +49,21 @@ export async function leftOutOf(folder: string, deployed: readonly string[]): Pr
   })
 }
 
-/** Why the deploy leaves a file out. Undefined unless it looks like a class or a workflow. @param isLibrary another file imports more than its types */
+/**
+ * Why the deploy leaves a file out. Undefined unless it looks like a class or a workflow.
+ * @param isInPlace the deploy searches the file's folder
+ * @param isLibrary another file imports more than its types
+ */
 function reasonOf(file: string, text: string, isInPlace: boolean, isLibrary: boolean): string | undefined {
   const [usesHalley, hasClass] = [USES_HALLEY.test(text), CLASS.exec(text)]
   const hasWorkflow = USES_COMET.test(text) && ASYNC_FUNCTION.test(text)
   if (OF_A_PAGE.test(text) || !(hasClass || hasWorkflow)) return undefined
   if (!DEFAULT_EXPORT.test(text)) {
-    const isMeant = !isLibrary && (usesHalley || (isInPlace && hasClass?.[1] !== undefined))
+    const exportsClass = hasClass?.[1] !== undefined
+    const isMeant = !isLibrary && (usesHalley || (isInPlace && exportsClass))
     return isMeant ? 'it has no "export default"' : undefined
   }
-  if (/^\s*export\s+default\s+(?:abstract\b|\{|function\b|new\b)/m.test(text)) return undefined
+  if (OTHER_DEFAULT.test(text)) return undefined
   if (isLibrary && !usesHalley) return undefined
   if (!SCRIPT.test(basename(file))) return 'only .ts, .js, .mts and .mjs files are looked for'
   return isInPlace

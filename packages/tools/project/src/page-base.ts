@@ -41,13 +41,8 @@ function serves(path: string, has: HasFile): boolean {
 /** The scripts and styles that the HTML loads, and that the page lacks if it is served at `base`. If the page has a 404.html, links to pages count too. */
 export function missingLinks(html: string, base: string, has: HasFile): string[] {
   const tags = has('404.html') ? /<(?:a|base|link|script)\b[^<>]*>/gi : /<(?:base|link|script)\b[^<>]*>/gi
-  const links = linksIn(
-    html
-      .replace(/<!--.*?(?:-->|$)/gs, '')
-      .match(tags)
-      ?.join('') ?? '',
-    base
-  )
+  const uncommented = html.replace(/<!--.*?(?:-->|$)/gs, '')
+  const links = linksIn(uncommented.match(tags)?.join('') ?? '', base)
   return links.filter(
     (path) =>
       (isCode(path) || has('404.html')) &&

@@ -46,9 +46,9 @@ export interface ApiRequest {
   readonly update?: boolean
   /** Sent as JSON. */
   readonly body?: unknown
-  /** Milliseconds to wait for the answer beyond the usual time, for a get that waits for a later reply. */
+  /** Milliseconds to wait for the answer beyond ANSWER_MS, for a get that waits for a later reply. */
   readonly extraMs?: number
-  /** Milliseconds of silence after which the request fails, in place of the usual time. */
+  /** Milliseconds of silence after which the request fails, in place of ANSWER_MS. */
   readonly silenceMs?: number
   /** For a watch: the interval at which the node is to send heartbeats, in milliseconds. */
   readonly heartbeatMs?: number
@@ -241,6 +241,7 @@ const CHECKS_OWNER = /^\/v1\/(?:classes|releases|import)\b/
 /** The requests that run a handler of an always-writable object. */
 const ALWAYS_WRITABLE = /^\/v1\/objects\/[^/?]+(?:\/code)?(?:\?|$)/
 
+/** The paths whose requests may run handlers, and so carry the user: objects, methods, queries and workflows. */
 const RUNS_HANDLERS =
   /^\/v1\/(?:(?:objects|ordered)\/[^/?]+(?:\/code|\/watch)?|classes(?:\/[^/?]+){3}|queries(?:\/[^/?]+){2}|workflows(?:\/[^/?]+){2,4})(?:\?|$)/
 
@@ -398,12 +399,12 @@ function unreachable(node: string, apiRequest: ApiRequest, error: unknown): CliE
   if (code !== undefined && /SELF_SIGNED|UNABLE_TO_(?:VERIFY|GET_ISSUER)/.test(code))
     why = 'its certificate is unknown here; --ca FILE or NODE_EXTRA_CA_CERTS=FILE makes it known'
   // The HTTP parser's errors mean that something has answered.
-  const hasLeft = BROKEN_OFF.has(code) || code?.startsWith('HPE_')
-  if (hasLeft) why += doubtOf(apiRequest)
+  const mayHaveArrived = BROKEN_OFF.has(code) || code?.startsWith('HPE_')
+  if (mayHaveArrived) why += doubtOf(apiRequest)
   return new CliError(
     'NODE_UNREACHABLE',
     `no node answers at ${node}: ${why}`,
-    { node, ...(hasLeft && outcomeOf(apiRequest)) },
+    { node, ...(mayHaveArrived && outcomeOf(apiRequest)) },
     error
   )
 }

@@ -1,9 +1,9 @@
 // Lets a command use all nodes of its settings file. Its requests go to one node until that fails, and then to the next.
 //
 // 1. A node is probed before it gets its first request, so no write is sent to a node that is paused already.
-// 2. A failed request is sent to the next node only if it is idempotent, or cannot have run. A request with an id (`attempt`) that may have run is retried by
-// its sender (objects.ts). Any other fails, and its error says that the outcome is unknown. 3. While a request that can be repeated waits, its node is probed
-// again, so a pause costs seconds instead of the request's timeout.
+// 2. A failed request is sent to the next node only if it is idempotent, or cannot have run. A request with an id (`attempt`) that may
+//    have run is retried by its sender (objects.ts). Any other fails, and its error says that the outcome is unknown.
+// 3. While a request that can be repeated waits, its node is probed again, so a pause costs seconds instead of the request's timeout.
 import { setTimeout } from 'node:timers/promises'
 import { effectOf, retryOf } from '@halley/model/retries'
 import { CliError } from '../errors.ts'
@@ -34,23 +34,24 @@ class Failover implements NodeChoice {
       let node: string | undefined
       try {
         node = await chosen
-        return await this.#watched(at(target, node), apiRequest, send)
+        return await this.#sendWhileAlive(at(target, node), apiRequest, send)
       } catch (error) {
         if (!mayBeLocal(error)) throw error
         // If several requests fail together, only the first one moves on to the next node.
-        if (this.#chosen === chosen) this.#leave(node)
+        if (this.#chosen === chosen) this.#moveOnFrom(node)
         if (node === undefined || left === 1 || !mayResend(apiRequest, error)) throw error
       }
     }
   }
 
-  #leave(node: string | undefined): void {
+  /** @param node undefined if no node has answered its probe */
+  #moveOnFrom(node: string | undefined): void {
     this.#chosen = undefined
     const next = node === undefined ? 0 : this.nodes.indexOf(node) + 1
     this.nodes = [...this.nodes.slice(next), ...this.nodes.slice(0, next)]
   }
 
-  async #watched<T>(target: Target, apiRequest: ApiRequest, send: Send<T>): Promise<T> {
+  async #sendWhileAlive<T>(target: Target, apiRequest: ApiRequest, send: Send<T>): Promise<T> {
     if (!isIdempotent(apiRequest) && apiRequest.attempt === undefined) return send(target, apiRequest)
     const abandon = new AbortController()
     const recheck = async (): Promise<void> => {

@@ -160,8 +160,9 @@ export function proxiesArgument(text: string, before: readonly string[] | undefi
   const proxies = collectValues(text, before)
   for (const proxy of proxies) {
     const [address = '', bits = '0', ...rest] = proxy.split('/')
-    const max = { 0: -1, 4: 32, 6: 128 }[isIP(address)] as number
-    if (rest.length > 0 || !/^\d{1,3}$/.test(bits) || Number(bits) > max)
+    const family = isIP(address)
+    const isPrefix = /^\d{1,3}$/.test(bits) && Number(bits) <= (family === 4 ? 32 : 128)
+    if (family === 0 || !isPrefix || rest.length > 0)
       throw new InvalidArgumentError('Write an address, or a range such as 10.0.0.0/8 or fd00::/8.')
   }
   return proxies

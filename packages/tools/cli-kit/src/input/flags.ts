@@ -78,6 +78,7 @@ function flagOf(row: OptionRow, table: OptionTable, unset = row.default): Option
       return flag(row.text, `1ms to ${asTyped(TTL_MS)}`, asTyped(Number(unset))).argParser(millisArgument)
     case 'number': {
       const [min, max] = row.range
+      // A range that begins at 0 describes a limit that can be switched off. On the command line, that 0 is written `off`.
       if (min > 0)
         return flag(row.text, `${min} to ${max}`).argParser((text) => integerArgument(text, min, max))
       return flag(row.text, `1 to ${max}, or off`).argParser((text) =>

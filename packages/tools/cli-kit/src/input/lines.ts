@@ -11,12 +11,13 @@ export async function* linesOf(
   source: AsyncIterable<Uint8Array>,
   { isLenient = false } = {}
 ): AsyncGenerator<string> {
-  const parts: string[] = []
+  let parts: string[] = []
   for await (const text of textOf(source, !isLenient)) {
     const [first = '', ...others] = text.split('\n')
     parts.push(first)
     for (const next of others) {
-      const line = parts.splice(0, parts.length, next).join('')
+      const line = parts.join('')
+      parts = [next]
       yield line.endsWith('\r') ? line.slice(0, -1) : line
     }
   }

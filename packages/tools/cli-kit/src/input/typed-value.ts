@@ -49,7 +49,7 @@ function isExact(written: string): boolean {
 const TOKEN =
   /(["'`])(?:(?!\1)[^\\]|\\.)*\1|\bnew (?:Date|Map|Set)\((?:\s*\))?|\)|-?\d+n\b|\.?\d(?:[eE][-+]|[\w.])*|(?<![\p{ID_Continue}$])[\p{ID_Start}$_][\p{ID_Continue}$]*(?=\s*:)|(?<![[{,]\s*),(?=\s*[\]}])/gsu
 
-/** Anything that is not a literal is left unchanged, and is then refused as JSON. */
+/** `{a: new Set([5n])}` becomes `{"a": {"$object":["Set",[{"$bigint":"5"}]]}}`. Anything that is no literal stays, and is then refused as JSON. */
 function asJson(text: string): string {
   return text.replace(TOKEN, (token: string, quote: string | undefined, at: number) => {
     if (quote !== undefined) return stringAsJson(token)
@@ -57,19 +57,15 @@ function asJson(text: string): string {
     if (token === ')') return ']}'
     if (token.startsWith('new '))
       return `{"$object":["${/\w+(?=\()/.exec(token)}",${token.endsWith(')') ? '[]]}' : ''}`
-    if (
-      text
-        .slice(at + token.length)
-        .trimStart()
-        .startsWith(':')
-    )
-      return `"${token}"`
+    const isName = /^\s*:/.test(text.slice(at + token.length))
+    if (isName) return `"${token}"`
     if (/^-?(?:0|[1-9]\d*)n$/.test(token)) return `{"$bigint":"${token.slice(0, -1)}"}`
     if (/^0(?:x[\da-f]+|o[0-7]+|b[01]+)$/i.test(token)) return String(BigInt(token))
     return token.replace(/(?<=\d)_(?=\d)/g, '').replace(/^\./, '0.')
   })
 }
 
+/** Rewrites what JSON lacks in a string: other quotes, `\x41`, `\u{41}`, raw tabs and line ends. A template with `${` stays, to be refused. */
 function stringAsJson(literal: string): string {
   if (literal.startsWith('`') && literal.includes('${')) return literal
   const inner = literal

@@ -34,6 +34,7 @@ export function parseSettings(text: string, file: string): Setting[] {
     if (node?.type === 'NullLiteral') return null
     if (node?.type === 'UnaryExpression' && node.operator === '-' && node.argument.type === 'NumericLiteral')
       return -node.argument.value
+    // No setting takes an object, so its content is not read. The flag's parser refuses it.
     if (node?.type === 'ObjectExpression') return {}
     if (node?.type === 'ArrayExpression') return node.elements.map((one) => literal(one as Node, line))
     throw invalid(line, 'a value is text in double quotes, a number, true, false, or a list')

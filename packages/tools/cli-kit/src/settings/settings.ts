@@ -85,11 +85,12 @@ function parsedBy(flag: Option, value: unknown, folder: string): unknown {
   return items.map((item) => parse(undefined, item))
 }
 
+/** Commander does not know which flags may be repeated, so the wording of their help texts decides. */
 function isRepeatable({ description }: Option): boolean {
   return /; repeatable|; may be given once for/.test(description)
 }
 
-/** The value, with a path in it resolved against the folder of the file. */
+/** The value, with a path in it resolved against the folder of the file. The flag's placeholder, such as `<file>`, says whether it takes a path. */
 function located({ flags }: Option, text: string, folder: string): string {
   if (flags.endsWith('<token>') && text.startsWith('@')) return `@${pathOf(text.slice(1), folder)}`
   const isPath = /<(?:file|folder)>$/.test(flags)

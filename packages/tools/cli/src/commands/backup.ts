@@ -2,7 +2,7 @@
 // id. Until every named node is copied, FOLDER also holds a marker file, which makes `halley restore` refuse it.
 //
 // The copies are from different moments. So the groups of ordered objects keep a consistent snapshot in their databases meanwhile. The code
-// calls that snapshot a cut, and its id is in the file CUT.
+// calls that snapshot a cut, and its id is in the file CUT. The file NEEDED says how many copies a restore needs.
 import { existsSync } from 'node:fs'
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -56,6 +56,7 @@ class Backup {
   readonly #terminal: Terminal
   readonly #copied = new Set<string>()
   readonly #connected = new Set<string>()
+  /** The cluster's N. */
   #n = 1
   /** Undefined until the first copy begins; null if there is no consistent snapshot. */
   #cut: HeldCut | null | undefined
@@ -82,7 +83,8 @@ class Backup {
       }
     }
     if (failures.size > 0) this.#cut?.leave()
-    else if ((await this.#cut?.end()) === false) this.#warn('its consistent snapshot has ended too early')
+    else if ((await this.#cut?.end()) === false)
+      this.#warnOfNoCut('its consistent snapshot has ended too early')
     const isUntouched = this.#copied.size === 0 && !wasMarked
     if ((failures.size === 0 || isUntouched) && existsSync(marker)) await rm(marker)
     const [failure] = failures.values()
@@ -114,17 +116,17 @@ class Backup {
       if ((groups as GroupView[]).length === 0) return null
       const earlier = this.#options.resume ? await readCut(this.#folder) : undefined
       const cut = await HeldCut.take(once, 'backup', earlier)
-      if (cut === undefined) this.#warn('some nodes are below protocol level 19')
+      if (cut === undefined) this.#warnOfNoCut('some nodes are below protocol level 19')
       else await writeFile(join(this.#folder, CUT_FILE), `${cut.id}\n`, { mode: 0o600, flush: true })
       return cut ?? null
     } catch (error) {
       // A node without the route has no ordered objects.
-      if ((error as CliError).code !== 'ROUTE_UNKNOWN') this.#warn((error as Error).message)
+      if ((error as CliError).code !== 'ROUTE_UNKNOWN') this.#warnOfNoCut((error as Error).message)
       return null
     }
   }
 
-  #warn(reason: string): void {
+  #warnOfNoCut(reason: string): void {
     this.#say(
       `this backup may not have the ordered objects as of one moment, so a restore may lose or repeat messages: ${reason}`
     )

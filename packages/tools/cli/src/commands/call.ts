@@ -63,6 +63,7 @@ export function addCall(program: Command, terminal: Terminal): void {
       if (each !== undefined) {
         if (options.progress === undefined && (await isStream(each)))
           command.error('error: a load from a pipe needs --progress, so that it can be continued')
+        // Fields are blanked, not left out, so that an error has the right number of its argument.
         const constants = methodArguments(
           command,
           typed.map((text) => (fieldOf(text) ? '' : text))

@@ -1,7 +1,6 @@
 // halley cancel KEY [ID]: gives up messages and webhooks that wait in the outbox of an ordered object.
 
-import type { Terminal } from '@halley/cli-kit'
-import { ask, example, keyArgument, type NodeOptions, plural, withNode } from '@halley/cli-kit'
+import { ask, example, keyArgument, type NodeOptions, plural, type Terminal, withNode } from '@halley/cli-kit'
 import type { Command } from 'commander'
 
 interface CancelCommand extends NodeOptions {

@@ -246,7 +246,9 @@ async function finalStatusOf(options: NodeOptions, name: string, terminal: Termi
     if (isStuck(view) || (view.state !== 'upgrading' && !(await isBuilding(retries, view)))) {
       // The sweep of a node of 0.3.0 does not wait for migrations, so only the status can tell.
       const status = await statusOf(options, name)
-      if (status.migrating === undefined ? !isStuck(view) : isStuck(status)) return status
+      // If stuck migrations have just ended, the sweep may have more to do.
+      const isFinal = status.migrating === undefined ? !isStuck(view) : isStuck(status)
+      if (isFinal) return status
       view = status
     }
     const news = JSON.stringify([view.stalled, view.migrating])

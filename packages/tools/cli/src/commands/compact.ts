@@ -1,7 +1,6 @@
 // halley compact: makes a running node release the disk space of deleted objects.
 
-import type { Terminal } from '@halley/cli-kit'
-import { ask, example, firstNode, grouped, type NodeOptions, withNode } from '@halley/cli-kit'
+import { ask, example, firstNode, grouped, type NodeOptions, type Terminal, withNode } from '@halley/cli-kit'
 import type { Command } from 'commander'
 import type { Compacted } from 'halley'
 

@@ -117,6 +117,7 @@ export function addDeploy(program: Command, terminal: Terminal): void {
       if (file === undefined) return deployFiles(command, [first], options, terminal)
       if (more.length > 0) return deployFiles(command, [first, file, ...more], options, terminal)
       const code = await readCode(file)
+      // Two arguments are two classes if both name scripts and the second is a class. Otherwise they are KEY FILE.
       if (SCRIPT.test(first) && first !== file && classNameOf(code) !== undefined)
         return deployFiles(command, [first, file], options, terminal)
       refuseFileAsKey(command, first, file)
@@ -189,17 +190,14 @@ async function deployProject(
   }
   if (page !== undefined) await upload(options, page, terminal)
   // New classes go first: nothing calls them yet, while the new version of another class may need them at once.
-  const ordered = plans.toSorted((a, b) => Number(b.change === 'new') - Number(a.change === 'new'))
-  const changed = ordered.filter(({ change }) => change !== 'unchanged')
+  const newFirst = plans.toSorted((a, b) => Number(b.change === 'new') - Number(a.change === 'new'))
+  const changed = newFirst.filter(({ change }) => change !== 'unchanged')
   const deployed = await undoably(changed, options, terminal, () => apply(changed, classes, options.percent))
-  const release =
+  const names = plans.map(({ name }) => name)
+  // A canary is recorded only as the successor of a release.
+  const isRecorded =
     releases && (isWhole || releases.length > 0) && (await mayChange(options, ownerOf(releases)))
-      ? await addRelease(
-          options,
-          plans.map(({ name }) => name),
-          page
-        )
-      : undefined
+  const release = isRecorded ? await addRelease(options, names, page) : undefined
   const unchanged = plans.filter(({ change }) => change === 'unchanged').map(({ name }) => name)
   if (options.json) {
     const views = await Promise.all(deployed.map(({ view }) => withStall(options, view)))
@@ -244,11 +242,8 @@ async function deployFiles(
   )
   // This deploy is recorded as a release too. Otherwise `halley rollback` would also take back the deploy before it.
   const releases = await releasesAt(options)
-  if (releases?.length && (await mayChange(options, ownerOf(releases))))
-    await addRelease(
-      options,
-      compiled.map(({ name }) => name)
-    )
+  const names = compiled.map(({ name }) => name)
+  if (releases?.length && (await mayChange(options, ownerOf(releases)))) await addRelease(options, names)
   await report(deployed, options, terminal)
   notePauses(deployed, options, terminal)
 }

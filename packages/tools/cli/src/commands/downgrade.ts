@@ -1,7 +1,6 @@
 // halley downgrade FOLDER: prepares the data folder of a stopped node for an earlier version.
 
-import type { Terminal } from '@halley/cli-kit'
-import { CliError, example, grouped, plural, printableLine } from '@halley/cli-kit'
+import { CliError, example, grouped, plural, printableLine, type Terminal } from '@halley/cli-kit'
 import type { Command } from 'commander'
 import type { Oversized } from 'halley'
 import { hasDatabase } from './backup.ts'

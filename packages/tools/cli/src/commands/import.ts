@@ -1,8 +1,7 @@
 // halley import FILE [KEYS]: restores all objects of an export, or those with the given keys. A regular file is checked first, so that nothing
 // is written if it has an error. A pipe is imported as it arrives, and an error ends the import there.
 
-import type { Terminal } from '@halley/cli-kit'
-import { example, isStream, keysArgument, printable, Retries } from '@halley/cli-kit'
+import { example, isStream, keysArgument, printable, Retries, type Terminal } from '@halley/cli-kit'
 import {
   Contents,
   checkImport,

@@ -4,8 +4,7 @@
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { basename, dirname, join, relative, resolve, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import type { Terminal } from '@halley/cli-kit'
-import { CliError, columns, example, OWNER_FILE, quoted, withJson } from '@halley/cli-kit'
+import { CliError, columns, example, OWNER_FILE, quoted, type Terminal, withJson } from '@halley/cli-kit'
 import { type Command, InvalidArgumentError } from 'commander'
 import { halleyFor, install, isInstalled } from './init-dependencies.ts'
 

@@ -183,6 +183,7 @@ export function sessionsOf(seen: readonly Observations[]): Session[] {
   const all = seen.flatMap(({ periods, everyMs, inSight = (nodes) => nodes }) => {
     const latest = Math.max(...Object.values(periods).flat(2))
     const entries = Object.entries(periods)
+    // A node has left if a later probe missed it, although the nodes that were up then cannot have hidden it.
     const hasLeft = (node: string, last: number): boolean => {
       const missedBy = last + SLACK * everyMs
       const others = entries.filter(([, its]) => its.some(([from, to]) => from <= missedBy && to > last))
@@ -196,6 +197,7 @@ export function sessionsOf(seen: readonly Observations[]): Session[] {
   const began = all[0]?.first ?? 0
   return [...Map.groupBy(all, ({ node }) => node).values()]
     .flatMap((periods) => {
+      // The periods in which different objects saw one node are joined, unless the node left between them.
       const joined: typeof periods = []
       for (const period of periods) {
         const before = joined.at(-1)

@@ -92,21 +92,13 @@ function addList(lab: Command, terminal: Terminal): void {
             `error: there is no experiment ${name}; there are ${all.map((one) => one.name).join(', ')}`
           )
         terminal.out((await readText(found.file)).trimEnd())
-      } else if (json === true)
-        terminal.out(
-          JSON.stringify(
-            all.map(({ name, seconds, experiment: { title, source }, published }) => ({
-              name,
-              title,
-              source,
-              seconds,
-              published
-            }))
-          )
-        )
-      else terminal.out(all.map(showListed).join('\n'))
+      } else terminal.out(json ? JSON.stringify(all.map(listedAsJson)) : all.map(showListed).join('\n'))
     })
   example(withJson(command), 'halley lab list', 'halley lab list rfm19.1 > experiment.yaml')
+}
+
+function listedAsJson({ name, seconds, experiment: { title, source }, published }: Lab.Listed): object {
+  return { name, title, source, seconds, published }
 }
 
 function showListed({ name, seconds, experiment: { title, source }, published }: Lab.Listed): string {
@@ -201,14 +193,8 @@ async function runLab(
 
 /** The path of a file, or else of the bundled experiment with this name. */
 async function findFile(command: Command, lab: typeof Lab, typed: string): Promise<string> {
-  if (
-    await stat(typed).then(
-      (found) => found.isFile(),
-      () => false
-    )
-  )
-    return typed
-  if (await isStream(typed)) return typed
+  const entry = await stat(typed).catch(() => undefined)
+  if (entry?.isFile() || (await isStream(typed))) return typed
   const all = await lab.listExperiments()
   const found = all.find(({ name }) => name === typed.toLowerCase())
   if (found !== undefined) return found.file
@@ -328,27 +314,11 @@ function showJson(
       settings,
       runs: results.map(({ seed, metrics }) => ({ seed, metrics }))
     })),
-    expectations: verdicts.map(
-      ({
-        expectation: { metric, text, isPublished, missed },
-        variant,
-        found,
-        outcome,
-        isMet,
-        seedsNeeded
-      }) => ({
-        metric,
-        variant,
-        expected: text,
-        found,
-        interval: found?.within === undefined ? undefined : lab.intervalOf(metric, found),
-        outcome,
-        isMet,
-        seedsNeeded,
-        isPublished,
-        missed
-      })
-    )
+    expectations: verdicts.map(({ expectation, variant, found, outcome, isMet, seedsNeeded }) => {
+      const { metric, text: expected, isPublished, missed } = expectation
+      const interval = found?.within === undefined ? undefined : lab.intervalOf(metric, found)
+      return { metric, variant, expected, found, interval, outcome, isMet, seedsNeeded, isPublished, missed }
+    })
   })
 }
 

@@ -69,24 +69,22 @@ async function showLogs(key: string, options: LogsCommand, terminal: Terminal): 
     ...(targets.length > 1 && { silenceMs: SILENCE_MS })
   }
   const ofObject = targets.map((target) => new NodeLog(target, request))
+  // A line names its instance if the key is a class, and otherwise its node if there are several.
+  const sourceOf = ({ id, node }: NodeLine): string | undefined => {
+    if (ofClass.isWhole && id !== undefined) return printableLine(id)
+    return targets.length > 1 ? node.slice(-8) : undefined
+  }
   const print = (lines: readonly (readonly NodeLine[])[]): number => {
-    for (const line of inOrderOfTime(lines)) {
-      const source =
-        ofClass.isWhole && line.id !== undefined
-          ? printableLine(line.id)
-          : targets.length > 1
-            ? line.node.slice(-8)
-            : undefined
-      terminal.out(json ? JSON.stringify(line) : showLogged(line, source))
-    }
+    for (const line of inOrderOfTime(lines))
+      terminal.out(json ? JSON.stringify(line) : showLogged(line, sourceOf(line)))
     return lines.flat().length
   }
   const kept = await ofClass.read()
-  // An object may have the name of a class. An instance has its lines among those of its class.
-  const others = () => (ofClass.isFound && !ofClass.isWhole ? [] : ofObject)
+  // The key is read as an object's too, because an object may have the name of a class. But an instance's lines are in the log of its class.
+  const objectLogs = () => (ofClass.isFound && !ofClass.isWhole ? [] : ofObject)
   const onFailure = (error: CliError) => terminal.err(explain(error, json))
   const failures: CliError[] = []
-  const first = await Promise.all(others().map((log) => log.readIfUp((error) => failures.push(error))))
+  const first = await Promise.all(objectLogs().map((log) => log.readIfUp((error) => failures.push(error))))
   if (!ofClass.isFound && failures.length === targets.length) throw failures[0]
   failures.forEach(onFailure)
   if (print([kept, ...first]) === 0 && !json)
@@ -96,10 +94,10 @@ async function showLogs(key: string, options: LogsCommand, terminal: Terminal): 
     const lines = await ofClass.read().catch((error: unknown) => {
       // If the nodes' logs of the object are read too, those report a node that is down.
       if (!(error instanceof CliError)) throw error
-      if (others().length === 0) ofClass.failed(error, onFailure)
+      if (objectLogs().length === 0) ofClass.failed(error, onFailure)
       return []
     })
-    print([lines, ...(await Promise.all(others().map((log) => log.readIfUp(onFailure))))])
+    print([lines, ...(await Promise.all(objectLogs().map((log) => log.readIfUp(onFailure))))])
   }
 }
 
@@ -127,6 +125,7 @@ class ClassLog {
   /** The last warning or error code that was reported, so that it is not repeated. */
   #said = ''
 
+  /** @param target undefined to read nothing */
   constructor(target: Target | undefined, key: string, warn: (text: string) => void) {
     const [name = '', ...id] = key.split('/')
     this.isWhole = id.length === 0
@@ -202,10 +201,7 @@ class NodeLog {
     return lines
   }
 
-  /**
-   * Returns no lines if the node does not answer, since it may be back later. `onFailure` is called once for each such
-   * failure.
-   */
+  /** Returns no lines if the node does not answer, since it may be back later. `onFailure` is called once for each outage. */
   async readIfUp(onFailure: (error: CliError) => void): Promise<NodeLine[]> {
     try {
       const lines = await this.#read()

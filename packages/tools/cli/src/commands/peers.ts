@@ -1,7 +1,6 @@
 // halley peers: lists the other nodes that a node knows.
 
-import type { Terminal } from '@halley/cli-kit'
-import { ask, columns, example, type NodeOptions, oneNode, withNode } from '@halley/cli-kit'
+import { ask, columns, example, type NodeOptions, oneNode, type Terminal, withNode } from '@halley/cli-kit'
 import type { Command } from 'commander'
 import type { PeerView } from 'halley'
 

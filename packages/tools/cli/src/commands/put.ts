@@ -30,8 +30,7 @@ import {
   withSignIn
 } from '@halley/cli-kit'
 import { parseJson, toJson, trimPasted, type Usage } from '@halley/model'
-import type { Command } from 'commander'
-import { Option } from 'commander'
+import { type Command, Option } from 'commander'
 
 interface PutCommand extends ObjectOptions, QuorumArguments {
   readonly code?: string

@@ -163,7 +163,8 @@ function whereOf(
     const text = options[name as keyof typeof BOUNDS]
     return text === undefined ? [] : [[name, text] as const]
   })
-  if (values.length + Math.sign(bounds.length) > key.length)
+  // The values fix the first fields of the key, and all bounds apply to the field after them.
+  if (values.length + (bounds.length > 0 ? 1 : 0) > key.length)
     command.error(printableLine(`error: the key has only ${plural(key.length, 'field')}: ${key.join(', ')}`))
   const read = (field: string, text: string): Value => {
     // A field that is declared as text takes 12 as text.

@@ -16,6 +16,7 @@ import {
   type Target,
   withNode
 } from '@halley/cli-kit'
+import { confirm } from '@halley/exports'
 import type { Command } from 'commander'
 import type { Recovery } from 'halley'
 import { showMembers } from './groups.ts'
@@ -42,9 +43,7 @@ export function addRecover(program: Command, terminal: Terminal): void {
       if (dryRun || !isNeeded)
         return json ? terminal.out(JSON.stringify({ ...plan, changed: false })) : undefined
       if (!yes) {
-        if (terminal.confirm === undefined || json)
-          command.error('error: nothing was changed; add --yes to proceed')
-        if (!(await terminal.confirm?.('Continue?'))) throw new CliError('INTERRUPTED', 'nothing was changed')
+        await confirm(command, options, terminal)
         // The user may have taken a while, and has agreed only to the losses that were shown.
         if (lossesOf(await recover(target, true)) !== lossesOf(plan))
           throw new CliError(

@@ -91,6 +91,10 @@ export function addRestore(program: Command, terminal: Terminal): void {
   )
 }
 
+/**
+ * Restores without --class. It checks everything, saves what it replaces, brings back the earlier code of classes, and stores the objects.
+ * @param readAll reads the whole backup, for the classes of named keys. Undefined unless keys were named
+ */
 async function restore(
   command: Command,
   lines: () => AsyncIterable<Line>,
@@ -101,27 +105,29 @@ async function restore(
   const retries = new Retries(options, terminal)
   const contents = await Contents.of(untilDamage(lines()))
   const classes = async () => (contents.hashes.size === 0 ? [] : deployedClasses(retries))
-  const changed = options.keepCode ? [] : await upgradingAgain(contents, await classes(), retries)
-  const earlier = changed.flatMap(({ name }) => contents.classNamed(name) ?? [])
-  if (earlier.length < changed.length || (changed.length > 0 && options.ifAbsent)) {
-    const names = changed.map(({ name }) => name).join()
+  // These classes have got an onUpgrade since the backup, which would run on the restored instances. `earlier` is how the backup has them.
+  const upgrading = options.keepCode ? [] : await upgradingAgain(contents, await classes(), retries)
+  const earlier = upgrading.flatMap(({ name }) => contents.classNamed(name) ?? [])
+  if (earlier.length < upgrading.length || (upgrading.length > 0 && options.ifAbsent)) {
+    const names = upgrading.map(({ name }) => name).join()
     command.error(
       `error: nothing was changed, because the present onUpgrade of ${names} would run on the restored instances. Restore the whole class with --class ${names}, or roll it back first, or accept that with --keep-code`
     )
   }
+  // Throws if the backup lacks some of that code.
   for (const { hash } of earlier.flatMap(targetsOf)) await contents.source(hash)
   await checkImport(untilDamage(lines()), contents, retries, options)
   const readIntact = readAll && (() => untilDamage(readAll()))
   const warn = (text: string) => terminal.err(printable(`halley: ${text}`))
   const addClasses = await prepareInstances(untilDamage(lines()), contents, readIntact, retries, warn)
   // The objects that the restore replaces are saved first, for `halley undo`. A resumed restore has its save already, and --if-absent replaces nothing.
-  const save = async () =>
-    void (await saveFirst('restore', { classes: [], code: changed, keys: contents.keys }, options, terminal))
+  const scope = { classes: [], code: upgrading, keys: contents.keys }
+  const save = async () => void (await saveFirst('restore', scope, options, terminal))
   if (options.after === undefined && !options.ifAbsent) await save()
   await addClasses()
   await bringBackCode(earlier, contents, options, retries)
   for (const [at, view] of options.json ? [] : earlier.entries())
-    terminal.out(`${view.name} has got an onUpgrade since, so ${showCode(view, changed[at])}`)
+    terminal.out(`${view.name} has got an onUpgrade since, so ${showCode(view, upgrading[at])}`)
   const resumption = { hasTimers: contents.hasTimers, beforeRepeat: options.ifAbsent ? undefined : save }
   await storeObjects(
     renumbered(noticingKinds(lines(), retries, warn), await classes()),

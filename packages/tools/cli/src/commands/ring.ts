@@ -1,8 +1,7 @@
 // halley ring: for a cluster with ring placement (docs/operate/ring.md), lists the members, which of them are up as the queried node sees them, and
 // the fraction of the keys that each holds.
 
-import type { Terminal } from '@halley/cli-kit'
-import { ask, columns, example, grouped, type NodeOptions, withNode } from '@halley/cli-kit'
+import { ask, columns, example, grouped, type NodeOptions, type Terminal, withNode } from '@halley/cli-kit'
 import type { Command } from 'commander'
 import type { MemberView, RingView } from 'halley'
 

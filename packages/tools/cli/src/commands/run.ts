@@ -1,5 +1,5 @@
 // halley run …: starts, follows, signals, cancels and resumes the runs of workflows, lists them, shows one as a timeline, and replays one on
-// this machine (docs/build/runs.md).
+// this machine (docs/build/runs.md). An error with the detail `method` comes from the workflow, and gives the exit code 3.
 import { endingError, RUN_STATES } from '@halley/aso/run'
 import {
   ask,
@@ -118,7 +118,7 @@ async function follow(name: string, id: string, options: FollowOptions, terminal
     { ...options, node },
     terminal
   )) {
-    // The nodes wait a moment for a run that a method is just starting.
+    // A method may be just starting the run. This get waits a second for it, and throws if it does not appear.
     if (error?.code === 'RUN_UNKNOWN')
       await ask(
         { failover: failoverOf(node), ...options, node: node[0] as string },

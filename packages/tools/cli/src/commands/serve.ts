@@ -1,8 +1,7 @@
 // halley serve NAME: runs one of the applications of packages/applications/servers on a node that has all options of `halley start`.
 import { lookup } from 'node:dns/promises'
 import { parseArgs } from 'node:util'
-import type { Terminal } from '@halley/cli-kit'
-import { CliError, columns, example, type HostPort, hostPortArgument } from '@halley/cli-kit'
+import { CliError, columns, example, type HostPort, hostPortArgument, type Terminal } from '@halley/cli-kit'
 import { Argument, type Command } from 'commander'
 import { type StartCommand, start, tlsOf, withStartFlags } from './start.ts'
 

@@ -19,8 +19,7 @@ import {
   withSignIn
 } from '@halley/cli-kit'
 import { ModelError, toJson, type Value } from '@halley/model'
-import type { Command } from 'commander'
-import { Option } from 'commander'
+import { type Command, Option } from 'commander'
 import { showWritten } from './put.ts'
 
 interface SetCommand extends ObjectOptions, QuorumArguments {

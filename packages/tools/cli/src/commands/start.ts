@@ -64,13 +64,13 @@ export interface StartCommand extends QuorumArguments, BittorrentArguments {
   readonly drain?: number
   readonly backupEvery?: number
   readonly backupFolder?: string
-  readonly backupKeep?: Keep
+  readonly backupKeep?: Retention
   readonly config?: string
   readonly json?: boolean
   readonly lifeline?: boolean
 }
 
-interface Keep {
+interface Retention {
   readonly ms: number
   /** The number of minutes if it was written like `3m`, which may have been meant as months. */
   readonly bareMinutes: number | undefined
@@ -294,7 +294,7 @@ function backupsOf({ data, backupEvery, backupFolder, backupKeep }: StartCommand
   }
 }
 
-function keepArgument(text: string): Keep {
+function keepArgument(text: string): Retention {
   const ms = millisArgument(text)
   return { ms, bareMinutes: /^[\d.,]+\s*m$/.test(trimPasted(text)) ? ms / 60_000 : undefined }
 }

@@ -69,30 +69,9 @@ export function addStatus(program: Command, terminal: Terminal): void {
   example(withNode(command), 'halley status --node http://127.0.0.1:7070')
 }
 
-function show(
-  url: string,
-  {
-    id,
-    addresses,
-    placement,
-    role,
-    cluster,
-    reach,
-    quorum,
-    programs,
-    peers,
-    coordinates,
-    warnings = [],
-    records,
-    groups,
-    outbox,
-    uptimeMs,
-    load,
-    budgets,
-    counters,
-    http
-  }: Status
-): string {
+function show(url: string, status: Status): string {
+  const { id, addresses, placement, role, cluster, reach, quorum, programs, peers, coordinates } = status
+  const { warnings = [], records, groups, outbox, uptimeMs, load, budgets, counters, http } = status
   return aligned([
     ['node', id],
     ['HTTP', url],
@@ -126,13 +105,7 @@ function show(
 /** The warning about a gateway without tokens that other machines reach. */
 export const NO_TOKENS_WARNING = 'everybody who reaches this address may use it: start the node with --tokens'
 
-function refusedClients({
-  refused,
-  allowed
-}: {
-  readonly refused: number
-  readonly allowed: number
-}): string {
+function refusedClients({ refused, allowed }: NonNullable<Status['http']>): string {
   return `refused ${plural(refused, 'client')}, because ${grouped(allowed)} were connected (--http-connections)`
 }
 

@@ -34,15 +34,8 @@ export function addTracker(program: Command, terminal: Terminal): void {
   const parent = program
     .command('tracker')
     .description('Manage the BitTorrent trackers of the whole network, through a node that has --tracker.')
-  const addAllow = () =>
-    addChange(
-      parent,
-      terminal,
-      'allow',
-      'Add torrents to the allow list, which counts with "set --allowed-only on".'
-    )
-  const addDeny = () =>
-    addChange(parent, terminal, 'deny', 'Take torrents down: end their swarms, and refuse them from now on.')
+  const addAllow = () => addChange(parent, terminal, 'allow')
+  const addDeny = () => addChange(parent, terminal, 'deny')
   // Some nodes may run no tracker, so all requests of a command go to one node.
   for (const add of [
     addStatus,
@@ -144,15 +137,15 @@ interface ChangeOptions extends NodeOptions {
   readonly allowEmpty?: boolean
 }
 
-function addChange(
-  parent: Command,
-  terminal: Terminal,
-  list: 'allow' | 'deny',
-  description: string
-): Command {
+const CHANGES = {
+  allow: 'Add torrents to the allow list, which counts with "set --allowed-only on".',
+  deny: 'Take torrents down: end their swarms, and refuse them from now on.'
+}
+
+function addChange(parent: Command, terminal: Terminal, list: keyof typeof CHANGES): Command {
   const command: Command = parent
     .command(list)
-    .description(description)
+    .description(CHANGES[list])
     .argument('[torrents...]', 'info-hashes in hex, or magnet links')
     .option(
       '--file <file>',
@@ -248,13 +241,10 @@ function addKeys(parent: Command, terminal: Terminal): Command {
       const keys: KeyView[] = []
       if (key === undefined)
         for await (const page of pagesOf<KeyView>(options, '/keys', 'keys')) keys.push(...page)
-      else
-        keys.push(
-          (await request(options, {
-            method: 'GET',
-            path: `/keys/${encodeURIComponent(key)}`
-          })) as unknown as KeyView
-        )
+      else {
+        const view = await request(options, { method: 'GET', path: `/keys/${encodeURIComponent(key)}` })
+        keys.push(view as unknown as KeyView)
+      }
       if (options.json) for (const view of keys) terminal.out(JSON.stringify(view))
       else
         terminal.out(

@@ -175,15 +175,8 @@ async function report(
   options: TryCommand,
   defaults: Limits
 ): Promise<string> {
-  const {
-    call,
-    from,
-    isBare,
-    payload = call && { value: payloadOf(call, from) },
-    incoming,
-    previous,
-    ...rest
-  } = options
+  const { call, from, isBare, payload: given, incoming, previous, ...rest } = options
+  const payload = given ?? (call && { value: payloadOf(call, from) })
   const deployed = options.deployed === true || classNameOf(code) !== undefined
   let trial: Trial = {
     ...rest,

@@ -72,7 +72,10 @@ export async function watch(path: string, options: WatchCommand, terminal: Termi
   }
 }
 
-/** The events of a stream, which continues at the next node if one is lost. */
+/**
+ * The events of a stream, which continues at the next node if one is lost. It gives up on a permanent error, or if no node has answered in
+ * the first round, which suggests wrong addresses. It warns once for each outage.
+ */
 export async function* changesAt(
   path: string,
   { node: named, failover, pin, json = false, ...credentials }: WatchCommand,

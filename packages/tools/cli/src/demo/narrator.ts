@@ -1,7 +1,6 @@
 // Prints the output of the demo: text for people, or with --json one JSON object per line for programs.
 
-import type { Terminal } from '@halley/cli-kit'
-import { columns } from '@halley/cli-kit'
+import { columns, type Terminal } from '@halley/cli-kit'
 
 export interface Narrator {
   /** Prints a heading, for people. */

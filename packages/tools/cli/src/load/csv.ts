@@ -57,24 +57,28 @@ export async function* csvRecords(
     () => {}
   )
   let names: string[] | undefined
+  /** The line of the latest row, if that begins with a word such as "Total". Only the last row is refused for it. */
   let totalLine: number | undefined
   let previous: { readonly cells: string[]; readonly line: number } | undefined
   let records = 0
-  let isInDoubt = false
+  let hasWarnedOfTitle = false
   const orders = new Map<string, DateOrder>()
   try {
     for await (const { record: cells, info } of rows) {
+      // The parser counts up to the row's last line, and a quoted cell may have several.
       const line = info.lines - cells.join('').split('\n').length + 1
       names ??= checkedNames(cells, line)
       // Files that were joined repeat the header.
       const isHeader = names.every((name, at) => name === cells[at]?.trim())
       if (isHeader || cells.every((cell) => cell === '')) continue
-      // A row that has all named fields may be the true header. Without such fields, so may a first row that has a word where the next has digits.
-      const isBelowHeader =
+      // The header may really be a title. The sign is a row that has all named fields, or, if none are named, a first record that has a word
+      // where the second has digits.
+      const followsWords =
         ++records === 2 &&
         previous?.cells.some((cell, at) => /^\D+$/.test(cell) && /\d/.test(cells[at] ?? ''))
-      if (!isInDoubt && (named.length > 0 ? named.every((name) => cells.includes(name)) : isBelowHeader)) {
-        isInDoubt = true
+      const suggestsTitle = named.length > 0 ? named.every((name) => cells.includes(name)) : followsWords
+      if (suggestsTitle && !hasWarnedOfTitle) {
+        hasWarnedOfTitle = true
         warn?.(
           `has the columns ${names.join(', ').slice(0, 200)} by line ${headerLine}, and line ${named.length > 0 ? line : previous?.line} counts as a record; if line ${headerLine} is a title, remove it, or name a column that it lacks`
         )
@@ -98,6 +102,7 @@ export async function* csvRecords(
     throw atLine(totalLine, 'the last row looks like a total; remove it, or move it up if it is a record')
 }
 
+/** The first line that has all the fields, and the delimiter that splits it into the most names. */
 function findHeader(head: string, fields: readonly string[]): { line: number; delimiter: string } {
   const lines = head.split('\n')
   for (const [at, text] of lines.entries()) {

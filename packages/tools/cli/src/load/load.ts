@@ -60,8 +60,9 @@ export async function load(plan: LoadPlan, options: LoadOptions, terminal: Termi
     const warning = `${inputName(options.each)} ${doubt}`
     terminal.err(options.json ? JSON.stringify({ warning }) : printableLine(`warning: ${warning}`))
   }
-  const calls = (isFirst = false) =>
-    readCalls(options.each, plan, options.types ?? new Map(), isFirst ? warn : undefined)
+  // Only the first pass warns. For a pipe, that is the pass that makes the calls.
+  const calls = (isFirstPass: boolean) =>
+    readCalls(options.each, plan, options.types ?? new Map(), isFirstPass ? warn : undefined)
   let total: number | undefined
   if (!(await isStream(options.each))) {
     total = 0
@@ -113,7 +114,7 @@ class Load {
   /** The last unfinished call of each instance. */
   readonly #lastCalls = new Map<string, Promise<void>>()
   #unfinished = 0
-  #firstMisfits = 0
+  #firstRecordsRefused = 0
   #onRoom = (): void => {}
   #failure: unknown
 
@@ -192,6 +193,7 @@ class Load {
       await askUntilAnswered(options, request, { id: slot.id, sentAgoMs, retries })
     } catch (error) {
       if (!(error instanceof CliError)) throw error
+      // The cluster cannot tell whether the earlier attempt ran, and says so for every retry with its id. A repetition needs a new id.
       const isRepeated = isRetry && isRemembered(error) && options.repeatUnknown
       // An error that is not about this call says nothing about an earlier attempt at it.
       const isWithoutEffect = effectOf(error) === 'none' && !(isRetry && isOfAllRecords(error))
@@ -207,8 +209,8 @@ class Load {
     const { options, terminal } = this.#parts
     const isRefusal = causeOf(error) === undefined
     if (isOfAllRecords(error) || !(isRefusal || isRemembered(error))) throw error
-    const isFirstMisfit = error.code === 'ARGUMENTS_INVALID' && call.number <= FIRST_RECORDS
-    if (isFirstMisfit && ++this.#firstMisfits === FIRST_RECORDS) throw error
+    const isFirstRefused = error.code === 'ARGUMENTS_INVALID' && call.number <= FIRST_RECORDS
+    if (isFirstRefused && ++this.#firstRecordsRefused === FIRST_RECORDS) throw error
     terminal.err(explain(this.#located(error, call), options.json === true))
     return isRefusal ? 'refused' : 'unknown'
   }

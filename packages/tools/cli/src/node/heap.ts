@@ -52,8 +52,9 @@ function limitYoungGeneration(): void {
   new PerformanceObserver(() => {
     const { space_size: bytes = 0 } =
       getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space') ?? {}
-    if (isLimited === bytes >= YOUNG_BYTES) return
-    isLimited = !isLimited
+    const isFull = bytes >= YOUNG_BYTES
+    if (isFull === isLimited) return
+    isLimited = isFull
     setFlagsFromString(`--semi-space-growth-factor=${isLimited ? 1 : 2}`)
   }).observe({ type: 'gc' })
 }

@@ -3,8 +3,7 @@
 
 import { setTimeout } from 'node:timers/promises'
 import type { Bittorrent, BittorrentOptions } from '@halley/bittorrent'
-import type { StopRequest, Terminal } from '@halley/cli-kit'
-import { aligned, CliError } from '@halley/cli-kit'
+import { aligned, CliError, type StopRequest, type Terminal } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
 import { type BackupOptions, ScheduledBackups } from '@halley/exports'
 import { type Gateway, type GatewayOptions, startGateway } from '@halley/gateway'
@@ -49,17 +48,8 @@ const STOP_MS = 20_000
 
 /** Runs until `stop` is requested. @throws HalleyError, GatewayError, CliError STOP_SLOW */
 export async function runNode(options: NodeProcess, stop: StopRequest, terminal: Terminal): Promise<void> {
-  const {
-    gateway: http,
-    json,
-    logForm,
-    drainMs,
-    bittorrent,
-    backups,
-    application,
-    warnings = [],
-    ...node
-  } = options
+  const { gateway: http, json, logForm, drainMs, bittorrent, backups, application, ...rest } = options
+  const { warnings = [], ...node } = rest
   const log = (event: LogEvent): void => terminal.err(logLine(event, logForm))
   const logNow = (entry: Omit<LogEvent, 'at'>): void => log({ at: wallMs(), ...entry })
   const warn = (event: string, warning: string): void =>

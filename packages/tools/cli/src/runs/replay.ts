@@ -12,6 +12,8 @@ import { readJournal, type SavedRun } from './requests.ts'
 
 /** The largest file with a journal. It leaves room for a full journal, whose bodies take more bytes as JSON. */
 const JOURNAL_FILE_BYTES = 256 * 1024 * 1024
+/** A little before the last time that a Date can show. */
+const LATEST_TIME_MS = 8e15
 
 /** @throws CliError REPLAY_DIFFERS, or what the code throws */
 export async function replay(
@@ -84,7 +86,7 @@ async function readSaved(file: string, name: string, id: string): Promise<SavedR
   }
   const { workflow, entries, status } = saved
   const isEntry = (entry: Partial<JournalEntry> | null) =>
-    Array.isArray(entry?.began) && Math.abs(Number(entry.at)) < 8e15
+    Array.isArray(entry?.began) && Math.abs(Number(entry.at)) < LATEST_TIME_MS
   if (!Array.isArray(entries) || entries[0]?.type !== 'start' || !entries.every(isEntry) || !status)
     throw invalid('is not what "halley run journal" prints')
   if (workflow !== name || saved.id !== id) throw invalid(`is the journal of ${workflow}/${saved.id}`)

@@ -1,4 +1,5 @@
-// The console's requests to the node that serves it. They use only the public HTTP API.
+// The console's requests to the node that serves it. They use only the public HTTP API. An object's `name` is its key, with a mark in front if it
+// is ordered (keys.ts).
 import { type Client, createClient } from '@halley/client'
 import { bareKey, isOrdered } from './keys.ts'
 

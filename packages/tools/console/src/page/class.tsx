@@ -322,6 +322,7 @@ function InstanceList({ view, query }: { readonly view: ClassView; readonly quer
     return error === undefined ? <p class="quiet">Loading…</p> : <Problem error={error} />
   const { instances, next } = value
   const sorted = instances.toSorted((a, b) => a.id.localeCompare(b.id, 'en', { numeric: true }))
+  // "More" first uncovers the rest of this page. The click after that appends the next page, as a list of its own.
   const isNextShown = next !== undefined && max >= instances.length + LISTED
   return (
     <>

@@ -75,6 +75,7 @@ interface TrialObject {
 export function Code({ access, chosen }: { readonly access: Access; readonly chosen: string }) {
   const [draft, setDraft] = useState<Draft>(readDraft)
   const [error, setError] = useState<ApiError>()
+  /** The result of loading the draft's code in the sandbox. */
   const [checked, setChecked] = useState<TrialAnswer>()
   /** The initial trial object. It is replaced when other code is loaded. */
   const [begin, setBegin] = useState<TrialObject>({})
@@ -110,8 +111,8 @@ export function Code({ access, chosen }: { readonly access: Access; readonly cho
       clearTimeout(timer)
     }
   }, [code, key])
-  const [failed, setFailed] = useState<TrialAnswer['error']>()
-  const wrong = checked?.error ?? failed
+  const [trialError, setTrialError] = useState<TrialAnswer['error']>()
+  const wrong = checked?.error ?? trialError
   const fault = wrong?.line === undefined ? undefined : { ...wrong, line: wrong.line }
   return (
     <>
@@ -142,7 +143,7 @@ export function Code({ access, chosen }: { readonly access: Access; readonly cho
               </select>
             </label>
             <OrderedBox checked={ordered} onChange={(is) => change({ key: keyIn(is, bareKey(key)) })} />
-            <Deploy draft={draft} access={access} change={change} isRight={checked?.error === undefined} />
+            <Deploy draft={draft} access={access} change={change} doesLoad={checked?.error === undefined} />
           </header>
           <Editor
             text={code}
@@ -150,7 +151,7 @@ export function Code({ access, chosen }: { readonly access: Access; readonly cho
             label="Code of the object"
             onChange={(text) => {
               change({ code: text })
-              setFailed(undefined)
+              setTrialError(undefined)
             }}
             fault={fault}
           />
@@ -167,7 +168,13 @@ export function Code({ access, chosen }: { readonly access: Access; readonly cho
             </p>
           ))}
         </section>
-        <Trials code={code} ordered={ordered} loaded={checked?.outcome} begin={begin} onFailed={setFailed} />
+        <Trials
+          code={code}
+          ordered={ordered}
+          loaded={checked?.outcome}
+          begin={begin}
+          onFailed={setTrialError}
+        />
       </div>
     </>
   )
@@ -396,9 +403,9 @@ function Deploy(props: {
   readonly draft: Draft
   readonly access: Access
   readonly change: (next: Partial<Draft>) => void
-  readonly isRight: boolean
+  readonly doesLoad: boolean
 }) {
-  const { draft, access, change, isRight } = props
+  const { draft, access, change, doesLoad } = props
   const { key, code } = draft
   const [planned, setPlanned] = useState<{ readonly isNew: boolean; readonly state: unknown }>()
   const [isDone, setDone] = useState(false)
@@ -435,7 +442,7 @@ function Deploy(props: {
           onInput={({ currentTarget }) => change({ key: keyIn(isOrdered(key), currentTarget.value) })}
         />
       </label>
-      <button type="submit" class="primary" disabled={!isRight}>
+      <button type="submit" class="primary" disabled={!doesLoad}>
         Deploy
       </button>
       {planned !== undefined && (

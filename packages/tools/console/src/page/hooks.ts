@@ -4,7 +4,10 @@ import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
 import type { ApiError } from './api.ts'
 import { bareKey, isOrdered, keyIn } from './keys.ts'
 
-/** `#objects/caf%C3%A9` → `['objects', 'café']`. `#objects.ordered/` is followed by an ordered key, and `#objects.class/` by a class. */
+/**
+ * `#objects/caf%C3%A9` → `['objects', 'café']`. `#objects.ordered/` is followed by an ordered key, which is returned with its mark (keys.ts),
+ * and `#objects.class/` by a class.
+ */
 export function useRoute(): readonly [section: string, key: string, className?: string] {
   const [hash, setHash] = useState(location.hash)
   useEffect(() => {
@@ -61,29 +64,30 @@ export function useLoaded<T>(
   { isCostly = false } = {}
 ): Loaded<T> {
   const [state, setState] = useState<{ value?: T; error?: ApiError; inputs?: string }>({})
-  const current = useRef(0)
+  // The number of the latest load. The result of an earlier one is dropped.
+  const latest = useRef(0)
   const inFlight = useRef(0)
   const pauseUntil = useRef(0)
-  const name = JSON.stringify(inputs)
+  const inputsKey = JSON.stringify(inputs)
   const reload = useCallback(async () => {
-    const mine = ++current.current
+    const mine = ++latest.current
     const start = steadyMs()
     inFlight.current++
     try {
       const value = await load()
       if (isCostly) pauseUntil.current = steadyMs() + PAUSE_FACTOR * (steadyMs() - start)
-      if (mine === current.current) setState({ value, inputs: name })
+      if (mine === latest.current) setState({ value, inputs: inputsKey })
     } catch (error) {
-      if (mine === current.current)
+      if (mine === latest.current)
         setState((before) => ({
-          ...(before.inputs === name ? before : {}),
+          ...(before.inputs === inputsKey ? before : {}),
           error: error as ApiError,
-          inputs: name
+          inputs: inputsKey
         }))
     } finally {
       inFlight.current--
     }
-  }, [name])
+  }, [inputsKey])
   useEffect(() => {
     void reload()
     // A slow node is not asked again before it has answered.
@@ -93,9 +97,9 @@ export function useLoaded<T>(
     const timer = everyMs === undefined ? undefined : setInterval(again, everyMs)
     return () => {
       clearInterval(timer)
-      current.current++
+      latest.current++
     }
   }, [reload, everyMs])
   const { value: previous, error } = state
-  return { value: state.inputs === name ? previous : undefined, previous, error, reload }
+  return { value: state.inputs === inputsKey ? previous : undefined, previous, error, reload }
 }

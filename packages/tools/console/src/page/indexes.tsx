@@ -188,7 +188,7 @@ function cellOf(json: Json): string {
 
 const BOUNDS: Record<string, string> = { '>': 'gt', '>=': 'gte', '<': 'lt', '<=': 'lte' }
 
-/** The parameter `where`, as JSON. @throws ApiError JSON_INVALID */
+/** The parameter `where`, as JSON. A field with `>= 10 < 20` becomes `{"gte":10,"lt":20}`, and `an*` becomes `{"prefix":"an"}`. @throws ApiError JSON_INVALID */
 function whereOf({ definition: { key, types = {} } }: Index, form: FormData): string {
   const parts = form.getAll('part').flatMap((typed, at) => {
     const [field = '', text] = [key[at], String(typed).trim()]

@@ -56,6 +56,7 @@ export function KeyList(props: {
   const setPrefix = (prefix: string) => setQuery({ prefix, pages: 1 })
   const [plain, ordered] = [useEntries(false, prefix, pages), useEntries(true, prefix, pages)]
   const matching = classes.filter(({ name }) => name.startsWith(prefix))
+  // The instances of a class would form the group `CLASS/`, but the class has an entry of its own.
   const entries = [...(plain.entries ?? []), ...(ordered.entries ?? [])]
     .filter(
       ({ name, isOrdered }) => !classes.some((one) => `${one.name}/` === name && one.ordered === isOrdered)

@@ -1,5 +1,5 @@
-// The console's Network section: the health of replicas, the nodes in the key space, and the route of a request.
-
+// The console's Network section: the health of replicas, the nodes in the key space, and the route of a request. `name` is the
+// chosen key, with a mark in front if it is ordered (keys.ts), or empty.
 import { steadyMs } from '@halley/clock'
 import { drawKeySpace, type KeySpace } from '@halley/drawing'
 import { useEffect, useState } from 'preact/hooks'

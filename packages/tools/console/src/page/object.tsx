@@ -1,4 +1,5 @@
-// The console's page for one object: its state, code, replies, copies, timers, budgets and log, updated live.
+// The console's page for one object: its state, code, replies, copies, timers, budgets and log, updated live. Throughout, `name` is the
+// object's key, with a mark in front if it is ordered (keys.ts).
 //
 // Viewing runs no handler, because a get may change or consume the object. The state therefore comes from an export, which needs the
 // `operate` right. Without that right, the view falls back to a get if the object has no `onGet`.
@@ -64,13 +65,9 @@ export function ObjectView(props: {
   const { name, access } = props
   const { value, error, reload } = useLoaded(() => load(name, access), [name, access.right])
   const isMissing = error?.code === 'NOT_FOUND'
-  // An object with an onGet is polled instead of watched. So is every instance, even one that does not exist yet, because all have an onGet. So is an
-  // object with an outbox, which changes while the object does not.
-  useChanges(
-    name,
-    value?.inspection.outbox?.size ? ['onGet'] : (value?.handlers ?? (props.instance && ['onGet'])),
-    reload
-  )
+  // A watch would run onGet, which every instance has, even one that does not exist yet. And it would miss the changes of an outbox.
+  const hasOnGet = value?.handlers.includes('onGet') ?? (props.instance === undefined ? undefined : true)
+  useChanges(name, value?.inspection.outbox?.size ? true : hasOnGet, reload)
   const shown = isMissing ? undefined : value
   const code = shown?.versions?.at(-1)?.code
   const version = STUB.exec(code ?? '')?.[1]
@@ -211,16 +208,11 @@ async function load(name: string, access: Access): Promise<ObjectState> {
   return { ...about, versions: body.siblings ?? [body] }
 }
 
-/** Loads the object again when it changes. It polls if `handlers` has `onGet`, which a watch would run, and otherwise watches. */
-function useChanges(
-  name: string,
-  handlers: readonly string[] | undefined,
-  reload: () => Promise<void>
-): void {
-  const isWatched = handlers && !handlers.includes('onGet')
+/** Loads the object again when it changes, by polling or by a watch. @param isPolled undefined until the object is known; it then does neither */
+function useChanges(name: string, isPolled: boolean | undefined, reload: () => Promise<void>): void {
   useEffect(() => {
-    if (isWatched === undefined) return
-    if (!isWatched) {
+    if (isPolled === undefined) return
+    if (isPolled) {
       let isLoading = false
       const timer = setInterval(async () => {
         if (document.hidden || isLoading) return
@@ -240,7 +232,7 @@ function useChanges(
       }
     })()
     return () => ended.abort()
-  }, [name, isWatched, reload])
+  }, [name, isPolled, reload])
 }
 
 const RUNS: Readonly<Record<string, string>> = {

@@ -65,6 +65,7 @@ function Text({ text, kind }: { readonly text: string; readonly kind: 'string' |
 }
 
 function Nested({ value, name, indent, lines, isWrapped }: PartProps & { readonly value: object }) {
+  // Whether the user has unfolded it. Until the first click, it is unfolded if it fits into `lines`.
   const [choice, setChoice] = useState<boolean>()
   const [max, setMax] = useState(ENTRIES)
   const isList = Array.isArray(value)

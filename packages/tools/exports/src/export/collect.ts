@@ -7,8 +7,7 @@
 // Ordered and always-writable objects have separate key spaces, so the same key can name one of each. This file tells them apart by giving the ordered
 // keys a prefix (`orderedKey`), and calls such keys marked.
 
-import type { Retries } from '@halley/cli-kit'
-import { CliError, keyPages } from '@halley/cli-kit'
+import { CliError, keyPages, type Retries } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
 import { bareKey, FORMS, hashBits, isOrdered, orderedKey, RESERVED_PREFIX } from '@halley/model'
 import type { ExportedSend, Status } from 'halley'
@@ -28,7 +27,7 @@ export interface ExportTotals {
 export interface Checkpoint extends Omit<ExportTotals, 'objects'> {
   /** When the export began, by the node's clock. */
   readonly at: number
-  /** The next page. If absent, only the check is left. */
+  /** The cursor of the next page, which is empty for the first. If absent, only the check is left. */
   readonly next?: string | undefined
   /** Why sends may be lost or repeated by an import. */
   readonly flaw?: string | undefined
@@ -40,7 +39,7 @@ export interface Checkpoint extends Omit<ExportTotals, 'objects'> {
 /** The objects to export for a save (../undo/saves.ts). Keys are marked if they are ordered. */
 export interface Part {
   readonly has: (key: string) => boolean
-  /** All its keys, if they are few. */
+  /** All its keys, if they are few. They are then fetched one by one, in place of the pages and the check. */
   readonly keys?: ReadonlySet<string>
   /** The part has nothing but instances of these ordered classes, and Halley's own objects. */
   readonly classes?: readonly string[]
@@ -78,7 +77,8 @@ export class Collector {
   /** The part's classes, as a parameter for the node. Undefined if the node has to list all objects. */
   #classes: string | undefined
   readonly #keys = new KeySet()
-  #ownObjects = 0
+  /** Halley's own objects, such as the catalog. A save does not count them. */
+  #reservedObjects = 0
   #objects = 0
   #sends = 0
   /** The smallest write quorum (W) that any object has chosen for itself. */
@@ -99,7 +99,7 @@ export class Collector {
     const { key, ordered, w, versions = [{ w }] } = object as Line
     this.#keys.add(ordered ? orderedKey(key) : key)
     this.#objects++
-    if (ordered && key.startsWith(RESERVED_PREFIX)) this.#ownObjects++
+    if (ordered && key.startsWith(RESERVED_PREFIX)) this.#reservedObjects++
     for (const { w } of versions) this.#minW = Math.min(this.#minW, w ?? this.#minW)
   }
 
@@ -111,7 +111,7 @@ export class Collector {
     const status = await this.#retries.ask({ method: 'GET', path: '/v1/status' })
     // The first release reports no programs.
     const { programs }: Partial<Status> = status.body
-    const isOlder = (programs?.forms ?? 0) < FORMS.ordered
+    const lacksOrdered = (programs?.forms ?? 0) < FORMS.ordered
     let checkpoint: Checkpoint = from ?? {
       ordered: this.#ordered,
       at: status.sentAt ?? wallMs(),
@@ -127,17 +127,19 @@ export class Collector {
     }
     while (checkpoint.next !== undefined) {
       // An older node has only always-writable objects, and refuses the parameter.
-      const ordered = isOlder && !checkpoint.ordered ? undefined : checkpoint.ordered
+      const ordered = lacksOrdered && !checkpoint.ordered ? undefined : checkpoint.ordered
       const page = await this.#listed({ next: checkpoint.next || undefined, ordered })
       const { objects, sends = [], silent, flaw, revision, next } = page
       const unread = page.ordered ? page.unread.map(orderedKey) : page.unread
-      if (checkpoint.next === '') await output.write([await this.#firstLine(!isOlder && ordered !== false)])
+      if (checkpoint.next === '')
+        await output.write([await this.#firstLine(!lacksOrdered && ordered !== false)])
       checkpoint = { ...checkpoint, next, silent, flaw, revision, unread: [...checkpoint.unread, ...unread] }
       await write([...objects, ...sends])
     }
 
     const { at, silent } = checkpoint
-    const fetch = async (key: string): Promise<boolean> => {
+    /** Exports one object, unless the output has it already. Resolves to whether it was added. */
+    const addIfMissing = async (key: string): Promise<boolean> => {
       if (this.#keys.has(key) || part?.has(key) === false) return false
       let next: string | undefined
       do {
@@ -147,25 +149,27 @@ export class Collector {
       } while (next !== undefined)
       return this.#keys.has(key)
     }
+    // Objects that the pages lacked, although they existed before the export began.
     let skipped = 0
     if (part?.keys !== undefined) {
-      await output.write([await this.#firstLine(!isOlder && part.keys.values().some(isOrdered))])
-      for (const key of part.keys) await fetch(key)
+      await output.write([await this.#firstLine(!lacksOrdered && part.keys.values().some(isOrdered))])
+      for (const key of part.keys) await addIfMissing(key)
     }
+    // The check. /v1/keys lists only always-writable objects.
     for await (const { keys } of checkpoint.ordered || part?.keys ? [] : keyPages(this.#retries))
       for (const { key, writtenAt } of keys) {
         // Without the limit, the check would chase busy clients forever.
-        const wasMissing = writtenAt <= at + CHECKED_BEYOND_MS && (await fetch(key))
+        const wasMissing = writtenAt <= at + CHECKED_BEYOND_MS && (await addIfMissing(key))
         if (wasMissing && writtenAt < at - MAX_CLOCK_SKEW_MS) skipped++
       }
-    for (const key of checkpoint.unread) await fetch(key)
+    for (const key of checkpoint.unread) await addIfMissing(key)
     const unread = checkpoint.unread.filter((key) => !this.#keys.has(key)).map(bareKey)
 
     // Each write is on W nodes, so nothing is missing as long as fewer than W nodes were silent.
     const w = Math.min(this.#minW, (status.body as unknown as Status).quorum.w)
     const hasNewer = programs?.others.some(({ forms = 0 }) => forms >= FORMS.ordered)
     const doubts = [
-      ...(isOlder && hasNewer && checkpoint.ordered !== false && !part?.keys ? [BLIND] : []),
+      ...(lacksOrdered && hasNewer && checkpoint.ordered !== false && !part?.keys ? [BLIND] : []),
       // A save for an undo tolerates both: one with a flaw is better than none, and an undo cannot lose an object that is unreadable already.
       ...(checkpoint.flaw === undefined || part ? [] : [checkpoint.flaw]),
       ...(silent.length < w ? [] : [`no answer from ${silent.join(', ')} (down, or without --allow-export)`]),
@@ -187,7 +191,7 @@ export class Collector {
       }
     ])
     if (part === undefined) return { objects, silent, unread, doubts }
-    return { objects: objects - this.#ownObjects, silent, unread, doubts, flaw: checkpoint.flaw }
+    return { objects: objects - this.#reservedObjects, silent, unread, doubts, flaw: checkpoint.flaw }
   }
 
   /** An import needs the source's revisions before it stores the first ordered object. */

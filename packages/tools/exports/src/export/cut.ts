@@ -1,8 +1,7 @@
 // Holds a consistent snapshot for as long as a backup or an import takes, by renewing its lease. The API calls such a snapshot a cut
-// (interfaces/library/src/backup/snapshot.ts).
+// (interfaces/library/src/backup/snapshot.ts). For an import, a cut is only a pause of the groups' timers and deliveries.
 
-import type { Retries } from '@halley/cli-kit'
-import { CliError } from '@halley/cli-kit'
+import { CliError, type Retries } from '@halley/cli-kit'
 import type { Cut } from 'halley'
 
 /**
@@ -22,7 +21,7 @@ export class HeldCut {
   /**
    * Undefined if the node or a member of a group is too old for snapshots.
    * @param id continues this snapshot
-   * @param isNew begins the pause of an import under that id
+   * @param isNew begins the pause of an import under that id. The groups cannot have had it, so it counts as intact whatever they say
    */
   static async take(
     retries: Pick<Retries, 'ask'>,

@@ -50,6 +50,7 @@ export async function raiseRevisions(
   // A cluster that was started on older copies has the same id, but is behind.
   if (cluster !== undefined && here?.cluster === cluster && here.highest >= revision) return 'higher'
   const now = wallMs()
+  // The most that the source can have reached by now: by a recovery, which goes by the clock, or by writes since the export.
   const reached = Math.ceil(
     Math.max(now * REVISIONS_PER_MS, revision + Math.max(0, now - at) * REVISIONS_PER_MS)
   )

@@ -4,8 +4,7 @@
 import { randomInt } from 'node:crypto'
 import { mkdir, rm, statfs } from 'node:fs/promises'
 import { setTimeout } from 'node:timers/promises'
-import type { ApiRequest, Reply } from '@halley/cli-kit'
-import { CliError, grouped, plural, Retries } from '@halley/cli-kit'
+import { type ApiRequest, CliError, grouped, plural, type Reply, Retries } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
 import type { BackupState, Gateway } from '@halley/gateway'
 import type { HalleyNode, LogEvent } from 'halley'
@@ -106,6 +105,7 @@ export class ScheduledBackups {
     const { signal } = this.#end
     // The groups keep few snapshots at a time, so nodes with one schedule must not all begin together.
     const spread = (ms: number): number => ms / 2 + randomInt(Math.ceil(ms / 2))
+    // The first round only reads the folder, and then pauses, so that the node has joined its cluster before the first backup.
     for (let isFirst = true; !signal.aborted; isFirst = false) {
       let pauseMs = spread(Math.min(everyMs, PAUSE_MS.first))
       try {

@@ -43,6 +43,7 @@ export async function checkImport(
   }
 }
 
+/** Yields the objects among the lines, each after its check, and adds the sends to `sends`. */
 async function* objectsOf(
   lines: AsyncIterable<Line>,
   sends: object[],
@@ -70,9 +71,10 @@ async function checkOfOrder(contents: Contents, retries: Retries): Promise<(line
     if (isRowsPart(object)) return void expected.set(key, `${series} ${Number(part) + 1}`)
     expected.delete(key)
     const name = key.startsWith(RESERVED_PREFIX) ? '' : classOf(key)
-    const isSeed = !('owner' in object || 'versions' in object || 'code' in object)
+    const isHandWritten = !('owner' in object || 'versions' in object || 'code' in object)
+    // The node makes an instance of a hand-written line only if it has the class, and the file's classes may be stored later.
     const isOfKind = contents.classNamed(name)?.ordered === ('ordered' in object && object.ordered === true)
-    if (isSeed && isOfKind && !deployed.some((view) => view.name === name))
+    if (isHandWritten && isOfKind && !deployed.some((view) => view.name === name))
       throw refuse(
         `the class ${name} comes with this file; import lines that were written by hand after it, from a file of their own`
       )

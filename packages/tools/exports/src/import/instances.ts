@@ -59,6 +59,7 @@ export async function prepareInstances(
       const why = await obstacleOf(line, view, retries, makesInstances)
       if (why === undefined) continue
       warn(`${line.key}: ${why}`)
+      // One warning for each class is enough.
       deployed.delete(view.name)
     }
   return () => send('/v1/import')
@@ -70,14 +71,16 @@ export async function* noticingKinds(
   retries: Retries,
   warn: (text: string) => void
 ): AsyncGenerator<Line> {
+  // One key for each class name, which keeps the prefix of ordered keys if the line is ordered.
   const samples = new Map<string, string>()
   for await (const line of lines) {
-    const isSeed = 'object' in line && 'value' in line.object && !('owner' in line.object)
-    if (isSeed && classOf(line.key) !== '') samples.set(classOf(markedKeyOf(line.object)), line.key)
+    const isHandWritten = 'object' in line && 'value' in line.object && !('owner' in line.object)
+    if (isHandWritten && classOf(line.key) !== '') samples.set(classOf(markedKeyOf(line.object)), line.key)
     yield line
   }
   for (const { name, ordered } of samples.size === 0 ? [] : await classesIfAvailable(retries)) {
-    const key = samples.get(ordered ? name : orderedKey(name))
+    const inOtherSpace = ordered ? name : orderedKey(name)
+    const key = samples.get(inOtherSpace)
     const advice = ordered ? 'add "ordered": true' : 'leave out "ordered"'
     if (key !== undefined) warn(`${key} is stored as a plain object; for an instance of ${name}, ${advice}`)
   }

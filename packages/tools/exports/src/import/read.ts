@@ -33,7 +33,7 @@ export async function* readExport(
   let objects = 0
   let sends = 0
   let skipped = 0
-  let isInside = false
+  let isInExport = false
   let cluster: string | undefined
   const cutOff = (number: number, sign = '') =>
     invalid(file, number, `the export was cut off here${sign}. ${REMOVE}`)
@@ -44,7 +44,7 @@ export async function* readExport(
       line = parseLine(text)
     } catch (error) {
       if (!(error instanceof ModelError)) throw error
-      throw isInside && isLast ? cutOff(number) : invalid(file, number, error.message)
+      throw isInExport && isLast ? cutOff(number) : invalid(file, number, error.message)
     }
     const { key } = line
     if (typeof key === 'string') {
@@ -59,20 +59,21 @@ export async function* readExport(
       sends++
       if (wanted.size === 0 || wanted.has(String(line.from))) yield { send: line }
     } else if (line.halley === 'export') {
-      if (isInside) throw cutOff(number)
-      isInside = true
+      if (isInExport) throw cutOff(number)
+      isInExport = true
       objects = 0
       sends = 0
       cluster = typeof line.cluster === 'string' ? line.cluster : undefined
       const revision = typeof line.revision === 'number' ? line.revision : undefined
       yield { source: { cluster, revision, at: Date.parse(String(line.at)) || wallMs() } }
     } else {
-      if (isInside && objects !== line.objects)
+      // The last line of an export. Without its first line, a wrong count is only a warning.
+      if (isInExport && objects !== line.objects)
         throw cutOff(
           number,
           `: it has ${plural(objects, 'object')}, and should have ${JSON.stringify(line.objects)}`
         )
-      if (isInside && sends !== (line.sends ?? 0))
+      if (isInExport && sends !== (line.sends ?? 0))
         throw cutOff(
           number,
           `: it has ${plural(sends, 'send')}, and should have ${JSON.stringify(line.sends ?? 0)}`
@@ -87,11 +88,11 @@ export async function* readExport(
         if (wanted.size > 0) warn(flaw)
         else yield { flaw }
       }
-      isInside = false
+      isInExport = false
       objects = 0
     }
   }
-  if (isInside) throw cutOff(last)
+  if (isInExport) throw cutOff(last)
   if (last === 0) throw new CliError('FILE_INVALID', `${name} is empty`, { file })
   if (skipped > 0) warn(`--ordered has skipped ${plural(skipped, 'line')} without "ordered":true`)
   const [absent] = missing

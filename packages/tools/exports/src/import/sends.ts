@@ -4,8 +4,7 @@
 // The id of the pause comes from the export, so a resumed import finds out whether the pause has lasted. If it has not, timers may have sent
 // messages to objects that were missing. The ordered objects are then imported again, which takes back those ticks.
 
-import type { Retries } from '@halley/cli-kit'
-import { CliError, plural } from '@halley/cli-kit'
+import { CliError, plural, type Retries } from '@halley/cli-kit'
 import { sha256 } from '@halley/model'
 import { HeldCut } from '../export/cut.ts'
 import { raiseRevisions, type Source } from '../export/revisions.ts'
@@ -93,6 +92,7 @@ export class SendsImport {
         this.#hasOrdered = true
         this.#revisions ??= this.#source && (await raiseRevisions(this.#retries, this.#source))
       }
+      // A send, or an object with code, which may have timers. Its rows come before it, in lines with a `part`.
       const mayAct =
         'send' in line || ('ordered' in line.object && ('code' in line.object || 'part' in line.object))
       if (mayAct && this.#isWhole && this.#pause === undefined)

@@ -46,6 +46,7 @@ export async function booksOf(lines: AsyncIterable<Line>, sides: Sides, retries:
   for await (const line of lines) saved.add('object' in line ? line.object : 'send' in line ? line.send : {})
   const waited = [...saved.sends.values()].filter(({ failure }) => failure === undefined)
   const crosses = (send: ExportedSend) => isInFlight(send) && goesBack(send.from) !== goesBack(send.to)
+  // `now` gets the present sends and the partners that stay, by an export that is written nowhere.
   if (sides.hasSenders || waited.some(crosses)) {
     const part = { has: () => true, classes: sides.staying }
     await new Collector(retries, true, part).collect({ write: async (all) => all.forEach(now.add) })
@@ -55,6 +56,7 @@ export async function booksOf(lines: AsyncIterable<Line>, sides: Sides, retries:
     if (crosses(send)) return settled(send, now.sends.get(send.send), goesBack(send.from))
     return goesBack(send.from) ? [send] : []
   })
+  // A partner may have exchanged messages if it has changed, if a message has reached it since the save, or if it has sent a new one.
   const arrived = waited.filter((send) => isInFlight(send) && !isInFlight(now.sends.get(send.send)))
   const sentSince = [...now.sends].flatMap(([id, send]) =>
     isInFlight(send) && !saved.sends.has(id.replace(AGAIN, '')) ? send : []
@@ -97,7 +99,7 @@ interface ObjectLine {
 
 /** The sends in the lines of an export, and a digest of the state and rows of some ordered objects. */
 class Ledger {
-  /** By their ids, also if they have failed. */
+  /** By their ids, without the prefix that an export gives to those of failed sends. */
   readonly sends = new Map<string, ExportedSend>()
   readonly digests = new Map<string, string>()
   readonly #isWanted: (key: string) => boolean
@@ -115,6 +117,7 @@ class Ledger {
     if (!this.#isWanted(key)) return
     const { value, rows = [] } = line as ObjectLine
     const hash = this.#unfinished.get(key) ?? createHash('sha256')
+    // The connections of a room are exported among the rows, but are no part of the state.
     for (const row of rows) if (!('connection' in row)) hash.update(JSON.stringify(row))
     if (isRowsPart(line)) return void this.#unfinished.set(key, hash)
     this.#unfinished.delete(key)

@@ -2,6 +2,7 @@
 //
 //   plan, and ask ──► hold calls ──► save the present ──► pause, and plan again ──► code ──► delete what is newer ──► objects ──► sends ──► page
 //
+// The hold (hold.ts) stops the calls of the classes, and the pause (../export/cut.ts) their timers and sends.
 // If objects were written while the user was being asked, the user is asked again, with the second plan.
 // Nothing changes before the step "code". From there on each step is idempotent, so the same command finishes one that has failed.
 
@@ -62,21 +63,22 @@ export async function bringBack(
   const first = await planOf(wanted, contents, options, retries)
   const scope = scopeOf(first)
   const digest = () => digestOf(scope, first.goesBack, retries)
+  // What the user is asked about, to notice later writes.
   const seen = options.yes || options.dryRun || !terminal.confirm ? undefined : await digest()
   const warn = (warning: string): void => terminal.err(printableLine(`warning: ${warning}`))
   // A risk to messages stops only a command that asks nobody. A save of 0.3.0 has no partners, and is undone as that release did it.
-  const mayStop =
+  const stopsAtRisk =
     options.yes && !options.force && !options.dryRun && (!wanted.save || wanted.save.about.partners)
-  const show = (plan: Plan): void => {
+  const showAndCheck = (plan: Plan): void => {
     if (!options.json) terminal.out(showPlan(wanted.title, summaryOf(plan, contents)))
     const { risk, books } = plan
     if (risk === undefined) return
-    if (!mayStop) return void (options.json || warn(risk))
+    if (!stopsAtRisk) return void (options.json || warn(risk))
     const message = `nothing was changed: ${risk}. --force continues all the same`
     throw new CliError('UNDO_UNSAFE', message, { instances: books.atRisk.length })
   }
   // Without a question, the plan is shown once calls are held, so that it counts all that is lost.
-  if (!options.yes || options.dryRun || (mayStop && first.risk !== undefined)) show(first)
+  if (!options.yes || options.dryRun || (stopsAtRisk && first.risk !== undefined)) showAndCheck(first)
   if (options.dryRun) {
     if (options.json) terminal.out(JSON.stringify({ ...summaryOf(first, contents), changed: false }))
     return false
@@ -100,9 +102,9 @@ export async function bringBack(
       // Instances may have upgraded and messages arrived since the first plan. Both are paused now, so that the second plan stays valid.
       for await (const name of pauseRollouts(wanted, first, retries)) paused.push(name)
       plan = await planOf(wanted, contents, options, retries)
-      if (options.yes) show(plan)
+      if (options.yes) showAndCheck(plan)
       else if (plan.risk !== first.risk || seen !== (await digest())) {
-        show(plan)
+        showAndCheck(plan)
         warn(
           'these were written while the question waited, and that would be lost too. Calls now wait for your answer'
         )
@@ -134,6 +136,7 @@ export async function bringBack(
       return plan
     } catch (error) {
       await pause?.end()
+      // An import's error advises to resume with --after, which this command lacks. So its cause is reported instead.
       const isOfImport =
         error instanceof CliError && error.cause instanceof CliError && 'imported' in error.details
       throw resumable(

@@ -3,8 +3,7 @@
 // A restored instance names the version that it had. Left like that, it would upgrade to the latest one again, through the very onUpgrade
 // that may have spoilt it. So the earlier code is deployed first, as a new version, and the instances are stored with that number.
 import { setTimeout } from 'node:timers/promises'
-import type { Retries } from '@halley/cli-kit'
-import { ask, CliError, classPath, latestVersion, type Target } from '@halley/cli-kit'
+import { ask, CliError, classPath, latestVersion, type Retries, type Target } from '@halley/cli-kit'
 import {
   FORMS,
   fromJson,
@@ -214,6 +213,7 @@ export async function bringBackCode(
       await retries.ask({ method: 'POST', path: '/v1/import', body })
     const now = await current()
     if (hasSameCode(view, now)) continue
+    // The first target goes to all instances. A second one is the canary.
     for (const [at, { version, hash }] of targetsOf(view).entries()) {
       // A rollback also marks the code that it replaces, so that no later rollback returns to that.
       const isKnown = at === 0 && now?.versions.find((one) => one.version === version)?.hash === hash

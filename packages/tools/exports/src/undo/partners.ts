@@ -67,6 +67,7 @@ export function partnersOf(names: readonly string[], links: readonly string[][])
 
 function mailOf({ code, ...version }: ClassCode): Mail {
   const lists = Array.from(code.matchAll(SENDERS), ([, list]) => list)
+  // A list is unclear if it is not spelt out, or has "*" or a variable in it.
   const isUnclear = (list: string | undefined) => list === undefined || /"\*"|[:,[] ?[\w.]+[,\]}]/.test(list)
   // Every bundle has one onMessage of Halley's own.
   const hasOnMessage = (code.match(/\bonMessage\(/g)?.length ?? 0) > 1
@@ -80,6 +81,7 @@ function mailOf({ code, ...version }: ClassCode): Mail {
   }
 }
 
+/** True if either side names the other. A send whose receiver is computed may go to any class that could take it. */
 function maySend(sender: Mail, receiver: Mail): boolean {
   if (receiver.senders.includes(`"${sender.name}"`)) return true
   return sender.sends.some(({ call, to }) => {

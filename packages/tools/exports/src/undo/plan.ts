@@ -77,17 +77,19 @@ export async function planOf(
   const keys = (await save?.keys()) ?? new Set<string>()
   const present = await deployedClasses(retries)
   const now = (name: string) => present.find((view) => view.name === name)
-  const own = await savedClasses(contents, wanted.classes)
+  const named = await savedClasses(contents, wanted.classes)
   const ofKeys = new Set([...keys].filter(isOrdered).map((key) => classOf(bareKey(key))))
-  const senders = [...own, ...present.filter(({ name }) => ofKeys.has(name))].filter(({ ordered }) => ordered)
-  const links =
-    senders.length === 0 ? [] : await linksOf(save?.about.traffic, contents, own, present, retries)
-  const partners = partnersOf(
-    senders.map(({ name }) => name),
-    links
+  // Only ordered classes exchange messages.
+  const senders = [...named, ...present.filter(({ name }) => ofKeys.has(name))].filter(
+    ({ ordered }) => ordered
   )
+  const senderNames = senders.map(({ name }) => name)
+  const links =
+    senders.length === 0 ? [] : await linksOf(save?.about.traffic, contents, named, present, retries)
+  const partners = partnersOf(senderNames, links)
   // A workflow never goes back, because its runs would repeat their requests.
   const mayGoBack = (name: string) => !now(name)?.isWorkflow && hasWhole(wanted, contents, name)
+  // With --all, the partners go back too.
   const joining = options.all
     ? partners.filter((name) => !wanted.classes.includes(name) && mayGoBack(name))
     : []
@@ -97,7 +99,8 @@ export async function planOf(
     ...joining.filter((name) => contents.classNamed(name))
   ]
   const code = await savedClasses(contents, [...new Set(earlier)])
-  const whole = [...own, ...joining.flatMap((name) => contents.classNamed(name) ?? now(name) ?? [])]
+  // The classes whose instances go back. A partner that is newer than the save loses all of them.
+  const whole = [...named, ...joining.flatMap((name) => contents.classNamed(name) ?? now(name) ?? [])]
   for (const view of new Set([...code, ...whole])) {
     await checkOwner(options, `the class ${view.name}`, now(view.name)?.owner)
     checkKind(view, now(view.name))

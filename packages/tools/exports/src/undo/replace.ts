@@ -9,7 +9,7 @@ import { type Contents, deployedClasses, ignoring, type Line, markedKeyOf, renum
 import type { Plan } from './plan.ts'
 import { instancesOf, isInstanceOf, LISTING_MS } from './scope.ts'
 
-/** The `ifMatch` of each marked key: a context, `*` for any, or null for an object that is absent. */
+/** The `ifMatch` of each key, which is marked with its prefix (`orderedKey`) if it is ordered: a context, `*` for any, or null for an object that is absent. */
 type Contexts = ReadonlyMap<string, string | null>
 
 /** Objects that are inspected or deleted at the same time. */

@@ -44,7 +44,7 @@ export interface SaveOptions extends NodeOptions {
   readonly save?: boolean
 }
 
-/** What a command changes, and an undo therefore brings back. Keys are marked if they are ordered. */
+/** What a command changes, and an undo therefore brings back. Ordered keys have their prefix (`orderedKey`). */
 export interface Scope {
   /** The classes whose code and instances change. */
   readonly classes: readonly ClassView[]
@@ -257,6 +257,7 @@ export async function checkWritable(folder: string): Promise<void> {
   }
 }
 
+/** Errors that mean that the nodes do not hand out all objects. The command then continues without a save. */
 const NEVER_SAVED = new Set(['EXPORT_INCOMPLETE', 'NOT_A_HOME', 'ROUTE_UNKNOWN', 'ORDERED_ABSENT'])
 
 /** The partners of a scope's classes (partners.ts), which are saved too: an undo compares them with the save, and may take them back. */

@@ -18,7 +18,7 @@ export interface Sparing {
   readonly canPause: boolean
 }
 
-/** What becomes of the instances of one class. Keys are marked if they are ordered. */
+/** What becomes of the instances of one class. The keys of ordered ones have their prefix (`orderedKey`). */
 export interface ClassScope {
   readonly restored: number
   /** The instances that were created since the save. */
@@ -52,8 +52,10 @@ export async function scopeOf(
     if (version === undefined && !contents.keys.has(key) && now.isPaused) return true
     // A version above the stable one may have spread since the save, also if it was paused then.
     const others = otherVersions(now, key, saved.stable, targetsOf(saved)[0]?.hash)
+    // An instance that is gone is spared only if no other code can have reached it.
     if (version === undefined) return others.length === 0
     if (sparing.before.has(key)) return !others.includes(version)
+    // An instance below all those versions never had them. That is certain only if all nodes have answered, and no rollout can still reach it.
     const isSettled = isComplete && (sparing.canPause || now.state === 'current')
     return others.every((other) => isSettled && other > version)
   }

@@ -1,8 +1,7 @@
 // Makes a deploy undoable, by saving the classes whose onUpgrade is about to change instances. Also finds the classes whose onUpgrade would change the
 // older instances that a file brings.
 import { withCurrentUpgrade } from '@halley/aso/construction'
-import type { Terminal } from '@halley/cli-kit'
-import { CliError, Retries } from '@halley/cli-kit'
+import { CliError, Retries, type Terminal } from '@halley/cli-kit'
 import { encodeValue, isWorkflow, NO_ATTACHMENTS, orderedKey, sha256 } from '@halley/model'
 import { classFieldsOf, TRIAL_PAYLOAD } from '@halley/objects'
 import { type Compiled, isDeployed } from '@halley/project'
@@ -79,11 +78,8 @@ export async function undoably<T>(
     // The save of a deploy that was refused would hide the one before it.
     const isRefused = error instanceof CliError && error.details.outcome === undefined
     const now = isRefused ? await deployedClasses(retries) : []
-    const isUnchanged = (view: ClassView) =>
-      hasSameCode(
-        view,
-        now.find(({ name }) => name === view.name)
-      )
+    const byName = new Map(now.map((view) => [view.name, view]))
+    const isUnchanged = (view: ClassView) => hasSameCode(view, byName.get(view.name))
     if ([...classes, ...code].every(isUnchanged)) await save?.discard()
     throw error
   })
@@ -103,7 +99,8 @@ export async function upgradingAgain(
     const hashes = contents.hashes.get(view.name) ?? new Set()
     if (view.state === 'removing' || (saved !== undefined && hasSameCode(saved, view))) continue
     for (const { hash } of targetsOf(view)) {
-      if (hashes.size === Number(hashes.has(hash)) || found.includes(view)) continue
+      const haveAllThisCode = hashes.values().every((one) => one === hash)
+      if (haveAllThisCode || found.includes(view)) continue
       const code = await deployedSource(retries, hash)
       if (code !== undefined && (await hasOnUpgrade(code))) found.push(view)
     }

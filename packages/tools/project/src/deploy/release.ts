@@ -1,8 +1,7 @@
 // The steps of `halley deploy` that make a release (docs/build/pages.md). The page is uploaded before any class gets new code, and goes live
 // after all have it. So a full disk changes nothing, and a new page never meets an old class.
 
-import type { Terminal } from '@halley/cli-kit'
-import { ask, CliError, grouped, mayChange, plural, type Target } from '@halley/cli-kit'
+import { ask, CliError, grouped, mayChange, plural, type Target, type Terminal } from '@halley/cli-kit'
 import type { ClassView, Release } from 'halley'
 import type { Page } from './page.ts'
 
@@ -45,7 +44,7 @@ export async function upload(target: Target, { files, pieces }: Page, terminal: 
   try {
     await Promise.all(Array.from({ length: WIDTH }, work))
   } catch (error) {
-    missing.length = 0
+    missing.length = 0 // stops the other uploads
     if (!(error instanceof CliError)) throw error
     const message = `the page could not be uploaded, so nothing was deployed: ${error.message}`
     throw new CliError(error.code, message, error.details, error)

@@ -19,14 +19,8 @@ export function remoteClasses(target: Target): Cluster {
     },
     tryUpgrade: async (name, { code, ...query }) => {
       const path = `${classPath(name, 'try-upgrade')}?${queryOf(query)}`
-      const request = {
-        method: 'POST',
-        path,
-        body: { code },
-        silenceMs: TRYING_MS,
-        isOneOfMany: true
-      } as const
-      return (await ask(target, request)).body as unknown as TriedUpgrade
+      const request = { path, body: { code }, silenceMs: TRYING_MS, isOneOfMany: true }
+      return (await ask(target, { method: 'POST', ...request })).body as unknown as TriedUpgrade
     }
   }
 }

@@ -66,6 +66,7 @@ export async function keepDeployed(
     return first.promise
   }
   const followNew = async (): Promise<void> => {
+    // `watch` takes a file and watches its folder. With `ofAnyFile`, the file's name does not matter.
     for (const { path, isFolder } of await placesOf(project)) if (isFolder) saves.watch(join(path, 'any'))
     for (const file of await codeFilesOf(project)) if (!followed.has(file)) await follow(file)
   }

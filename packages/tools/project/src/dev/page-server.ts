@@ -38,10 +38,10 @@ const RELOADER_PATH = /^\/\.halley\/reload-([0-9a-f-]+)\.js$/
  * The script that each page loads. It compares an id that changes with each save, so it also notices a save or a restart that happened
  * while it was disconnected.
  */
-const reloader = (edition: string): string => `
+const reloader = (buildId: string): string => `
 const connect = () => {
   const socket = new WebSocket('ws://' + location.host)
-  socket.onmessage = ({ data }) => data !== '${edition}' && location.reload()
+  socket.onmessage = ({ data }) => data !== '${buildId}' && location.reload()
   socket.onclose = () => setTimeout(connect, 1000)
 }
 connect()`
@@ -114,6 +114,7 @@ export class PageServer {
     this.#server.close().closeAllConnections()
   }
 
+  /** The folder with the index.html. */
   get #site(): string {
     const folders = ['.', 'public', this.#settings.page ?? 'public'].map((name) => join(this.#folder, name))
     return folders.find((folder) => existsSync(join(folder, 'index.html'))) ?? join(this.#folder, 'public')
@@ -145,8 +146,8 @@ export class PageServer {
     if (isForeign(request)) return refusal(403, 'halley dev serves only its own pages, at localhost')
     const path = pathOf(request)
     if (path === KEYS_PATH) return { type: '.json', body: JSON.stringify(this.#signIn.keySet) }
-    const [, edition] = RELOADER_PATH.exec(path ?? '') ?? []
-    if (edition !== undefined) return { type: '.js', body: reloader(edition) }
+    const [, buildId] = RELOADER_PATH.exec(path ?? '') ?? []
+    if (buildId !== undefined) return { type: '.js', body: reloader(buildId) }
     if (path === undefined || /[\\\0]|\/\.|\/node_modules\//i.test(path)) return refusal(404, 'not found')
     if (path.endsWith('/halley.json')) {
       const jwt = await this.#signIn.jwtFor(

@@ -3,8 +3,7 @@
 //   browser ──► page server: the files, and halley.json, which names the node
 //           └─► node ◄── a deploy at each save of a class
 
-import type { Terminal } from '@halley/cli-kit'
-import { aligned, readWebhooks } from '@halley/cli-kit'
+import { aligned, readWebhooks, type Terminal } from '@halley/cli-kit'
 import { type Gateway, startGateway } from '@halley/gateway'
 import type { ObjectLimits } from '@halley/model'
 import type { CreateNodeOptions, HalleyNode } from 'halley'

@@ -263,6 +263,7 @@ export class Session {
 
   async #watch(): Promise<string> {
     this.#isWatching = !this.#isWatching
+    // The present versions count as shown, so that only later ones are printed.
     this.#show(this.#versions())
     if (this.#isWatching) return text((await this.#state()) ?? null)
     this.#options.notify('new states are not shown any more')
@@ -298,13 +299,11 @@ export class Session {
       .map(({ node }) => node)
     const up = this.#live.nodes.filter(({ id }) => !this.#down.has(id))
     const inOrder = up.toSorted((a, b) => Number(holders.includes(b.id)) - Number(holders.includes(a.id)))
-    const halves = [0, 1].map((half) => inOrder.filter((_, at) => at % 2 === half)) as [
-      TestNode[],
-      TestNode[]
-    ]
+    // The holders come first and the nodes are dealt out in turn, so both sides get copies.
+    const halfOf = (half: number) => inOrder.filter((_, at) => at % 2 === half)
     this.#live.heal()
-    this.#live.partition(halves[0])
-    const [here, there] = halves.map((half) => half.map(({ id }) => id).join(' '))
+    this.#live.partition(halfOf(0))
+    const [here, there] = [halfOf(0), halfOf(1)].map((half) => half.map(({ id }) => id).join(' '))
     this.#options.notify(`${here} cannot reach ${there}; begin a command with the name of the node to ask`)
     return ''
   }

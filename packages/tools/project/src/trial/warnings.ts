@@ -16,14 +16,8 @@ export async function load(code: string) {
   const { createSandbox } = await import('@halley/sandbox')
   const sandbox = await createSandbox(TRIAL_SANDBOX)
   try {
-    const { outcome } = await runEvent(
-      sandbox,
-      code,
-      'object.aso.js',
-      { event: 'load', deployed: true },
-      HIGHEST_OBJECT_LIMITS
-    )
-    return outcome
+    const trial = { event: 'load', deployed: true } as const
+    return (await runEvent(sandbox, code, 'object.aso.js', trial, HIGHEST_OBJECT_LIMITS)).outcome
   } finally {
     await sandbox.close()
   }

@@ -133,19 +133,19 @@ function follow({ ws, config: { logger } }: ViteDevServer, dev: DevProcess): () 
     const [failure] = dev.failures.values()
     if (failure !== undefined) ws.send(overlayOf(failure))
   }
-  let isShown = dev.failures.size > 0
+  let isOverlayShown = dev.failures.size > 0
   const hear = (event: DevEvent): void => {
     const isError = event.event === 'failed' || (event.event === 'logged' && event.isBug)
     logger[isError ? 'error' : 'info'](event.text.replace(/^(?!halley)/gm, 'halley: '))
     // Without a connected page, Vite would keep the error for the first one that connects, by when it may be fixed.
     if (isError && ws.clients.size > 0) ws.send(overlayOf(event))
-    const isCure = event.event === 'deployed' || event.event === 'removed'
-    if (isCure && isShown) {
+    const mayClearError = event.event === 'deployed' || event.event === 'removed'
+    if (mayClearError && isOverlayShown) {
       // An update without modules closes the overlay.
       ws.send({ type: 'update', updates: [] })
       if (ws.clients.size > 0) showFailure()
     }
-    isShown = isError || (isCure ? dev.failures.size > 0 : isShown)
+    isOverlayShown = isError || (mayClearError ? dev.failures.size > 0 : isOverlayShown)
   }
   dev.on('event', hear)
   ws.on('connection', showFailure)
