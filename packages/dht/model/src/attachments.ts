@@ -2,6 +2,7 @@
 // entry of the event that changes them, and end with the object.
 //
 // A name is a string of bytes, written as Latin-1 text so that `<` compares it as the disk does. Its first character names its table.
+import { firstAbove } from './collections/sorted-map.ts'
 
 export type Attachment = readonly [name: string, value: Uint8Array]
 
@@ -51,7 +52,7 @@ export function under(prefix: string): Span {
   return { after: prefix, before: prefix.slice(0, last) + String.fromCharCode(prefix.charCodeAt(last) + 1) }
 }
 
-/** A bound between this name and all earlier ones, if they end in UTF-8 text, which never has the byte 255. */
+/** The `after` of a span that includes this name and no earlier one: `ra\xff` for `rb`. That holds for names that end in UTF-8, which has no byte 255. */
 export function justBefore(name: string): string {
   const last = name.charCodeAt(name.length - 1)
   return name.slice(0, -1) + (last === 0 ? '' : `${String.fromCharCode(last - 1)}\xff`)
@@ -97,7 +98,7 @@ export class SortedChanges<Item extends { readonly value: Uint8Array | null }> {
   /** A scan of the stored pairs in the span, with the changes applied. */
   *over(stored: Iterable<Attachment>, { after, before, reverse }: Span): Iterable<Attachment> {
     const sorted = this.#sort()
-    const changedNames = sorted.slice(countBelow(sorted, `${after}\0`), countBelow(sorted, before))
+    const changedNames = sorted.slice(firstAbove(sorted, after, true), firstAbove(sorted, before, false))
     if (reverse) changedNames.reverse()
     const precedesOrEquals = (name: string | undefined, next: string): boolean =>
       name !== undefined && (reverse ? name >= next : name <= next)
@@ -118,19 +119,10 @@ export class SortedChanges<Item extends { readonly value: Uint8Array | null }> {
   #sort(): readonly string[] {
     this.#sorted ??= [...this.#items.keys()].sort()
     if (this.#added.length > MAX_INSERTED) this.#sorted = this.#sorted.concat(this.#added.splice(0)).sort()
-    for (const name of this.#added.splice(0)) this.#sorted.splice(countBelow(this.#sorted, name), 0, name)
+    for (const name of this.#added.splice(0))
+      this.#sorted.splice(firstAbove(this.#sorted, name, false), 0, name)
     return this.#sorted
   }
-}
-
-function countBelow(sorted: readonly string[], name: string): number {
-  let [low, high] = [0, sorted.length]
-  while (low < high) {
-    const middle = (low + high) >> 1
-    if ((sorted[middle] as string) < name) low = middle + 1
-    else high = middle
-  }
-  return low
 }
 
 /** Up to this many names are inserted one by one. Sorting is faster for more. */

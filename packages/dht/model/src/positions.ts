@@ -89,7 +89,6 @@ export function regionStart(region: Region): number {
   return ((region - (1 << bits)) << (32 - bits)) >>> 0
 }
 
-/** Whether the position is in the region. */
 export function inRegion(region: Region, { high }: Bits64): boolean {
   const bits = regionBits(region)
   return bits === 0 || high >>> (32 - bits) === region - (1 << bits)

@@ -40,6 +40,7 @@ export class QuorumVote {
   abstains = false
   readonly #own: Vote & { readonly quorum: QuorumSettings }
   readonly #isOpen: boolean
+  /** The quorum that this node follows as a newcomer (rule 4). A home forgets it once no other home has it. */
   #told: QuorumSettings | undefined
 
   constructor(self: NodeId, quorum: QuorumSettings, isOpen: boolean) {
@@ -88,6 +89,7 @@ function isTrusted(vote: Vote): boolean {
   return vote.isTrusted
 }
 
+/** How many nodes it takes to meet the quorum. */
 function needed([, r, w]: QuorumSettings): number {
   return Math.max(r, w)
 }

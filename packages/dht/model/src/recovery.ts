@@ -70,7 +70,7 @@ const IN_METHODS = new Map<string, Recovery>([
   ].map((code) => [code, 'repair'] as const)
 ])
 
-/** The claims that differ with each renewal of a JWT: the standard ones, and those of Entra. */
+/** The claims that differ with each renewal of a JWT: the standard ones, and Entra's. Watches and rooms ignore them to tell whether the user has changed. */
 export const VOLATILE_CLAIMS =
   /"(?:exp|iat|nbf|jti|nonce|at_hash|c_hash|aio|rh|uti)"\s*:\s*(?:"[^"]*"|[\d.]+)/g
 

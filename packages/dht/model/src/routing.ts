@@ -42,12 +42,13 @@ export function route(
     })
     .sort((a, b) => a.path.length - b.path.length)
   if (found === undefined) return undefined
-  // Several destinations may share a URL, each with its own classes.
-  const closed = all.filter(
-    ({ base, segments }) =>
-      (segments.length > found.depth || (pathBelow(base, url)?.length ?? Infinity) < found.path.length) &&
-      !open.some((one) => isEquivalent(one.base, base))
-  )
+  const closed = all.filter(({ base, segments }) => {
+    // Narrower than the one found: by the lenient comparison it has more segments, or by the strict one it leaves less of the URL.
+    const isNarrower =
+      segments.length > found.depth || (pathBelow(base, url)?.length ?? Infinity) < found.path.length
+    // Several destinations may share a URL, each with its own classes. The URL is closed only if the sender may use none of them.
+    return isNarrower && !open.some((one) => isEquivalent(one.base, base))
+  })
   const isReached = (reading: readonly string[]) =>
     closed.some(({ segments }) => startsWith(reading, segments))
   if (closed.length > 0 && readingsOf(new URL(url)).some(isReached)) return undefined

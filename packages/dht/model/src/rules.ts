@@ -31,7 +31,7 @@ export function rulesOfLevel(level: number): number {
   return level >= FORMS.fields ? RULES.standards : RULES.first
 }
 
-/** The declaration is the line before the one that asks for globals (bundle.ts). Releases up to 0.3.0 wrote none, and ignore it. */
+/** A bundle's declaration of its revision, or the empty place for one, before the line that asks for globals (bundle.ts). Releases up to 0.3.0 wrote none. */
 const DECLARATION = /^(?:\/\/ halley rules: (\d{1,4})\n)?(?=\/\/ halley globals: )/m
 
 /** The revision that the code declares. Code that asks for no globals has nothing that a revision could break, so it gets `RULES.standards`. */
@@ -60,7 +60,7 @@ export function hasWorkflowMarks(code: string): boolean {
   return /^.*\n\/\/ halley workflow\nvar comet=[^;]*;var __halley=/.test(code)
 }
 
-/** Whether the bundle runs under any rules, and has only those that a bundler gives by default. */
+/** Whether a deploy may give this workflow the revision of its previous version: it can run under every revision, and declares the bundler's default. */
 export function mayInheritRules(code: string): boolean {
   return hasWorkflowMarks(code) && declaredRules(code) === RULES.standards
 }

@@ -27,6 +27,7 @@ export function parseNumbered(id: string): Numbered | undefined {
   }
 }
 
+/** The number in these lower-case hex digits, read without making a substring. */
 function hexIn(text: string, start: number, end: number): number {
   let number = 0
   for (let at = start; at < end; at++) {
@@ -36,6 +37,7 @@ function hexIn(text: string, start: number, end: number): number {
   return number
 }
 
+/** The sender's side of a session: makes the ids, and advances the mark. */
 export class Numbering {
   readonly #prefix: string
   #next = 0

@@ -56,9 +56,10 @@ export function optionWarnings(
   if (typeof options !== 'object')
     return [`${owner} takes an object with options, and ignores a ${typeof options}`]
   return unknownOptions(options, known).map(([name, value]) => {
-    const asked = Object.entries({ [name]: value, ...(value?.constructor === Object && value) })
+    const withNested = Object.entries({ [name]: value, ...(value?.constructor === Object && value) })
+    const turnedOn = withNested.filter(([, setting]) => (setting ?? false) !== false)
     const protection = missing.find(({ names }) =>
-      asked.some(([own, held]) => (held ?? false) !== false && names.some((other) => isNearMiss(own, other)))
+      turnedOn.some(([typed]) => names.some((meant) => isNearMiss(typed, meant)))
     )
     return protection === undefined
       ? `${owner} has no option ${quoted(name)}, and ignores it; the nearest one is "${nearestName(name, Object.keys(known))}"`

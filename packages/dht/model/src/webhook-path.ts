@@ -37,7 +37,10 @@ export function fullyDecoded(text: string): string {
   return Buffer.from(bytes).toString()
 }
 
-/** The URL of a request, or why there is none. The destination's own query comes first. */
+/**
+ * The URL to send to, or why the path is refused. The destination's own query comes first.
+ * @param of 'a request' for a workflow's `fetch`, and absent for a webhook
+ */
 export function urlOf(destination: URL, path: string, of?: 'a request'): URL | string {
   // The path of a request is the rest of a URL, so a doubled slash could be read as a host only directly after the origin.
   const fault =

@@ -58,6 +58,7 @@ export class SortedMap<V> {
     const sorted = this.#sorted
     const from = low === undefined ? 0 : firstAbove(sorted, low, true)
     const to = high === undefined ? sorted.length : firstAbove(sorted, high, false)
+    // Deleted keys are filtered out at the end, so the slice has that many more.
     const count = max + this.#deleted.size
     let found = reverse
       ? sorted.slice(Math.max(from, to - count), to)
@@ -89,7 +90,7 @@ export class SortedMap<V> {
 const SORTING_COST = 16
 
 /** The index of the first text that is greater than `text`; or, if not strict, greater or equal. */
-function firstAbove(sorted: readonly string[], text: string, isStrict: boolean): number {
+export function firstAbove(sorted: readonly string[], text: string, isStrict: boolean): number {
   let low = 0
   let high = sorted.length
   while (low < high) {

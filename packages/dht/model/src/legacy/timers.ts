@@ -10,6 +10,7 @@ import { TIMERS } from '../limits.ts'
 import type { Timer } from '../record/timer.ts'
 import type { Millis } from '../time.ts'
 
+/** Added to the due time of a retry's entry, so that a release which knows no retries never runs it. */
 const NEVER = 2 ** 46
 
 /** Packed due times, for ticks until the year 2096. They end below the latest Date, which a program may use for "never". */

@@ -86,7 +86,7 @@ export function dueTimesOf(
   }
 }
 
-/** When a timer with on: 'replica' runs next at a node: when it is due, or when its failed tick is tried again. */
+/** When a timer with on: 'replica' runs next at a node: when it is due, or when its failed tick is tried again. @param id as for `dueAtReplica` */
 export function nextAtReplica(
   id: string,
   versions: readonly Sibling[],

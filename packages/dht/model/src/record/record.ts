@@ -7,6 +7,7 @@ import { VALUE_BYTES, VECTOR_LATEST } from '../limits.ts'
 import { isLargeObject } from '../object-limits.ts'
 import type { Quorum } from '../quorum.ts'
 import type { Millis } from '../time.ts'
+import { areSameBytes } from '../wire/bytes.ts'
 import { type Extensible, TaggedFields } from '../wire/fields.ts'
 import type { Code } from './code.ts'
 import { prune, touch } from './pruning.ts'
@@ -251,12 +252,8 @@ function sameContent(a: Sibling, b: Sibling): boolean {
     a.quorum?.r === b.quorum?.r &&
     a.quorum?.w === b.quorum?.w &&
     a.expiresAt === b.expiresAt &&
-    sameBytes(a.state, b.state)
+    areSameBytes(a.state, b.state)
   )
-}
-
-function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return a === b || Buffer.compare(a, b) === 0
 }
 
 function hasSibling(record: CausalHistory, dot: Dot): boolean {
@@ -274,7 +271,7 @@ function dotKey(dot: Dot): string {
 
 /** The version that the content becomes with this dot. */
 export function versionOf(content: Content, dot: Dot): Sibling {
-  // All versions get the shape that the reader gives them.
+  // The properties are in the order in which wire/record.ts reads them, so that all versions have the same hidden class in V8.
   const { kind, born, writtenAt, state } = content
   const version = Object.assign({ dot, kind, born, writtenAt, state }, content)
   version.dot = dot

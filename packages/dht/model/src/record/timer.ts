@@ -64,7 +64,7 @@ export function missedBy(due: Millis, every: Millis | undefined, now: Millis): n
 
 /**
  * When the next tick of a timer is due at this node, for a timer that runs at every replica.
- *
+ * @param id the node's id and the object's key, with a line feed between them. It decides the jitter
  * @param done when the last tick that this node has run was due; undefined if it has run none
  * @returns undefined if there is no further tick
  */

@@ -96,7 +96,6 @@ export function withDot(vector: VersionVector, dot: Dot): VersionVector {
   return extended
 }
 
-/** Whether both name the same event. */
 export function sameDot(a: Dot, b: Dot): boolean {
   return a.counter === b.counter && a.actor === b.actor
 }

@@ -38,7 +38,6 @@ const PER_OWNER_BYTES = 12
 /** In the year 2106. A peer or an import can name a later expiry, which four bytes cannot hold. */
 const LAST_SECOND = 2 ** 32 - 1
 
-/** The stored key of an entry. */
 export function indexKey(n: number, key: Key): Uint8Array {
   const text = keyBytes(key)
   const { high, low } = positionOf(key)

@@ -13,7 +13,6 @@ export interface TimerEntry {
 
 const HEAD_BYTES = 8
 
-/** The stored key of the entry. */
 export function timerEntryKey({ due, key }: TimerEntry): Uint8Array {
   const text = keyBytes(key)
   const bytes = new Uint8Array(HEAD_BYTES + text.length)

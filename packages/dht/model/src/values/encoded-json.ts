@@ -26,6 +26,7 @@ export function encodedToJson(bytes: EncodedValue, hasTypes: boolean): WrittenJs
   }
 }
 
+/** Thrown from any depth of `Writer` to give up. `encodedToJson` catches it. */
 const UNUSUAL = new Error('the value is left to the decoder')
 
 const [QUOTE, COMMA, ZERO, COLON, BACKSLASH, UNDERSCORE, DOLLAR] = [0x22, 0x2c, 0x30, 0x3a, 0x5c, 0x5f, 0x24]
@@ -246,7 +247,7 @@ class Writer {
 
   // ── maps in plain JSON ──
 
-  /** The shapes of the Maps inside are noted on the way, so that each byte is looked at once, however deeply they are nested. */
+  /** AS_OBJECT or AS_PAIRS, found by looking ahead. The shapes of the Maps inside are noted on the way, so that the time stays linear. */
   #shapeOfMap(depth: number): number {
     const start = this.#at
     this.#shapes ??= new Uint8Array(this.#bytes.length)
@@ -360,7 +361,7 @@ class Writer {
     return value
   }
 
-  /** The next item, if it is a text of the length of a reserved name that begins with this character. It remains unread. */
+  /** Peeks at the next item: its text if it has 6 to 9 bytes, as reserved names do (`$bytes`, `__proto__`), and begins with this character. Otherwise ''. */
   #nameThatBegins(character: number): string {
     const length = (this.#bytes[this.#at] as number) - (MAJOR.text << 5)
     const mayBeReserved = length >= 6 && length <= 9 && this.#bytes[this.#at + 1] === character

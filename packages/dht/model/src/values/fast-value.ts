@@ -333,8 +333,13 @@ function readTagged(tag: number, level: number): Value | typeof UNSUPPORTED {
   return major === MAJOR.map && tag === TAG.map ? readCollection(count, true, level + 1) : UNSUPPORTED
 }
 
+/** Reads an item that must not be a collection. At the deepest level, `read` refuses those. */
+function readScalar(): Value | typeof UNSUPPORTED {
+  return read(VALUE_DEPTH)
+}
+
 function readDate(): Date | typeof UNSUPPORTED {
-  const seconds = read(VALUE_DEPTH)
+  const seconds = readScalar()
   const date = typeof seconds === 'number' ? dateAt(seconds) : undefined
   return date === undefined || Number.isNaN(date.getTime()) ? UNSUPPORTED : date
 }
@@ -434,7 +439,7 @@ function readItems(count: number, level: number): Value[] | typeof UNSUPPORTED {
 function readObject(count: number, level: number): Value | typeof UNSUPPORTED {
   const found: Record<string, Value> = {}
   for (let index = 0; index < count; index++) {
-    const name = read(VALUE_DEPTH)
+    const name = readScalar()
     // If a name occurs twice, the general decoder reports it.
     if (typeof name !== 'string' || name === '__proto__' || Object.hasOwn(found, name)) return UNSUPPORTED
     const property = read(level)

@@ -73,14 +73,15 @@ function afterHead(bytes: Uint8Array, at: number): number {
   return at + 1 + (additional < 24 ? 0 : 1 << (additional - 24))
 }
 
-/** Malformed bytes end the search at the end of the state. */
+/** Where the item that begins at `start` ends, with all that it contains. Malformed bytes end the search at the end of the state. */
 function afterItem(bytes: Uint8Array, start: number): number {
   let at = start
   for (let items = 1; items > 0 && at < bytes.length; items--) {
     const first = bytes[at] as number
     const [major, end] = [first >> 5, afterHead(bytes, at)]
-    let argument = end === ++at ? first & 0x1f : 0
-    for (; at < end; at++) argument = 256 * argument + (bytes[at] ?? 0)
+    // A head of one byte holds its argument itself.
+    let argument = end === at + 1 ? first & 0x1f : 0
+    for (at++; at < end; at++) argument = 256 * argument + (bytes[at] ?? 0)
     if (major === BYTES || major === TEXT) at += argument
     else if (major === ARRAY) items += argument
     else if (major === MAP) items += 2 * argument

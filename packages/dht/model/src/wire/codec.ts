@@ -59,7 +59,7 @@ export function encodeMessage(message: Message, isLegacy = false): Uint8Array {
     return writer.shared()
   }
   const { record } = message
-  writeMessage(writer.begin(isLegacy), message, () => {})
+  writeMessage(writer.begin(isLegacy), message, omitRecord)
   const from = writer.length
   const cached = cachedBytes(record, isLegacy)
   if (cached !== undefined) writer.raw(cached)
@@ -68,6 +68,9 @@ export function encodeMessage(message: Message, isLegacy = false): Uint8Array {
   lastEncoded = { record, isLegacy, bytes: bytes.subarray(from) }
   return bytes
 }
+
+/** For `writeMessage`. The record is the last part of its message, so the caller can append bytes that are encoded already. */
+function omitRecord(): void {}
 
 /** A record with a larger state is not copied into each message. Every 64 MB of buffers cost a full garbage collection, however briefly they live. */
 const COPIED_BYTES = 8_192
@@ -80,7 +83,7 @@ export function encodeMessageInPieces(
   const hasRecord = message.type === 'write' || message.type === 'record'
   if (!hasRecord || !message.record.siblings.some(({ state }) => state.length > COPIED_BYTES))
     return [encodeMessage(message, isLegacy)]
-  writeMessage(writer.begin(isLegacy), message, () => {})
+  writeMessage(writer.begin(isLegacy), message, omitRecord)
   return [writer.shared(), encodeRecord(message.record, isLegacy)]
 }
 
@@ -96,7 +99,7 @@ export function decodeMessage(bytes: Uint8Array): Message {
   return message
 }
 
-/** Where the record of the last `write` began. */
+/** Where the record of the last `write` began. `readMarking` notes it, for `decodeMessage` to cache the record's bytes. */
 let recordAt = 0
 
 function readMarking(from: Reader): Message {
@@ -108,7 +111,6 @@ function readMarkedRecord(from: Reader, mayOmit?: boolean): ObjectRecord {
   return readRecord(from, mayOmit)
 }
 
-/** The bytes of what a node stores about the ring. */
 export function encodeMembership(membership: Membership): Uint8Array {
   MEMBERSHIP.write(writer.begin(), membership)
   return writer.copied()

@@ -57,7 +57,6 @@ export class Reader {
     return copyOf(this.#bytes, this.#at - length, this.#at)
   }
 
-  /** Passes over this many bytes. */
   skip(length: number): void {
     this.#at += this.#require(length)
   }

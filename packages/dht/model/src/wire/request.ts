@@ -78,11 +78,12 @@ export function readRequest(from: Reader): RequestWithCaller {
   if (op === undefined) throw new WireError(`${first} is not an operation`)
   let { request, via } = readOperation(from, op)
   if (first & HAS_FIELDS) FIELDS[op].read(from, request)
+  // A put without tagged fields may carry a conditional request in its old form (../legacy/conditions.ts).
   if (request.op === 'put')
     request = (first & HAS_FIELDS ? undefined : fromLegacyPut(request)) ?? checkedPut(request)
   const { caller, hasMore } = readCaller(from)
   if (first & HAS_CALLER_FIELDS) CALLER_FIELDS.read(from, caller)
-  // A read needs no flag, because no client can name an object as the caller. Every release with reads sends them in this form.
+  // A read of another instance (../reads.ts) has no flag. It is a watcher's get whose caller is an object, which no client can claim to be.
   if (request.op === 'get' && request.watching && caller.object !== undefined)
     request = { ...request, read: true }
   const found = via === undefined ? { request, caller } : { request, via, caller }

@@ -59,7 +59,7 @@ export function decoded(
   return SHORT.toString(encoding, 0, length)
 }
 
-/** The members of groups have such names too, and two that share a slot would evict each other with every message. */
+/** Slots in the cache of actors. It is large, because the ids of Raft members use it too, and two in one slot would evict each other with every message. */
 const ACTORS = 8_192
 const highs = new Int32Array(ACTORS)
 const lows = new Int32Array(ACTORS)
