@@ -2,8 +2,7 @@
 // such as rows (model/src/attachments.ts). A handler's changes to them are kept or dropped together with its changes to `this`. Each handler of an event sees
 // the changes of the earlier handlers.
 import { type AttachmentChange, type Attachments, type Broadcast, ChangedAttachments } from '@halley/model'
-import type { Invocation, Outcome } from './invocation.ts'
-import { allOf } from './invocation.ts'
+import { allOf, type Invocation, type Outcome } from './invocation.ts'
 import type { EventFacts, Step } from './step.ts'
 import { deploys, isDryRun, isForWatcher, type TurnRequest } from './turn-request.ts'
 

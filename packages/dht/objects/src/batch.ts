@@ -55,7 +55,10 @@ export class Batch implements TurnBatch {
     if (facts === undefined || version === undefined || invocation?.event !== 'get') return undefined
     if (outcomes.length > 0 || !mayJoin(first, first)) return undefined
     const later: Turn[] = []
-    for (const turn of queue) if (!mayJoin(turn, first) || later.push(turn) === TURNS - 1) break
+    for (const turn of queue) {
+      if (later.length === TURNS - 1 || !mayJoin(turn, first)) break
+      later.push(turn)
+    }
     return later.length === 0 ? undefined : new Batch(first, later, version, node)
   }
 

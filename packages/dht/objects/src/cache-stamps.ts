@@ -33,6 +33,7 @@ export class CacheStamps {
     const last = outcomes.at(-1)
     if (last?.ok !== true || last.cacheStamp === undefined || hasSideEffects(last)) return
     const [dot, initial] = [facts?.live[0]?.dot, initialStateOf(turn)]
+    // A stored instance has had one run. One that is not stored yet has had two: the constructor and the method.
     if (outcomes.length === 1 && dot !== undefined) this.#record(turn, dot, last.cacheStamp)
     else if (outcomes.length === 2 && initial !== undefined)
       this.#stamped.set(request.key, { stamp: last.cacheStamp, initial })

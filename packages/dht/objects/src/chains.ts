@@ -124,7 +124,7 @@ export class Chains {
   /** The result of a call. It is ignored if no handler waits for it any more. */
   answered(turn: number, result: CallResult): void {
     const chain = this.#chains.get(turn)
-    if (chain?.open.delete(result.id)) this.#result(chain, result)
+    if (chain !== undefined) this.#settle(chain, result)
   }
 
   /** The handler has ended. */
@@ -166,8 +166,8 @@ export class Chains {
       const chain = this.#chains.get(turn)
       if (chain === undefined) continue
       chain.isLate = true
-      for (const id of [...chain.open])
-        this.#reject(chain, id, this.#lateMessage('it was not answered'), 'TIMEOUT')
+      const failure = { code: 'TIMEOUT', message: this.#lateMessage('it was not answered') }
+      for (const id of [...chain.open]) this.#settle(chain, { id, ok: false, failure })
     }
   }
 
@@ -211,7 +211,7 @@ export class Chains {
       if (failure === undefined && placesOwnCopies(call, key))
         chain.turn.copies = [...(chain.turn.copies ?? []), ...(call.nodes ?? [])]
       if (failure === undefined) emit({ type: 'call', turn, key, depth: depthOf(caller) + 1, call })
-      else if (chain.open.delete(call.id)) this.#result(chain, { id: call.id, ok: false, failure })
+      else this.#settle(chain, { id: call.id, ok: false, failure })
     })
   }
 
@@ -232,11 +232,9 @@ export class Chains {
     return { code: OPERATIONS_EXCEEDED, message, details: { used: cost, allowed } }
   }
 
-  #reject(chain: Chain, id: number, message: string, code: string): void {
-    if (chain.open.delete(id)) this.#result(chain, { id, ok: false, failure: { code, message } })
-  }
-
-  #result(chain: Chain, result: CallResult): void {
+  /** Takes the result of a call that is still open. The last one resumes the handler. */
+  #settle(chain: Chain, result: CallResult): void {
+    if (!chain.open.delete(result.id)) return
     chain.results.push(result)
     if (chain.open.size > 0) return
     const { turn, name, results } = chain

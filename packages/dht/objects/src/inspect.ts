@@ -20,7 +20,6 @@ import type { Spending } from './budgets/spending.ts'
 import type { Chains } from './chains.ts'
 import { ownedBy, type Turn } from './turn.ts'
 
-/** The answer to an `inspect` request. */
 export function inspection(
   { record, quorum, list, leased = [], answers, attachments }: ReadObject,
   self: NodeId,

@@ -133,6 +133,7 @@ export class Objects {
   #now: Millis = 0
   /** When the process last resumed after a pause. */
   #resumedAt = Number.NEGATIVE_INFINITY
+  /** How often the process has been paused. A permission or a shared commit from before the latest pause is void. */
   #pauses = 0
 
   constructor(init: ObjectsInit) {
@@ -161,7 +162,7 @@ export class Objects {
   ): void {
     this.#now = now
     const isWritingCall = this.#writingMethods.has(request)
-    const predecessor = after === undefined ? undefined : this.#turns.get(after)
+    const predecessor = this.#turnOf(after)
     const isStray = after !== undefined && predecessor?.request.key !== request.key
     const failure = isStray ? OUT_OF_TURN : this.#refusal(request, caller, isWritingCall, now)
     if (failure !== undefined) {
@@ -338,6 +339,7 @@ export class Objects {
     if ('chain' in result) {
       const { key } = turn.request
       turn.isAlone = true
+      // The handler has seen changes that are not durable yet, and its calls would reveal them. It runs again after they are written.
       if (this.#gathering.has(key)) {
         this.#emit({ type: 'sandbox.drop', turn: id, key, chain: result.chain })
         return this.#flush(key, turn)
@@ -520,7 +522,11 @@ export class Objects {
 
   /** Whether the object's events wait for a handler that has called the network. */
   isBlocked(key: Key): boolean {
-    return this.#turns.get(this.#mailboxes.inside(key) ?? SHARED)?.phase === 'calling'
+    return this.#turnOf(this.#mailboxes.inside(key))?.phase === 'calling'
+  }
+
+  #turnOf(id: number | undefined): Turn | undefined {
+    return id === undefined ? undefined : this.#turns.get(id)
   }
 
   /** Turns in progress. */
@@ -618,7 +624,8 @@ export class Objects {
     }
     turn.invocation = invocation
     this.#emit({ type: 'sandbox.taken', turn: id, invocation, outcome })
-    if (this.#taken.push({ turn, outcome }) > 1) return
+    const isLoopRunning = this.#taken.push({ turn, outcome }) > 1
+    if (isLoopRunning) return
     for (const next of this.#taken) this.#decided(next.turn, next.outcome)
     this.#taken.length = 0
   }
@@ -709,6 +716,7 @@ export class Objects {
   #askPermission(turn: Turn): void {
     turn.phase = 'permitting'
     this.#emit({ type: 'permit', turn: turn.id })
+    // Unless the answer came at once, the members of a shared commit would have to wait for it. So their write begins without this turn.
     if (turn.phase === 'permitting' && this.#turns.has(turn.id)) this.#flush(turn.request.key, turn)
   }
 
@@ -733,7 +741,7 @@ export class Objects {
   // ── shared commits ──
 
   #mayNextShare(key: Key): boolean {
-    const next = this.#turns.get(this.#mailboxes.next(key) ?? SHARED)
+    const next = this.#turnOf(this.#mailboxes.next(key))
     return next !== undefined && mayShare(next)
   }
 
@@ -795,7 +803,7 @@ export class Objects {
   }
 
   #pass(key: Key, from: number): void {
-    const next = this.#turns.get(this.#mailboxes.pass(key, from) ?? SHARED)
+    const next = this.#turnOf(this.#mailboxes.pass(key, from))
     if (next !== undefined) this.#begin(next)
   }
 
@@ -819,7 +827,7 @@ export class Objects {
     this.#emit(
       resultEffect(turn.id, turn.request, reading && response ? withReads(response, reading) : response)
     )
-    const nextTurn = next === undefined ? undefined : this.#turns.get(next)
+    const nextTurn = this.#turnOf(next)
     if (nextTurn !== undefined) this.#begin(nextTurn)
     this.#enterSuccessors(turn)
   }

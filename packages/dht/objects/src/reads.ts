@@ -31,7 +31,7 @@ import type { ObjectsEffect } from './effects.ts'
 import { MIGRATION_TIMER } from './events/migration-progress.ts'
 import { NO_CALLS } from './events/ordered.ts'
 import type { Failed, Invocation } from './invocation.ts'
-import type { Reading, Turn } from './turn.ts'
+import { addUsage, type Reading, type Turn } from './turn.ts'
 import { isForWatcher } from './turn-request.ts'
 
 export interface ReadsInit {
@@ -106,7 +106,7 @@ export class Reads {
     // A room's connection tracks what its join has read, so that access is checked again when that changes. The same holds for those checks (emits).
     const { event = 'call' } = caller.connection ?? {}
     if (isForWatcher(request) || event !== 'call') reading.seen.push(seenRead(read, response))
-    reading.usage = sum(reading.usage, usageOfRead(response))
+    reading.usage = addUsage(reading.usage, usageOfRead(response))
     wait.results.push(result)
     wait.open.delete(id)
     if (wait.open.size > 0) return
@@ -221,7 +221,7 @@ export function usageOfRead(response: ClientResponse): Usage {
 export function withReads(response: ClientResponse, { seen, usage }: Reading): ClientResponse {
   const reads =
     seen.length === 0 || (!response.ok && retryOf(response.failure) !== 'no') ? {} : { reads: seen }
-  if (response.ok) return { ...response, ...reads, usage: sum(response.usage, usage) }
+  if (response.ok) return { ...response, ...reads, usage: addUsage(response.usage, usage) }
   const { failure } = response
   const steps = stepsOf(failure) + usage.steps
   if (failure.code !== 'HANDLER_THREW' || steps < NAMED_STEPS) return { ...response, ...reads }
@@ -230,11 +230,6 @@ export function withReads(response: ClientResponse, { seen, usage }: Reading): C
 
 function stepsOf({ details }: Failure): number {
   return typeof details?.steps === 'number' ? details.steps : 0
-}
-
-function sum(a: Usage, b: Usage): Usage {
-  const memory = Math.max(a.memory, b.memory)
-  return { instructions: a.instructions + b.instructions, steps: a.steps + b.steps, memory }
 }
 
 const NO_RESULT = encodeValue(null)

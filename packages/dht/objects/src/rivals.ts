@@ -48,9 +48,9 @@ export function overruled(
 ): readonly Sibling[] {
   if (!hasRivals(facts) || outcomes.some((one) => !one.ok && NOT_THE_HANDLERS_FAULT.has(one.failure.code)))
     return []
-  const objects = (outcome: Outcome | undefined): boolean =>
+  const isObjection = (outcome: Outcome | undefined): boolean =>
     outcome !== undefined && (!outcome.ok || outcome.decision === 'refuse')
-  const objecting = new Set(versions.filter((_, at) => objects(outcomes[at])).map(({ born }) => born))
+  const objecting = new Set(versions.filter((_, at) => isObjection(outcomes[at])).map(({ born }) => born))
   if (versions.every(({ born }) => objecting.has(born))) return []
   return facts.live.filter(({ born }) => objecting.has(born))
 }
@@ -96,7 +96,7 @@ function encoded(table: Table): EncodedValue {
   return encodeValue([MARK, table], 'the local state', Number.POSITIVE_INFINITY)
 }
 
-/** `local` for an event: the object's own, or the table if there are rivals. */
+/** `local` for an event: the object's own, or the table if there are rivals. What is stored may have the other form, if rivals have come or gone since. */
 export function localFor(facts: Versions, packed: Uint8Array | null): EncodedValue | null {
   if (packed === null) return null
   const [born, { live }] = [incarnationOf(packed), facts]

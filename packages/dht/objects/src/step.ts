@@ -48,14 +48,13 @@ export type ClassGuard = (
 /** Everything that the next step depends on. */
 export interface EventFacts<Request extends TurnRequest = TurnRequest> {
   readonly request: Request
-  /** The key of the request. */
   readonly key: Key
   readonly caller: Caller
   /** The object, reconciled from a quorum. */
   readonly record: ObjectRecord
   /** The object's live versions (neither deleted nor expired), in the order of their dots. Equal versions count as one. */
   readonly live: readonly Sibling[]
-  /** Live versions that onMerge made in this event, each with the dots of the versions that it replaces. */
+  /** Live versions that a merge, an upgrade or a constructor has made in this event. They are not stored yet. Each has the dots that it replaces. */
   readonly made: ReadonlyMap<Sibling, readonly Dot[]>
   /** This replica's private data of the object, which is never replicated. Null if it has none. */
   readonly local: EncodedValue | null
@@ -177,7 +176,7 @@ export function invoke(
   return { do: 'invoke', invocation }
 }
 
-/** The incarnation of the live version whose state this is. */
+/** The incarnation of the live version whose state this is. Null if there is none, as for the new object of a put. */
 function incarnationWith({ live }: EventFacts, state: EncodedValue | undefined): string | null {
   return live.find((version) => version.state === state)?.born ?? null
 }
@@ -205,7 +204,6 @@ function putTooLarge(
   return codeTooLarge(source, limits) ?? tooLargeForHandlers(request.value, limits.stateBytes)
 }
 
-/** Whether the sibling defines the handler. */
 export function handles(sibling: Sibling, handler: string): boolean {
   return sibling.code?.handlers.includes(handler) ?? false
 }

@@ -189,7 +189,7 @@ function distinctVersions(alive: readonly Sibling[], options: Turn['options']): 
   })
 }
 
-/** Who pays for a handler: the object, and the caller that put the code of its latest version. */
+/** Who pays for a handler: the object, and its owning node. For code that comes with the request, the caller's node pays instead. */
 export function spenderOf(facts: EventFacts, invocation: Invocation): Spender {
   const { live, caller, request } = facts
   return { key: request.key, owner: ownerOf(bringsCode(invocation) ? [] : live) ?? caller.id }
@@ -211,14 +211,14 @@ function ownerOf(versions: readonly Sibling[]): NodeId | undefined {
 /** What the budgets need to know about an event that runs this code. */
 export function triggerOf(facts: EventFacts, source: string | undefined): Trigger {
   const { request, isWritingCall } = facts
-  const isOperators = isTrusted(facts, source)
+  const isTrustedCode = isTrusted(facts, source)
   const isMail = mailOf(request) !== undefined
   return {
     isGet: isGetOrCall(request) && !isWritingCall,
-    isTrusted: isOperators,
+    isTrusted: isTrustedCode,
     isOwnerWrite: isOwnerWrite(facts),
     // Messages to trusted code are not throttled as background events, because they have to keep up with the calls that cause them.
-    isBackground: isBackground(request) || (isMail && !isOperators)
+    isBackground: isBackground(request) || (isMail && !isTrustedCode)
   }
 }
 
@@ -308,17 +308,15 @@ function reportedUsage(outcomes: readonly Outcome[]): Usage {
   const usage =
     outcomes.length === 1
       ? (outcomes[0] as Outcome).usage
-      : outcomes.reduce(
-          (sum: Usage, { usage }) => ({
-            instructions: sum.instructions + usage.instructions,
-            steps: sum.steps + usage.steps,
-            memory: Math.max(sum.memory, usage.memory)
-          }),
-          NO_USAGE
-        )
+      : outcomes.reduce((sum, { usage }) => addUsage(sum, usage), NO_USAGE)
   const { instructions, steps, memory } = usage
   if (steps === 0) return usage
   return { instructions, steps: Math.max(MIN_REPORTED_STEPS, 2 ** Math.ceil(Math.log2(steps))), memory }
+}
+
+export function addUsage(a: Usage, b: Usage): Usage {
+  const memory = Math.max(a.memory, b.memory)
+  return { instructions: a.instructions + b.instructions, steps: a.steps + b.steps, memory }
 }
 
 /** About 5 µs of native code, which is more than comparing any secret takes. */

@@ -51,8 +51,8 @@ export class Ledger {
     const account = known ?? this.#inDebt.get(name) ?? accountOf(new Budget(this.#limits, now))
     const isDry = account.budget.spend(amount, now)
     account.recent.add(amount, now)
-    if (known === undefined || Math.abs(now - account.touchedAt) >= TOUCHED_MS || account.budget.hasDebt(now))
-      this.#store(name, account, now)
+    const mayChangeMaps = known === undefined || account.budget.hasDebt(now)
+    if (mayChangeMaps || Math.abs(now - account.touchedAt) >= TOUCHED_MS) this.#store(name, account, now)
     return isDry
   }
 
@@ -60,10 +60,10 @@ export class Ledger {
   restore(name: string, state: BudgetState, now: Millis): void {
     if (this.#find(name) !== undefined) return
     this.#store(name, accountOf(Budget.from(this.#limits, state)), now)
+    // A debt that was paid off while the node was down has to be removed from the disk.
     if (this.#inDebt.get(name) === undefined) this.#changedDebts.add(name)
   }
 
-  /** Whether any debt has changed. */
   get hasChanges(): boolean {
     return this.#changedDebts.size > 0
   }

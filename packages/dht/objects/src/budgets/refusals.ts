@@ -49,6 +49,7 @@ export class Refusals {
   }
 }
 
+/** Refusals are cached for each kind of event. `call` is a method known to write. Any other method is paid for as a get (writing-methods.ts). */
 function kindOf({ request, isWritingCall }: Event): string {
   return isWritingCall ? 'call' : request.op === 'call' ? 'get' : request.op
 }

@@ -260,7 +260,6 @@ export const BUDGET_EXCEEDED = 'BUDGET_EXCEEDED'
  */
 const SHORT_RUN_MICROS = 10_000
 
-/** Microseconds per millisecond. */
 const MICROS_PER_MS = 1_000
 
 /** The bucket holds one second's allowance and gains nine more in ten seconds, so no ten-second window exceeds its allowance. */

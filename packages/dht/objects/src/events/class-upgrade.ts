@@ -49,6 +49,7 @@ export function nextUpgradeRun(
   const { code: formerCode } = version
   const hasFormer = formerCode !== undefined && isClass(formerCode)
   const [former, trial, upgrade] = hasFormer ? outcomes : [undefined, ...outcomes]
+  // `runs` counts those of the new code.
   const ended = (outcome: Outcome, runs: number): Upgraded => ({ outcome, runs: runs + Number(hasFormer) })
 
   if (hasFormer && former === undefined) return { code: formerCode, parts: TRIAL }
@@ -56,6 +57,7 @@ export function nextUpgradeRun(
   if (former?.ok === false && isTransient(former.failure) && former.failure.details?.source !== 'gone')
     return ended(former, 0)
   if (former?.ok && former.decision !== 'refuse' && formerCode && isSameCode(formerCode, code)) {
+    // The state stays as it is, so the new code need not run at all.
     const { removed } = formerCode
     return ended({ ...former, state: version.state, ...(removed && { removed }) }, 0)
   }

@@ -48,6 +48,7 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
   // The outcomes come in this order: [load], one [update] for each version whose onUpdate is asked (`deciders`), and the upgrade of each version that is
   // replaced.
   const failedAt = outcomes.slice(0, 1 + deciders.length).findIndex(({ ok }) => !ok)
+  // Undefined if [load] has failed, which is the new code's fault.
   const failing = deciders[failedAt - 1]
   if (failedAt >= 0) {
     const failStep = failPut(facts, failedAt, failing === undefined ? 'new' : 'stored')

@@ -49,7 +49,7 @@ export function shouldDecline(
   if (live.length === 0 && !isHome && list.length >= REPLICAS) return true
   if (request.op === 'get' && needsNoHandler(request, live)) return false
   const mayRun = isForWatcher(request) || isHome
-  return !mayRun || (request.op === 'put' ? live.some(hasCode) : wouldMerge(live))
+  return !mayRun || (request.op === 'put' ? live.some(({ code }) => code !== undefined) : wouldMerge(live))
 }
 
 /** The outcome, or a refusal if only the coordinator may run such a handler. */
@@ -66,8 +66,4 @@ export function enforceRestriction(request: TurnRequest, outcome: Outcome): Outc
 /** Whether a handler may call other nodes here. */
 export function mayCall(request: TurnRequest): boolean {
   return !isGetOrCall(request) || request.restriction !== 'no-side-effects'
-}
-
-function hasCode({ code }: Sibling): boolean {
-  return code !== undefined
 }

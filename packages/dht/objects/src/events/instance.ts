@@ -110,6 +110,7 @@ function createStep(facts: CallFacts, terms: InstanceTerms): Step {
   }
   const isStored = called?.ok === true && hasSideEffects(called) && !isForWatcher(facts.request)
   if (isStored && terms.mode === 'call-existing') return { do: 'fail', failure: MAY_NOT_CREATE }
+  // A version in `made` is written with the event, and supersedes these dots: here, those of tombstones and expired versions.
   const made = new Map(isStored ? [[instance, record.siblings.map(({ dot }) => dot)]] : [])
   return nextStage({ ...facts, live: [instance], made }, 1, (rest) => methodStep(rest, terms))
 }

@@ -25,8 +25,7 @@ import {
   VALUE_DEPTH
 } from '@halley/model'
 import { ownEdit } from '../edits.ts'
-import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
-import { allOf } from '../invocation.ts'
+import { allOf, type Invocation, type Outcome, type Succeeded } from '../invocation.ts'
 import { type EventFacts, handles, invoke, type Step } from '../step.ts'
 import { isDryRun, isForWatcher, type TurnRequest } from '../turn-request.ts'
 import { callOf } from './runs.ts'
@@ -41,19 +40,16 @@ export function mailStep(facts: EventFacts<GetOrCall>, mail: Mail): Step {
   const [version] = live
   const [outcome] = outcomes
   if (outcome?.ok === false) return { do: 'fail', failure: outcome.failure }
+  const isInstance = parseStub(version?.code?.source) !== undefined
   // A message to an instance names no version if its class was removed. Such an instance is about to be deleted, so it counts as absent.
-  if (event === 'message' && request.instance === undefined && parseStub(version?.code?.source) !== undefined)
+  if (event === 'message' && request.instance === undefined && isInstance)
     return { do: 'fail', failure: noReceiver(bareKey(request.key), false) }
+  // A message from a workflow's run may be the call of a public method, which runs as a get (runs.ts).
   const call = request.instance === undefined ? undefined : callOf(mail)
   const handler = call !== undefined ? 'onGet' : event === 'message' ? 'onMessage' : 'onAnswer'
   const hasHandler = version?.code !== undefined && handles(version, handler)
   // The instance had an onAnswer when it sent, and has none now. The answer waits for a deploy, as it would if onAnswer threw.
-  if (
-    event === 'answer' &&
-    !hasHandler &&
-    version?.born === born &&
-    parseStub(version?.code?.source) !== undefined
-  )
+  if (event === 'answer' && !hasHandler && version?.born === born && isInstance)
     return { do: 'fail', failure: NO_ANSWER_HANDLER }
   // An answer is dropped if its sender has no onAnswer, or has been deleted and created again: `born` is the id of its incarnation.
   if (event === 'answer' && (!hasHandler || version.born !== born))

@@ -48,6 +48,7 @@ export function putStep(given: EventFacts<PutRequest>): Step {
   const facts = hasRivals(given) ? withRivalsOverruled(given) : given
   const { request, outcomes, live } = facts
   const at = outcomes.findIndex(({ ok }) => !ok)
+  // A put with code over an object loads the new code first. All later outcomes are those of the stored code's onUpdate.
   if (at >= 0 && request.code !== undefined && live.length > 0)
     return failPut(facts, at, at === 0 ? 'new' : 'stored')
   if (at >= 0) return { do: 'fail', failure: (outcomes[at] as Failed).failure }
@@ -105,6 +106,7 @@ function updateStep(facts: EventFacts<PutRequest>): Step {
   // `decisions[i]` is the outcome of the onUpdate of `deciders[i]`. Those that have not run yet have none.
   const deciders = live.filter((sibling) => handles(sibling, 'onUpdate'))
   const isUnsettable = live.some((sibling) => sibling.code !== undefined && !deciders.includes(sibling))
+  // A version whose code has no onUpdate refuses `set`, unless a rival has one (../rivals.ts).
   if (over === 'set' && isUnsettable && !(hasRivals(facts) && deciders.length > 0))
     return { do: 'fail', failure: NOT_SETTABLE }
   const loaded = code === undefined ? undefined : succeeded(facts.outcomes[0])

@@ -45,12 +45,10 @@ export function restoreStep(facts: EventFacts<PutRequest>, { siblings }: ObjectR
     return { do: 'fail', failure: GUARDED }
   const replaced = record.siblings.map(({ dot }) => dot)
   const born = newIncarnation(facts)
-  const edits = siblings.map(({ dot: _, ...content }, at): Edit => {
-    return {
-      supersedes: at === 0 ? replaced : [],
-      content: { ...content, owner: content.owner ?? caller.id, born, writtenAt: now }
-    }
-  })
+  const edits: Edit[] = siblings.map(({ dot: _, ...content }, at) => ({
+    supersedes: at === 0 ? replaced : [],
+    content: { ...content, owner: content.owner ?? caller.id, born, writtenAt: now }
+  }))
   return {
     do: 'commit',
     edits,

@@ -6,6 +6,7 @@ import {
   type EncodedValue,
   encodeValue,
   hasRunHandlers,
+  includesBytes,
   isPlainObject,
   type Mail,
   PLAIN_VALUE_BYTES,
@@ -39,11 +40,7 @@ const MARK = Buffer.from(RUN_CALL)
 /** The payload of the call, if the message is a run's call of a method. */
 export function callOf({ event, argument }: Mail): EncodedValue | undefined {
   // A quick search for the prefix avoids decoding other messages.
-  if (
-    event !== 'message' ||
-    !Buffer.from(argument.buffer, argument.byteOffset, argument.length).includes(MARK)
-  )
-    return undefined
+  if (event !== 'message' || !includesBytes(argument, MARK)) return undefined
   const message = decodeBoxed(argument, 'the message', PLAIN_VALUE_BYTES)
   const { class: sender, method, args } = isPlainObject(message) ? message : ({} as Record<string, unknown>)
   if (sender === undefined || typeof method !== 'string' || !method.startsWith(RUN_CALL)) return undefined

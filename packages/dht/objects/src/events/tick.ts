@@ -107,7 +107,8 @@ function contentAfter(
     return { content: { ...content, ...sorted(left) }, violation: isGivenUp ? givenUp(tick) : violation }
   }
   if (!outcome.ok) return failed()
-  // The migration timer is exempt from the minimum delay. With a second between its batches, a migration of many rows would take hours.
+  // The migration timer is exempt from the minimum delay, so its actions (`hurried`) are applied a second time, without that delay. With a second between
+  // its batches, a migration of many rows would take hours.
   const isMigrating = tick.name === MIGRATION_TIMER && isInstance(version)
   const actions = outcome.timers ?? []
   const hurried = actions.filter(({ name }) => isMigrating && name === tick.name)
@@ -144,6 +145,7 @@ function replicaStep(facts: EventFacts<TickRequest>): Step {
   const after = outcome?.ok === true && outcome.localChanged ? outcome.local : (local ?? NO_STATE)
   const lastDue = due + (timer.every ?? 0) * fullTick.missed
   const retryAt = now + Math.min(retryPauseMs(now - due), timer.every ?? Number.POSITIVE_INFINITY)
+  // An instance repeats a failed tick, so it stores when to retry. Otherwise the tick counts as done, with those that were missed.
   const isRepeated = outcome?.ok === false && isInstance(version)
   return {
     do: 'commit',
