@@ -49,7 +49,6 @@ export class Calls {
     this.#init = init
   }
 
-  /** A handler makes a call. */
   make(effect: CallEffect, now: Millis): void {
     const { key, call } = effect
     const { replication } = this.#init

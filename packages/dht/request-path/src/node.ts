@@ -39,8 +39,7 @@ import {
   type NodeId
 } from '@halley/model'
 import { type ClassGuard, Objects, type ObjectsEffect, type SpendingState } from '@halley/objects'
-import type { Electorate, IndexCatalog, OrderDisk } from '@halley/order'
-import { groupOf } from '@halley/order'
+import { type Electorate, groupOf, type IndexCatalog, type OrderDisk } from '@halley/order'
 import {
   type ComparisonState,
   type HintsState,
@@ -169,6 +168,7 @@ export class Node {
   }: NodeInit) {
     this.#options = options
     const wall = (): Millis => this.#wall
+    // `agreedWall` corrects an offset only once most nodes confirm it. The local `clockAhead` also reports one that this node merely suspects.
     const agreedWall = (): Millis => wall() + this.clockAhead(this.#now, wall())
     const clockAhead = (): Millis => this.peers.clocks.suspectedAheadBy(this.#now, wall())
     const coordinates = (): Coordinate | undefined => this.peers.coordinates.own
@@ -227,6 +227,7 @@ export class Node {
       room: (owner) => this.#replication.background(this.#now).storage.room(owner),
       emit: (effect) => this.#onObjects(effect)
     })
+    // What the parts below share. Each one's `…Init` type says which of these it uses, and what they mean.
     const parts = {
       self,
       options,
@@ -453,16 +454,8 @@ export class Node {
     const { liveness, coordinates } = this.peers
     return countsOf(
       { counts: this.#counts },
-      ...[
-        this.#intake,
-        this.#coordinator,
-        this.#coordinator.repeats,
-        this.#watchers,
-        this.#replication,
-        this.#objects,
-        this.#ordered,
-        this.#ordered.order
-      ],
+      ...[this.#intake, this.#coordinator, this.#coordinator.repeats, this.#watchers],
+      ...[this.#replication, this.#objects, this.#ordered, this.#ordered.order],
       ...[liveness, coordinates, this.membership]
     )
   }

@@ -5,7 +5,7 @@ import type { Input } from './inputs.ts'
 
 /**
  * Replaces a message that cannot be sent with a failure, so that nobody waits for a timeout. If the message is an answer, the peer gets the
- * failure. If it starts an RPC, this node does.
+ * failure. If it starts an RPC, this node does. For any other message, the peer counts as lost.
  */
 export function undeliverable(
   to: NodeId,

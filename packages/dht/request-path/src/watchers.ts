@@ -88,7 +88,6 @@ interface Watched {
   /** The time of the last round (a check of the resting watchers), and how many rounds in a row found nothing new. */
   roundAt: Millis
   emptyRounds: number
-  /** The time of the next round. */
   nextRound: Millis
   cancelRound: Cancel
 }
@@ -164,6 +163,7 @@ export class Watchers {
     this.#now = now
     const known = this.#keys.get(request.key)
     const source = sourceOf(caller.address)
+    // Only a new watch is refused. A client that continues one has seen a state already.
     const isFull =
       !this.#watcherQuota.admits(source) || (known === undefined && !this.#keyQuota.admits(source))
     if (isFull && seen === undefined) {
@@ -336,6 +336,7 @@ export class Watchers {
     watched.roundAt = this.#now
     let lastChecked: WatchCursor | undefined
     let isBehind = false
+    // The first watcher of each view makes the get, and the others ride along.
     const views = new Map<string, Watcher>()
     for (const watcher of watched.resting) {
       if (watcher.seen === undefined || watcher.seen !== lastChecked)

@@ -138,6 +138,7 @@ export class Coordinator {
   fromPeer(from: NodeId, message: Message & { type: 'request' }): void {
     const { id, request, knows, via } = message
     const { proofs, declines, nextTurn, objects, took, now } = this.#init
+    // Only a checked get has `via`. It first runs on this node's copy, where it may change nothing.
     const mayWrite = !isGetOrCall(request) || via === undefined
     if (mayWrite && this.#isDuplicate(from, id)) return
     const caller = proofs.prove(request, message.caller)
@@ -197,10 +198,9 @@ export class Coordinator {
       this.permissions.running(turn)
       objects.arrive(turn, request, caller, now(), after, this.#turns.get(turn)?.receivedAt)
     }
-    const need =
-      'conditions' in request ? 'conditions' : caller.declined === undefined ? undefined : 'refused'
-    if (need !== 'conditions' && ('alone' in request || !mayTakeEffect(request))) arrive()
-    else this.locks.acquire(turn, request.key, need, arrive)
+    if ('conditions' in request) this.locks.acquire(turn, request.key, 'conditions', arrive)
+    else if ('alone' in request || !mayTakeEffect(request)) arrive()
+    else this.locks.acquire(turn, request.key, caller.declined === undefined ? undefined : 'refused', arrive)
   }
 
   // ── reading ──
@@ -312,6 +312,7 @@ export class Coordinator {
    * For a request for which this node has done nothing: declines it, if another node may serve it (declining.ts).
    *
    * @param told what the origin is told of the failure
+   * @param cleared as for `declined`
    */
   #marked(request: ClientRequest, failure: Failure, told = failure, cleared?: string): Failure {
     // No other node can answer for this one's copy.

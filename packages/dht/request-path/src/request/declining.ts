@@ -55,6 +55,7 @@ export function digestOfLimits(options: NodeOptions): string {
  */
 export function allowancesOf(options: NodeOptions): Allowances {
   const { limits, deployedLimits = limits } = options
+  // One integer that grows with each of the limits: the sum of their logarithms. A lower bound is passed as a divisor, since less of it allows more.
   const rank = (...values: number[]): number =>
     Math.round(1_000 * values.reduce((sum, value) => sum + Math.log2(1 + Math.min(value, 2 ** 53)), 0))
   const ofHandlers = (...names: (keyof ObjectLimits)[]): number =>

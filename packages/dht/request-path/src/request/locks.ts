@@ -61,6 +61,7 @@ interface Lock {
   /** The end of the holder's lease. From then on, it loses the lock to those that wait. */
   until: Millis
   waiting: Claim[]
+  /** A check of the lock is scheduled (`tick`). */
   isWatched: boolean
   isPinging: boolean
 }
@@ -96,6 +97,7 @@ export class Locks {
   readonly #init: LocksInit
   readonly #locks = new TransitMap<Key, Lock>()
   readonly #turns = new TransitMap<number, Held>()
+  /** For each key: when its lock last came back from a peer, and the first turn that has read the object since (`followsAnother`). */
   readonly #returned = new LruMap<Key, { readonly at: Millis; firstTurn?: number }>(LENT_KEYS)
   readonly #allowances = new LruMap<NodeId, TokenBucket>(STRANGERS)
   readonly #checks = new Deadlines<Lock>()
@@ -107,8 +109,8 @@ export class Locks {
   // ── for this node's turns ──
 
   /**
-   * Takes the turn's locks, then calls `done`. The caller must call `release`. @param done gets the node that has to decide instead, if that one lends no
-   * lock
+   * Takes the turn's locks, then calls `done`. The caller must call `release`.
+   * @param done gets the node that has to decide instead, if the request has conditions and that node lends no lock
    */
   acquire(turn: number, key: Key, need: Need | undefined, done: (decider?: NodeId) => void): void {
     const { self, replication, now } = this.#init
@@ -312,6 +314,7 @@ export class Locks {
       lock.isWatched = false
       const [isLent, isAwaited] = [lock.holder !== this.#init.self, lock.waiting.length > 0]
       if (this.#locks.get(lock.key) !== lock || !(isLent || isAwaited)) continue
+      // A stranger pays for the time in which it keeps others waiting, even if that overdraws its allowance.
       if (isAwaited && lock.allowance?.take(now, CHECK_MS) === false) lock.allowance.charge(CHECK_MS)
       if (now >= lock.until) this.#pass(lock)
       else {

@@ -139,7 +139,7 @@ function isHarmless({ caller: { attempt } }: Route, failure: Failure): boolean {
   return isFirst && !mayHaveWritten && failure.details?.outcome === undefined && isNodesOwn(failure)
 }
 
-/** Whether the node has not run a retry, because an earlier attempt may have taken effect. */
+/** Whether the failure says that its node did not run a retry, because an earlier attempt may have taken effect (receipts.ts). */
 function isDoubt(failure: Failure): boolean {
   return failure.message === OUTCOME_UNKNOWN.message && isNodesOwn(failure)
 }
@@ -236,13 +236,14 @@ export class Origin {
 
   // ── direct, asking ──
 
-  /** @param after why the previous coordinator did not answer the request */
+  /** @param after why the previous coordinator did not serve the request: `{}` if it was silent. Absent for the first coordinator */
   #tryNext(route: Route, after?: { readonly failure?: Failure; readonly redirect?: NodeId }): void {
     const { id, request } = route
     const { self, replication, serve, took } = this.#init
     // The request may have begun with an old preference list that was being refreshed, so the latest one is taken.
     if (after !== undefined) route.list = replication.latestNodesOf(request.key) ?? route.list
     const delivery = plan(route, this.#view, after?.redirect)
+    // After a decline, nodes that are down are not tried. The client gets the refusal instead.
     const isHopeless =
       route.declines > 0 && delivery !== undefined && 'to' in delivery && this.#view.isDown(delivery.to)
     if (delivery === undefined || isHopeless)
@@ -476,16 +477,18 @@ export class Origin {
   /** The node has done nothing, because of a limit or of trouble. declining.ts says how many more are asked. */
   #declined(route: Route, by: NodeId, failure: Failure, mark: string): void {
     const { self, limits, options } = this.#init
-    const isOpen = isDoubt(failure) || route.refusal?.details?.outcome !== undefined
+    const mayHaveTakenEffect = isDoubt(failure) || route.refusal?.details?.outcome !== undefined
     if (tellsMore(failure, route.refusal)) route.refusal = failure
-    if (isOpen) route.refusal &&= withUnknownOutcome(route.refusal)
+    if (mayHaveTakenEffect) route.refusal &&= withUnknownOutcome(route.refusal)
     if (mark !== TROUBLE || route.mark === undefined) route.mark = mark
     const { refusal = this.#unreachable(route) } = route
-    const most = Math.max(2, options.quorum.n) * (isLimit(refusal) || isOpen ? 2 : 1)
-    if (++route.declines >= most || (mark === limits && by !== self)) this.#refused(route, refusal)
+    const most = Math.max(2, options.quorum.n) * (isLimit(refusal) || mayHaveTakenEffect ? 2 : 1)
+    const peerHasOwnLimits = mark === limits && by !== self
+    if (++route.declines >= most || peerHasOwnLimits) this.#refused(route, refusal)
     else this.#tryNext(route, { failure })
   }
 
+  /** Fails the request with a refusal. If an earlier coordinator may still write, the failure must not promise that nothing was written. */
   #refused(route: Route, failure: Failure): void {
     const isOpen = isInDoubt(route)
     if (!isOpen) return this.#fail(route, failure)

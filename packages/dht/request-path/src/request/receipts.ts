@@ -89,7 +89,7 @@ interface OpenRequest {
   isFollowed?: true
   /** The first side effect that it has begun. */
   effect?: 'write' | 'call'
-  /** Set for a get in doubt. `acts`: its handler has tried to write or to call, and was stopped. Otherwise `reads`. */
+  /** Set for a get in doubt, which may run as long as it only reads. It becomes `acts` if its handler tries to write or to call, and is stopped. */
   doubt?: 'reads' | 'acts'
   /** For a write: whether it has read a recent write of another node, which may be this very request's. */
   sawOtherWriter?: boolean
@@ -217,7 +217,7 @@ export class Repeats {
     )
   }
 
-  /** If this node can clear the turn's retry: the name of its last write in what the turn has read, or the empty string. */
+  /** The name of this node's last write in what the turn has read, or '' if there is none. Undefined if this node cannot clear the turn's retry. */
   clearance(turn: number): string | undefined {
     const { firstSentAt, record, hasReceipt } = this.#byTurn.get(turn) ?? {}
     if (firstSentAt === undefined || firstSentAt < this.#completeSince || hasReceipt) return undefined
