@@ -376,7 +376,10 @@ export function isTemporary(code: string): boolean {
  */
 export const HEDGE_DECLINED = 'HEDGE_DECLINED'
 
-/** The answer to a retry that is not executed, because an earlier attempt may have taken effect. Further retries get the same answer. */
+/**
+ * The answer to a retry that is not executed, because an earlier attempt may have taken effect. Further retries get the same answer.
+ * Other nodes recognise it by its message, so that must not change.
+ */
 export const OUTCOME_UNKNOWN: Failure = {
   code: 'TIMEOUT',
   message:
