@@ -41,13 +41,14 @@ export function joinGatewayList(
   let writing: Promise<void> | undefined
 
   const check = () => {
-    // The first node of a network would log failed writes until the others have started.
+    // Nothing is written before the list was read once. The first node of a network would log failed writes until the others have started.
     if (!isRead || stopping.signal.aborted) return
     const entries = [...list.entries()].sort((a, b) => b.at - a.at)
     const own = new Map(mainline.contacts().map((contact) => [contact.id.toString('hex'), contact]))
     const others = entries.filter(({ name, at }) => !own.has(name) && now() - at < EXPIRY_MS)
     mainline.setGateways(others.flatMap(({ name, value }) => contactsOf(name, value)))
 
+    // An own entry is written if it is missing, has changed or is due for renewal. That write also removes the expired entries.
     const changes: Record<string, Entry | null> = {}
     for (const [id, contact] of own) {
       const entry = { ips: ipsOf(contact, multiaddrs()), port: contact.port }

@@ -53,7 +53,7 @@ export class Ledger {
   readonly #clock: () => number
   readonly #counts: BittorrentCounts
   readonly #run = randomBytes(8).toString('hex')
-  /** The gateway of each run. */
+  /** The list of runs, which tells the gateways what logs to read. It maps each run to its gateway. */
   readonly #runs: SharedMap
   readonly #log: LogWriter
   readonly #foreign = new Map<string, ForeignLog>()
@@ -194,10 +194,10 @@ export class Ledger {
     if (this.#next !== undefined) this.#schedule()
   }
 
+  /** The first flush writes what a failed round has left, so that changes do not pile up in memory while the network refuses them. */
   async #round(changes: readonly (() => void)[], done: Promise<void>): Promise<void> {
     this.now = this.#clock()
     await this.#read()
-    // What a failed round has left is written first, so that changes do not pile up in memory while the network refuses them.
     await this.#flush()
     this.now = this.#clock()
     this.#changing = done
@@ -262,6 +262,7 @@ export class Ledger {
   #foreignLog(run: string, gateway: number, isAbandoned: boolean): ForeignLog {
     const isTakenOver = isAbandoned || (gateway === this.gateway && !RUNNING.get(this.#node)?.has(run))
     const known = this.#foreign.get(run)
+    // A log that is now taken over is read again from its start, so that all its records are marked as ours.
     if (known?.isTakenOver === isTakenOver) return known
     const reader = new LogReader(this.#node, run, (type, source, at, length) => {
       if (type === MESSAGE) return this.#listener?.(source.subarray(at, at + length))

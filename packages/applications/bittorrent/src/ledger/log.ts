@@ -171,6 +171,7 @@ export class LogReader {
     const { generation, pages, older, tail } = this.head
     // A reader needs only the current generation and the previous one.
     for (const known of this.#progress.keys()) if (known < generation - 1) this.#progress.delete(known)
+    // The tail is the beginning of the next page.
     this.#take({ generation, index: pages, records: tail })
     const hasOlder = await this.#readPages(generation - 1, older)
     this.isComplete = (await this.#readPages(generation, pages)) && hasOlder

@@ -7,6 +7,7 @@
 // and gateways that have merged the same records agree, in whatever order and however often they did.
 import { copy, Rows } from './rows.ts'
 
+/** The expiry of a record that does not expire. */
 export const NEVER = 0xffff_ffff
 
 export interface Layout {

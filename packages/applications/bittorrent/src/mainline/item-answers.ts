@@ -42,9 +42,9 @@ export class ItemAnswers {
 
   get(query: Query, from: Requester, now: number): Answer | Promise<Answer> {
     const target = bytesOf(query.args, 'target', ID_BYTES)
-    // `base` is the answer without the item, which a client also gets when a limit is reached.
     if (target === undefined) return NO_TARGET
     const { items, tokens, nearest } = this.#options
+    // The answer without the item, which a client also gets when a limit is reached.
     const base = { ...nearest.reply(target, query, from), token: tokens.of(from.ip, now) }
     if (this.#gets.take(from.ip, now) !== undefined) return base
     const release = this.#inFlight.tryTake([holderOf(from.ip)])

@@ -112,6 +112,7 @@ export class SharedList {
     // A watch begins with a read. Reading all shards at once would move 30 MB for a million names, and other requests would time out.
     void inParallel(edition.shards.keys(), (index) =>
       watch(this.#parts, this.#keyOf(id, index), edition.watching.signal, (state) => {
+        // Any later edition was written whole, so a shard that is not found is unreachable, and not empty.
         if (state.found || id === FIRST) this.#take(edition, index, valuesOf(state))
       })
     )

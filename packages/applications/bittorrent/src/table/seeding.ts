@@ -31,6 +31,7 @@ export class Seeding {
     const nowMs = Math.max(this.#ledger.now, lastMs + 1)
     const wasSeed = (flags & SEEDS) !== 0
     const isSeed = seed ?? (event === 'completed' || wasSeed)
+    // A client that starts to download again can complete again.
     const hadCompleted = (flags & HAS_COMPLETED) !== 0 && (isSeed || event !== 'started')
     const completes = event === 'completed' && isSeed && !hadCompleted
     const at = (isSeed && event !== 'stopped' ? SEEDS : 0) | (hadCompleted || completes ? HAS_COMPLETED : 0)
@@ -41,6 +42,7 @@ export class Seeding {
     if (!hasSeeded && !completes) return NOTHING
     const name = Sessions.nameOf(key, torrent)
     const credited = this.#sessions.read(name)?.to ?? NOTHING
+    // Seconds that the user's other clients have already earned are skipped.
     const secondAt = (ms: number) => Math.max(credited[0], hasSeeded ? Math.floor(ms / 1_000) : 0)
     const from = [secondAt(lastMs), credited[1]] as const
     const session = { start: 0, from, to: [secondAt(nowMs), from[1] + Number(completes)] as const, at: 0 }

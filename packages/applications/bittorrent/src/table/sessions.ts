@@ -25,7 +25,7 @@ export interface Increase {
 }
 
 export interface Session extends Increase {
-  /** The second at which the totals last began again. */
+  /** The second at which the totals last began again. Some users of this table keep another number of 32 bits here. */
   readonly at: number
 }
 

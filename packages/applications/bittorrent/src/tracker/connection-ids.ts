@@ -36,6 +36,7 @@ export class ConnectionIds {
 
   /** @param id its first 8 bytes count @returns its age in milliseconds; undefined if it was not made for this address, or is too old */
   age(id: Buffer, from: Endpoint, now: number): number | undefined {
+    // The id has only the low bits of its time. The whole time is the latest possible one that ends in those bits.
     const latest = Math.floor(now / UNIT_MS) + AHEAD_UNITS
     const units = latest - ((latest - id.readUIntBE(0, TIME_BYTES) + ROUND) % ROUND)
     const age = Math.max(0, latest - AHEAD_UNITS - units) * UNIT_MS

@@ -134,6 +134,7 @@ async function scrapeAll(
   await core.rules.loading(passkey)
   if (fullScrape === undefined || !core.rules.settings.fullScrape)
     throw refused('info_hash is missing: this tracker does not list all swarms')
+  // Charges the rate limits, and leaves at once: all clients share the one answer that is built.
   core.enter(ip, FULL_SCRAPE_COST)()
   core.check(passkey)
   return fullScrape.answer()

@@ -88,6 +88,7 @@ export class UdpTracker {
 
   async #announce(packet: Buffer, from: Client, age: number): Promise<Buffer> {
     const asked = requestOf(packet, from)
+    // A client that starts has just fetched its connection id, so the id's age is one round trip.
     const rttMs = asked.event === 'started' && age <= ROUND_TRIP_MS ? age : undefined
     return this.#announced(packet, await this.#core.announce(peerOf(packet, from), { ...asked, rttMs }))
   }

@@ -30,7 +30,7 @@ export class Catalog {
     this.#folders = new Folders(node)
   }
 
-  /** @param path ends with a slash, or is empty */
+  /** @param path the repository's: it ends with a slash, or is empty @param secret proves the owner (rest.ts) */
   async open(path: string, secret: string) {
     const own = this.#repositories.of(`/${path}`)
     await this.#folders.move(path, secret, own)
@@ -55,6 +55,7 @@ export class Catalog {
     }
   }
 
+  /** The upload of a file that is named by its hash. A file of an earlier version is still in its folder (folders.ts). */
   async find(hash: string): Promise<string | undefined> {
     return (await this.#files.of(hash).find()) ?? this.#folders.find(hash)
   }

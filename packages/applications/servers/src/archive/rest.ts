@@ -15,6 +15,7 @@ import { type Archive, sizeOf } from './archive.ts'
 import type { Catalog, OpenRepository } from './catalog.ts'
 
 const HASH = '[0-9a-f]{64}'
+/** `/REPOSITORY/`, which may be followed by `config`, `TYPE/` or `TYPE/HASH`. The groups are the repository, `config`, the type and the hash. */
 const REPOSITORY = new RegExp(`^/((?:[^/]+/)*?)(?:(config)|(data|index|keys|locks|snapshots)/(${HASH})?)?$`)
 const DIRECTORY = /^\/((?:[^/]+\/)*)$/
 const FILE = new RegExp(`^/(${HASH})$`)

@@ -86,6 +86,7 @@ export class Ports {
     })
     // The number of consecutive rounds in which some listener had no direct path.
     let lacking = 0
+    // Each round sends the offer to the name. The response says how many listen, or that the name was removed since the port opened.
     const round = async () => {
       lacking = link.needsRelay(listeners) ? lacking + 1 : 0
       link.register(lacking > DIRECT_ROUNDS ? (link.offer().relay ?? (await this.#relays.next())) : undefined)

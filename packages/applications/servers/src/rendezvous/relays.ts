@@ -38,6 +38,7 @@ export class Relays {
   /** Acts as a relay whenever the Halley node is one (`--relay`). It has a byte limit of its own, of the same size as the node's (`--relay-bytes`). */
   async serve(node: Pick<HalleyNode, 'status'>, links: Links, stopping: AbortSignal): Promise<void> {
     const link = new Link(links, () => {})
+    // The bytes that are left in this second, when the next second begins, and until when no drop is logged.
     let [bytes, renewAt, quietUntil] = [0, 0, 0]
     links.forward = (frame, from) => {
       const to = link.routeOf(frame, from)

@@ -61,6 +61,7 @@ export class Rendezvous {
     if (name === '' || name.length > MAX_NAME)
       throw new HttpError(404, 'a name has letters, digits, -_.~ and /, and at most 200 of them')
     const [to, port] = [searchParams.get('to'), searchParams.get('port')]
+    // Sending to a name, also through a port, needs the right `read`. Listening to it or removing it needs `write`.
     const isSender =
       method === 'POST' || (to === null && (method === 'PUT' || (method === 'DELETE' && port !== null)))
     const check = () => this.#access.check(headers, isSender ? 'read' : 'write', name)

@@ -153,6 +153,7 @@ export class Triggers {
     }
   }
 
+  /** A signed request of a listener. @param listen its id, or empty for none @param wait for a long poll, in ms */
   #ask(
     name: string,
     owner: KeyObject | undefined,

@@ -129,6 +129,7 @@ export async function packetOf(request: IncomingMessage, name: string): Promise<
   const isPassed = (header: string, value: string) =>
     !OWN_HEADERS.test(header) && !(/^authorization$/i.test(header) && /^basic\b/i.test(value))
   const headers = [
+    // Names and values alternate, and each is kept or dropped with its pair.
     ...request.rawHeaders.filter((_, at, all) => isPassed(all[at - (at % 2)]!, all[at | 1]!)),
     'x-forwarded-for',
     unmapped(clientOf(request)),

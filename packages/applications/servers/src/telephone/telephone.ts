@@ -112,7 +112,7 @@ export class Telephone {
     }
   }
 
-  /** Forks a request to all targets, and returns the best response to the caller. */
+  /** Forks a request to one group of targets after the other, until a phone accepts. If none does, the caller gets the best refusal. */
   async #ring(asked: ServerTransaction, mark: string, groups: readonly Target[][]): Promise<void> {
     const { request, respond } = asked
     if (request.method === 'ACK') {

@@ -44,6 +44,7 @@ export class Shelves {
       }
       for (const { at, drawn, name } of old.later ?? [])
         await adopt({ id: at.toString(36).padStart(8, '0') + drawn, text: '' }, name)
+      // Without an entry, this marks the move as complete.
       await to.adopt()
       // Cancels the scheduled messages in the old object, which would otherwise publish them too, and live for days.
       for (const { name: cancel } of old.later ?? [])

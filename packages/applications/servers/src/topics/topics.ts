@@ -33,7 +33,7 @@ export class Topics {
 
   /**
    * Publishes a message, at once or at a later time (ms). Returns its id when it is durable.
-   * @param name replaces the scheduled message of that name or id
+   * @param options with `name`, it replaces the scheduled message of that name or id
    */
   async publish(
     name: string,
@@ -59,6 +59,7 @@ export class Topics {
       if (error !== undefined && position === undefined) throw error
       if (error !== undefined) continue
       const after = position ?? (await startOf(topic, since, recent))
+      // The watch reports only the latest messages. If they do not reach back to `after`, the topic is read page by page.
       const isCovered = (recent[0]?.id ?? '') <= after
       const entries = isCovered ? recent.filter(({ id }) => id > after) : await allAfter(topic, after)
       if (position === undefined || entries.length > 0) yield { entries, position: after }
@@ -79,7 +80,7 @@ export function timeOf(id: string): number {
   return Number.parseInt(id.slice(0, 8), 36)
 }
 
-/** An id for a reader that has all messages up to this time. */
+/** An id for a reader that has all messages up to this time. An id is the time as 8 digits of base 36, and a random suffix. */
 export function idAt(time: number): string {
   return `${Math.min(Math.max(time, 0), 36 ** 8 - 1)
     .toString(36)

@@ -86,6 +86,7 @@ function respond(
   zones: Zones,
   transport: string
 ): Buffer {
+  // An OPT record holds the resolver's EDNS options (RFC 6891).
   const options = additionals.filter((record): record is OptAnswer => record.type === 'OPT')
   const isUnknownVersion = (options[0]?.ednsVersion ?? 0) > 0
   const [question] = questions

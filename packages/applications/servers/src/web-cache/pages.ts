@@ -66,7 +66,7 @@ export class Pages {
     max: CHANGES,
     dispose: (at, _, why) => why === 'evict' && this.#doubt(at)
   })
-  /** Paths that clients have changed here, while the network may still have their former pages. */
+  /** Paths that clients have changed here, while the network may still have their former pages. Each has the count of its last change. */
   readonly #unannounced = new Map<string, number>()
   #writes = 0
   #restUntil = 0
@@ -195,6 +195,7 @@ export class Pages {
     for await (const { value } of states) {
       if (value === undefined || value.count === seen) continue
       const { count, recent } = value
+      // If the list no longer has all changes since the last state, any page may have changed.
       if (count > seen && count - seen <= recent.length)
         for (const page of recent.slice(seen - count)) this.#noteChange(page)
       else {
@@ -231,6 +232,7 @@ export class Pages {
     return true
   }
 
+  /** Whether a purge since the copy was fetched concerns it. If none does, the copy notes that, so that the next check is quick. */
   #isPurged(copy: Copy, path: string): boolean {
     const { count, all, paths } = this.#purges
     if (copy.purges >= count) return false

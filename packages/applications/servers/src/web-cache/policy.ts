@@ -69,8 +69,8 @@ export class Policy {
     const control = this.#control
     if (control.has('no-store') || control.has('private') || NEVER_STORED.has(status)) return false
     if (this.#varies.includes('*') || field(fields, 'set-cookie') !== undefined) return false
+    // Without the site's explicit permission, a request with a cookie is not stored: many sites say nothing about pages that depend on one.
     const isAllowed = control.has('public') || (this.#explicitMs !== undefined && this.#lifetimeMs > 0)
-    // Many sites say nothing about pages that depend on a cookie.
     if (!isAllowed && (field(request, 'cookie') !== undefined || !HEURISTIC.has(status))) return false
     return this.#lifetimeMs > 0 || this.validators().length > 0
   }

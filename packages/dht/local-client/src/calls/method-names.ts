@@ -23,6 +23,7 @@ export function methodOf({ event, source, payload, incoming }: Invocation): stri
   if (input === undefined || (parseStub(source) ?? classNameOf(source)) === undefined) return undefined
   try {
     const call = decodeBoxed(input, 'the call', PLAIN_VALUE_BYTES)
+    // A call is `[method, ...arguments]`. A message may also be an object that names its method.
     const method = Array.isArray(call) ? call[0] : event === 'message' && isPlainObject(call) && call.method
     if (method === JOIN_METHOD || method === LEAVE_METHOD) return method.slice(1)
     return typeof method === 'string' ? method.slice(0, NAME_CHARACTERS).toWellFormed() : undefined

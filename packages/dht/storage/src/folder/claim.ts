@@ -116,6 +116,7 @@ function findOther(table: lmdb.RootDatabase): number | undefined {
   const lines = String((table as unknown as { readerList(): string }).readerList()).split('\n')
   const pids = lines.map((line) => Number.parseInt(line, 10)).filter((pid) => Number.isInteger(pid))
   const others = pids.filter((pid) => pid !== process.pid)
+  // This process has one entry. A second one with its id belongs to another process.
   return others[0] ?? (pids.length > 1 ? process.pid : undefined)
 }
 

@@ -7,8 +7,8 @@
 //
 //   halley.witness-17-1766781473     the count, and when the file was created
 //
-// A tool that removes unknown files, such as `rsync --delete --inplace`, brings back the old witness. It has to create that file, which
-// the creation time in the name then no longer matches the file's.
+// A tool that removes unknown files, such as `rsync --delete --inplace`, brings back the old witness. It has to create that file, so
+// the creation time in the name no longer matches the file's. A time of 0 means that the system records none.
 import { readdirSync, renameSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { steadyMs } from '@halley/clock'
