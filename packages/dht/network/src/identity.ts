@@ -81,12 +81,7 @@ export async function saveIdentity(path: string, identity: Identity, hardLink = 
     return true
   } catch (error) {
     if (codeOf(error) === 'EEXIST') return false
-    throw new NetworkError(
-      'IDENTITY_FILE',
-      `cannot write the identity to ${path}: ${messageOf(error)}`,
-      { path },
-      error
-    )
+    throw fileError(`cannot write the identity to ${path}`, path, error)
   }
 }
 
@@ -118,10 +113,7 @@ export function parsePrivateKey(bytes: Uint8Array): PrivateKey {
 }
 
 function identityOf(key: PrivateKey): Identity {
-  return {
-    id: peerIdFromPrivateKey(key).toString(),
-    privateKey: privateKeyToProtobuf(key)
-  }
+  return { id: peerIdFromPrivateKey(key).toString(), privateKey: privateKeyToProtobuf(key) }
 }
 
 /** Makes Node's key object from the 32 bytes of an Ed25519 private key: its PKCS #8 form is a constant and these bytes. */
@@ -135,13 +127,12 @@ async function read(path: string): Promise<Uint8Array | undefined> {
     return await readFile(path)
   } catch (error) {
     if (codeOf(error) === 'ENOENT') return undefined
-    throw new NetworkError(
-      'IDENTITY_FILE',
-      `cannot read the identity at ${path}: ${messageOf(error)}`,
-      { path },
-      error
-    )
+    throw fileError(`cannot read the identity at ${path}`, path, error)
   }
+}
+
+function fileError(what: string, path: string, cause: unknown): NetworkError {
+  return new NetworkError('IDENTITY_FILE', `${what}: ${messageOf(cause)}`, { path }, cause)
 }
 
 function codeOf(error: unknown): string | undefined {

@@ -58,6 +58,7 @@ import { Relay } from './reach/relay.ts'
 import { Upnp } from './reach/upnp.ts'
 
 const AGENT = 'halley'
+/** `revision` changes at least this often (port.ts). */
 const REVISION_MS = 10_000
 /** How long a stop waits for the orderly end of connections, in milliseconds. */
 const CLOSE_MS = 300
@@ -193,7 +194,9 @@ class Libp2pNetwork implements Network {
   readonly #dialledAt = new WeakMap<Connection, string>()
   #upnp: Upnp | undefined
   #stopped: Promise<void> | undefined
+  /** Ends the wait of `join`, and so lets the start complete. */
   #firstJoin: (() => void) | undefined
+  /** Whether this node knew other nodes in its previous run. */
   #hasMetOthers = false
   /** Counts the changes of peers and addresses that the roster does not see. It is part of `revision` (port.ts). */
   #changes = 0
@@ -293,7 +296,7 @@ class Libp2pNetwork implements Network {
       (peer) => this.#presence.dialFailed(peer),
       (connection) => this.#gate.passed(connection)
     )
-    const shortcuts = new DirectUpgrades(
+    const directUpgrades = new DirectUpgrades(
       host,
       (connection) => this.#links.leave(connection),
       (relayed) => this.#punch.through(relayed)
@@ -306,7 +309,7 @@ class Libp2pNetwork implements Network {
       onAdmitted: (connection, identified) => {
         reachability.onAdmitted(connection, identified)
         this.#bridges.onAdmitted(connection, identified)
-        shortcuts.onAdmitted(connection, identified)
+        directUpgrades.onAdmitted(connection, identified)
         this.#moves.onAdmitted(connection)
       },
       hasParted: (peer) => this.#idle.hasParted(peer),

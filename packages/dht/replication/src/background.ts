@@ -118,10 +118,9 @@ export class Background {
   readonly merges: Merges
   readonly outages: Outages
   readonly senders: Senders
-  readonly #init: BackgroundInit & { readonly n: number }
+  readonly #init: BackgroundInit & { readonly n: number; readonly listings: Listings }
   readonly #throttle: Throttle
   readonly #serving: Serving
-  readonly #listings: Listings
   readonly #exchanges: Exchanges
   readonly #leftovers: Leftovers
   readonly #recordCheck: RecordCheck
@@ -148,7 +147,6 @@ export class Background {
     const parts = { ...init, n: options.quorum.n, throttle, listings, leases, isVisitor, isClosed }
     this.#init = parts
     this.#throttle = throttle
-    this.#listings = listings
     this.handoff = new Handoff({ ...parts, hearsOthers: () => this.#absence.hearsOthers(init.wall()) })
     this.timers = new Timers(parts)
     this.merges = new Merges({ ...parts, prng: prng.fork('meetings') })
@@ -266,19 +264,17 @@ export class Background {
         }
         return
       case 'storage.listed':
-        return this.#listings.listed(input.id, input.page)
+        return this.#init.listings.listed(input.id, input.page)
       case 'operator.repair':
         return this.#repair(input.id, input.key)
       case 'operator.count':
-        return countCopies({ ...this.#init, listings: this.#listings }, this.#ranges, input.before, (count) =>
+        return countCopies(this.#init, this.#ranges, input.before, (count) =>
           this.#init.emit({ type: 'operator.counted', id: input.id, count })
         )
-      case 'operator.collect': {
-        const { id, wanted } = input
-        return collect({ ...this.#init, listings: this.#listings }, wanted, (page) =>
-          this.#init.emit({ type: 'operator.collected', id, page })
+      case 'operator.collect':
+        return collect(this.#init, input.wanted, (page) =>
+          this.#init.emit({ type: 'operator.collected', id: input.id, page })
         )
-      }
     }
   }
 
@@ -401,10 +397,7 @@ export class Background {
   }
 
   get state(): ComparisonState {
-    return {
-      inFlight: this.#throttle.running,
-      leftovers: this.#leftovers.count
-    }
+    return { inFlight: this.#throttle.running, leftovers: this.#leftovers.count }
   }
 
   #repair(id: number, key?: Key): void {
@@ -415,6 +408,7 @@ export class Background {
     emit({ type: 'operator.repaired', id, report: { exchanges: this.#exchanges.compareAll() } })
   }
 
+  /** Stores the uptime record, together with what `outages` and `tenures` need after a restart. */
   #remember(uptime: UptimeRecord | undefined): void {
     if (uptime === undefined) return
     this.#uptime = uptime

@@ -106,6 +106,7 @@ interface CachedList extends OverlayVersion {
 
 interface Lookup extends OverlayVersion {
   readonly waiting: OnList[]
+  /** The overlay has to ask other nodes, and may not answer from its roster (`findAnew`). */
   readonly isFull?: boolean
 }
 

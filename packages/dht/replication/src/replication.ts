@@ -103,24 +103,13 @@ export class Replication {
   readonly #background: Background
   readonly #subscribers: Subscribers
   readonly #watchedKeys: WatchedKeys
+  /** The time of the current input. The parts read it through `now()`, so methods that hand out a part, such as `timers`, take the time too. */
   #now: Millis = 0
   readonly #withDeadlines: Parameters<typeof earliestOf>[0]
 
-  constructor({
-    self,
-    actor,
-    database,
-    epoch,
-    uptime,
-    isVolatile,
-    boot,
-    options,
-    wall,
-    clockAhead = () => 0,
-    standings = TRUSTED_MEMBERS,
-    isSigned = () => false,
-    emit
-  }: ReplicationInit) {
+  constructor(init: ReplicationInit) {
+    const { self, actor, database, epoch, uptime, isVolatile, boot, options, wall, emit } = init
+    const { clockAhead = () => 0, standings = TRUSTED_MEMBERS, isSigned = () => false } = init
     this.#options = options
     this.#emit = emit
     const { counts } = this

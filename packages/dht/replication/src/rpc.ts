@@ -165,6 +165,7 @@ export class Rpcs {
 
   /** Fails the RPCs that have timed out. Returns the nodes that should have answered. */
   expire(now: Millis): NodeId[] {
+    // A deadline may also be that of a failed RPC's late answer, which is then given up.
     return this.#deadlines.due(now).flatMap((id) => (this.#takeLate(id) === undefined ? this.#fail(id) : []))
   }
 
@@ -177,6 +178,7 @@ export class Rpcs {
     return this.#pending.size - this.#background
   }
 
+  /** Returns the node to suspect, if any: a forwarded request may time out at a healthy node. */
   #fail(id: MessageId): NodeId[] {
     const rpc = this.#pending.get(id)
     if (rpc === undefined) return []

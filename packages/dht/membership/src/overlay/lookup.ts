@@ -93,6 +93,7 @@ export class Wariness {
 }
 
 interface Path {
+  /** The path's bit in a set of paths, such as `heardBy`. */
   readonly bit: number
   requests: number
   /** How many of its requests were late or have failed. */
@@ -103,6 +104,7 @@ interface Path {
 interface Candidate<Id> {
   readonly id: Id
   readonly distance: number
+  /** `distrusted`: it has answered from a crowded address range (rule 4). `#judge` sets a suspect back to `new`, to ask it again. */
   state: 'new' | 'asked' | 'late' | 'answered' | 'distrusted' | 'failed'
   acquaintance: Acquaintance
   /** The bits of the paths that have heard of it. */
@@ -157,6 +159,7 @@ export class Lookup<Id> {
       }
     }
     this.#dropDiscredited()
+    // `pursue` sets this back if any candidate that it is given has yet to answer.
     this.isOver = true
     const finished = this.#paths.reduce((bits, path) => (this.#isFinished(path) ? bits | path.bit : bits), 0)
     const arrived: Path[] = []
@@ -168,6 +171,7 @@ export class Lookup<Id> {
     }
     for (const path of arrived) pursue(path, this.#soughtBy(path))
     if (!this.isOver) return toAsk
+    // All paths have their nearest nodes. What remains is the search for liars (rule 5).
     const suspect = this.hasMetLiars ? undefined : this.#judge()
     if (suspect?.state === 'new') {
       suspect.state = 'asked'
@@ -342,10 +346,10 @@ export class Lookup<Id> {
     const radius = 2 ** Math.floor(Math.log2(last.distance))
     const homes = this.#candidates.slice(0, k).filter((one) => one.named && one.acquaintance === 'home')
     const names = (one: Candidate<Id>, other: Candidate<Id>): boolean => one.named!.includes(other.id)
-    const isEnough = homes.filter((one) => one.omitted).length >= SUSPECTS
+    const hasEnoughSuspects = homes.filter((one) => one.omitted).length >= SUSPECTS
     for (const home of homes) {
       if (home.state === 'asked') return home
-      if (home.state === 'late' || home.state === 'failed' || (isEnough && !home.omitted)) continue
+      if (home.state === 'late' || home.state === 'failed' || (hasEnoughSuspects && !home.omitted)) continue
       const omitted = (home.omitted ?? homes).filter(
         (other) =>
           (other.distance < radius || home.distance >= radius) && names(other, home) && !names(home, other)
@@ -369,11 +373,8 @@ export class Lookup<Id> {
     const [distance, acquaintance] = [distanceOf(id), acquaintanceOf(id)]
     const state = acquaintance === 'silent' ? 'failed' : 'new'
     const candidate: Candidate<Id> = { id, distance, state, acquaintance, heardBy, namers: [] }
-    this.#candidates.splice(
-      this.#candidates.findLastIndex((one) => one.distance <= distance) + 1,
-      0,
-      candidate
-    )
+    const at = this.#candidates.findLastIndex((one) => one.distance <= distance) + 1
+    this.#candidates.splice(at, 0, candidate)
     this.#byId.set(id, candidate)
     return candidate
   }

@@ -102,6 +102,7 @@ const FULL_CHECK_MS = WARY_MS / 2
 
 interface Search {
   readonly target: Target
+  /** How many of the nearest homes are sought. */
   readonly width: number
   readonly isFull?: boolean
   /** Checked when the search leaves the queue, because an earlier one may have made it unnecessary. */
@@ -129,6 +130,7 @@ export class Overlay {
   )
   /** For each node: how many strangers that it has named have lately answered or failed, and until when that counts. */
   readonly #credit = new LruMap<NodeId, { alive: number; dead: number; until: Millis }>(OUTSIDERS)
+  /** The lookup of this node's own position from which `unmet` is counted: the last full one, or a later one if nobody had answered that. */
   #joinLookup: Lookup<NodeId> | undefined
   readonly #bucketTargets = new Map<number, Target | undefined>()
   /** Counts the calls of `join`. A new call ends the periodic checks that the previous one started. */
@@ -227,6 +229,7 @@ export class Overlay {
     for (const name of [...this.#searches.keys()]) this.#report(name)
   }
 
+  /** The k nearest nodes as one text, to see whether they have changed. */
   get #neighbours(): string {
     return this.#init.roster.nearest(this.#own.position, this.#init.options.k).join()
   }
@@ -324,18 +327,15 @@ export class Overlay {
       if (toAsk.length === 0) return
       // The first contacts may take as long as the whole lookup. If they were too slow, this node would never learn of any other.
       const isPatient = !this.#isAnswered
-      for (const id of toAsk)
-        this.#ask(
-          id,
-          target,
-          isPatient ? options.lookupTimeoutMs : options.askTimeoutMs,
-          () => lookup.namersOf(id),
-          (named) => {
-            if (named === undefined) lookup.failed(id)
-            else lookup.answered(id, named, roster.has(id), this.#init.rangeOf?.(id))
-            advance()
-          }
-        )
+      const timeoutMs = isPatient ? options.lookupTimeoutMs : options.askTimeoutMs
+      for (const id of toAsk) {
+        const namers = () => lookup.namersOf(id)
+        this.#ask(id, target, timeoutMs, namers, (named) => {
+          if (named === undefined) lookup.failed(id)
+          else lookup.answered(id, named, roster.has(id), this.#init.rangeOf?.(id))
+          advance()
+        })
+      }
       after(LATE_AFTER * options.askTimeoutMs, () => {
         for (const id of toAsk) lookup.late(id)
         advance()
@@ -357,7 +357,10 @@ export class Overlay {
     return contacts.length >= options.paths ? contacts : [...contacts, ...connected().slice(0, options.k)]
   }
 
-  /** @param retries the pauses before further requests, if this one fails and the node is not in the roster */
+  /**
+   * @param namers the nodes that have named this one. They gain or lose credit by its answer (DISCREDIT).
+   * @param retries the pauses before further requests, if this one fails and the node is not in the roster
+   */
   #ask(
     id: NodeId,
     target: Target,

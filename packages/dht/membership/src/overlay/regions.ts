@@ -85,8 +85,8 @@ export class Regions {
     nowMs: number
   ): Freshness {
     const isSmallNetwork = countWithin(0) <= this.#bucketSize
-    const allKnownAgeMs =
-      nowMs - Math.max(this.#allKnownAt, isSmallNetwork ? this.#smallNetworkAt : this.#allKnownAt)
+    const allKnownAt = isSmallNetwork ? Math.max(this.#allKnownAt, this.#smallNetworkAt) : this.#allKnownAt
+    const allKnownAgeMs = nowMs - allKnownAt
     if (allKnownAgeMs <= this.#refreshMs) return 'fresh'
     let best: Freshness = allKnownAgeMs <= this.#refreshMs * DROP_AFTER ? 'stale' : 'none'
     for (const [length, known] of this.#knownAt.entries()) {

@@ -10,6 +10,9 @@
 //   leaving     A visiting node again, while it hands over what it holds.
 //   visitor     Its operator has said so.
 //
+// A home is "new" for `probationMs` after this node has met it. A new home is "early" if it came before its neighbours held any copy, and "late" if it came
+// empty after that. Reads use these to find the former homes of a key (replication/src/coordinate/quorum-read.ts).
+//
 // Placement follows only the roles that nodes declare (roles.ts), because all nodes have to agree on it. How long this node has known another affects only
 // its local decisions: when to drop an old copy, when to move a group that it leads, and how many nodes to ask before it says that an object does not exist.
 import {
@@ -136,11 +139,13 @@ export class Standing {
   readonly #candidates = new Set<NodeId>()
   /** Connected homes that have become visiting nodes, and until when their handover may last. */
   readonly #leaving = new Map<NodeId, Millis>()
+  /** When this node first met another home. */
   #metHomesAt: Millis | undefined
   /** Whether copies may have been stored before this node became a home. */
   #mayLackCopies = false
   #probationEndsAt: Millis = 0
   #shortSince: Millis | undefined
+  /** With fewer homes up, the network is short of them, since `#shortSince`. See RESERVE. */
   #homesNeeded = 0
   #outvotedBy: QuorumSettings | undefined
   #exploreAt: Millis = 0
@@ -328,11 +333,12 @@ export class Standing {
     const { options, now } = this.#init
     if (!this.#isWaiting) return
     const [homes, { n }] = [this.#homesUp.length, options.quorum]
-    const usual = this.#outvotedBy
-    this.#homesNeeded =
-      usual === undefined
-        ? Math.max(n, this.#homesNeeded, Math.min(homes, RESERVE * n))
-        : Math.max(usual[1], usual[2], Math.min(usual[0], n))
+    if (this.#outvotedBy === undefined)
+      this.#homesNeeded = Math.max(n, this.#homesNeeded, Math.min(homes, RESERVE * n))
+    else {
+      const [usualN, usualR, usualW] = this.#outvotedBy
+      this.#homesNeeded = Math.max(usualR, usualW, Math.min(usualN, n))
+    }
     if (homes >= this.#homesNeeded) this.#shortSince = undefined
     else if (this.#shortSince === undefined) this.#shortSince = this.#exploreAt = now()
   }
@@ -352,7 +358,7 @@ export class Standing {
     emit({ type: 'placement.declare', stores: false })
   }
 
-  /** Answers `vacate`. */
+  /** Answers `vacate`. Ends the handover if it has run out of time, or if nothing can be moved any more and no successor needs this node. */
   vacated(left: number): void {
     const handover = this.#handover
     const now = this.#init.now()
@@ -402,6 +408,7 @@ export class Standing {
     emit({ type: 'vacate' })
   }
 
+  /** When this node's probation ends: at the regular time, or sooner during a shortage of homes. */
   get #homeAt(): Millis {
     const [endsAt, shortSince] = [this.#probationEndsAt, this.#shortSince]
     const { least, most } = this.#leaving.size > 0 ? SUCCESSION_MS : SHORTAGE_MS

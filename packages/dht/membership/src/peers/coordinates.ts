@@ -21,10 +21,7 @@ import {
   roundCoordinate
 } from '@halley/model'
 
-/**
- * The share of the spring's pull by which a sample moves the node, before it is weighted: while the node is uncertain, and when it is
- * certain.
- */
+/** The share of the spring's pull by which a sample moves the node, before it is weighted: while the node is uncertain, and when it is certain. */
 const MAX_STEP = 0.5
 const MIN_STEP = 0.25
 
@@ -41,10 +38,7 @@ const PULLS = 32
 /** The lowest height, in milliseconds. A height of zero could never grow, because it grows in proportion. */
 const MIN_HEIGHT = 0.1
 
-/**
- * The shortest round trip, in milliseconds. The clock that the cores are given counts in milliseconds, so this is half of its smallest
- * step.
- */
+/** The shortest round trip, in milliseconds: half of the smallest step of the cores' clock. */
 const MIN_SAMPLE = 0.5
 
 export class Coordinates {
@@ -93,6 +87,7 @@ export class Coordinates {
     this.#error = Math.min(error, 1) * share + this.#error * (1 - share)
   }
 
+  /** @param flat the distance to the peer without the heights @param by positive moves away from the peer */
   #move(away: readonly number[], flat: number, expected: number, by: number): void {
     if (flat === 0) return this.#moveApart(by)
     for (let at = 0; at < COORDINATE_DIMENSIONS; at++)

@@ -102,6 +102,7 @@ export class RoundTrips {
   /** A peer sent a ping. A node that has measured nothing yet answers with its initial coordinate, at zero. Otherwise no node could ever begin. */
   answer(to: NodeId, id: number): void {
     const { send, wall } = this.#init
+    // A ping asks for the wall clock by having an id of at least TIMED_PING.
     const time = id < TIMED_PING ? {} : { wall: wall() }
     send(to, { type: 'pong', id, coordinates: this.#coordinates.own, ...time })
   }

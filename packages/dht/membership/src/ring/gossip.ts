@@ -72,6 +72,7 @@ export class Gossip {
   /** Connected nodes whose answers were no longer awaited, because the next round was brought forward. */
   readonly #overtaken = new Set<NodeId>()
   #dueAt: Millis | undefined
+  /** Whether the next round was brought forward by `gossipSoon`. */
   #isEarly = false
   #rounds = 0
   /** The gossip message of the last round, if it was not answered. */

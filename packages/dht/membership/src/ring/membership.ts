@@ -145,6 +145,7 @@ export class Membership {
   stored(now: Millis): void {
     this.#now = now
     this.#isStoring = false
+    // What follows relies on the disk having the latest members.
     if (this.#hasChanged) return this.#store()
     if (!this.#isOwnDurable) this.#gossip.gossipSoon(now)
     this.#isOwnDurable = true

@@ -94,6 +94,9 @@ const POLL_MS = 100
 /** The nodes of a founder's former cluster redial it well within this time. */
 const REDIALLED_MS = 60_000
 
+/** The end of a handshake at which this node is: 0 if it has started the handshake, 1 if the peer has. The number is part of a proof (secret.ts). */
+type Side = 0 | 1
+
 /** The state of the handshake on one connection. */
 interface PeerState {
   /** Resolves when there is a verdict, or the connection is closed. */
@@ -111,7 +114,7 @@ interface PeerState {
   knowsSecret: boolean
   /** Whether a handshake has begun, which shows that the peer supports it and it can be repeated. */
   hasHandshake: boolean
-  /** Whether the peer has answered the probe (peers/probe.ts). */
+  /** Whether the peer has been enrolled, that is, has shown that it is a node (see the top). */
   isParticipant: boolean
   isVisitor: boolean
   /** Whether the peer's version of Halley cannot reclaim a founder. */
@@ -261,7 +264,7 @@ export class Gate {
     this.#checkExclusion()
   }
 
-  /** Counts an admitted peer as a node of the cluster, once it has answered the probe. */
+  /** Counts an admitted peer as a node of the cluster, once it has introduced itself or answered the probe. */
   enrol(connection: Connection): void {
     const peerState = this.#stateOf(connection)
     peerState.isParticipant = true
@@ -355,11 +358,11 @@ export class Gate {
     await this.#handshake(stream, connection, 0)
   }
 
-  /** Exchanges greetings and proofs, admits or refuses the peer, and then updates the roles and the cluster id. @param side 0 if this node started it */
+  /** Exchanges greetings and proofs, admits or refuses the peer, and then updates the roles and the cluster id. */
   async #handshake(
     stream: Stream,
     connection: Connection,
-    side: 0 | 1,
+    side: Side,
     exchange = new Exchange(stream)
   ): Promise<void> {
     const late = setTimeout(
@@ -476,8 +479,7 @@ export class Gate {
    */
   #mayYieldTo(peer: NodeId): boolean {
     if (!isYoung(this.#stored, wallMs())) return false
-    if (this.#keys.length > 0 && this.#options.secretOptional !== true) return true
-    if (this.#addressesOf(peer).length > 0) return true
+    if (this.#requiresSecret || this.#addressesOf(peer).length > 0) return true
     const others = new Set(this.#options.known)
     for (const [{ remotePeer }, { isParticipant }] of this.#connections())
       if (isParticipant) others.add(remotePeer.toString())
@@ -485,7 +487,7 @@ export class Gate {
   }
 
   /** Resolves to whether the peer knows a secret that this node knows, too. */
-  async #exchangeProofs(exchange: Exchange, transcript: Transcript, side: 0 | 1): Promise<boolean> {
+  async #exchangeProofs(exchange: Exchange, transcript: Transcript, side: Side): Promise<boolean> {
     if (side === 0) exchange.send(prove(this.#keys, transcript, 0))
     const other = side === 0 ? 1 : 0
     const isKnown = isProven(this.#keys, transcript, other, await exchange.receive(readProofs))
@@ -500,26 +502,15 @@ export class Gate {
   }
 
   #refuseOutdated(connection: Connection, why: string): void {
-    this.#noteRefusal(
-      connection,
-      this.#reportMismatch(connection, 'version', explainOutdated(why, nameOf(connection)))
-    )
+    const text = explainOutdated(why, nameOf(connection))
+    this.#noteRefusal(connection, this.#reportMismatch(connection, 'version', text))
     // A node of 0.1.0 redials as soon as the connection ends, so it ends only after the delay.
     this.#disconnect(connection, 1)
   }
 
-  #refuse(
-    connection: Connection,
-    side: 0 | 1,
-    clash: GreetingMismatch,
-    own: Greeting,
-    other: Greeting
-  ): void {
-    const mismatch = this.#reportMismatch(
-      connection,
-      clash,
-      explainMismatch(clash, own, other, nameOf(connection))
-    )
+  #refuse(connection: Connection, side: Side, clash: GreetingMismatch, own: Greeting, other: Greeting): void {
+    const text = explainMismatch(clash, own, other, nameOf(connection))
+    const mismatch = this.#reportMismatch(connection, clash, text)
     if (own.isFree || isSameCluster(own, other)) this.#noteRefusal(connection, mismatch)
     // The set stops growing once it is large enough, because the next claimant is then admitted.
     if (clash === 'cluster' && isYoung(this.#stored, wallMs()) && asksToYield(other, own))
@@ -538,7 +529,7 @@ export class Gate {
   }
 
   /** Closes the connection. The side that started the handshake closes first, once it has received everything. */
-  #disconnect(connection: Connection, side: 0 | 1): void {
+  #disconnect(connection: Connection, side: Side): void {
     this.#stateOf(connection).decide(false)
     const close = (): void =>
       void connection.close().catch((error: Error) => hangUp(connection, error.message))
@@ -589,7 +580,7 @@ export class Gate {
     return maker === undefined || maker === this.#self ? {} : { maker }
   }
 
-  /** Adopts a peer's cluster id, and repeats the handshake to announce that. */
+  /** Adopts a peer's cluster id, and repeats the handshake to announce that. @param yields the old id becomes `abandoned`, and no `former` one */
   #adoptId(other: Greeting, from: PeerState, yields = false): void {
     const id = other.id as string
     clearInterval(this.#founding)

@@ -21,8 +21,8 @@ export function keyOf(secret: string): Uint8Array {
 
 /** A proof for each key. @param side the prover's side: 0 if it started the handshake */
 export function prove(keys: readonly Uint8Array[], transcript: Transcript, side: 0 | 1): string[] {
-  const parsed = JSON.stringify(['halley meeting 1', side, transcript.ids, transcript.greetings])
-  return keys.map((key) => createHmac('sha256', key).update(parsed).digest('hex'))
+  const signed = JSON.stringify(['halley meeting 1', side, transcript.ids, transcript.greetings])
+  return keys.map((key) => createHmac('sha256', key).update(signed).digest('hex'))
 }
 
 /** @throws Error if the text is not a list of proofs */

@@ -77,7 +77,9 @@ export interface HostSettings {
 /** A dial has enough time to try this many addresses of a peer. */
 const ADDRESSES = 8
 
+/** The largest flow-control window. A relay that slows a stream down has to hold that much, and libp2p ends a stream that holds more than 4 MB. */
 const WINDOW_BYTES = 2 ** 21
+/** Identify pushes that are requested within this time are sent as one. */
 const PUSH_MS = 50
 
 /** The allowance for a connection's streams that are not relayed. It may also carry one relayed stream for each connection that the node may have. */
@@ -139,7 +141,6 @@ export async function createHost(settings: HostSettings): Promise<Host> {
       )
     ],
     connectionEncrypters: [(all) => encrypter(withParts(all, { privateKey: signingOnce(all.privateKey) }))],
-    // A relay that slows a stream down has to hold what its window allows, and libp2p ends a stream that holds more than 4 MB.
     streamMuxers: [
       muxer({
         ...streamLimit(streams),

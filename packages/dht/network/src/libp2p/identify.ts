@@ -27,6 +27,7 @@ export function identifyServices(init: IdentifyInit, pushInit: IdentifyPushInit,
   const untold = new WeakSet<Connection>()
   const mayTell = (connection: Connection): boolean => !isVisitor() || knowsRoles.has(connection)
 
+  // Wraps the handler that answers identify requests.
   const discreet = (answer: StreamHandler, components: Components): StreamHandler => {
     let blank: Promise<StreamHandler> | undefined
     return async (stream, connection) => {

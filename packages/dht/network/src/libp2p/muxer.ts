@@ -84,7 +84,7 @@ function withJoinedFrames(connection: MessageStream): MessageStream['send'] {
   }
 }
 
-/** @param send takes one frame of yamux at a time */
+/** Holds back window updates, as described at the top. Other frames pass at once. @param send takes one frame of yamux at a time */
 export function withFewerUpdates(send: MessageStream['send']): MessageStream['send'] {
   /** For each stream, the room that is held back. The stream that has waited longest comes first. */
   const heldBack = new Map<number, number>()

@@ -68,7 +68,6 @@ export class FrameDecoder {
   readonly #headerBytes: number
   /** The bytes of an unfinished frame, as they arrived. */
   #parts: Uint8Array[] = []
-  /** How many bytes these pieces have together. */
   #bufferedBytes = 0
   /** How many bytes are needed to continue: a header, or a header and its frame. */
   #wanted: number

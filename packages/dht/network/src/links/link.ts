@@ -180,6 +180,7 @@ export class Link {
     this.#loser = undefined
   }
 
+  /** Applies rules 2 and 3. @param newcomer the one of the two that has just been adopted, and so is not being read yet */
   #settle(winner: Channel, loser: Channel, newcomer: Channel): void {
     this.#current = winner
     this.#loser = loser
@@ -255,6 +256,7 @@ export class Link {
   #scheduleFlush(): void {
     if (this.#isFlushScheduled) return
     this.#isFlushScheduled = true
+    // A low-priority link waits one more turn of the event loop, so that the other link writes first.
     if (this.#parent.isLowPriority) setImmediate(setImmediate, this.#flush)
     else setImmediate(this.#flush)
   }
@@ -285,12 +287,8 @@ export class Link {
         stream.send(piece ?? cut(unwritten, PIECE_BYTES))
         if (this.#parent.isLowPriority) this.#parent.onProgress(this.peer)
       } catch (error) {
-        const reason = new NetworkError(
-          'STREAM_LOST',
-          `the stream broke: ${messageOf(error)}`,
-          { peer: this.peer },
-          error
-        )
+        const message = `the stream broke: ${messageOf(error)}`
+        const reason = new NetworkError('STREAM_LOST', message, { peer: this.peer }, error)
         this.#parent.onUndeliverable(this.peer, Math.max(1, batch.length), reason)
         stream.abort(reason)
         return

@@ -143,14 +143,8 @@ async function peerWithId(
     const addresses = peer.equals(peerId)
       ? addressManager.getAddresses().map((address) => address.decapsulateCode(CODE_P2P))
       : (await peerStore.getInfo(peer)).multiaddrs
-    return addresses.length === 0
-      ? []
-      : [
-          encodePeer(
-            key,
-            addresses.map(({ bytes }) => bytes)
-          )
-        ]
+    const encoded = addresses.map(({ bytes }) => bytes)
+    return encoded.length === 0 ? [] : [encodePeer(key, encoded)]
   } catch {
     // The key is no id, or not that of a known peer.
     return []

@@ -1,7 +1,7 @@
 // Sets up kad-dht, libp2p's Kademlia implementation. It keeps the buckets of the routing table (routing-table.ts), and serves libp2p's
 // `peerRouting`. It starts no lookups of its own, and find-node.ts answers the requests of other nodes.
 //
-// This is the only file that reaches into private parts of the library. Tests check each of these parts with the real library, whose
+// This is the only file that reaches into private parts of kad-dht. Tests check each of these parts with the real library, whose
 // version is pinned.
 import { contentRoutingSymbol, type MessageStream, type PeerId, type Stream } from '@libp2p/interface'
 import { type KadDHT, type KadDHTComponents, kadDHT, passthroughMapper } from '@libp2p/kad-dht'
@@ -85,6 +85,7 @@ export function overlayDht(tuning: NetworkTuning, named: NamedNodes): (component
         }
         return create(withParts(inner as Components & KadDHTComponents, { registrar, connectionManager }))
       },
+      // kad-dht's own handler of requests is discarded.
       () =>
         (stream, { remotePeer }) =>
           serveLookups(stream, remotePeer, table, components)

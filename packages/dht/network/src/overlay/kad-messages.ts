@@ -59,6 +59,7 @@ export function withLength(value: Uint8Array, head: number[] = []): Uint8Array[]
   return [Uint8Array.of(...head, rest), value]
 }
 
+/** Splits a protobuf message into its fields. Each begins with a tag, which is 8 × its number + its wire type. A varint follows: the value, or its length. */
 function fieldsOf({ buffer, byteOffset, byteLength }: Uint8Array) {
   const message = Buffer.from(buffer, byteOffset, byteLength)
   const numbers = new Map<number, number>()

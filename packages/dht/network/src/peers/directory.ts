@@ -47,11 +47,8 @@ export class Directory {
       try {
         return [parseAddress(address)]
       } catch (error) {
-        this.#libp2p.logger.forComponent('halley:directory')(
-          'ignored an address of %s: %s',
-          peer,
-          messageOf(error)
-        )
+        const log = this.#libp2p.logger.forComponent('halley:directory')
+        log('ignored an address of %s: %s', peer, messageOf(error))
         return []
       }
     })

@@ -5,6 +5,7 @@
 import { isPrivateIp } from '@libp2p/utils'
 import { sourceOf } from '../shares.ts'
 
+/** Addresses that tell nothing about the machine: loopback, link-local, in-memory and relayed ones. */
 const CONFINED = /^\/(ip4\/127\.|ip6\/(::1\/|fe80:)|ip6zone\/|memory\/)|\/p2p-circuit/
 
 /**

@@ -309,10 +309,8 @@ export class Presence {
     const { remotePeer, remoteAddr } = connection
     await this.#retry(connection, async () => {
       const addresses = this.#addresses.get(connection) ?? []
-      if (
-        addresses.length > 0 &&
-        (this.#roster.has(remotePeer.toString()) || this.#plainRouters.has(connection))
-      )
+      const isRouter = this.#roster.has(remotePeer.toString()) || this.#plainRouters.has(connection)
+      if (addresses.length > 0 && isRouter)
         await this.#routingTable.add(remotePeer, addresses, remoteAddr.toString())
     })
   }

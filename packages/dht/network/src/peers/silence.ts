@@ -10,6 +10,12 @@ import type { NodeId } from '../port.ts'
 /** Silence is counted in ticks, ten to a timeout. A tick that is late because this node stalled counts only once, so the peer is not blamed. */
 const TICKS = { ping: 2, hangUp: 9, perTimeout: 10 }
 
+// Negative values in `#ticks` are marks, which last until the next tick. Deleting the entry for each frame would make the map rehash all the time.
+/** Nothing is awaited from the peer. */
+const HEARD = -1
+/** The peer has sent a frame, which this node may answer. */
+const ASKED = -2
+
 export class Silence {
   readonly #host: Libp2p
   readonly #timeoutMs: number
@@ -35,6 +41,7 @@ export class Silence {
     this.#set(peer, ASKED)
   }
 
+  /** Any other sign of life, such as the answer to a ping. */
   heard(peer: NodeId): void {
     if (this.#ticks.has(peer)) this.#ticks.set(peer, HEARD)
   }
@@ -88,9 +95,3 @@ export class Silence {
 }
 
 const SILENT = 'no answer to frames or to a ping'
-
-/**
- * Marks in `#ticks`, until the next tick. HEARD: nothing is awaited from the peer. ASKED: the peer has sent a frame, which this node may answer. Deleting the
- * entry for each frame would make the map rehash all the time.
- */
-const [HEARD, ASKED] = [-1, -2]

@@ -90,7 +90,7 @@ function carriesData({ protocol }: Stream): boolean {
   return protocol === HALLEY_PROTOCOL || protocol === LARGE_PROTOCOL || !isOwnProtocol(protocol)
 }
 
-/** The addresses at which a relayed peer might be dialled directly. */
+/** The addresses at which a relayed peer might be dialled directly. A peer that has relay addresses is unreachable, except from its own local network. */
 export function addressesToTry(addresses: readonly Multiaddr[], own: OwnNetworks): Multiaddr[] {
   const direct = addresses.filter((address) => !isRelayed(address))
   if (direct.length === addresses.length) return direct

@@ -28,7 +28,7 @@ const PING_BYTES = 32
 export class Moves {
   readonly #libp2p: Libp2p
   readonly #onMove: () => void
-  readonly #onGivenUp: (peer: NodeId) => void
+  readonly #onRouteLost: (peer: NodeId) => void
   readonly #stopTimers: readonly (() => void)[]
   /** Connections with a ping in flight. */
   readonly #pinging = new Set<Connection>()
@@ -49,7 +49,7 @@ export class Moves {
   ) {
     this.#libp2p = libp2p
     this.#onMove = onMove
-    this.#onGivenUp = onRouteLost
+    this.#onRouteLost = onRouteLost
     this.#stopTimers = [
       every(POLL_MS, () => this.check(polledNetworks())),
       every(VITAL_MS, () => {
@@ -96,11 +96,12 @@ export class Moves {
     this.#pinging.delete(connection)
     if (isFine) return
     const { remotePeer } = connection
+    const isAfterMove = ms < BUSY_MS
     // If the peer is a relay, the peers behind it are unreachable too.
     for (const { remotePeer: peer, remoteAddr } of this.#libp2p.getConnections())
       if (peer.equals(remotePeer) || isViaRelay(remoteAddr, remotePeer)) {
         this.#toNotify.add(peer.toString())
-        if (ms < BUSY_MS) this.#onGivenUp(peer.toString())
+        if (isAfterMove) this.#onRouteLost(peer.toString())
       }
     hangUp(connection, 'the peer gives no sign of life')
   }

@@ -7,7 +7,7 @@
 //   3. An unreachable node becomes a client of a few relays, and advertises its relay addresses. It does so at once if its peers see an
 //      address that is not its own, because it is then behind NAT.
 //
-// The test is repeated periodically, and when the machine moves to another network.
+// Below, "open" means reachable, and "closed" unreachable. The test is repeated periodically, and when the machine moves to another network.
 import { every, steadyMs } from '@halley/clock'
 import type { Connection } from '@libp2p/interface'
 import { CODE_P2P, type Multiaddr, multiaddr } from '@multiformats/multiaddr'
@@ -25,9 +25,7 @@ import { behindRelay, isRelayed } from './relayed-transport.ts'
 /** The number of peers asked to dial back, and of relays used. With three, one may be gone and another may lie. */
 const PEERS = 3
 const RELAYS = 3
-/**
- * How long a dial-back result stays valid. An unreachable node asks again sooner, because its operator may be setting up port forwarding.
- */
+/** How long a dial-back result stays valid. An unreachable node asks again sooner, because its operator may be setting up port forwarding. */
 const OPEN_MS = 600_000
 const CLOSED_MS = 60_000
 const CHECK_MS = 5_000
@@ -110,8 +108,8 @@ export class Reachability {
     if (this.#request() !== undefined) {
       const results = this.#eligibleResults()
       const verdict = verdictOf(results)
-      const isEarly = verdict === false && results.length < PEERS && this.#unasked().length > 0
-      return isEarly && this.#eligible.areLocal ? undefined : verdict
+      const awaitsMoreResults = verdict === false && results.length < PEERS && this.#unasked().length > 0
+      return awaitsMoreResults && this.#eligible.areLocal ? undefined : verdict
     }
     if (this.directAddresses().length === 0) return false
     // No dial-back is possible behind a proxy, or with the embedding program's own transport, so an inbound connection is the proof. It must come from

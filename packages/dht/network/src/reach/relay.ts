@@ -83,6 +83,7 @@ export class Relay {
     const to = await channel.receive(readRelayRequest)
     const refusal = to === undefined ? this.#admit(connection) : await this.#connect(channel, connection, to)
     if (refusal !== undefined) this.#refused++
+    // `#connect` has answered already, and the relayed connection is over.
     if (to !== undefined && refusal === undefined) return
     await channel.send(refusal === undefined ? {} : { refusal })
     await stream.close()
@@ -165,7 +166,8 @@ export class Relay {
         while (rest.byteLength > 0 && from.readStatus !== 'paused') {
           const piece = cut(rest, PIECE_BYTES)
           this.#bytes += piece.byteLength
-          const waitMs = pace(piece.byteLength, 2 * this.#connections.taken, steadyMs())
+          const directions = 2 * this.#connections.taken
+          const waitMs = pace(piece.byteLength, directions, steadyMs())
           const isFull = !to.send(piece)
           if ((isFull || waitMs > 0) && from.readStatus === 'readable') from.pause()
           if (waitMs > 0 && !isOverdrawn) wait(waitMs)

@@ -115,6 +115,7 @@ export class UdpSocket {
     }
   }
 
+  /** Calls `send` every `everyMs` until a packet arrives that begins with `answer`. Resolves to what `read` makes of it, or to undefined after `ms`. */
   #repeat<T>(
     answer: string,
     ms: number,

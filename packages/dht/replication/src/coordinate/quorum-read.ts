@@ -228,10 +228,11 @@ export class QuorumRead {
   get #reachesFormerHomes(): boolean {
     const { list, standings } = this.#plan
     const { n, w } = this.#quorum
+    const firstRound = n + (n - w + 1)
     const mayBeEarly = (node: NodeId, rank: number): boolean => {
       if (this.#answers.has(node)) return this.early.has(node)
       const isPending = this.#asked.has(node) && !this.#failed.has(node)
-      return isPending && (rank < n + (n - w + 1) || !standings.isLatecomer(node))
+      return isPending && (rank < firstRound || !standings.isLatecomer(node))
     }
     const within = list.slice(0, this.#reach)
     return within.filter((node, rank) => !standings.isNew(node) || mayBeEarly(node, rank)).length >= n
@@ -284,7 +285,7 @@ export class QuorumRead {
     const seemsAbsent =
       this.#answers.size >= r || (this.#answers.has(self) && list.slice(0, n).includes(self))
     if (this.phase !== 'reading' || this.#widened || !this.#isUnknown || !seemsAbsent) return []
-    // In a large overlay, new homes make themselves known only to their neighbours.
+    // In a large overlay, new homes make themselves known only to their neighbours. So a node that is no home leaves the key to the coordinator.
     if (this.#plan.mayDecline && list.length >= REPLICAS && !list.slice(0, n).includes(self)) {
       this.phase = 'declined'
       return []
@@ -331,6 +332,7 @@ export class QuorumRead {
       .slice(0, lacking)
   }
 
+  // See "Full nodes" at the top.
   #widenIfFull(): NodeId[] {
     if (this.phase !== 'reading') return []
     const { list, isDown } = this.#plan

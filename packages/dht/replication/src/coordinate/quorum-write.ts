@@ -36,6 +36,7 @@ export interface Recipient {
 
 export class QuorumWrite {
   phase: WritePhase = 'replicating'
+  /** Whether the coordinator's own store is over: it has succeeded, or the write does without it (`unstoredHere`). */
   #isStoredHere = false
   readonly #plan: WritePlan
   readonly #fallbacks: Fallbacks

@@ -34,7 +34,7 @@ import type { Copy } from '../replica/copy.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { RemoteCopies } from '../rpc.ts'
 import { QuorumRead } from './quorum-read.ts'
-import { Hedging, ResponseTimes } from './response-times.ts'
+import { DEFAULT_LATE_MS, Hedging, ResponseTimes } from './response-times.ts'
 import { Screening } from './screening.ts'
 
 export interface ReadsInit {
@@ -96,9 +96,6 @@ interface Read {
 
 /** A narrow read asks only R homes. One in this many asks all of them, which finds stale homes and shows how fast each home answers. */
 const ALL_HOMES_EVERY = 16
-
-/** A replica is late after this many milliseconds, until there are enough answers to estimate its latency. */
-const DEFAULT_LATE_MS = 100
 
 export class Reads {
   readonly #init: ReadsInit
@@ -240,6 +237,7 @@ export class Reads {
     read.cancelHedge = this.#deadlines.set(lateAt, 'a replica is late', read)
   }
 
+  /** @param isIrreplaceable no other node is left to ask, so these get all the time that the request has */
   #ask(read: Read, nodes: readonly NodeId[], isIrreplaceable = false): void {
     const { self, replica, remote, now } = this.#init
     for (const node of nodes) {
@@ -332,16 +330,14 @@ export class Reads {
     this.#advance(read)
   }
 
+  /** Acts on the read's phase: answers the objects core once, as soon as the outcome is known, and repairs when no answer is pending any more. */
   #advance(read: Read): void {
     const { quorumRead, here } = read
     if (quorumRead === undefined || here === undefined || read.isOver) return
     if (quorumRead.phase === 'failed' && !read.hasAskedAgain && this.#init.now() < read.until) {
       read.hasAskedAgain = true
-      this.#ask(
-        read,
-        quorumRead.askAgain((home) => this.#init.remote.isSlow(home)),
-        true
-      )
+      const slowHomes = quorumRead.askAgain((home) => this.#init.remote.isSlow(home))
+      this.#ask(read, slowHomes, true)
       return this.#advance(read)
     }
     if (quorumRead.phase === 'reading') return

@@ -7,6 +7,9 @@ const RECENT_ANSWERS = 64
 /** The percentile is computed again after this many answers. With fewer, it would be meaningless. */
 const COMPUTED_EVERY = 16
 
+/** A replica is late after this many milliseconds, until there are enough answers to estimate its latency. */
+export const DEFAULT_LATE_MS = 100
+
 /** One request in this many may be hedged on average, in bursts of up to HEDGE_BURST. */
 const REQUESTS_PER_HEDGE = 20
 const HEDGE_BURST = 10
@@ -28,7 +31,6 @@ export class Hedging {
     this.#minMs = minMs
   }
 
-  /** An answer took `ms`. */
   answered(ms: Millis): void {
     this.#recent[this.#answers % RECENT_ANSWERS] = ms
     this.#answers++

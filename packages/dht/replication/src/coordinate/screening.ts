@@ -15,7 +15,7 @@ export class Screening {
   readonly #list: PreferenceList
   readonly #isDown: (node: NodeId) => boolean
   readonly #isLate: (node: NodeId, known: ObjectRecord) => boolean
-  /** Nodes that were asked, and whose answers have not been released. */
+  /** Nodes that were asked, and whose answers have not been released. The value is undefined until the node answers. */
   readonly #open = new Map<NodeId, Answer | undefined>()
   /** Nodes that have failed or are full, so that others stand in for them. */
   readonly #absent: NodeId[] = []
@@ -71,6 +71,7 @@ export class Screening {
         const record = isNext ? known() : undefined
         if (record === undefined) continue
         const verdict = judge(record, answer.record, wall)
+        // A node that has lost its right to write still counts if its record adds nothing.
         const isOutdated = (): boolean => merge(record, answer.record) === record
         counts =
           verdict === 'unguarded' || (verdict === 'proved' && (isOutdated() || !this.#isLate(node, record)))

@@ -47,7 +47,7 @@ export class SharedReads {
     return true
   }
 
-  /** A read is answered. */
+  /** Passes on the result of any read, and a copy of it to each get that has joined that read. */
   answered(effect: Answer): void {
     const shared = this.#byTurn.get(effect.turn)
     this.#byTurn.delete(effect.turn)

@@ -30,7 +30,7 @@ import type { Replica } from '../replica/replica.ts'
 import type { RemoteCopies } from '../rpc.ts'
 import { LateCopies } from './late-copies.ts'
 import { QuorumWrite, quorumUnmet, type Recipient } from './quorum-write.ts'
-import { Hedging } from './response-times.ts'
+import { DEFAULT_LATE_MS, Hedging } from './response-times.ts'
 
 export interface WritesInit {
   readonly self: NodeId
@@ -72,9 +72,6 @@ interface Write {
   /** This node's disk refused its copy. */
   isRefused: boolean
 }
-
-/** A home is late after this many milliseconds, until there are enough answers to estimate its latency. */
-const DEFAULT_LATE_MS = 100
 
 export class Writes {
   readonly #init: WritesInit
@@ -140,6 +137,7 @@ export class Writes {
       ...(local === undefined ? {} : { local }),
       ...(hint === undefined ? {} : { hint })
     }
+    // The other nodes get their copies as soon as the versions have dots (`made`). The replica may skip that call, and then they get them at `stored`.
     let write: Write | undefined
     const begin = (record: ObjectRecord, dots: readonly Dot[]): Write => {
       write = {

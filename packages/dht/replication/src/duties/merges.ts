@@ -174,7 +174,6 @@ export class Merges {
     this.#ended()
   }
 
-  /** This node is not a home of the key. */
   #checkAgainAsNonHome(pending: Pending): void {
     pending.checks = 0
     this.#wait(pending, Math.min(LONGEST_NON_HOME_MS, CHECK_MS * 2 ** pending.nonHomeChecks++))

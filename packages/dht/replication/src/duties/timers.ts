@@ -246,6 +246,7 @@ export class Timers {
     this.#release(alarm)
   }
 
+  /** Frees the alarm's slot. Without a `nextDue`, the caller has already replaced the alarm by a waiting one. */
   #release({ key, nextDue }: Alarm): void {
     this.#inFlight--
     if (nextDue !== undefined) this.#alarms.delete(key)

@@ -223,6 +223,7 @@ export class Handoff {
     this.advance()
   }
 
+  /** Sends the copy to the key's current homes if the hinted node is no longer one of them. Otherwise the hint stays for the next attempt. */
   #rehome(delivery: Delivery, now: Millis): void {
     const { preferences, options, self, throttle } = this.#init
     preferences.find(delivery.key, now, (list) =>

@@ -99,7 +99,7 @@ export class Hints {
     return [...this.#waiting].map(([home, keys]) => ({
       home,
       copies: keys.size,
-      since: earliest(keys.values()),
+      since: keys.values().reduce((first, time) => Math.min(first, time), Number.POSITIVE_INFINITY),
       sending: this.#sending.get(home)?.size ?? 0
     }))
   }
@@ -147,10 +147,4 @@ export class Hints {
     if (sending?.size === 0) this.#sending.delete(home)
     return sent
   }
-}
-
-function earliest(times: Iterable<Millis>): Millis {
-  let first = Number.POSITIVE_INFINITY
-  for (const time of times) first = Math.min(first, time)
-  return first
 }

@@ -92,7 +92,7 @@ export class ExtraCopies {
   give(
     key: Key,
     nodes: readonly NodeId[],
-    onAnswers: (onAnswers: readonly LeaseAnswer[]) => void,
+    onAnswers: (answers: readonly LeaseAnswer[]) => void,
     background = false
   ): void {
     const { replica, preferences, options, now, self } = this.#init
@@ -180,7 +180,7 @@ export class ExtraCopies {
     node: NodeId,
     record: ObjectRecord,
     background: boolean,
-    onAnswer: (onAnswers: LeaseAnswer) => void
+    onAnswer: (answer: LeaseAnswer) => void
   ): void {
     const { options, rpcs, now, isDown, counts } = this.#init
     const unanswered = (): void => {

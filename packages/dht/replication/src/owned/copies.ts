@@ -103,7 +103,7 @@ export class OwnedCopies implements OwnedRecords {
   }
 
   // Superseded and revoked entries are left out, but the write is acknowledged: the copy has what replaces them. An honest node that is
-  // behind sends such entries too, and would otherwise keep trying.
+  // behind sends such entries too, and would otherwise keep trying. Only a lack of room fails the write, after the rest is stored.
   #store(
     key: Key,
     { entries, refusals: leftOut, change, writer }: Write,
@@ -116,6 +116,7 @@ export class OwnedCopies implements OwnedRecords {
     const lost = entries.filter(({ signature }) => !joined.kept.has(signature))
     const all = [...leftOut, ...lost.map(({ signature }) => joined.dropped.get(signature) ?? SUPERSEDED)]
     const full = all.find(({ code }) => code === 'RECORD_FULL')
+    // The gravest reason is logged. Superseded entries are worth that only if the record has brought nothing new.
     const refusal = full ?? all.find((one) => one !== SUPERSEDED) ?? (isUnchanged ? all[0] : undefined)
     if (refusal !== undefined && from !== undefined) this.#verifier.report(key, from, refusal)
     this.#replica.write(

@@ -73,10 +73,7 @@ export class OwnedRequests {
   readonly #init: OwnedRequestsInit
   readonly #reads = new TransitMap<number, (effect: ReadEffect) => void>()
   readonly #puts = new TransitMap<Key, Set<Put>>()
-  /**
-   * Identifies a quorum read or write. These ids count down, so that they never collide with those of the objects core, which count up from
-   * 1.
-   */
+  /** Identifies a quorum read. These ids count down, so that they never collide with those of the objects core, which count up from 1. */
   #nextTurn = -1
 
   constructor(init: OwnedRequestsInit) {
@@ -88,7 +85,8 @@ export class OwnedRequests {
     const { op: _, key, ...terms } = request
     const hasOnly = (...names: string[]): boolean => Object.keys(terms).every((name) => names.includes(name))
     // A lying node can answer quickly with an old version. So a watcher's get, which follows the report of a newer one, waits for all homes.
-    if (request.op === 'get' && hasOnly('everyHome', 'watching')) this.#get(key, !hasOnly(), from, answer)
+    const everyone = Object.keys(terms).length > 0
+    if (request.op === 'get' && hasOnly('everyHome', 'watching')) this.#get(key, everyone, from, answer)
     else if (request.op === 'put' && (hasOnly('value') || request.restored !== undefined))
       this.#put(request, from, answer)
     else answer({ ok: false, failure: UNSUPPORTED })

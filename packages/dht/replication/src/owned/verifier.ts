@@ -55,7 +55,7 @@ export type Verdict = { readonly refusal?: string } | { readonly fault: string }
 
 type Question = Omit<ReplicationEffect & { type: 'owned.validate' }, 'type' | 'id' | 'from'>
 
-/** A computation that waits for validators. `run` executes it. */
+/** A computation that waits for validators. It yields each question, and `run` resumes it with the validator's refusal, or undefined if it accepts. */
 export type Work<T> = Generator<Question, T, string | undefined>
 
 /** For whom a computation runs. */
@@ -159,13 +159,15 @@ export class EntryVerifier {
     if ('code' in sent) return sent
     const own = yield* this.#entriesOf(key, copy)
     const [sentRules, ownRules] = [sent, own].map((entries) => entries.find(({ kind }) => kind === 'rules'))
+    // Positive if the sender's rules are the later ones, negative if the copy's are. Any rules are later than none.
     const order =
       sentRules && ownRules ? compareEntries(sentRules, ownRules) : sentRules ? 1 : ownRules ? -1 : 0
     // Later rules may remove any entry of the copy, so none of these supersedes another or takes room.
     const held = order > 0 ? [] : own
     const rules = rulesOf([...held, ...sent])
     const room = new Room(key, rules, held)
-    const [entries, refusals]: [SignedEntry[], Failure[]] = [[], []]
+    const entries: SignedEntry[] = []
+    const refusals: Failure[] = []
     for (const entry of room.ordered(sent)) {
       const obstacle = obstacleTo(key, rules, room, entry)
       const isDoubtful = obstacle === undefined && !isSame(entry, room.rivalOf(entry))

@@ -59,6 +59,7 @@ export function listBusyCells(
   }
 }
 
+/** How many keys are stuck (see the top), given two listings of one cell. */
 export function countStuck(homes: readonly NodeId[], earlier: Differing, later: Differing): number {
   return [...later].filter(([key, now]) => {
     const then = earlier.get(key)

@@ -85,7 +85,7 @@ function collectOne(
   nodes: readonly NodeId[],
   done: (page: Collected) => void
 ): void {
-  // The digests of their copies are not known.
+  // The digests are not known, so each node's id stands in for one, and every copy is read.
   const holders = new Map(nodes.map((node) => [node, [node]]))
   readAll(init, [{ key, position: positionOf(key), holders }], (objects, unread) =>
     done({ objects, unread, silent: [], ns: [] })
@@ -156,10 +156,8 @@ function readAll(
     if (pending > 0 || isDone) return
     isDone = true
     const objects = read.flatMap(({ key, record }) => (record === undefined ? [] : { key, record }))
-    done(
-      objects,
-      read.filter(({ record }) => record === undefined).map(({ key }) => key)
-    )
+    const unread = read.filter(({ record }) => record === undefined).map(({ key }) => key)
+    done(objects, unread)
   }
   advance()
 }

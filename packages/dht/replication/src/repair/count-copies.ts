@@ -56,6 +56,7 @@ export function countCopies(
     })
   const parts = [...new Set([n, ...trees.nValues])].flatMap((size) => rangesForN(ranges, size))
   const down = new Set([...new Set(parts.flatMap(({ homes }) => homes))].filter(isDown))
+  // The regions to ask each other home about, for each N. The keys of `asked` and `answers` are made by `nameOf`.
   const asked = new Map<string, Set<Region>>()
   for (const part of parts)
     for (const home of part.homes) {
@@ -131,6 +132,7 @@ function sumsAt(
   askFrom(0)
 }
 
+/** Finds the cells in which a home lacks copies. A home without an entry in `answers` is down or silent. */
 function compareCells(
   { self, trees }: CountCopiesInit,
   parts: readonly RangeForN[],

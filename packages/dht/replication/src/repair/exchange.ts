@@ -80,7 +80,7 @@ const MAX_KEYS = 16_384
 export class Exchange {
   readonly #plan: ExchangePlan
   readonly #steps: ExchangeSteps
-  /** Regions whose sums are still to be compared. */
+  /** Regions whose sums are still to be compared. It is a stack, so the descent is depth first. */
   readonly #toCompare: Region[]
   readonly #toList: Region[] = []
   /** The rest of a listing that took more than one page. */

@@ -76,8 +76,8 @@ export class Exchanges {
   #ranges: Ranges | undefined
   /** The ranges that there would be if no home were skipped because it is down. */
   #unskippedRanges: Ranges | undefined
-  /** Cache of a round's plans, valid until the ranges or the trees change. A node with many connections needs them constantly. */
-  #cachedPlans: { readonly trees: number; readonly plans: readonly ExchangePlan[] } | undefined
+  /** Cache of a round's plans, valid until the ranges change or another N comes into use. A node with many connections needs them constantly. */
+  #cachedPlans: { readonly nCount: number; readonly plans: readonly ExchangePlan[] } | undefined
   #current: Exchange | undefined
   #isCurrentUrgent = false
   #nextAt: Millis | undefined
@@ -170,8 +170,8 @@ export class Exchanges {
 
   #plans(): readonly ExchangePlan[] {
     const nValues = new Set([this.#init.n, ...this.#init.trees.nValues])
-    if (this.#cachedPlans?.trees !== nValues.size)
-      this.#cachedPlans = { trees: nValues.size, plans: this.#plan([...nValues]) }
+    if (this.#cachedPlans?.nCount !== nValues.size)
+      this.#cachedPlans = { nCount: nValues.size, plans: this.#plan([...nValues]) }
     return this.#cachedPlans.plans
   }
 

@@ -232,6 +232,7 @@ export class XorRanges implements Ranges {
   find(n: number, isWanted: (homes: readonly NodeId[]) => boolean): readonly Range[] {
     const found: Range[] = []
     const crowds = this.#crowds(n)
+    // A part that may lie wholly on one machine is not pruned, because its outsider may be a wanted node.
     const mayBeOn = (crowd: ReadonlySet<NodeId>, { nearer, open }: Part): boolean =>
       nearer.every((id) => crowd.has(id)) &&
       nearer.length + open.filter(({ id }) => crowd.has(id)).length >= n
@@ -243,6 +244,7 @@ export class XorRanges implements Ranges {
     this.#split({ prefix: 0, bits: 0, nearer: [], open: this.#nodes }, n, mayHaveWanted, (range) => {
       const crowd = crowds.find((crowd) => range.homes.every((id) => crowd.has(id)))
       if (crowd === undefined) return void (isWanted(range.homes) && found.push(range))
+      // All homes share a machine. The prefix narrows the other nodes down to the candidates for the outsider, which is then found as one more home.
       const { prefix, bits, homes } = range
       let open: readonly PositionedNode[] = this.#nodes.filter(({ id }) => !crowd.has(id))
       for (let at = 0; at < bits; at++) {
@@ -292,7 +294,7 @@ export class XorRanges implements Ranges {
   }
 }
 
-/** The nodes whose next bit is `bit`, and the others. */
+/** The nodes whose next bit after the first `bits` is `bit`, and the others. */
 function splitByBit(
   nodes: readonly PositionedNode[],
   bits: number,

@@ -219,11 +219,12 @@ export class Inheritance {
     const { self, standings, n, inherit, now } = this.#init
     if (this.#isWithin(SETTLING_MS)) return
     for (const [id, ofTeller] of Map.groupBy(claims, ({ teller }) => teller.id)) {
-      const isLater = (node: NodeId): boolean =>
-        node === self
-          ? standings.isNew(self) || (this.#hasArrived && this.#isWithin(NEW_MS))
-          : now() < (this.#newcomers.peek(node) ?? 0) ||
-            (standings.isLatecomer(node) && (standings.leaving.includes(id) || standings.cameAfter(node, id)))
+      const isLater = (node: NodeId): boolean => {
+        if (node === self) return standings.isNew(self) || (this.#hasArrived && this.#isWithin(NEW_MS))
+        const hasSaidNew = now() < (this.#newcomers.peek(node) ?? 0)
+        const cameAfterTeller = standings.leaving.includes(id) || standings.cameAfter(node, id)
+        return hasSaidNew || (standings.isLatecomer(node) && cameAfterTeller)
+      }
       const others = this.#present.filter((node) => node.id !== id && !isLater(node.id))
       const own = spansOf(rangesAmong(id, [ofTeller[0]!.teller, ...others]).of(n()))
       for (const claim of ofTeller) {
@@ -239,7 +240,7 @@ export class Inheritance {
   }
 }
 
-/** Undefined if the notice is malformed. */
+/** Parses what `passOn` has sent, such as `{ ageMs: 9000, homes: '17 42 99', keys: '0 8 16 20' }`: two bounds for each span. Undefined if it is malformed. */
 function readDoubt(details: Failure['details'], wall: Millis): Doubt | undefined {
   const numbers = (text: unknown): number[] => String(text).split(' ').map(Number)
   const [ageMs, missing, bounds] = [Number(details?.ageMs), numbers(details?.homes), numbers(details?.keys)]

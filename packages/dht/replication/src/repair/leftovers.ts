@@ -272,6 +272,7 @@ export class Leftovers {
         if (!isStillCandidate || (candidate.isPurgeable && !isPurgeable(record))) return this.#done()
         vouching.askAll(up, down, n, key, record, (confirmation) => {
           if (confirmation === 'no' || down > 0) return this.#done()
+          // A leftover that no home has superseded is still of use: at the outsider, and while the homes may not stay (step 4).
           const isReserve = confirmation === 'yes' && !candidate.isPurgeable && !isVisitor()
           if (isReserve && this.#ranges?.outsiderOf?.(n, key) === self) return this.#done()
           if (isReserve && !homes.every((home) => standings.hasProved(home))) return this.#done()

@@ -171,6 +171,7 @@ export class Absence {
       this.#homeOfAllAt = wall
   }
 
+  /** Updates `#alone`: begins or extends the period while no other node is heard, and forgets it a grace time after its end. */
   #noteSilence(seenAt: Millis, wall: Millis): void {
     const { graceMs, writeMs } = this.#init
     if (this.#alone !== undefined && seenAt - this.#alone.until > graceMs) this.#alone = undefined
@@ -181,6 +182,7 @@ export class Absence {
     this.#alone = { from: Math.min(this.#alone?.from ?? from, from), until: wall }
   }
 
+  /** @param wasAwake the node was running, but cut off. Several absences merge into one doubt. */
   #beginDoubt(since: Millis, wasAwake: boolean): void {
     const earlier = this.#doubt ?? { since, wasAwake }
     this.#doubt = { since: Math.max(earlier.since, since), wasAwake: earlier.wasAwake && wasAwake }

@@ -167,6 +167,7 @@ export class Outages {
   /** Nodes that have handed over, and have not come back since. */
   readonly #left = new LruMap<Word, true>(VIEW_NODES)
   readonly #goneAt = new LruMap<Word, Millis>(4 * VIEW_NODES)
+  /** The nodes that have said that they are volatile. Each is its own value, so that they can be listed. */
   readonly #volatile = new LruMap<NodeId, NodeId>(4 * VIEW_NODES)
   /** The deserted buckets, and since when by the wall clock. A far one may merely have lost its few contacts, but then nobody asks here for its keys. */
   #deserted = new Map<number, Millis>()
@@ -266,6 +267,7 @@ export class Outages {
     })
   }
 
+  /** A node's bucket is the number of leading bits that it shares with this node. Only buckets beyond the CROWD nearest nodes can be deserted. */
   #findDeserted(own: Word, present: readonly Placed[]): void {
     const bucketOf = ({ word }: Placed): number => Math.clz32(word ^ own)
     const crowded = present[CROWD]
@@ -469,6 +471,7 @@ export class Outages {
     return this.#isOutage(view) || this.#isWary(view) || (view === this.#restart && this.#isRestarting)
   }
 
+  /** Whether the special case "Restart" (see the top) still applies. Once it does not, this drops `#restart`, so it never applies again. */
   get #isRestarting(): boolean {
     const { outageMs } = this.#init.options
     const view = this.#restart

@@ -26,6 +26,7 @@ export class Vigil {
   readonly #unheard = new Set<NodeId>()
   /** The unheard nodes whose time is up. */
   readonly #silent = new Set<NodeId>()
+  /** Ticks alternate: true after the one that pings, false after the one that looks who has answered. */
   #isAwaiting = false
   #nextAt: Millis = 0
 

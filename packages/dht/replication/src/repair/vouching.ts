@@ -99,11 +99,14 @@ export class Vouching {
       if (homes.length === 0) return done('yes')
       for (const [rank, home] of homes.entries())
         this.#ask(home, n, key, record, sendTo, (answer) => {
-          if (answers.push(answer === 'refused' && rank < this.#init.n ? 'no' : answer) < homes.length) return
+          const mustVouch = rank < this.#init.n
+          answers.push(answer === 'refused' && mustVouch ? 'no' : answer)
+          if (answers.length < homes.length) return
           const late = answers.filter((one) => typeof one === 'object')
           if (late.length === homes.length + down) this.#makeRival(key, record, late, () => done('no'))
           else if (late.length > 0 || answers.includes('no')) done('no')
-          else done(answers.includes('ahead') ? 'ahead' : answers.includes('refused') ? 'no' : 'yes')
+          else if (answers.includes('ahead')) done('ahead')
+          else done(answers.includes('refused') ? 'no' : 'yes')
         })
     }
     if (!isOld(record) || isPurgeable(record)) return askEach('all')
@@ -166,7 +169,7 @@ export class Vouching {
 
   /**
    * Merges the home's copy into the local one. The home does not vouch this time, because the local copy changes.
-   * @param instead goes on without the copy, in a network whose homes show theirs only to each other
+   * @param instead is called in place of `done` if the read fails on an open network, whose homes show their copies only to each other
    */
   #learnFrom(home: NodeId, key: Key, done: (confirmation: Confirmation) => void, instead: () => void): void {
     const { remote, replica } = this.#init

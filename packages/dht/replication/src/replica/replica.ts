@@ -335,6 +335,7 @@ export class Replica {
     this.#ownActors.set(dot.actor, true)
   }
 
+  /** Checks the change, and merges it into `latest`. A refusal leaves the entry as it was. The next store acknowledges the writer. */
   #apply(entry: Entry, change: Change, writer: Writer): void {
     const { trees, mayBeForgotten, n } = this.#init
     const before = entry.latest as Copy
@@ -346,9 +347,8 @@ export class Replica {
       change.insteadOf === undefined
         ? { record: before.record, epoch: this.#markOf(before).epoch }
         : { record: EMPTY_RECORD, epoch: this.#renewEpoch(before) }
-    const { record, merged, dots, epoch } = revise(previous, change, this.#rules, () =>
-      this.#renewEpoch(before)
-    )
+    const renew = (): number => this.#renewEpoch(before)
+    const { record, merged, dots, epoch } = revise(previous, change, this.#rules, renew)
     if (change.firstDot !== undefined && !sameDot(change.firstDot, dots[0] as Dot))
       return writer.refused({ code: 'BUSY', message: 'the copy has begun to write as another actor' })
     const hasRecordChanged = record !== before.record

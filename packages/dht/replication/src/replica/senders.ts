@@ -161,12 +161,8 @@ export class Senders {
   admit(offer: Offer, decided: Decided): void {
     const { options, replica, preferences, rangeOf, isDown, now, wall } = this.#init
     const { from, key, record } = offer
-    if (
-      mayExport(options, from) ||
-      isOwned(key) ||
-      rangeOf(this.#nOf(EMPTY_RECORD), key)?.homes.includes(from)
-    )
-      return decided()
+    if (mayExport(options, from) || isOwned(key)) return decided()
+    if (rangeOf(this.#nOf(EMPTY_RECORD), key)?.homes.includes(from)) return decided()
     replica.read(key, {
       refused: decided,
       onCopy: ({ record: own }) => {
@@ -216,6 +212,7 @@ export class Senders {
     const asked = up.slice(0, count).filter((node) => node !== self)
     const findings: Findings = { known: own, absent: new Set(), isWithheld: false }
     if (replica.isFull) findings.absent.add(self)
+    // The extra one is for the call at the end, which decides if there is nobody to ask.
     let pending = asked.length + 1
     this.#inquiries++
     const answered = (): void => {
@@ -246,6 +243,7 @@ export class Senders {
     answered()
   }
 
+  /** Applies the table at the top, at a home, to the offer of a node that is no replica. */
   #refusalOf(offer: Offer, findings: Findings, list: PreferenceList): Failure | undefined {
     const { from, key, record } = offer
     const { known, absent, isWithheld } = findings
@@ -257,6 +255,7 @@ export class Senders {
     return isHarmless && !isWithheld ? undefined : NOT_A_REPLICA
   }
 
+  /** Whether a partition can explain the sender's object: the sender is near the key, and was seen down, or the versions date from before `#apartUntil`. */
   #mayBeRival({ from, record }: Offer, list: PreferenceList): boolean {
     const { standings } = this.#init
     // A member that leaves a ring is on no list, and cannot finish before it has handed over.

@@ -129,13 +129,13 @@ export class Serving {
   #admit(from: NodeId, message: Rpc<'write'>): void {
     const { roles, senders } = this.#init
     const { id, key, record, background } = message
-    const unless = (next: () => void) => (failure?: Failure) =>
-      failure === undefined ? next() : this.#answer(from, { type: 'failed', id, failure })
-    const write = unless(() => this.#write(from, message))
-    roles.mayStore(
-      message,
-      unless(() => senders.admit({ from, key, record, background }, write))
-    )
+    const refuse = (failure: Failure): void => this.#answer(from, { type: 'failed', id, failure })
+    roles.mayStore(message, (notHeldHere) => {
+      if (notHeldHere !== undefined) return refuse(notHeldHere)
+      senders.admit({ from, key, record, background }, (refusal) =>
+        refusal === undefined ? this.#write(from, message) : refuse(refusal)
+      )
+    })
   }
 
   /** Answered by `stored` once the copy and its hint are durable, or `failed`. */

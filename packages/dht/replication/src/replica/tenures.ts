@@ -18,6 +18,7 @@ export interface TenuresInit {
 }
 
 interface Tenure {
+  /** The first 32 bits of the node's position. */
   readonly word: number
   /** Since when the node has been up, as a home. Undefined while it is not. */
   since: Millis | undefined
@@ -60,7 +61,7 @@ export class Tenures {
     this.#up = up
   }
 
-  /** How long the node has been up, if it has stayed since this node stopped. */
+  /** How long the node has been up, if it has stayed since this node stopped. Infinite for a former neighbour that had not come lately. */
   #storedAgeOf(word: number): Millis {
     const { uptime, wall } = this.#init
     if (!uptime?.outages?.homes.includes(word)) return 0
@@ -81,13 +82,14 @@ export class Tenures {
     const now = this.#init.now()
     const tenure = this.#tenures.peek(node)
     const { since, wentAt = Number.NEGATIVE_INFINITY } = tenure ?? {}
-    const hasJustGone = now - wentAt < this.#init.options.graceMs
-    if (tenure !== undefined && since === undefined && !hasJustGone) return true
-    const at = hasJustGone && now - (since ?? now) < LATELY_MS ? wentAt : now
+    const wentWithinGrace = now - wentAt < this.#init.options.graceMs
+    if (tenure !== undefined && since === undefined && !wentWithinGrace) return true
+    const isAwayOrJustBack = now - (since ?? now) < LATELY_MS
+    const judgedAt = wentWithinGrace && isAwayOrJustBack ? wentAt : now
     const distanceOf = ({ word }: Tenure): number => (word ^ positionOf(key).high) >>> 0
     const distance = tenure === undefined ? Number.POSITIVE_INFINITY : distanceOf(tenure)
     const isSteady = ([id, other]: [NodeId, Tenure]): boolean =>
-      (other.since as Millis) < at - LATELY_MS && distanceOf(other) < distance && !isAbsent(id)
+      (other.since as Millis) < judgedAt - LATELY_MS && distanceOf(other) < distance && !isAbsent(id)
     return [...this.#up].filter(isSteady).length >= n
   }
 }

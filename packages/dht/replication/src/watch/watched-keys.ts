@@ -127,12 +127,8 @@ export class WatchedKeys {
 
   /** A home reports its versions. */
   onReport(from: NodeId, { key, context, versions, expiresAt, record }: Message & { type: 'present' }): void {
-    this.#recordReport(
-      from,
-      key,
-      { context, versions, ...(expiresAt === undefined ? {} : { expiresAt }) },
-      record
-    )
+    const summary = { context, versions, ...(expiresAt === undefined ? {} : { expiresAt }) }
+    this.#recordReport(from, key, summary, record)
   }
 
   /** This node's own copy has changed. */
@@ -166,6 +162,7 @@ export class WatchedKeys {
       this.#renewBy(watched, this.#init.now() + RENEWAL_SPACING_MS * (at + 1))
   }
 
+  /** Brings the next renewal forward to `at`, but never postpones it. */
   #renewBy(watched: WatchedKey, at: Millis): void {
     if (watched.renewAt <= at) return
     watched.cancel()
