@@ -2,9 +2,8 @@
 // It only reads, so it wakes no quiescent (idle) group. It reads the state on the disk, which is up to a heartbeat old.
 import { type Millis, under } from '@halley/model'
 import { keyNumber } from './disk/journal.ts'
-import { unlessDamaged } from './disk/layout.ts'
 import type { Group } from './groups/group.ts'
-import { BYTES, KEYS } from './objects/format.ts'
+import { countOf, KEYS } from './objects/format.ts'
 import { receiptBytesOf } from './objects/receipt-room.ts'
 import type { OrderOptions } from './options.ts'
 
@@ -49,20 +48,14 @@ export function conditionOf(groups: readonly Group[], options: OrderOptions, wal
     lateMs = Math.max(lateMs, wall - reading.firstWake)
   }
   const ownersFull = [...usage.values()].filter((bytes) => bytes >= options.ownerStorageBytes).length
-  return {
-    storedBytes,
-    storageUsed: storedBytes / options.storageBytes,
-    receiptBytes,
-    ownersFull,
-    short,
-    lateMs
-  }
+  const storageUsed = storedBytes / options.storageBytes
+  return { storedBytes, storageUsed, receiptBytes, ownersFull, short, lateMs }
 }
 
 /** `storedBytes` alone, which takes no scan. */
 export function storedBytesOf(group: Group): number {
   const known = quiescent.get(group)
-  return known?.index === group.raft.log.last.index ? known.storedBytes : bytesOf(group.read(KEYS.usage))
+  return known?.index === group.raft.log.last.index ? known.storedBytes : countOf(group.read(KEYS.usage))
 }
 
 function readingOf(group: Group): Reading {
@@ -71,18 +64,14 @@ function readingOf(group: Group): Reading {
   if (known?.index === log.last.index) return known
   const reading: Reading = {
     index: log.last.index,
-    usage: Array.from(log.scan(under(KEYS.usage)), ([key, value]) => [key, bytesOf(value)]),
-    storedBytes: bytesOf(group.read(KEYS.usage)),
+    usage: Array.from(log.scan(under(KEYS.usage)), ([key, value]) => [key, countOf(value)]),
+    storedBytes: countOf(group.read(KEYS.usage)),
     receiptBytes: receiptBytesOf(group.read(KEYS.receiptBytes)),
     firstWake: firstWake(group)
   }
   if (isQuiescent && log.checkpoint.index === log.last.index && !log.isWritingState)
     quiescent.set(group, reading)
   return reading
-}
-
-function bytesOf(value: Uint8Array | undefined): number {
-  return (value && unlessDamaged(() => BYTES.decode(value))) ?? 0
 }
 
 /** How many voters are up to date. In a quiescent group all count although they are silent, because it quiesces only while all are current. */

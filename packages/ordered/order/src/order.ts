@@ -61,7 +61,7 @@ import { Watches } from './origin/watchers.ts'
 import type { DeadKind } from './outbox/dead-letters.ts'
 import type { Backlog, Delivery } from './outbox/format.ts'
 import { NodeTransport, type OutboxEffect } from './outbox/transport.ts'
-import { type AnswerTo, declarationOf, type Question, type Result } from './questions.ts'
+import { type AnswerTo, declarationOf, failed, type Question, type Result } from './questions.ts'
 import { NONCE_DIGITS, nodeOf } from './raft/members.ts'
 import { RecentQueries } from './recent-queries.ts'
 import { Unsent } from './unsent.ts'
@@ -304,15 +304,7 @@ export class Order {
       this.#foreign(from)
     else {
       const isCommon = groupSet !== undefined && this.#groupSet !== undefined
-      for (const message of messages)
-        if (
-          isCommon ||
-          message.type === 'find' ||
-          message.type === 'allows' ||
-          isBlank(message) ||
-          isAboutCreation(message)
-        )
-          this.#take(from, message)
+      for (const message of messages) if (isCommon || needsNoGroupSet(message)) this.#take(from, message)
     }
   }
 
@@ -452,8 +444,7 @@ export class Order {
           ...OUTCOME_UNKNOWN,
           message: `the request may have taken effect, but its answer cannot be sent: ${why}`
         }
-    const result = { kind: 'response', response: { ok: false, failure }, isRecorded: false } as const
-    this.#send(isAsk ? origin : to, { type: 'answer', group, epoch, origin, id, result })
+    this.#send(isAsk ? origin : to, { type: 'answer', group, epoch, origin, id, result: failed(failure) })
     return true
   }
 
@@ -543,26 +534,23 @@ export class Order {
       return
     }
     const { isExport, changesSends } = declarationOf(query.kind)
-    if ((isExport ?? changesSends) && !this.#mayList(from, origin, index))
-      return reply({ kind: 'response', response: { ok: false, failure: NOT_A_MEMBER }, isRecorded: false })
+    if ((isExport ?? changesSends) && !this.#mayList(from, origin, index)) return reply(failed(NOT_A_MEMBER))
     if (query.kind === 'index')
       return this.#indexServer.ask(from, query, (other) => this.#mayList(from, origin, other), reply)
     // Only a member may pass a query on in the name of another node.
     const sender = from === origin || group.reconfiguration?.isMember(from) ? origin : from
     // A gateway speaks only for its own connections, and a node only for the outboxes of its own groups.
-    if (
+    const maySpeak =
       'gateway' in query
-        ? query.gateway !== sender
-        : query.kind === 'deliver' && !this.#mayDeliver(sender, query)
-    )
-      return reply({ kind: 'elsewhere', mayHaveRun: false })
+        ? query.gateway === sender
+        : query.kind !== 'deliver' || this.#mayDeliver(sender, query)
+    if (!maySpeak) return reply({ kind: 'elsewhere', mayHaveRun: false })
     if (query.kind !== 'request' || from === self) return group.service.ask(query, reply, sender)
     if (!this.#queries.add(origin, id)) return
     const isVouched = query.caller.id === origin && sender === origin
     const caller = isVouched ? prove(query.request, query.caller) : UNPROVEN
     if (caller === UNPROVEN && from !== origin) reply({ kind: 'elsewhere', mayHaveRun: false })
-    else if ('code' in caller)
-      reply({ kind: 'response', response: { ok: false, failure: caller }, isRecorded: false })
+    else if ('code' in caller) reply(failed(caller))
     else group.service.ask(caller === query.caller ? query : { ...query, caller }, reply, sender)
   }
 
@@ -570,6 +558,7 @@ export class Order {
     this.#send(to, { type: 'answer', group, epoch, origin, id, result })
   }
 
+  /** Whether a query may bypass the handlers. Members and exporters may. If a member passes the query on, its origin has to be one of these. */
   #mayList(from: NodeId, origin: NodeId, group: number): boolean {
     const { self, mayExport = () => true } = this.#init
     if (from === self || (from === origin && mayExport(from))) return true
@@ -660,9 +649,10 @@ function isAboutCreation(message: GroupMessage): message is GroupMessageOf<'clai
   return message.type === 'claim' || message.type === 'pledge' || message.type === 'release'
 }
 
-/** Whether the message says only that its sender knows nothing of a group. */
-function isBlank(message: GroupMessage): boolean {
-  return message.type === 'found' && message.status === undefined && message.epoch === 0
+/** Whether the message counts although one of the two nodes knows of no groups. A `found` does only if it says that its sender knows nothing. */
+function needsNoGroupSet(message: GroupMessage): boolean {
+  if (message.type === 'found') return message.status === undefined && message.epoch === 0
+  return message.type === 'find' || message.type === 'allows' || isAboutCreation(message)
 }
 
 const NO_CATALOG: IndexCatalog = { revision: 0, indexes: new Map() }

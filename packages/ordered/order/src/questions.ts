@@ -8,7 +8,7 @@
 // 2. Serve it in SERVERS (objects/operators.ts). The compiler insists on that.
 //      size: ({ key }, { store }) => ({ count: store.load(key)?.state.length ?? 0 })
 // 3. Ask it from the library: `const { count } = await ask({ kind: 'size', key })`. A question without a `key` names its `group`.
-import type { Key } from '@halley/model'
+import type { Failure, Key } from '@halley/model'
 import { FORMS, KEY_BYTES } from '@halley/model'
 import { GROUP } from './disk/layout.ts'
 import type { IndexAnswer, IndexQuestion } from './indexes/format.ts'
@@ -275,6 +275,11 @@ export type Query<Kind extends QuestionKind = QuestionKind> = {
 }[Kind]
 
 export type Result = CaseOf<'kind', typeof RESULTS>
+
+/** The result of a question that has failed, and has left no receipt. */
+export function failed(failure: Failure): Result {
+  return { kind: 'response', response: { ok: false, failure }, isRecorded: false }
+}
 
 /** The result of a question that has not failed. */
 export type ResultOf<Kind extends QuestionKind> = Extract<Result, { readonly kind: Declared[Kind]['result'] }>

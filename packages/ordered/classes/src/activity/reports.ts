@@ -37,6 +37,7 @@ const listOf =
   (max: number, check: Check): Check =>
   (value) =>
     Array.isArray(value) && value.length <= max && value.every(check)
+/** Checks an object against a shape. It also deletes the fields that the shape lacks, so that they never reach a client. */
 const fits =
   <T>(shape: Shape<T>): Check =>
   (value) =>

@@ -72,10 +72,8 @@ export class Tally {
     // Failures without a line, such as exceeded limits, are told apart by their codes, which are Halley's own.
     const isSibling = (other: FailureGroup) =>
       isAtLine(other) && (line !== undefined || other.code === latest.code)
-    if (
-      failures.peek(keyOf(latest)) === undefined &&
-      [...failures.values()].filter(isSibling).length >= TALLY_LIMITS.groupsOfLine
-    )
+    const isNewGroup = failures.peek(keyOf(latest)) === undefined
+    if (isNewGroup && [...failures.values()].filter(isSibling).length >= TALLY_LIMITS.groupsOfLine)
       latest = { ...latest, isMixed: true }
     const key = keyOf(latest)
     failures.set(key, joined(failures.peek(key), latest))

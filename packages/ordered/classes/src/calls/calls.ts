@@ -44,6 +44,7 @@ import { afterReads, FollowedReads, InstanceReads, withdrawsValue } from './read
 
 /** The rate at which visitors (clients with a page's shared token) at one address, or one signed-in user, may create instances through one node. */
 const CREATIONS: Rate = { size: 100, gain: 1, everyMs: 1_000 }
+/** How many such addresses and users are remembered. */
 const CREATORS = 10_000
 
 /** Errors that waiting cannot cure, so they end a watch. */
@@ -105,6 +106,7 @@ export class Calls {
       count(record, false)
       return result
     } catch (error) {
+      // Without a record, the call has failed before it was sent.
       if (record === undefined) {
         countUnsentCall(clients.ordered)
         count(this.#catalog.records.get(name), true)

@@ -92,6 +92,7 @@ export class InstanceReads {
     return false
   }
 
+  /** The responses of a watch of the read. If its class cannot be found, that failure is the only one, and the watch idles until `signal` aborts. */
   async *#responses(read: InstanceRead, reader: Reader, signal: AbortSignal): AsyncGenerator<ClientResponse> {
     const found = await this.#versionOf(read.key)
     if (!('code' in found)) {

@@ -31,7 +31,7 @@ export class Arrivals {
   readonly #parts: ClassParts
   readonly #catalog: Catalog
   readonly #seeds: Seeds
-  /** The classes to sweep, and when the catalog was last told. */
+  /** The classes to sweep after the import, and when each one's mark (`isImporting`) was last renewed. */
   readonly #due = new Map<string, number>()
   /** The writes of the catalog in flight that name this node as an importer, by class. */
   readonly #naming = new Map<string, Promise<void>>()
@@ -100,7 +100,7 @@ export class Arrivals {
       const name = this.#classToSweep(key, versions)
       if (name !== undefined && !this.#due.has(name)) {
         this.#add([name])
-        await Promise.race([this.#tell(name, true), this.#parts.sleep(CATALOG_WAIT_MS)])
+        await Promise.race([this.#mark(name, true), this.#parts.sleep(CATALOG_WAIT_MS)])
       }
       return await step().catch(async (error) => {
         if (error?.message !== NO_IMPORTER.message) throw error
@@ -173,24 +173,25 @@ export class Arrivals {
     if (!this.#isRunning) void this.#run()
   }
 
+  /** Renews the mark of each due class while the import lasts. Afterwards it clears the mark, which lets the sweep begin. */
   async #run(): Promise<void> {
     const { sleep, steady, stopping } = this.#parts
     this.#isRunning = true
     while (this.#due.size > 0 && !stopping.aborted) {
       await sleep(CHECK_MS)
-      for (const [name, toldAt] of [...this.#due]) {
+      for (const [name, markedAt] of [...this.#due]) {
         const isOver = this.#inFlight === 0 && steady() - this.#lastAt >= QUIET_MS
-        if (stopping.aborted || (!isOver && steady() - toldAt < RENEW_MS)) continue
+        if (stopping.aborted || (!isOver && steady() - markedAt < RENEW_MS)) continue
         if (isOver) this.#due.delete(name)
-        const isTold = await this.#tell(name, !isOver)
-        if (!isOver || !isTold) this.#due.set(name, steady())
-        if (!isTold) await sleep(RENEW_MS)
+        const isMarked = await this.#mark(name, !isOver)
+        if (!isOver || !isMarked) this.#due.set(name, steady())
+        if (!isMarked) await sleep(RENEW_MS)
       }
     }
     this.#isRunning = false
   }
 
-  #tell(name: string, isImporting: boolean): Promise<boolean> {
+  #mark(name: string, isImporting: boolean): Promise<boolean> {
     return this.#update(name, (record) => reopened(record, isImporting))
   }
 

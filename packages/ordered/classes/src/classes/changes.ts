@@ -97,6 +97,7 @@ export function shareWarnings(
 
 /** The warnings in the code that the author has not had with the former version. */
 function bundlerWarnings(former: string | undefined, code: string): string[] {
+  // The bundler's other kinds of notes apply only if an earlier release of Halley has bundled the former code, which then lacks TRIAL_PAYLOAD.
   const isFromEarlierRelease = former?.includes(TRIAL_PAYLOAD) === false
   const applying = warningsIn(code).filter(({ kind }) => kind === 'warning' || isFromEarlierRelease)
   return without(
@@ -240,7 +241,7 @@ function planOf(from: Tried, to: Tried) {
   return planUpgrade(from.fields.valued, undefined, from.fields, to.fields).plan
 }
 
-/** The fields that a new instance of one version needs, and loses in the upgrade to the other. */
+/** The fields that a new instance of `from` needs, and loses in the upgrade to `to`. The upgrade is run only if the declarations leave some at risk. */
 async function deletedFields(from: Tried, to: Tried): Promise<string[]> {
   const plan = planOf(from, to)
   const moved = plan.renamed.filter(([, name]) => plan.fields.includes(name))
@@ -248,19 +249,19 @@ async function deletedFields(from: Tried, to: Tried): Promise<string[]> {
   const safe = to.fields.hasOnUpgrade
     ? [...to.fields.empty, ...to.fields.optional.filter((field) => plan.fields.includes(field))]
     : plan.fields
-  const gone = without(from.fields.valued, [
+  const atRisk = without(from.fields.valued, [
     ...safe,
     ...moved.map(([field]) => field),
     ...from.fields.optional
   ])
-  if (gone.length === 0) return []
+  if (atRisk.length === 0) return []
   const upgraded = await to.upgrade({
     incoming: from.outcome.state,
     state: upgradeInput({}, to.outcome.state, plan, to.fields),
     payload: encodeValue(plan)
   })
   return upgraded
-    ? without(gone, Object.keys(decodeValue(upgraded.state, 'the state', PLAIN_VALUE_BYTES) ?? {}))
+    ? without(atRisk, Object.keys(decodeValue(upgraded.state, 'the state', PLAIN_VALUE_BYTES) ?? {}))
     : []
 }
 

@@ -298,15 +298,8 @@ export class NodeClasses {
     if (!outcome.ok && outcome.failure.code !== 'HANDLER_THREW') throw errorOf(outcome.failure)
     const reply =
       'reply' in outcome && outcome.reply !== undefined ? decodeValue(outcome.reply, 'the reply') : null
-    const {
-      ordered,
-      methods,
-      queries = [],
-      indexes,
-      hasGrace,
-      rules,
-      unknownRules
-    } = { ...(reply as Partial<Description & ExportedRules>) }
+    const told = { ...(reply as Partial<Description & ExportedRules>) }
+    const { ordered, methods, queries = [], indexes, hasGrace, rules, unknownRules } = told
     if (indexes !== undefined && ordered === false)
       throw new HalleyError(
         'CODE_INVALID',

@@ -104,7 +104,8 @@ export class ComputedIndex {
   async #keepListing(): Promise<void> {
     const { stopping, warn } = this.#parts
     this.#isListing = true
-    while (this.#next ?? (this.#provisional && !this.#isIdle && !stopping.aborted)) {
+    const needsRefresh = () => this.#provisional !== undefined && !this.#isIdle && !stopping.aborted
+    while (this.#next !== undefined || needsRefresh()) {
       const waiting = this.#next
       this.#next = undefined
       try {
@@ -124,7 +125,9 @@ export class ComputedIndex {
   async #list(answer: (computed: Computed) => void): Promise<void> {
     const { scanOrdered, steady, warn } = this.#parts
     const listing = ++this.#listings
-    let [answeredAt, instances, bytes, isSlow, isComplete] = [steady(), 0, 0, false, true]
+    let answeredAt = steady()
+    let [instances, bytes] = [0, 0]
+    let [isSlow, isComplete] = [false, true]
     const publish = (isProvisional: boolean): void => {
       const rows = this.#rows.values().filter((kept) => kept.listing >= this.#oldest)
       const computed = { ...computedFrom(rows.map(({ row }) => row).toArray()), isProvisional }

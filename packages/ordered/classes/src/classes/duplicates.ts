@@ -39,16 +39,16 @@ export function withDuplicates(
 
 async function find(ask: Ask, index: Index): Promise<Duplicates> {
   const named: { instances: number; ids: string[] }[] = []
-  let keys = 0
+  let unnamed = 0
   for await (const { key } of sharedKeys(ask, index, spanOfKey(''))) {
-    if (named.length === MAX_REPORTED_FAILURES) keys++
+    if (named.length === MAX_REPORTED_FAILURES) unnamed++
     else {
       // The key is read again to confirm it. The groups are read at different moments, so a key that moves between instances may show at both.
       for await (const { instances, ids } of sharedKeys(ask, index, spanOfKey(key)))
-        keys = named.push({ instances, ids })
+        named.push({ instances, ids })
     }
   }
-  return { keys, named }
+  return { keys: named.length + unnamed, named }
 }
 
 /** The keys in the span that several instances have, each with the first of their ids. */

@@ -107,7 +107,7 @@ function checkCatalog(parts: ClassParts, before: Value, after: Value, ownership:
       checkOwner(parts, `the class ${name}`, record, ownership)
 }
 
-/** @param after undefined for a deletion */
+/** Refuses a write that would replace or delete an intact value under its hash. @param after undefined for a deletion */
 function contentFailure(
   catalog: Catalog,
   key: string,
@@ -143,7 +143,7 @@ function isRoutine(before: ClassRecord, after: ClassRecord | undefined): boolean
   )
 }
 
-/** The parts of a record that only the owner may change. */
+/** The parts of a record that only the owner may change, for a comparison: its settings, whether it is being removed, and its stable code. */
 function decisionsOf(record: ClassRecord): object {
   const { state, failures, progress, stall, migrating, former, round, isImporting, ...rest } = record
   const { cursorSecret, versions, stable, ...decided } = rest

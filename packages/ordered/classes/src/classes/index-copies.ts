@@ -70,6 +70,7 @@ class Memory {
   isLarge = false
   /** The keys of the instances that the sweep of this rollout has failed to upgrade. */
   failed: { readonly rollout: string; readonly keys: Promise<string[] | undefined> } | undefined
+  /** The upgraded copies, by id. `name` has the hash of the new code and the instance's revision, and a copy is used only while both stay the same. */
   readonly copies = new Map<string, { readonly name: string; readonly copy: Promise<Copy> }>()
   /** The size of the states that were copied since `copies` was empty. */
   copiedBytes = 0
@@ -113,8 +114,8 @@ export class IndexCopies {
   async correct(reading: Reading, present?: readonly ClassVersion[]): Promise<Correction | Obstacle> {
     const { record, index, reader } = reading
     const memory = this.#memoryOf(reading)
-    const few = async () => (memory.isLarge ? this.#withoutFailures(reading, present, memory) : undefined)
-    const known = await few()
+    const cheaply = async () => (memory.isLarge ? this.#withoutFailures(reading, present, memory) : undefined)
+    const known = await cheaply()
     if (known !== undefined) {
       this.forget(reading)
       return known
@@ -122,12 +123,14 @@ export class IndexCopies {
     const computed = await this.#computed(reading)
     memory.isLarge ||= computed.instances >= LARGE_CLASS.instances
     const { later, failing, isProvisional } = computed
+    // Some instances are ahead of the reader's code. The reader answers without them only if the upgrade to the latest code fails for most.
     if (later !== undefined) {
       const latest = latestOf(record)
       if (latest.hash === reader.hash || !Object.hasOwn(definitionsOf(latest), index)) return later
       return (await this.#computed({ ...reading, reader: latest })).failing === undefined ? later : computed
     }
-    if (failing === undefined) return (isProvisional && (await few())) || computed
+    if (failing === undefined) return (isProvisional && (await cheaply())) || computed
+    // The upgrade fails for most. After a rollback, the obstacle lets the newer code answer (see the header).
     const isRollback = record.versions.some(
       (one) => one.hash === reader.hash && one.version < failing.version
     )

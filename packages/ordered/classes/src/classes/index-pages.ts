@@ -161,6 +161,7 @@ interface Scan {
   readonly correction: Correction | undefined
 }
 
+/** Reads entries in the query's order, and collects those that match, until something runs out (`Scan.end`). The first read also sets `spans` and `passes`. */
 async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Promise<Scan> {
   const { reverse = false, filter } = query
   const positions: string[] = []

@@ -32,6 +32,7 @@ export async function indexStatus(
   const { leftOut = new Map<string, string>(), isWhole = false } =
     verdict && !('misfit' in verdict) ? verdict : {}
   const failures = Array.from(leftOut, ([id, reason]) => ({ id, reason })).slice(0, MAX_REPORTED_FAILURES)
+  // If this node has computed the whole index, the failures that the groups have stored (`entries`) do not apply.
   const unindexed = leftOut.size + (isWhole ? 0 : answer.unindexed)
   for (const [id, reason] of isWhole ? [] : entries)
     failures.push({ id: keyText(id), reason: Buffer.from(reason).toString() })

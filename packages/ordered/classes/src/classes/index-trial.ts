@@ -63,7 +63,8 @@ export async function tryIndexes(
         `the upgrade fails for ${failed.length} of ${trial.instances + failed.length} instances that were tried, such as ${failed[0]}. Queries leave these out; correct onUpgrade, or roll back`
       )
     const until = after.percent < 100 ? 'while only a share is upgraded' : 'until all instances are upgraded'
-    for (const [index, misfit] of isComplete && trial.instances < LARGE_CLASS.instances ? [] : misfits)
+    const isSmall = isComplete && trial.instances < LARGE_CLASS.instances
+    for (const [index, misfit] of isSmall ? [] : misfits)
       warnings.push(
         `queries of the index ${index} are slow ${until}, and may miss instances if the class is large, because this version ${misfit}; to avoid that, fill a new field in one deploy, and index it in the next`
       )
@@ -79,6 +80,7 @@ export async function tryIndexes(
   }
 }
 
+/** Upgrades copies until the class or the time ends, and notes which indexed fields change. A new field that gets its initial value counts as unchanged. */
 async function observe(
   { parts, sources, shapes }: Parts,
   { name, before, after, code }: Deploy,

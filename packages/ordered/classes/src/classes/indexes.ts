@@ -76,6 +76,7 @@ export class Indexes {
   readonly #shapes: ShapeChecks
   readonly #copies: IndexCopies
   readonly #variants = new WeakMap<ClassRecord, Variants>()
+  /** Cache of `wanted`. `of`: the records that it was computed from. */
   #wanted: IndexCatalog & { readonly of?: unknown } = { revision: 0, indexes: new Map() }
   /** The classes whose builds this node waits for. */
   readonly #replacing = new Set<string>()
@@ -110,12 +111,8 @@ export class Indexes {
     for (const [className, record] of records) {
       const declarations = record.versions.flatMap((version) =>
         Object.entries(definitionsOf(version)).map(([name, definition]) => {
-          return {
-            id: indexId(className, definition),
-            version: version.version,
-            name,
-            types: definition.types
-          }
+          const id = indexId(className, definition)
+          return { id, version: version.version, name, types: definition.types }
         })
       )
       for (const { id, definition } of [...this.#variantsOf(className, record).values()].flat()) {
@@ -251,7 +248,7 @@ export class Indexes {
       const found = await this.#readOnce(asked, questionFor, skipsBuild)
       if (!(found instanceof HalleyError)) return found
       if (steady() - since >= BUILD_WAIT_MS || !(await this.#isWorthWaiting(asked, found))) throw found
-      // This node or a leader may have missed a deploy.
+      // Once, after the third attempt: this node or a leader may have missed a deploy.
       if (pauseMs === 4 * RETRY_MS.first) {
         await this.#catalog.read()
         announce(this.#catalog.revision)
@@ -270,14 +267,14 @@ export class Indexes {
     const onlyId = only && indexId(className, only)
     const [record, variants] = await this.#find(asked)
     let obstacle: HalleyError | undefined
-    let misfit: unknown
+    let invalidQuery: unknown
     for (const variant of variants.filter(({ id }) => id === (onlyId ?? id))) {
       const [definition, version] = [only ?? variant.definition, asked.version ?? variant.version]
       let question: IndexQuestion
       try {
         question = checked(() => questionFor({ ...variant, definition }))
       } catch (error) {
-        misfit ??= error
+        invalidQuery ??= error
         continue
       }
       const askGroups = () => this.#ask({ ...question, types: declaredTypes(definition) })
@@ -294,16 +291,13 @@ export class Indexes {
       const fit = await (isBuilt
         ? this.#check(reading, answer.versions, asked.distrustsTrial)
         : this.#copies.correct(reading))
+      // `fit` is an obstacle (with `misfit`), a correction (with `entries`), or else the verdict that the stored entries serve.
       if (!('misfit' in fit || 'entries' in fit || fit.isPresumed)) {
         this.#copies.forget(reading)
         return { definition, answer, ...fit }
       }
-      if (
-        isBuilt &&
-        isSwept(record) &&
-        record.failures.length === 0 &&
-        version.hash === latestOf(record).hash
-      )
+      const isAllUpgraded = isSwept(record) && record.failures.length === 0
+      if (isBuilt && isAllUpgraded && version.hash === latestOf(record).hash)
         await this.#sweepAgain(className, record)
       if ('misfit' in fit) {
         obstacle ??= blocked(asked, fit)
@@ -322,7 +316,7 @@ export class Indexes {
       obstacle ??= building(asked, stored)
     }
     if (obstacle !== undefined) return obstacle
-    throw misfit ?? new HalleyError('INDEX_BUILDING', `a deploy has just changed the index ${index}`)
+    throw invalidQuery ?? new HalleyError('INDEX_BUILDING', `a deploy has just changed the index ${index}`)
   }
 
   async #check(

@@ -62,26 +62,9 @@ export type Description = Pick<ClassView, 'ordered' | 'isWorkflow' | 'methods' |
 const KEPT_VERSIONS = 10
 
 export function isClassRecord(value: unknown): value is ClassRecord {
-  const {
-    ordered,
-    versions,
-    percent,
-    stable,
-    methods,
-    queries = [],
-    state,
-    failures,
-    progress,
-    stall,
-    migrating,
-    owner = '',
-    cursorSecret = '',
-    firstVersion = 1,
-    round = 1,
-    heldUntil = 0
-  } = {
-    ...(value as Partial<ClassRecord>)
-  }
+  const record = { ...(value as Partial<ClassRecord>) }
+  const { ordered, versions, percent, stable, methods, state, failures, progress, stall, migrating } = record
+  const { queries = [], owner = '', cursorSecret = '', firstVersion = 1, round = 1, heldUntil = 0 } = record
   const isList = <T>(list: readonly T[] | undefined, isItem: (item: Partial<T>) => boolean): boolean =>
     Array.isArray(list) && list.every((item) => isItem({ ...item }))
   const isNumber = (number: unknown): boolean =>
@@ -360,6 +343,7 @@ export function swept(before: ClassRecord, pass: Progress): ClassRecord {
   const inUse = new Set([...(earlier?.inUse ?? []), ...pass.inUse])
   const byId = new Map([...(earlier?.failures ?? []), ...pass.failures].map((one) => [one.id, one]))
   const failures = [...byId.values()].slice(0, MAX_REPORTED_FAILURES)
+  // A pass that brings nothing new leaves the catalog alone.
   if (missing.length === earlier?.missing.length && nodes.length === earlier.nodes.length) return before
   if (missing.length > 0)
     return {

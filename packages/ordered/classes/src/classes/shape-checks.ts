@@ -1,7 +1,6 @@
 // Checks whether a query's code can read the index entries of all versions that a class's instances have, by the rule of shapes.ts.
 // A node learns the shape (the fields) of a version by running its constructor. It does that once, and only when it meets two different codes.
 
-import { HalleyError } from '@halley/local-client'
 import { type ClassVersion, decodeValue, FieldReader, LruMap, type Value } from '@halley/model'
 import type { VersionView } from './api.ts'
 import { tried } from './changes.ts'
@@ -9,7 +8,7 @@ import { definitionsOf } from './index-variants.ts'
 import type { ClassParts } from './parts.ts'
 import type { ClassRecord } from './record.ts'
 import { type Fit, fitOf, type Shape } from './shapes.ts'
-import type { Sources } from './sources.ts'
+import { type Sources, sourceIfKept } from './sources.ts'
 
 /** Why the entries of one version cannot be read. Unlike in shapes.ts, `misfit` is a whole clause. */
 export interface Misfit {
@@ -89,7 +88,7 @@ export class ShapeChecks {
   }
 
   async #read(hash: string, given: string | undefined): Promise<CodeShape> {
-    const code = given ?? (await this.#codeOf(hash))
+    const code = given ?? (await sourceIfKept(this.#sources, hash))
     if (code === undefined) return UNKNOWN
     const version = { code, ordered: true }
     const later = { ...this.#parts, wall: () => this.#parts.wall() + TRIALS_APART_MS }
@@ -105,26 +104,11 @@ export class ShapeChecks {
     }
     return { fields, initial }
   }
-
-  async #codeOf(hash: string): Promise<string | undefined> {
-    try {
-      return await this.#sources.get(hash)
-    } catch (error) {
-      if (error instanceof HalleyError && error.code === 'CLASS_UNKNOWN') return undefined
-      throw error
-    }
-  }
 }
 
 /** Guesses the instances' versions from the record, for groups without a census, as while a node runs release 0.3.0. */
-function presumedVersions({
-  versions,
-  stable,
-  percent,
-  state,
-  failures,
-  round
-}: ClassRecord): readonly ClassVersion[] {
+function presumedVersions(record: ClassRecord): readonly ClassVersion[] {
+  const { versions, stable, percent, state, failures, round } = record
   const current = versions.filter(({ version }) => version >= stable)
   if (state === 'current' && failures.length === 0) return current
   // A further round of the sweep follows an import or a recovery, which may bring any version.

@@ -178,6 +178,16 @@ export class Sources {
   }
 }
 
+/** Undefined if the cluster no longer has the source. */
+export async function sourceIfKept(sources: Sources, hash: string): Promise<string | undefined> {
+  try {
+    return await sources.get(hash)
+  } catch (error) {
+    if (error instanceof HalleyError && error.code === 'CLASS_UNKNOWN') return undefined
+    throw error
+  }
+}
+
 function unlisted({ version, hash }: ClassVersion): never {
   throw new HalleyError('NOT_OWNER', `its owner has deployed no version ${version} with the hash ${hash}`)
 }

@@ -79,6 +79,7 @@ export class Stragglers {
     this.#hasReviewed ||= before.size > 0
   }
 
+  /** Lists the class after the delay, and upgrades or deletes the outdated instances. It stops if the rollout changes. */
   #lookThrough(name: string, record: ClassRecord, delayMs: number): Promise<void> {
     const isDue = (): boolean => isSameRollout(record, this.#catalog.records.get(name))
     const versionOf = versionReader(record)

@@ -31,7 +31,7 @@ import {
   versionReader,
   withUnknownVersion
 } from './record.ts'
-import type { Sources } from './sources.ts'
+import { type Sources, sourceIfKept } from './sources.ts'
 import { unlessUnmet } from './unmet.ts'
 
 const LEASE_MS = 15_000
@@ -137,6 +137,7 @@ export class Sweeps {
       )
       let waitMs = LEASE_MS
       try {
+        // A new round may follow a recovery, in which the cluster may have lost sources.
         if (record.round !== checkedRound && !record.isImporting) {
           for (const hash of hashesIn([record])) await this.#sources.putBack(hash)
           checkedRound = record.round
@@ -206,11 +207,7 @@ export class Sweeps {
     const missing = new Set<string>()
     let retryableError: CodedError | undefined
 
-    const sweepOne = async ({
-      key,
-      codeHashes,
-      codes = []
-    }: ScannedPage['objects'][number]): Promise<void> => {
+    const sweepOne = async ({ key, codeHashes, codes = [] }: ScannedPage['objects'][number]) => {
       const version = versionOf(codeHashes) ?? 0
       // A run keeps its code, so the sweep only notes which versions are still needed.
       const isKept = record.isWorkflow ? version > 0 : version >= targetOf(record, key).version
@@ -245,6 +242,7 @@ export class Sweeps {
       now && isSameRollout(record, now) ? swept(now, pass) : now
     )
     const left = updated && progressOf(updated)?.missing
+    // This node has had a turn before, and parts are still missing.
     if (left !== undefined && progressOf(record)?.nodes.includes(this.#parts.self))
       throw new HalleyError(
         'NO_REPLICA',
@@ -286,7 +284,7 @@ export class Sweeps {
   /** Whether a version that instances get has migrations. Code that is lost runs none. */
   async #mayMigrate({ versions, stable }: ClassRecord): Promise<boolean> {
     for (const { version, hash } of versions)
-      if (version >= stable && hasMigrations((await this.#codeOf(hash)) ?? '')) return true
+      if (version >= stable && hasMigrations((await sourceIfKept(this.#sources, hash)) ?? '')) return true
     return false
   }
 
@@ -301,16 +299,8 @@ export class Sweeps {
     })
   }
 
-  /** Undefined if the cluster no longer has it. */
-  #codeOf(hash: string): Promise<string | undefined> {
-    return Promise.resolve(this.#sources.get(hash)).catch((error: HalleyError) => {
-      if (error.code !== 'CLASS_UNKNOWN') throw error
-      return undefined
-    })
-  }
-
   async #keepFields(name: string, record: ClassRecord, hash: string): Promise<void> {
-    const code = await this.#codeOf(hash)
+    const code = await sourceIfKept(this.#sources, hash)
     const fields = await fieldsOf(this.#parts, name, { ...record, code })
     if (fields !== undefined) await this.#sources.keepFields(hash, fields)
   }

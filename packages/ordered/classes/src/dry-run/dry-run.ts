@@ -42,6 +42,7 @@ export async function tryUpgrade(
   { before, after, keys }: Deploy,
   { code, limit = Infinity, next: from = '0 ' }: TryUpgradeOptions
 ): Promise<TriedUpgrade> {
+  // `next` is "SKIP CURSOR": a page of the listing, and how many of its objects were tried already.
   const [, skip, start] = /^(\d{1,9}) (.*)$/s.exec(from) ?? []
   if (skip === undefined || !(limit >= 1))
     throw new HalleyError('REQUEST_INVALID', '"next" is that of the page before, and "limit" at least 1')

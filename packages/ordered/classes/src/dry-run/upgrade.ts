@@ -122,12 +122,8 @@ export class Upgrade {
       if (!isUnfinished || steps === this.#batches)
         return { state, deleteSelf, formerRows, attached: rows.changes, timers, sends, isUnfinished }
       const timer = { name: MIGRATION_TIMER, on: 'primary', due: this.#parts.wall(), missed: 0 } as const
-      const step = await this.#run(key, rows, `step ${steps}`, {
-        ...this.#code,
-        event: 'timer',
-        state,
-        timer
-      })
+      const tick = { ...this.#code, event: 'timer', state, timer } as const
+      const step = await this.#run(key, rows, `step ${steps}`, tick)
       if (!step.ok) return { ...step.failure, message: `its migration stops: ${step.failure.message}` }
       last = step
     }

@@ -79,7 +79,7 @@ export class Queries {
         time: this.#parts.wall(),
         charge,
         answer: async (question) => {
-          const answer = await ask(this.#indexes, question.className, question)
+          const answer = await ask(this.#indexes, question)
           charge(answer.ms)
           // A run's journal would keep a provisional result for good, so its step waits.
           if (object === undefined || !answer.isProvisional) return answer

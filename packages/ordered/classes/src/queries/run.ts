@@ -100,17 +100,10 @@ export async function runFunction(
   { className, name, payload, caller, hidden }: FunctionCall,
   { version, answer, read, charge, ...code }: Surroundings
 ): Promise<Result> {
+  const [key, { hash }] = [keyOf(className), version]
+  // A query function has no state of its own, so the state tells it what is withheld.
   const state = encodeValue({ hidden })
-  const { hash } = version
-  const invocation: Invocation = {
-    ...code,
-    hash,
-    key: keyOf(className),
-    event: 'get',
-    caller,
-    payload,
-    state
-  }
+  const invocation: Invocation = { ...code, hash, key, event: 'get', caller, payload, state }
   const failures: HalleyError[] = []
   const inputs: Caveats[] = []
   let reads = 0
@@ -187,6 +180,7 @@ const ONLY_QUERIES: Failure = {
     'a query function can only use query(), count(), comet.object() and comet.queries(); it cannot reach single objects'
 }
 
+/** A query leaves the sandbox as a get of the key `query` or `count`. Undefined for any other call. */
 function questionOf(
   { type, key: kind, payload }: Call,
   className: string,
@@ -199,15 +193,8 @@ function questionOf(
   }
   if (typeof index !== 'string' || !Object.hasOwn(indexes, index)) return undefined
   const id = `${className} ${hash} ${kind} ${Buffer.from(payload).toString('latin1')}`
-  return {
-    kind,
-    className,
-    index,
-    version,
-    definition: indexes[index] as IndexDefinition,
-    id,
-    range: range ?? {}
-  }
+  const definition = indexes[index] as IndexDefinition
+  return { kind, className, index, version, definition, id, range: range ?? {} }
 }
 
 /** Prices in milliseconds of CPU, over all nodes: of asking the groups, of a byte of the answer, and of an entry that is counted. */
@@ -218,11 +205,9 @@ const COUNTED_MS = 0.000_5
 const RANGE_MS = 0.2
 const FILTERED_MS = 0.005
 
-export async function ask(
-  indexes: Indexes,
-  className: string,
-  { kind, index, version, definition, range }: Question
-): Promise<Answer> {
+/** Answers a question from its index, and prices the work. An item shows each field of `with` that it lacks as null. */
+export async function ask(indexes: Indexes, question: Question): Promise<Answer> {
+  const { kind, className, index, version, definition, range } = question
   const effort: Effort = { reads: 0, ranges: 0, entries: 0 }
   const readingMs = (): number =>
     Math.max(1, effort.reads) * QUERY_MS +

@@ -65,7 +65,7 @@ interface Watch {
   result: Result | undefined
   asked: readonly Asked[]
   readonly followed: FollowedReads
-  /** When the function has to run, whatever its queries answer. */
+  /** When the function has to run, whatever its queries answer: 0 for at once, Infinity for only if an answer changes. */
   runAt: Millis
   isRunning: boolean
 }
@@ -162,7 +162,7 @@ export class Watches {
     return asked.some(({ question, changes }) => this.#indexes.get(indexOf(question))?.changes !== changes)
   }
 
-  /** A slow watch delays neither the next round nor, unless there are many, the others. */
+  /** Renews the watches with up to PARALLEL_RUNS workers, which share one iterator. So a slow watch delays neither the next round nor, usually, the others. */
   #start(due: readonly Watch[], round: Round): void {
     for (const watch of due) {
       watch.isRunning = true
@@ -228,7 +228,7 @@ export class Watches {
     const asked = round.asked.get(question.id) ?? {
       question,
       changes: this.#changesOf(question),
-      answer: ask(this.#init.indexes, question.className, question).then((answer) => {
+      answer: ask(this.#init.indexes, question).then((answer) => {
         payer.charge(answer.ms)
         return answer
       })
@@ -237,7 +237,7 @@ export class Watches {
     return asked
   }
 
-  /** Begins to follow the index, before the first query of it is sent. */
+  /** How often the index has changed while it was followed. Following begins here, before the first query of it is sent. */
   #changesOf(question: Question): number {
     const { className, index } = question
     // A run may outlive the last watcher.
@@ -253,6 +253,7 @@ export class Watches {
     return followed.changes
   }
 
+  /** Shows the result. If the function has asked for something personal instead, the watchers part (see the header). */
   #publish(watch: Watch, result: Result, round: Round): void {
     if (!('needs' in result)) {
       for (const watcher of watch.watchers) watcher.show(result)

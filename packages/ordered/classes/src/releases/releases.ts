@@ -60,12 +60,8 @@ export function releasesOf(parts: ClassParts, classes: Classes): Releases {
       const after = change(before)
       if (after === undefined) return { before, after: before }
       const proof = hasGuardedRelease(before) ? proofOf(parts, ownership) : undefined
-      if (
-        await unlessUnmet(
-          ordered.put(RELEASES_KEY, { value: after as unknown as Value, ...unchanged }, proof)
-        )
-      )
-        return { before, after }
+      const write = ordered.put(RELEASES_KEY, { value: after as unknown as Value, ...unchanged }, proof)
+      if (await unlessUnmet(write)) return { before, after }
     }
   }
 

@@ -199,6 +199,7 @@ export class Connection implements RoomConnection {
     }
   }
 
+  /** If this gateway has begun the leave itself, the listener hears that reason and error instead of the given ones. */
   end(reason: Ending['reason'], error?: RoomError): void {
     if (this.state === 'ended') return
     this.state = 'ended'

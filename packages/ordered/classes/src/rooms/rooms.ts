@@ -69,6 +69,7 @@ export class NodeRooms implements RoomCommands {
     const { presence: _, meter: __, waits, replaces = '', args = [], ...caller } = options
     if (!Array.isArray(args))
       throw new HalleyError('ARGUMENTS_INVALID', 'the arguments of a join are an array')
+    // Only checks the arguments, so that `join` itself throws if they are invalid.
     encodeCall(
       JOIN_METHOD,
       args.map((arg) => arg ?? null)
@@ -85,6 +86,7 @@ export class NodeRooms implements RoomCommands {
     const onReads = (reads: readonly SeenRead[]) => {
       access.reads = reads
     }
+    // As an emit, the same call only checks that `onJoin` would still admit the client (access.ts).
     const send = (event: 'join' | 'emit', as: CallOptions) =>
       parts.call(name, instance, JOIN_METHOD, args, as, { connection: { id, event }, onReads })
     const run = async (): Promise<void> => {
@@ -147,6 +149,7 @@ export class NodeRooms implements RoomCommands {
     if (connection.state !== 'joining') return connection.end('left')
     connection.key = key
     this.#groupOf(group).subscription.add(connection)
+    // A join returns false if it has to wait, and true if the room has a grace period (ordered/aso/src/guest/room.js).
     const { value } = await send()
     if (value === false)
       throw new HalleyError('BUSY', 'the earlier connection of this client is yet to leave')
@@ -214,6 +217,7 @@ async function takeTurn(group: Group, source: Source, task: () => Promise<unknow
   await task().finally(() => passTurn(group))
 }
 
+/** Gives the place of a finished task to the first waiting source, which then goes to the back. Without one, the place becomes free. */
 function passTurn(group: Group): void {
   const [source, queue] = group.waiting.entries().next().value ?? []
   if (source === undefined || queue === undefined) return void group.joinsInFlight--

@@ -133,6 +133,7 @@ export class Subscription implements Upstream {
 
   #take({ stream, page, entries, peers }: RoomPage): void {
     const isNew = stream !== this.#cursor.stream
+    // A page that is out of turn is ignored, such as the page 0 that only ends a poll.
     if (page !== (isNew ? 1 : this.#cursor.page + 1)) return
     this.#cursor = { stream, page }
     if (isNew) for (const { named } of this.#rooms.values()) named.clear()

@@ -20,6 +20,7 @@ export function countRunEvent(
   counters.add('runSteps', Math.max(0, (to.steps ?? 0) - (from.steps ?? 0)))
   if (from.state === undefined) counters.add('runsStarted')
   const hasEnded = to.endedAt !== undefined && (to.endedAt !== from.endedAt || to.state !== from.state)
+  // A resumed run may fail again within the same event.
   if (from.state === 'failed' && to.state !== 'cancelled' && (hasEnded || to.state !== 'failed'))
     counters.add('runsResumed')
   if (hasEnded) counters.add(ENDS[to.state] ?? 'runsFailed')

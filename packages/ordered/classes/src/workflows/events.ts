@@ -67,6 +67,7 @@ function withExactTimer(outcome: Outcome | Waiting): Outcome | Waiting {
   return { ...outcome, timers: outcome.timers.map((action) => ({ ...action, isExact: true })) }
 }
 
+/** What the run is told of a failure that its own code has caused, reworded for the workflow's author. Undefined for any other failure. */
 function stoppedBy({ code, message, details = {} }: Failure): object | undefined {
   const { thrown, file, line, column } = details
   const isThrown = code === 'HANDLER_THREW' && thrown === 'RUN_FAILED'

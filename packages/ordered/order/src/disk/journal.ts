@@ -85,6 +85,7 @@ export class Journal {
     this.disk = disk
   }
 
+  /** Queues the changes. Without any, it returns the ticket of all that is queued so far. */
   write(changes: Iterable<Change>): Ticket {
     for (const change of changes) this.add(change)
     return this.#queued

@@ -56,6 +56,7 @@ interface Round {
   /** A round that has met a rival ends after this time. It differs from node to node, so that one of them wins. */
   readonly patientUntil: Millis
   hasRival: boolean
+  /** The lookup of the first group's nodes has ended, so these are among the voters. */
   isListed: boolean
 }
 
@@ -85,7 +86,10 @@ export class Creation {
     return [...(this.#round?.voters ?? [])].filter((node) => !this.#round?.pledges.has(node))
   }
 
-  /** A client waits for the groups. Called again as long as it does. */
+  /**
+   * A client of the node `from` waits for the groups. Called again as long as it does. A node campaigns for its own clients, and for those of a node
+   * that has left and so cannot. The maker campaigns for any.
+   */
   need(from: NodeId): void {
     const { self, placement, now, creationFacts, create } = this.#init
     const { creator, isAlone } = creationFacts()
@@ -172,6 +176,7 @@ export class Creation {
       round.pledges.set(from, mayHaveForgotten)
       this.#decide(round)
     } else {
+      // The pledge is for an earlier round of this node. It is released only if the node is sure that it has not won that round.
       const isRemembered =
         !this.#electorate.mayHaveForgotten || (number >= boot && number < boot + this.#rounds)
       if (!this.#hasWon && isRemembered) send(from, { type: 'release', round: number })

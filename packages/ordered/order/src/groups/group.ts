@@ -188,7 +188,7 @@ export class Group {
     this.reconfiguration?.beat()
   }
 
-  /** Sends what the inputs so far have led to. */
+  /** Sends what the inputs so far have led to. The rooms may begin events in their flush, so the leader flushes again after them. */
   flush(): void {
     this.reconfiguration?.poke()
     do this.raft.leader?.flush()

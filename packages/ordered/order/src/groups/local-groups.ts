@@ -230,10 +230,7 @@ export class LocalGroups {
 
   /** A node has connected. */
   met(node: NodeId): void {
-    for (const index of this.#places.keys()) {
-      const raft = this.groupOf(index)?.raft
-      if (raft && allVoters(raft.log.configuration.members).map(nodeOf).includes(node)) raft.voterMet()
-    }
+    for (const raft of this.#withVoterAt(node)) raft.voterMet()
   }
 
   /** The connection to a node broke. */
@@ -247,9 +244,13 @@ export class LocalGroups {
 
   /** Unquiesces the groups in which the node votes. */
   wake(node: NodeId): void {
+    for (const raft of this.#withVoterAt(node)) raft.unquiesce()
+  }
+
+  *#withVoterAt(node: NodeId): Iterable<Group['raft']> {
     for (const index of this.#places.keys()) {
       const raft = this.groupOf(index)?.raft
-      if (raft && allVoters(raft.log.configuration.members).map(nodeOf).includes(node)) raft.unquiesce()
+      if (raft && allVoters(raft.log.configuration.members).map(nodeOf).includes(node)) yield raft
     }
   }
 
@@ -269,6 +270,7 @@ export class LocalGroups {
   ): void {
     const { group: index, epoch } = message
     if (message.type === 'recover') return this.#recover(from, index, epoch)
+    // `joined` is this node's member, if it has one. `group` is the same, but only if the message is of its epoch.
     const joined = this.groupAt(index, epoch)
     const place = this.#places.get(index)
     const group = epoch === place?.epoch ? joined : undefined
@@ -352,6 +354,7 @@ export class LocalGroups {
       const last = log?.last ?? { index: 0, term: 0 }
       for (let at = (log?.checkpoint.index ?? 0) + 1; log !== undefined && at <= last.index; at++)
         this.journal.write(log.entry(at).changes.map(([key, value]): Change => [keys.state + key, value]))
+      // The index jumps by 2^32. In case this node's log is far behind or empty, it is also at least 2^15 for each second since 1970.
       const first = Math.max(last.index + 2 ** 32, Math.floor(this.#init.wall() / 1_000) * 2 ** 15)
       this.#storeFirstMember(index, epoch, last.term + 1, first)
       this.#reload(index, epoch)
@@ -430,12 +433,9 @@ export class LocalGroups {
   /** The values of a key in the other groups. Many groups are too slow to read for each write, so their values may be a heartbeat old. */
   #elsewhere(index: number, key: string): Uint8Array[] {
     const { now, options } = this.#init
+    const hasFewGroups = this.#places.size <= FEW_GROUPS
     let reading = this.#readings.get(key)
-    if (
-      reading === undefined ||
-      this.#places.size <= FEW_GROUPS ||
-      now() - reading.at >= options.heartbeatMs
-    ) {
+    if (reading === undefined || hasFewGroups || now() - reading.at >= options.heartbeatMs) {
       reading = { at: now(), values: [] }
       for (const group of this.#places.keys()) {
         const value = this.groupOf(group)?.read(key)
@@ -510,7 +510,8 @@ export class LocalGroups {
     const raft = this.groupOf(index)?.raft
     const beats = raft?.leaderId === undefined ? place.leaderlessBeats + 1 : 0
     place.leaderlessBeats = beats
-    if (beats > 0 && beats % (beats < 32 && this.#places.size <= FEW_GROUPS ? 2 : 16) === 0)
+    const everyBeats = beats < 32 && this.#places.size <= FEW_GROUPS ? 2 : 16
+    if (beats > 0 && beats % everyBeats === 0)
       this.#init.seek(index, raft && { member: raft.id, term: raft.term })
   }
 

@@ -111,6 +111,7 @@ export class Reconfiguration {
   /** Something has happened in the group. A change that is in progress does not wait for the next heartbeat. */
   poke(): void {
     const { members, followers } = this.#init.leader
+    // The leader is no follower, so with this many, some follower is not among the voters.
     if (members.isForming || followers.size >= members.voters.length) this.#review()
   }
 

@@ -26,6 +26,7 @@ export function isSlow(clocks: ClusterClocks, { electionMs }: RaftTimes, node: N
 /** The election timeout of a member: long enough for two round trips to a majority, or each election would end before its votes arrive. */
 export function electionMsOf(clocks: ClusterClocks, { electionMs }: RaftTimes, members: Members): Millis {
   if (members.voters.length === 0) return electionMs
+  // `reachedByMajority` finds the highest value, so negated times give the shortest round trip within which a majority answers.
   const speed = (member: MemberId): number => -roundTripTo(clocks, nodeOf(member))
   const needed = -2 * reachedByMajority(members, speed)
   return Math.min(Math.max(electionMs, needed), LONGEST_ELECTION * electionMs)

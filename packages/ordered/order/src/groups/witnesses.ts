@@ -109,6 +109,7 @@ export class Witnesses {
     witness.word = { named: isMember ? namedIn(status) : [], isMember, objects }
   }
 
+  /** The witnesses' verdict, by the rule in the header. It is false while answers are awaited, unless enough witnesses for a majority name the node. */
   #isNamed(group: number, node: NodeId): boolean {
     const { self, options, now, memberOf } = this.#init
     const inquiry = this.#inquiryInto(group)

@@ -41,6 +41,7 @@ export function askAllGroups(
     end({ ...joined(question, results), all: count, stamps, ...(refused.length > 0 && { refused }) })
   }
 
+  /** Asks the leader of the first group about all of them. It then asks again about those that the node has `missed`, and the `rest` of a count. */
   const ask = (groups: readonly number[], resume?: string): void => {
     const own =
       question.op === 'watch' ? { ...question, stamps: groups.map((group) => stamps[group] ?? 0) } : question

@@ -89,6 +89,7 @@ export interface Slot {
   stalled?: string | undefined
   /** Cache of the entries of the last two states. A call's new state is indexed twice, and is then the former state of the next call. */
   readonly recent: [Sibling, Indexed][]
+  /** Cache of the first entries of recent spans (`page`). `isWhole`: the span has no others. */
   readonly pages: LruMap<string, { readonly stamp: number; readonly pairs: Pair[]; isWhole: boolean }>
 }
 
@@ -222,22 +223,12 @@ export class GroupIndexes {
       if (this.#byId.has(id)) continue
       store.seal()
       const [first] = store.view.scan(instancesAfter(className, ''))
-      const state = first === undefined ? 'ready' : 'building'
-      const { term } = leader
-      const head = {
-        id,
-        className,
-        definition,
-        revision,
-        epoch,
-        term,
-        state,
-        cursor: '',
-        scanned: 0
-      } as const
+      const progress = { state: first === undefined ? 'ready' : 'building', cursor: '', scanned: 0 } as const
+      const head = { id, className, definition, revision, epoch, term: leader.term, ...progress }
       const slot = this.#add(numberKey(log.last.index + 1), head, NO_INDEX_TOTALS)
-      store.append([headChange(slot), slot.census.advance(state === 'ready' ? undefined : '')])
+      store.append([headChange(slot), slot.census.advance(head.state === 'ready' ? undefined : '')])
     }
+    // `#drop` may have cleared this meanwhile.
     this.#catalog = catalog
     this.#work()
   }

@@ -133,6 +133,7 @@ function* liveEntries(source: Built, pairs: Iterable<Pair>, damaged: Set<Built>)
   }
 }
 
+/** Counts the entries in the span, group by group. The stored total serves for a whole index. A long count ends early, and names the `rest`. */
 function counted(
   sources: readonly Built[],
   span: Span,

@@ -11,7 +11,7 @@ import type { GroupMessageOf, Send } from '../group-messages.ts'
 import type { LocalGroups } from '../groups/local-groups.ts'
 import { POLL_MS, type Service } from '../objects/service.ts'
 import type { OrderOptions } from '../options.ts'
-import type { Result } from '../questions.ts'
+import { failed, type Result } from '../questions.ts'
 import type { Leader } from '../raft/leader.ts'
 import { allVoters, isMajority, type MemberId, type Members, NONCE_DIGITS, nodeOf } from '../raft/members.ts'
 import { EMPTY_ANSWER, type IndexRequest, type TermCheck } from './format.ts'
@@ -110,7 +110,7 @@ export class IndexServer {
    */
   ask(from: NodeId, request: IndexRequest, mayRead: (group: number) => boolean, reply: Asker['reply']): void {
     if (this.#confirming + this.#uncommitted.size >= ASKERS || this.#watches.size >= WATCHES)
-      return reply(refusal(BUSY))
+      return reply(failed(BUSY))
     const local = this.#init.groups()
     const terms = new Map(request.terms.map((one) => [one.group, one]))
     const led: Led[] = []
@@ -118,11 +118,9 @@ export class IndexServer {
       const { raft, service } = local?.groupOf(group) ?? {}
       if (!raft?.leader || !service?.servesIndex(request.question.id) || !mayRead(group)) continue
       const { epoch, term, nonce } = terms.get(group) ?? {}
-      const witness = term === raft.term && epoch === local?.epochOf(group) ? nonce + from : undefined
-      const isConfirmed = isMajority(
-        raft.leader.members,
-        (member) => member === raft.id || member === witness
-      )
+      // The sender's member, if it is in this leader's term. A member's id is its nonce and its node.
+      const sender = term === raft.term && epoch === local?.epochOf(group) ? nonce + from : undefined
+      const isConfirmed = isMajority(raft.leader.members, (member) => member === raft.id || member === sender)
       led.push({ group, leader: raft.leader, service, isConfirmed })
     }
     const asker = { request, reply, led, until: 0 }
@@ -322,8 +320,4 @@ function stampsOf({ request, led }: Asker): number[] {
       ? (service.indexes.slotOf(request.question.id)?.stamp ?? 1)
       : 0
   })
-}
-
-function refusal(failure: Failure): Result {
-  return { kind: 'response', response: { ok: false, failure }, isRecorded: false }
 }

@@ -134,6 +134,7 @@ export class ConsistentSnapshots {
     const { view, age } = this.#store
     for (const [cut, { until }] of this.#leases) if (until <= age) this.#record(cut, undefined)
     if (!this.#mayHaveSaved) return false
+    // Goes through the saved values one snapshot at a time, and skips the snapshots that still have a lease.
     for (let [span, isInUse] = [under(KEYS.saved), false]; ; isInUse = true) {
       const [first] = view.scan(span)
       this.#mayHaveSaved = isInUse || first !== undefined

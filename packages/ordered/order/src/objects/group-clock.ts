@@ -103,6 +103,7 @@ export class GroupClock {
     return Math.floor(this.#age)
   }
 
+  /** Advances both clocks to now, after correcting the offset if that is due. `age` never goes back, and `time` only by more than SET_BACK_MS. */
   #update(): void {
     const { leader, clocks, wall } = this.#init
     const now = this.#init.now()
@@ -130,6 +131,7 @@ export class GroupClock {
     this.#time = Math.max(0, agreed, slowed - agreed > SET_BACK_MS ? 0 : slowed)
   }
 
+  /** Moves the offset into the voters' bounds. A small correction applies at once. Any other begins a doubt, which ends when a majority has answered. */
   #correct(now: Millis, own: Millis): void {
     const offset = this.#offset
     if (offset === undefined) this.#doubt ??= this.#beginDoubt(now, MEASURE_MS)

@@ -145,11 +145,6 @@ function tally(bytes: number): Tally {
 
 /** A damaged count starts again from 0. That only makes the limit more generous. */
 function countOf(stored: Uint8Array | undefined): ReturnType<typeof RECEIPT_BYTES.decode> {
-  return (
-    (stored && unlessDamaged(() => RECEIPT_BYTES.decode(stored))) ?? {
-      generation: 0,
-      current: 0,
-      previous: 0
-    }
-  )
+  const count = stored && unlessDamaged(() => RECEIPT_BYTES.decode(stored))
+  return count ?? { generation: 0, current: 0, previous: 0 }
 }

@@ -225,11 +225,8 @@ export class Receipts {
     if (counted.length > 0) this.#store.append(counted)
     if (!hasExpired) return false
     const changes: Change[] = []
-    for (const [key] of this.#store.view.scan({
-      after: KEYS.receipt,
-      before: KEYS.receipt + numberKey(kept)
-    }))
-      if (changes.push([key, null]) === SWEEP_BATCH) break
+    const expired = { after: KEYS.receipt, before: KEYS.receipt + numberKey(kept) }
+    for (const [key] of this.#store.view.scan(expired)) if (changes.push([key, null]) === SWEEP_BATCH) break
     this.#store.append(changes)
     if (changes.length < SWEEP_BATCH) this.#oldest = this.#findOldest()
     return changes.length === SWEEP_BATCH

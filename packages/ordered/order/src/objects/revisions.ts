@@ -58,12 +58,9 @@ export class Positions {
   /** The new anchor that the entry with this index has to store, if one is due. */
   change(index: number): Change | undefined {
     const anchor = this.#anchor
-    if (
-      anchor === undefined
-        ? this.#offset === 0
-        : anchor.epoch === this.#epoch && index - anchor.index < RENEWAL
-    )
-      return undefined
+    const isRecent = anchor?.epoch === this.#epoch && index - anchor.index < RENEWAL
+    const isNeedless = anchor === undefined && this.#offset === 0
+    if (isRecent || isNeedless) return undefined
     this.#anchor = { epoch: this.#epoch, index, position: this.of(index) }
     return [KEYS.anchor, ANCHOR.encode(this.#anchor)]
   }

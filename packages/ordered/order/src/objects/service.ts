@@ -40,7 +40,7 @@ import type { Backlog } from '../outbox/format.ts'
 import { Inbox } from '../outbox/inbox.ts'
 import { Outbox } from '../outbox/outbox.ts'
 import type { OutboxParts } from '../outbox/parts.ts'
-import { isRoomQuery, type Query, type Result } from '../questions.ts'
+import { failed, isRoomQuery, type Query, type Result } from '../questions.ts'
 import { type EntrySize, eventRoom, isWithin } from '../raft/entry-size.ts'
 import { allVoters, type MemberId, type Members, nodeOf } from '../raft/members.ts'
 import { Rooms } from '../rooms/rooms.ts'
@@ -594,11 +594,9 @@ export class Service {
     if (!this.#mayJoin(run)) this.#store.seal()
     for (const name of identified?.names ?? []) this.#byName.delete(name)
     const isDiscarded = response?.ok === false && this.#isForNextLeader(response.failure)
-    const failure = isDiscarded
-      ? ELSEWHERE
-      : draft === undefined
-        ? (run.refusal ?? this.#misread(run, request.key))
-        : undefined
+    // An event with a draft has passed these checks already.
+    const readFailure = isDiscarded || draft ? undefined : (run.refusal ?? this.#misread(run, request.key))
+    const failure = isDiscarded ? ELSEWHERE : readFailure
     if (failure !== undefined) this.#fail(requester, failure)
     else this.#conclude(run, response)
     if (run.claim !== undefined) this.indexes.claims.release(run.claim)
@@ -640,6 +638,7 @@ export class Service {
     if (isRerun && hasEffect) return this.#fail(requester, OUTCOME_UNKNOWN)
     const isRecorded =
       identified && response && !isRerun ? this.#receipts.record(identified, response, hasEffect) : false
+    // Undefined: the receipt has no room, so the event must not take effect.
     if (isRecorded === undefined) {
       counts.add('receiptsRefused')
       return this.#fail(requester, NO_ROOM)
@@ -665,13 +664,8 @@ export class Service {
     this.#store.append(changes, draft)
     if (draft?.after && draft.after.code?.hash !== draft.before?.code?.hash)
       this.#outbox.upgraded(draft.key, draft.after.born)
-    if (
-      draft !== undefined &&
-      'restored' in request &&
-      this.#cuts.isImporting &&
-      !this.#asStranger(run.caller.id)
-    )
-      this.#outbox.replaced(request.key)
+    const isImported = draft !== undefined && 'restored' in request && this.#cuts.isImporting
+    if (isImported && !this.#asStranger(run.caller.id)) this.#outbox.replaced(request.key)
     leader.afterCommit(release)
   }
 
@@ -776,7 +770,7 @@ const WAITING_ATTEMPTS = 16
 
 /** Whether the predecessor is a call that is already queued for the same instance. Calls keep their order there, so the successor need not wait. */
 function isAheadOf({ hasBegun, identified }: Run, { op, key }: ClientRequest): boolean {
-  return hasBegun === true && op === 'call' && identified?.request.op === op && identified.request.key === key
+  return hasBegun && op === 'call' && identified?.request.op === op && identified.request.key === key
 }
 
 /** Whether the object stays, with the same code. */
@@ -791,10 +785,6 @@ function bytesOf(response: ClientResponse | undefined): number {
 
 function isFailure(loaded: Sibling | undefined | Failure): loaded is Failure {
   return loaded !== undefined && 'message' in loaded
-}
-
-function failed(failure: Failure): Result {
-  return { kind: 'response', response: { ok: false, failure }, isRecorded: false }
 }
 
 /** Ends an event whose request has to be sent again. No client sees it. */

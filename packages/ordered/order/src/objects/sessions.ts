@@ -90,7 +90,7 @@ class Session {
     return undefined
   }
 
-  /** Adds a response to the page of the next entry. */
+  /** Adds a response to the page of the next entry, which takes a free slot or else a new one. `outgrown`: the session is full. `refused`: the node is. */
   add(
     { number, mark }: Numbered,
     answer: Uint8Array,

@@ -43,7 +43,18 @@ import type { Log } from '../raft/log.ts'
 import { type Attaching, attach, attachedBytes, attachmentsIn, garbageMark, nextSweep } from './attached.ts'
 import { viewAt } from './consistent-snapshots.ts'
 import { DecodedObjects } from './decoded-objects.ts'
-import { BYTES, CLOCKS, HIDDEN, HIGHEST_SUM, KEYS, MARK, OBJECT, readVersion, roomKey } from './format.ts'
+import {
+  BYTES,
+  CLOCKS,
+  countOf,
+  HIDDEN,
+  HIGHEST_SUM,
+  KEYS,
+  MARK,
+  OBJECT,
+  readVersion,
+  roomKey
+} from './format.ts'
 import { GroupClock, type GroupClockInit } from './group-clock.ts'
 import { OpenEntry } from './open-entry.ts'
 import { Positions } from './revisions.ts'
@@ -353,12 +364,10 @@ export class Store {
     for (const [key, growth] of growths) {
       const isAll = key === KEYS.usage
       const allowed = isAll ? options.storageBytes : options.ownerStorageBytes
+      // The cached bound (usage-bounds.ts) usually shows that there is room. Only otherwise are the counters of all groups read.
       const free = allowed - usage.of(key, now())
-      if (
-        growth <= 0 ||
-        (growth <= free && (visitor === undefined || visitors.admits(visitor, growth, free)))
-      )
-        continue
+      if (growth <= 0) continue
+      if (growth <= free && (visitor === undefined || visitors.admits(visitor, growth, free))) continue
       const here = countOf(this.view.read(key))
       const before = elsewhere(key).reduce((sum, bytes) => sum + countOf(bytes), here)
       usage.read(key, before, now() + options.heartbeatMs)
@@ -399,6 +408,7 @@ export class Store {
     expired: Draft[]
   ): Page {
     const start = KEYS.object + textKey(prefix)
+    // Hidden objects sort first, so a listing of everything begins after them.
     const first = prefix === '' ? `${KEYS.object + HIDDEN}\xff` : justBefore(start)
     const from = KEYS.object + textKey(after)
     const span = { after: after === '' || from < first ? first : from, before: under(start).before }
@@ -465,6 +475,7 @@ export class Store {
     const { key, before, after, staged } = draft
     if (this.#growthOf(draft) === NO_GROWTH && before?.expiresAt === after?.expiresAt) return []
     const changes = [...this.#attachingOf(draft).changes]
+    // An object that gets connections, by a join or an import, is marked as a room, so that the next leader finds them.
     const joins = draft.attached?.some(([name, value]) => value !== null && name[0] === CONNECTIONS_TABLE)
     const isHidden = joins && bareKey(key).startsWith(HIDDEN)
     if ((joins && !isHidden) || (staged && hasConnections(this.attachmentsOf(staged.version))))
@@ -553,8 +564,3 @@ export function wakeTime(version: Sibling | undefined): Millis | undefined {
 
 /** In the year 6429. Keys have six bytes for a time. */
 const LATEST_WAKE = 2 ** 47
-
-/** A damaged counter starts again from 0. That only makes a limit more generous. */
-function countOf(bytes: Uint8Array | undefined): number {
-  return bytes === undefined ? 0 : (unlessDamaged(() => BYTES.decode(bytes)) ?? 0)
-}

@@ -29,7 +29,7 @@ export class Timers {
     this.#tick = tick
   }
 
-  /** In how many milliseconds `run` is due. */
+  /** In how many milliseconds `run` is due. A pass continues when half of its ticks in flight have ended. */
   get dueIn(): Millis {
     if (this.#cursor === undefined) return this.#nextAt - this.#store.time
     return this.#running.size <= CONCURRENCY / 2 ? 0 : Number.POSITIVE_INFINITY
@@ -69,6 +69,7 @@ export class Timers {
     return names
   }
 
+  /** Runs the tick for this key of a wake time (format.ts), or removes the key if the object is no longer due at that time. */
   #wake(name: string): void {
     const store = this.#store
     const key = orderedKey(keyText(name.slice(KEYS.timer.length + NUMBER_KEY_BYTES)))

@@ -224,6 +224,7 @@ export class Router {
     const voters = allVoters(members).map(nodeOf)
     if (voters.length > 0) route.members = leader === undefined ? voters : [...new Set([leader, ...voters])]
     if (leading?.isServing) return this.led(group, epoch, term, from)
+    // The sender does not serve. Three cases: it knows no other leader, it is this node's relay already, or it could become the relay.
     if (leader === undefined || leader === from) {
       if (from === route.via) this.#lose(route)
       if (leader === from) route.relay = undefined
@@ -328,6 +329,7 @@ export class Router {
     }
     if (route.pending.size === 0) return
     const hasRequests = Number.isFinite(oldest)
+    // The leader's silence counts from the oldest request at the earliest. Long polls are answered rarely, so they allow a longer one.
     const silence = now - (hasRequests ? Math.max(oldest, route.heardAt) : route.heardAt + 2 * IDLE_MS)
     if (route.via !== undefined && silence < SILENCE_MS)
       return this.#checkBy(now + (hasRequests ? FIND_MS.longest : IDLE_MS))
@@ -454,19 +456,18 @@ export class Router {
     const why = isForming
       ? 'is new, and is still waiting for a second node that runs this version'
       : `has no leader with a majority that this node can reach; ${members}`
-    const outcome =
-      inDoubt > 0 && query.kind !== 'index'
-        ? 'The request may still take effect; a retry with the same id is safe'
-        : 'Nothing was done'
-    const details = {
-      group: route.group,
-      allowed: Math.round(now() - since),
-      ...(inDoubt > 0 && query.kind !== 'index' ? { outcome: 'unknown' } : {})
-    }
+    const mayHaveRun = inDoubt > 0 && query.kind !== 'index'
+    const outcome = mayHaveRun
+      ? 'The request may still take effect; a retry with the same id is safe'
+      : 'Nothing was done'
     return {
       code: isForming && inDoubt === 0 ? 'BUSY' : 'NO_MAJORITY',
       message: `group ${route.group} of the ordered objects ${why}. ${outcome}`,
-      details
+      details: {
+        group: route.group,
+        allowed: Math.round(now() - since),
+        ...(mayHaveRun && { outcome: 'unknown' })
+      }
     }
   }
 

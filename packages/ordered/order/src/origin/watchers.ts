@@ -15,6 +15,7 @@ export interface WatchesInit {
 /** What a watcher has seen of an object. */
 interface SeenRevision {
   readonly context: VersionVector
+  /** 0 if the object was absent. */
   readonly versions?: number
 }
 

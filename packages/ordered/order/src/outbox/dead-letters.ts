@@ -87,12 +87,9 @@ export class DeadLetters {
     ]
     store.count(this.#enter(serial, head).bytes)
     const allowed = Math.min(LIMITS.bytes, (LIMITS.share * options.storageBytes) / groups)
+    const isOverLimit = (): boolean => this.#byId.size > LIMITS.letters || this.#bytes > allowed
     // The evictions are bounded, because a log entry has limited room. If the limit was lowered, later entries continue them.
-    for (
-      let left = EVICTIONS;
-      left > 0 && (this.#byId.size > LIMITS.letters || this.#bytes > allowed);
-      left--
-    ) {
+    for (let left = EVICTIONS; left > 0 && isOverLimit(); left--) {
       const sizes = [...this.#queues.values()].map(({ letters, bytes }) => ({
         letters,
         size: this.#bytes > allowed ? bytes : letters.size
@@ -185,10 +182,8 @@ function removal(serial: Serial): Change[] {
 export function pageOfDeadLetters(view: Readable, withContent: boolean, after: Serial = ''): DeadLettersPage {
   const letters: DeadLettersPage['letters'][number][] = []
   let [seen, bytes, last] = [0, 0, after]
-  for (const [key, value] of view.scan({
-    ...under(OUTBOX_KEYS.deadHead),
-    after: OUTBOX_KEYS.deadHead + after
-  })) {
+  const span = { ...under(OUTBOX_KEYS.deadHead), after: OUTBOX_KEYS.deadHead + after }
+  for (const [key, value] of view.scan(span)) {
     if (seen++ === PAGE_SENDS || bytes >= PAGE_BYTES) return { letters, next: last }
     last = key.slice(OUTBOX_KEYS.deadHead.length)
     const letter = unlessDamaged(() => {

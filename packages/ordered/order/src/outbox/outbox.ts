@@ -340,6 +340,7 @@ export class Outbox {
 
   // ── messages ──
 
+  /** Sends the first messages of a lane to their receiver's group as one batch, and records the answers or a failed attempt. */
   readonly #deliver: Serve<Entry> = (lane, done) => {
     const { transport, group } = this.#parts
     const [entries, letters]: [Entry[], Letter[]] = [[], []]
@@ -439,6 +440,7 @@ export class Outbox {
 
   // ── requests ──
 
+  /** Makes one attempt at a workflow's request (exchange.ts). Its slot stays taken until the response has ended. */
   readonly #request: Serve<Entry> = (lane, free) => {
     const { transport, options, counts, touched } = this.#parts
     const entry = first(lane)
@@ -480,6 +482,7 @@ export class Outbox {
     entry.attempt = { close, resume: () => exchange.resume() }
   }
 
+  /** Removes the requests that a workflow has aborted: those with the same context, or all if the abort has none. */
   #abort(key: Key, born: string, { context }: Send): Change[] {
     const isMeant = (entry: Entry): boolean => {
       if (entry.envelope.kind !== 'request') return false
@@ -552,6 +555,7 @@ export class Outbox {
       return done(0)
     }
     let failure: Failure | undefined
+    /** Whether onAnswer needs no further attempt. */
     let isOver = false
     const { now } = this.#parts
     entry.triedSince ??= now()

@@ -49,10 +49,8 @@ export function pageOfSends(view: Readable, name: GroupName, after: Serial = '')
   const hasReceived = [inbox, floor, wideInbox, wideFloor].some(hasAny)
   const sends: SendsPage['sends'][number][] = []
   let [seen, damaged, bytes, last] = [0, 0, 0, after]
-  for (const [key, value] of view.scan({
-    ...under(OUTBOX_KEYS.envelope),
-    after: OUTBOX_KEYS.envelope + after
-  })) {
+  const span = { ...under(OUTBOX_KEYS.envelope), after: OUTBOX_KEYS.envelope + after }
+  for (const [key, value] of view.scan(span)) {
     if (seen++ === PAGE_SENDS || bytes >= PAGE_BYTES) return { sends, damaged, hasReceived, next: last }
     last = key.slice(OUTBOX_KEYS.envelope.length)
     const send = unlessDamaged(() => savedSend(view, last, ENVELOPE.decode(value)))

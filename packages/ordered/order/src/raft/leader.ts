@@ -56,6 +56,7 @@ export interface Follower {
   match: number
   /** The next entry to send. */
   next: number
+  /** An object while a snapshot is installed: its checkpoint, and the last key that the follower has. */
   mode: 'probing' | 'streaming' | { readonly checkpoint: Checkpoint; upTo: string }
   /** The latest round that it has answered. */
   round: number
@@ -101,6 +102,7 @@ const WINDOW_BYTES = 48 * 1024
 /** Rounds in flight. Further reads share the next one. */
 const ROUNDS = 4
 
+/** How often the spares get new entries, and how long they wait at most if no further entry comes (see the header). */
 const SPARE_MS = 10
 const SPARE_DEADLINE_MS = 12
 
@@ -495,6 +497,7 @@ export class Leader {
     if (follower.isLost) return
     const { base, checkpoint } = this.#log
     const needed = typeof follower.mode === 'object' ? follower.mode.checkpoint.index : follower.next - 1
+    // A follower with a full disk starts each pass from the latest checkpoint, whose state may have shrunk.
     const beginsAgain =
       typeof follower.mode === 'object' && follower.mode.upTo === '' && hasFullDisk(follower)
     if (needed < base.index || beginsAgain) follower.mode = { checkpoint, upTo: '' }
@@ -533,16 +536,8 @@ export class Leader {
   #send(member: MemberId, index: number, entries: readonly Entry[], pace: Pace): void {
     const previous = { index, term: this.#log.termAt(index) ?? 0 }
     const { term, commit, shared } = this
-    this.#init.send(member, {
-      type: 'append',
-      term,
-      previous,
-      entries,
-      commit,
-      shared,
-      round: this.#round,
-      pace
-    })
+    const round = this.#round
+    this.#init.send(member, { type: 'append', term, previous, entries, commit, shared, round, pace })
   }
 
   // ── commitment ──

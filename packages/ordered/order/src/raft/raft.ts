@@ -75,7 +75,7 @@ export class Raft {
   #electionAt: Millis = 0
   /** All members have the log up to here, according to the leader. */
   #shared = 0
-  /** The snapshot that is being received. */
+  /** The snapshot that is being received. `isPartial`: a full disk has skipped some values, so another pass has to follow. */
   #incoming: { readonly term: number; readonly index: number; upTo: string; isPartial?: boolean } | undefined
   /** The end of the pause after a snapshot for which the disk had no room. */
   #installAt: Millis = Number.NEGATIVE_INFINITY
@@ -435,13 +435,10 @@ export class Raft {
 
   // Nothing is applied while a snapshot arrives: old entries would overwrite its newer values, and nothing would replay what lies between.
   #apply(): void {
-    if (this.#incoming === undefined)
-      this.log.apply(
-        this.#commit,
-        this.#leader?.shared ?? (this.#init.journal.isFull ? this.#commit : this.#shared),
-        this.#init.applied,
-        this.#leader?.copied
-      )
+    if (this.#incoming !== undefined) return
+    // A follower with a full disk keeps no entries for other members.
+    const shared = this.#leader?.shared ?? (this.#init.journal.isFull ? this.#commit : this.#shared)
+    this.log.apply(this.#commit, shared, this.#init.applied, this.#leader?.copied)
   }
 }
 

@@ -122,6 +122,7 @@ export class Rooms {
   /** Connections whose onLeave is to run now, and those for which it is tried again at the next heartbeat. */
   readonly #leaving = new Set<Connection>()
   readonly #postponed: Connection[] = []
+  /** What the next flush has to do for the rooms whose instances were deleted or replaced. */
   readonly #replaced: (() => unknown)[] = []
   #running = 0
   /** Whether a stream may have something to say. */
@@ -258,6 +259,7 @@ export class Rooms {
     return { born: version?.born ?? '', connections }
   }
 
+  /** Adds or updates a connection from its attachment, whose `name` is a table's letter and the id. @param isLoaded it has not just joined */
   #store(key: Key, born: string, name: string, bytes: Uint8Array, isLoaded = false): void {
     const [id, stored] = [name.slice(1), connectionIn(bytes)]
     const known = this.#rooms.get(key)?.connections.get(id)
@@ -349,7 +351,8 @@ export class Rooms {
     if (version?.born !== room.born) return void this.#postponed.push(connection)
     const stub = parseStub(version.code?.source)
     if (stub === undefined) return this.#removeWithoutHook(connection)
-    const payload = encodeValue([LEAVE_METHOD, reason, !isAway(connection.stored) && !connection.isRefused])
+    const mayBeginGrace = !isAway(connection.stored) && !connection.isRefused
+    const payload = encodeValue([LEAVE_METHOD, reason, mayBeginGrace])
     const request = {
       op: 'call',
       key: room.key,
@@ -393,10 +396,7 @@ export class Rooms {
 
   #beginStream(gateway: Gateway): Stream {
     const { secret, epoch, leader } = this.#init
-    const stream = new Stream(
-      gateway.id,
-      sha256(`${secret} ${epoch} ${leader.term} ${this.#streams++}`).slice(0, 16)
-    )
+    const stream = new Stream(sha256(`${secret} ${epoch} ${leader.term} ${this.#streams++}`).slice(0, 16))
     gateway.stream = stream
     const rooms = new Set<Room>()
     for (const { id, room } of gateway.connections) {

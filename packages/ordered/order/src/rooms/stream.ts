@@ -1,6 +1,6 @@
 // The stream from a group's leader to one gateway: what the gateway has yet to hear about the group's rooms. It fetches pages by long polls.
 // Events wait in a queue. Of each peer's presence only the latest value waits, so a slow gateway skips values and costs no memory.
-import type { Key, Millis, NodeId } from '@halley/model'
+import type { Key, Millis } from '@halley/model'
 import {
   type Cursor,
   LISTEN_MS,
@@ -19,7 +19,6 @@ const QUEUE_BYTES = 8 * 1024 * 1024
 const ITEM_BYTES = 64
 
 export class Stream {
-  readonly gateway: NodeId
   readonly id: string
   /** The number of the last announcement. */
   announced = 0
@@ -30,8 +29,7 @@ export class Stream {
   #last: RoomPage | undefined
   #poll: { readonly reply: (page: RoomPage) => void; readonly since: Millis } | undefined
 
-  constructor(gateway: NodeId, id: string) {
-    this.gateway = gateway
+  constructor(id: string) {
     this.id = id
   }
 
@@ -39,7 +37,7 @@ export class Stream {
     return this.#bytes > QUEUE_BYTES
   }
 
-  /** Whether the gateway can be given the page that follows its cursor. */
+  /** Whether the gateway can be given the page that follows its cursor. A cursor of another stream needs page 1, and only the last page is kept. */
   continues({ stream, page }: Cursor): boolean {
     return stream === this.id ? page <= (this.#last?.page ?? 0) : (this.#last?.page ?? 0) <= 1
   }
