@@ -42,7 +42,7 @@ export interface Attachment {
 /** What a request has published: a text, the bytes of a push, or a file. */
 export type Body = string | Buffer | Attachment
 
-const PRIORITIES: Record<string, number> = { min: 1, low: 2, default: 3, high: 4, max: 5, urgent: 5 }
+const PRIORITIES = new Map(Object.entries({ min: 1, low: 2, default: 3, high: 4, max: 5, urgent: 5 }))
 /** Names of topics, and of messages. */
 const NAME = /^[-_A-Za-z0-9]{1,64}$/
 /** The names of parameters: the URL of an attachment, and a file's name. */
@@ -166,7 +166,7 @@ export function messageOf(parameters: Parameters, body: Body): Message {
     throw new NtfyError(400, 40013, 'attachment URL is invalid')
   const icon = parameters.get('x-icon', 'icon')
   if (icon !== '' && !URL_START.test(icon)) throw new NtfyError(400, 40021, 'icon URL is invalid')
-  const [, , , ...folders] = attached.replace(/[?#].*/s, '').split('/')
+  const [_scheme, _empty, _host, ...folders] = attached.replace(/[?#].*/s, '').split('/')
   const name = parameters.get(...FILENAME) || decode(folders.findLast(Boolean) ?? 'attachment')
   const file = typeof body === 'string' ? attached && { name, url: attached } : body
   const text =
@@ -177,6 +177,7 @@ export function messageOf(parameters: Parameters, body: Body): Message {
     parameters.get('x-content-type', 'content-type', 'content_type').toLowerCase() === 'text/markdown'
   const sequence = parameters.get('x-sequence-id', 'sequence-id', 'sequence_id', 'sid')
   if (sequence !== '' && !NAME.test(sequence)) throw new NtfyError(400, 40049, 'sequence ID invalid')
+  // An empty text or list stands for a field that is absent.
   const fields = {
     sequence_id: sequence,
     cache: parameters.isNo('x-cache', 'cache') ? false : '',
@@ -245,7 +246,7 @@ function atClock(text: string, now: number): number | undefined {
 }
 
 function priorityOf(text: string): number {
-  const priority = /^[1-5]$/.test(text) ? Number(text) : PRIORITIES[text.toLowerCase()]
+  const priority = /^[1-5]$/.test(text) ? Number(text) : PRIORITIES.get(text.toLowerCase())
   if (priority === undefined) throw new NtfyError(400, 40007, 'invalid priority parameter')
   return priority
 }

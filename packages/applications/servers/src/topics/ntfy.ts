@@ -17,6 +17,7 @@ import type { Entry } from './topic.ts'
 import { idAt, KEPT_MS, type Since, type Topics, timeOf } from './topics.ts'
 
 const TOPIC = '[-_A-Za-z0-9]{1,64}'
+/** `/TOPIC,TOPIC/ACTION`, such as `/a,b/json`. To publish, delete or clear (`/clear`, `/read`), the second part may name a message instead. */
 const PATH = new RegExp(`^/(${TOPIC}(?:,${TOPIC})*)(?:/(${TOPIC})(/clear|/read)?)?$`)
 const PUBLISH = /^(publish|send|trigger)$/
 /** The topics that ntfy's apps make up for UnifiedPush. */
@@ -70,7 +71,7 @@ export class Ntfy {
     this.#stopping = stopping
   }
 
-  /** Answers a request. Never rejects. @param startupProblems why the node is not ready, if it is not */
+  /** Answers a request. Never rejects. @param startupProblems why the node is not ready, if it is not @param head given only by `upgrade` */
   async answer(
     request: IncomingMessage,
     response: ServerResponse,
@@ -136,22 +137,22 @@ export class Ntfy {
     if (path === '/v1/health') return send(response, { healthy: true })
     const [, file] = FILE.exec(path) ?? []
     if (file !== undefined && (method === 'GET' || method === 'HEAD')) return this.#files.send(response, file)
-    const [, names = '', action, read] = PATH.exec(path) ?? []
+    const [, names = '', action, clear] = PATH.exec(path) ?? []
     const topics = [...new Set(names.split(','))]
     const isOne = topics.length === 1
     if (path !== '/' && names === '') throw notFound()
     if (ENDPOINT.test(path) && parameters.isPush) check('push', names)
     else if (path !== '/')
       check(method === 'GET' && !PUBLISH.test(action ?? '') ? 'read' : 'write', ...topics)
-    if (isOne && action !== undefined && method === (read === undefined ? 'DELETE' : 'PUT')) {
-      const event = read === undefined ? 'message_delete' : 'message_clear'
+    if (isOne && action !== undefined && method === (clear === undefined ? 'DELETE' : 'PUT')) {
+      const event = clear === undefined ? 'message_delete' : 'message_clear'
       return this.#store(response, names, { event, sequence_id: action })
     }
-    if (isPublished && isOne && read === undefined) {
+    if (isPublished && isOne && clear === undefined) {
       const body = await this.#receive(request, parameters)
       return this.#publish(response, names, parameters, body, action)
     }
-    if (method !== 'GET' || read !== undefined) throw notFound()
+    if (method !== 'GET' || clear !== undefined) throw notFound()
     if (action === undefined && isOne && parameters.isPush)
       return send(response, { unifiedpush: { version: 1 } })
     if (action === undefined) {
@@ -165,8 +166,8 @@ export class Ntfy {
     response.on('close', () => gone.abort())
     this.#access.abortUnless(() => check('read', ...topics), gone)
     if (action === 'ws') return this.#socket(request, response, topics, parameters, gone, head)
-    const [type, write] = FORMATS[action] ?? []
-    if (write === undefined) throw notFound()
+    if (!Object.hasOwn(FORMATS, action)) throw notFound()
+    const [type, write] = FORMATS[action]!
     response.setHeader('content-type', `${type}; charset=utf-8`)
     response.setHeaders(new Headers({ 'cache-control': 'no-cache', ...UNBUFFERED }))
     await this.#stream(topics, parameters, gone.signal, async (event, latest) => {
@@ -272,8 +273,9 @@ export class Ntfy {
     const position = () => readers.flatMap(({ latest }) => latest || []).join(',') || idAt(Date.now())
     const sendEntry = async (topic: string, entry: Entry, isMissed = false) => {
       const event = toEvent(topic, entry)
-      const isOver = isMissed && event.expires === undefined
-      if (!isOver && passes(event)) await write(event, position())
+      // A message that was published without caching has no expiry, and goes only to those who were connected.
+      const isWithheld = isMissed && event.expires === undefined
+      if (!isWithheld && passes(event)) await write(event, position())
     }
     const deliver = async (reader: (typeof readers)[number], entry: Entry, isMissed = false) => {
       reader.latest = entry.id
@@ -319,10 +321,8 @@ export class Ntfy {
 }
 
 function toEvent(topic: string, { id, text }: Entry): Event & Message {
-  const [time, expires] = [timeOf(id), timeOf(id) + KEPT_MS].map((ms) => Math.floor(ms / 1_000)) as [
-    number,
-    number
-  ]
+  const time = Math.floor(timeOf(id) / 1_000)
+  const expires = time + KEPT_MS / 1_000
   const { cache, ...message } = JSON.parse(text) as Message
   return { id, time, ...(cache === false ? {} : { expires }), event: 'message', topic, ...message }
 }

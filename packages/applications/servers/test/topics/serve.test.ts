@@ -171,6 +171,7 @@ test('wrong, oversized and abandoned requests are refused as ntfy does, and the 
     ['POST', '/disk', new Uint8Array([255, 254]), { attach: 'https://a.example' }, 400, 40011],
     ['POST', '/disk?up=1', large, {}, 413, 41301],
     ['POST', '/disk', 'x', { priority: '9' }, 400, 40007],
+    ['POST', '/disk', 'x', { priority: '__proto__' }, 400, 40007],
     ['POST', '/disk', 'x', { delay: 'soon' }, 400, 40004],
     ['POST', '/disk', 'x', { delay: '9s' }, 400, 40005],
     ['POST', '/disk', 'x', { delay: '4 days' }, 400, 40006],
@@ -187,6 +188,7 @@ test('wrong, oversized and abandoned requests are refused as ntfy does, and the 
     ['POST', '/', '{"topic": "disk", "message": {}}', {}, 400, 40024],
     ['GET', '/disk/json?since=yesterday', undefined, {}, 400, 40008],
     ['GET', '/disk/ws', undefined, {}, 400, 40016],
+    ['GET', '/disk/constructor', undefined, {}, 404, 40401],
     ['GET', '/disk/nonsense', undefined, {}, 404, 40401]
   ] as const) {
     const answer = await fetch(url + path, { method, headers, ...(body === undefined ? {} : { body }) })
