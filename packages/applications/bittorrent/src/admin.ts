@@ -14,6 +14,7 @@ import type { Policy } from './policy/policy.ts'
 import type { Rules, Settings } from './policy/rules.ts'
 import type { SharedList } from './policy/shared-list.ts'
 import type { SwarmCounts } from './swarms.ts'
+import { HASH_BYTES } from './table/peers.ts'
 import type { SwarmTable } from './table/swarm-table.ts'
 import type { Traffic } from './table/traffic.ts'
 import { INTERVAL_SECONDS } from './tracker/limits.ts'
@@ -58,6 +59,8 @@ interface Paging {
 
 /** Denying up to this many torrents at once also empties their swarms' objects, at two gets each. With more, the peers are only hidden until they expire. */
 const ENDED_OBJECTS = 100
+/** A list holds the second until which each name is listed. This value marks a removed name, and `NEVER` one that does not expire. */
+const REMOVED = 0
 
 export class TrackerAdmin {
   readonly #parts: AdminParts
@@ -117,12 +120,12 @@ export class TrackerAdmin {
   ): Promise<{ count: number }> {
     const list = this.#list(name)
     const [added, removed] = [await parseHashes(add, 'add'), await parseHashes(remove, 'remove')]
-    await list.change(removed, 0)
+    await list.change(removed, REMOVED)
     await list.change(added, NEVER)
     await passOn(this.#parts.enforced())
-    if (name === 'deny' && added.length <= 20 * ENDED_OBJECTS)
-      for (let at = 0; at < added.length; at += 20)
-        await passOn(this.#parts.endObjects(added.subarray(at, at + 20)))
+    if (name === 'deny' && added.length <= HASH_BYTES * ENDED_OBJECTS)
+      for (let at = 0; at < added.length; at += HASH_BYTES)
+        await passOn(this.#parts.endObjects(added.subarray(at, at + HASH_BYTES)))
     return { count: list.count() }
   }
 
@@ -133,7 +136,7 @@ export class TrackerAdmin {
     await passOn(this.#parts.policy.loading())
     const listed = list
       .entries(after === undefined ? undefined : Buffer.from(after, 'hex'))
-      .filter(({ until }) => until > 0)
+      .filter(({ until }) => until !== REMOVED)
     const hashes = [...listed.take(limit).map(({ name }) => name.toString('hex'))]
     return { hashes, ...(hashes.length === limit && { next: hashes.at(-1) as string }) }
   }
@@ -155,7 +158,7 @@ export class TrackerAdmin {
 
   /** @throws HalleyError NOT_FOUND */
   async revokeKey(key: string): Promise<KeyView> {
-    await passOn(this.#parts.policy.changeKey(checkKey(key), 0))
+    await passOn(this.#parts.policy.changeKey(checkKey(key), REMOVED))
     await passOn(this.#parts.enforced())
     return this.showKey(key)
   }

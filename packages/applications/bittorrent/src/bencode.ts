@@ -109,10 +109,7 @@ class Decoder {
       throw new BittorrentError(
         'BENCODE_TOO_DEEP',
         `bencode nested deeper than ${BENCODE_DEPTH} levels at byte ${this.#at}`,
-        {
-          at: this.#at,
-          allowed: BENCODE_DEPTH
-        }
+        { at: this.#at, allowed: BENCODE_DEPTH }
       )
     this.#at++
   }

@@ -40,7 +40,7 @@ export async function listenUdp(
   })
   socket.removeAllListeners('error')
   // The kernel reports here that an earlier packet could not be delivered, which is not an error of the socket.
-  socket.on('error', ignore)
+  socket.on('error', () => {})
   socket.on('message', (packet, from) => {
     try {
       const served = received(packet, from)
@@ -65,5 +65,3 @@ export async function listenUdp(
 
 /** Buffer for packets that arrive while the event loop is busy. The kernel may allow less. */
 const RECEIVE_BYTES = 1 << 22
-
-function ignore(): void {}

@@ -262,15 +262,13 @@ export class Client {
   ): Promise<GetResult> {
     this.#counters.add('gets')
     checkGuards(options)
-    const request = checked(() => {
-      return {
-        op: 'get' as const,
-        key: this.#key(key),
-        ...payloadOf(payload),
-        ...pinOf(pin),
-        ...(instance && { instance })
-      }
-    })
+    const request = checked(() => ({
+      op: 'get' as const,
+      key: this.#key(key),
+      ...payloadOf(payload),
+      ...pinOf(pin),
+      ...(instance && { instance })
+    }))
     if (ownCopy === true) {
       checkOwnCopy(request, wait)
       const response = await this.#send({ ...request, ownCopy }, options)
@@ -369,15 +367,13 @@ export class Client {
   ): Promise<WriteResult & { found: boolean }> {
     this.#counters.add('deletes')
     checkGuards(options, 'pin', 'dryRun')
-    const request = checked(() => {
-      return {
-        op: 'delete' as const,
-        key: this.#key(key),
-        ...payloadOf(payload),
-        ...decodedContext(this.#key(key), context),
-        ...conditionsOf(this.#key(key), options)
-      }
-    })
+    const request = checked(() => ({
+      op: 'delete' as const,
+      key: this.#key(key),
+      ...payloadOf(payload),
+      ...decodedContext(this.#key(key), context),
+      ...conditionsOf(this.#key(key), options)
+    }))
     const result = toWriteResult(request.key, await this.#send(request, options))
     return { ...result, found: result.versions.length > 0 }
   }
@@ -444,7 +440,7 @@ export class Client {
     options: SendOptions = {},
     waitMs?: number
   ): Promise<Exclude<ClientResponse, FailedResponse>> {
-    // A put or a get by key may change an instance too. Calls have waited for the hold already.
+    // While a class is being undone, its instances are on hold. Calls have waited for that already, but a put or a get by key may change one too.
     const isPut = request.op === 'put' && request.restored === undefined
     if (isPut || (request.op === 'get' && !request.instance && mayTakeEffect(request)))
       this.#checkHold?.(request.key)

@@ -266,7 +266,7 @@ function siblingOf(version: ExportedVersion, base: Quorum): Omit<Sibling, 'dot'>
   const { value, code, handlers, signature, timers, n, r, w, owner, expiresAt, fields } = version
   for (const [name, text] of Object.entries({ code, signature, owner, fields }))
     if (text !== undefined && typeof text !== 'string') throw invalid(`"${name}" has to be a string`)
-  if (expiresAt !== undefined && !isTime(expiresAt))
+  if (expiresAt !== undefined && !isWhole(expiresAt))
     throw invalid('"expiresAt" has to be in milliseconds since 1970')
   if (code !== undefined && !(Array.isArray(handlers) && handlers.every((name) => typeof name === 'string')))
     throw invalid('"code" needs "handlers", the list of their names; halley put stores code without it')
@@ -308,17 +308,17 @@ function isTimer(timer: Timer): boolean {
   const { name, due, every, on, failures, scheduled, given = true, unknownFields = '' } = timer ?? {}
   return (
     typeof name === 'string' &&
-    isTime(due) &&
-    (every === undefined || isTime(every)) &&
-    (failures === undefined || isTime(failures)) &&
-    (scheduled === undefined || (isTime(scheduled) && every !== undefined)) &&
+    isWhole(due) &&
+    (every === undefined || isWhole(every)) &&
+    (failures === undefined || isWhole(failures)) &&
+    (scheduled === undefined || (isWhole(scheduled) && every !== undefined)) &&
     given === true &&
     typeof unknownFields === 'string' &&
     (on === 'primary' || on === 'replica')
   )
 }
 
-function isTime(ms: unknown): boolean {
+function isWhole(ms: unknown): boolean {
   return Number.isSafeInteger(ms) && Number(ms) >= 0
 }
 

@@ -20,16 +20,10 @@ import { PRIVATE_FILE, removeFile, removeHidden, renameFile } from './folder/fil
 import { isCopied, stampFile } from './folder/stamp.ts'
 import { noteFormat } from './format.ts'
 import { toText } from './keys.ts'
-import {
-  CHECKPOINT_BYTES,
-  CHECKPOINT_CHANGES,
-  COMPACTION_KEYS,
-  COMPACTION_SPARE_BYTES,
-  MAP_BYTES
-} from './limits.ts'
+import { COMPACTION_KEYS, COMPACTION_SPARE_BYTES, MAP_BYTES } from './limits.ts'
 import { checkInBackground } from './lmdb/check.ts'
 import { type LmdbEngine, openLmdbEngine } from './lmdb/engine.ts'
-import { closeLog } from './log/recovery.ts'
+import { closeLog, commitBatches } from './log/recovery.ts'
 import { type Change, SPACES } from './port.ts'
 
 /** At most this many changed keys are left for step 3, in which commits wait. */
@@ -94,6 +88,7 @@ async function checkedCopy(original: LmdbEngine): Promise<LmdbEngine> {
   writeFileSync(`${draft}-lock`, new Uint8Array(LOCK_BYTES), { mode: PRIVATE_FILE })
   const copy = await openLmdbEngine(draft, MAP_BYTES, { name: file })
   try {
+    // Nothing reads this note. It shows that the copy can take a commit.
     await copy.notes.set('compacted', 'yes')
     return copy
   } catch (error) {
@@ -178,19 +173,13 @@ export class Compaction {
     if (this.#changed.size > COMPACTION_KEYS) throw refused(BUSY)
     const changed = [...this.#changed].sort()
     this.#changed = new Set()
-    let piece: Change[] = []
-    let bytes = 0
-    for (const [at, name] of changed.entries()) {
+    // The iterator is lazy, so only one batch of values is in memory at a time.
+    const changes = changed.values().map((name): Change => {
       const space = SPACES[Number(name[0])]!
       const key = Buffer.from(name.slice(1), 'latin1')
-      const value = this.source.get(space, key) ?? null
-      piece.push({ space, key, value })
-      bytes += key.length + (value?.length ?? 0)
-      if (piece.length < CHECKPOINT_CHANGES && bytes < CHECKPOINT_BYTES && at < changed.length - 1) continue
-      await copy.commit(piece)
-      piece = []
-      bytes = 0
-    }
+      return { space, key, value: this.source.get(space, key) ?? null }
+    })
+    for (const batch of commitBatches(changes)) await copy.commit(batch)
   }
 
   /**

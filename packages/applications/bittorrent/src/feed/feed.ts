@@ -115,22 +115,23 @@ export class Feed {
     await this.publish()
     const entries: FeedEntry[] = []
     // The batch that holds `after` itself is read too. It shows that the feed has got that far.
+    let hasReachedAfter = after === undefined || after <= 0
     let next = after
     for await (const entry of this.#from(after ?? 0)) {
       next ??= entry.position - 1
       if (entry.position > next + 1)
         throw invalid(`the entries after ${next} are no longer kept; continue after ${entry.position - 1}`)
-      if (entry.position === after) after = undefined
+      hasReachedAfter ||= entry.position === after
       if (entry.position <= next) continue
       next = entry.position
       if (entries.push(entry) === limit) break
     }
-    if (entries.length === 0 && after !== undefined && after > 0)
+    if (entries.length === 0 && !hasReachedAfter)
       throw invalid(`the feed has no entry ${after}; was the network restored from a backup?`)
     return { entries, next: next ?? 0 }
   }
 
-  /** The entries of the batch that holds this position, and all later ones. */
+  /** The entries of the batch that holds this position, and all later ones. A batch is a row, named by the position of its last entry. */
   async *#from(position: number): AsyncGenerator<FeedEntry> {
     const range = { prefix: BATCH_PREFIX, start: BATCH_PREFIX + String(position).padStart(16, '0') }
     for (let after: string | undefined; ; ) {
@@ -160,7 +161,7 @@ export class Feed {
     }
   }
 
-  /** @returns the number of the source's last entry in the feed */
+  /** Appends a batch, or without one only asks. Deploys the object at first use. @returns the number of the source's last entry in the feed */
   async #send(value: Value & {}): Promise<number> {
     const put = () => this.#store.put(KEY, { value, update: true })
     const answer = await put().catch(unlessAbsent)
@@ -223,7 +224,7 @@ class Entries extends Table {
   }
 }
 
-/** @param record the offset at which its record would begin */
+/** @param record where the entry's record would begin, which may be negative: a batch omits the key in front of each */
 function entryAt(bytes: Buffer, record: number, position: number): FeedEntry {
   const [uploaded, downloaded] = totalsAt(bytes, record + ENTRY.bytes)
   const [seedingSeconds, completed] = totalsAt(bytes, record + ENTRY.seeding)

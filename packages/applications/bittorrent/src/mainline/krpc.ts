@@ -58,7 +58,7 @@ export type Message = Query | Response | Refusal | Malformed
 /** Returns undefined for a packet that has to be dropped: it is too large, is not bencode, or has no transaction id. */
 export function readMessage(packet: Uint8Array): Message | undefined {
   if (packet.length > PACKET_BYTES) return undefined
-  const message = dictionaryOf(decode, packet)
+  const message = dictionaryOf(packet)
   if (message === undefined) return readNonCanonical(packet)
   const transaction = transactionOf(message)
   if (transaction === undefined) return undefined
@@ -76,13 +76,14 @@ export function readMessage(packet: Uint8Array): Message | undefined {
 
 /** Recognizes a query whose bencode is not canonical. */
 function readNonCanonical(packet: Uint8Array): Malformed | undefined {
-  const message = dictionaryOf(decodeLoosely, packet)
+  const message = dictionaryOf(packet, decodeLoosely)
   const transaction = message && transactionOf(message)
   if (transaction === undefined || textOf(message?.get('y')) !== 'q') return undefined
   return { kind: 'malformed', transaction, reason: 'bencode is not canonical' }
 }
 
-function dictionaryOf(read: (packet: Uint8Array) => Bencoded, packet: Uint8Array): Dictionary | undefined {
+/** Undefined if the packet is malformed, or holds another kind of value. */
+export function dictionaryOf(packet: Uint8Array, read = decode): Dictionary | undefined {
   try {
     const value = read(packet)
     return value instanceof Map ? value : undefined

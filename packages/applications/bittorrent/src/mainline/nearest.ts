@@ -54,11 +54,7 @@ export class Nearest {
     const client = { isLocal: isLocal(ip), isTransmission: isFromTransmission(query) }
     const nodes = four ? this.#near(target, 4, client) : undefined
     const nodes6 = six ? this.#near(target, 6, client) : undefined
-    return {
-      id,
-      ...(nodes === undefined ? {} : { nodes }),
-      ...(nodes6 === undefined ? {} : { nodes6 })
-    }
+    return { id, ...(nodes && { nodes }), ...(nodes6 && { nodes6 }) }
   }
 
   #near(target: Uint8Array, family: Family, client: Client): Buffer | undefined {

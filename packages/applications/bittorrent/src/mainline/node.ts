@@ -36,6 +36,9 @@ export interface NodeOptions {
   now(): number
 }
 
+/** What a reply needs of its query. A malformed query has no method. */
+type Answered = Pick<Query, 'transaction' | 'readOnly'> & { readonly method?: string }
+
 export class MainlineNode {
   readonly #options: NodeOptions
   readonly #queries: Queries
@@ -79,15 +82,11 @@ export class MainlineNode {
       case 'query':
         this.#receiveQuery(message, from, packet.length)
         break
-      case 'malformed':
-        this.#reply(
-          { error: 'protocol', text: message.reason },
-          message.transaction,
-          from,
-          packet.length,
-          true
-        )
+      case 'malformed': {
+        const refusal = { error: 'protocol', text: message.reason } as const
+        this.#reply(refusal, { transaction: message.transaction, readOnly: true }, from, packet.length)
         break
+      }
       default:
         if (this.#queries.receive(message, from)) this.#proofs.prove(from.ip, now)
         else counts.add('answersUnasked')
@@ -140,29 +139,20 @@ export class MainlineNode {
     table.asked(query.id, from, now)
     const roundTrip = answers.needsRoundTrip(query) ? this.#roundTrips.of(from) : undefined
     const result = answers.to(query, from, now, roundTrip)
-    if (result instanceof Promise)
-      result
-        .then((later) => this.#reply(later, query.transaction, from, bytes, query.readOnly, query.method))
-        .catch(counts.fault)
-    else this.#reply(result, query.transaction, from, bytes, query.readOnly, query.method)
+    const reply = (answer: Answer) => this.#reply(answer, query, from, bytes)
+    if (result instanceof Promise) result.then(reply).catch(counts.fault)
+    else reply(result)
     if (!query.readOnly) this.#pingNewcomer(query.id, from, now)
   }
 
-  #reply(
-    result: Answer,
-    transaction: Uint8Array,
-    from: Requester,
-    bytes: number,
-    readOnly: boolean,
-    method?: string
-  ): void {
+  /** @param bytes the length of the query, which limits the answer to an unproven address (proofs.ts) */
+  #reply(result: Answer, { transaction, readOnly, method }: Answered, from: Requester, bytes: number): void {
     const { counts } = this.#options
     const now = this.#options.now()
     if ('error' in result) {
       counts.add(REFUSALS[result.error])
       const full = encodeError(transaction, result.error, result.text)
-      const shorten = () => undefined
-      this.#proofs.deliver({ to: from, bytes, full, readOnly, shorten }, now)
+      this.#proofs.deliver({ to: from, bytes, full, readOnly, shorten: () => undefined }, now)
       return
     }
     // The query had a valid token, which proves its address.
@@ -206,6 +196,7 @@ export class MainlineNode {
     })
   }
 
+  /** Sends a query, and tells the routing table the result. @param id that of the node in the table; undefined if the table has none there */
   #ask(
     method: string,
     args: Readonly<Record<string, Uint8Array>>,

@@ -131,29 +131,25 @@ export function encodeWithin(
   family: Family,
   max: number
 ): Buffer | undefined {
-  const bare = encodeReply(transaction, { id, ...(token === undefined ? {} : { token }) })
+  const essential = { id, ...(token && { token }) }
+  const bare = encodeReply(transaction, essential)
   if (bare.length > max) return undefined
   let room = max - bare.length
-  const ipField = ip.length + 6 <= room - (values.length > 0 ? VALUES_FRAME + valueBytes(family) : 0)
-  if (ipField) room -= ip.length + 6
+  // The client's address is left out if it would take the room of the only peer.
+  const hasIp = IP_FRAME + ip.length <= room - (values.length > 0 ? VALUES_FRAME + valueBytes(family) : 0)
+  if (hasIp) room -= IP_FRAME + ip.length
   const fitting = Math.max(0, Math.floor((room - VALUES_FRAME) / valueBytes(family)))
   const peers = values.slice(0, fitting)
   if (peers.length > 0) room -= VALUES_FRAME + peers.length * valueBytes(family)
   const own = family === 4 ? nodes : nodes6
   const count = Math.floor(Math.max(0, room - NODES_FRAME) / NODE_BYTES[family])
   const near = own?.subarray(0, count * NODE_BYTES[family])
-  return encodeReply(
-    transaction,
-    {
-      id,
-      ...(token === undefined ? {} : { token }),
-      ...(near === undefined || near.length === 0 ? {} : family === 4 ? { nodes: near } : { nodes6: near }),
-      values: peers
-    },
-    ipField ? ip : undefined
-  )
+  const named = near?.length ? (family === 4 ? { nodes: near } : { nodes6: near }) : {}
+  return encodeReply(transaction, { ...essential, ...named, values: peers }, hasIp ? ip : undefined)
 }
 
+/** Bytes of `2:ip` and a length of one digit with its colon. */
+const IP_FRAME = 6
 /** Bytes of `6:valuesle`. */
 const VALUES_FRAME = 10
 /** Bytes of `6:nodes6` and a length of three digits with its colon. */
@@ -163,6 +159,7 @@ const FRAME = 115
 /** Bytes of both filters with their keys. */
 const FILTERS = 532
 
+/** Bytes of one peer, with `6:` or `18:` in front. */
 function valueBytes(family: Family): number {
   return COMPACT_BYTES[family] + (family === 4 ? 2 : 3)
 }

@@ -10,7 +10,6 @@ import { type Contact, compareDistance } from './table.ts'
 
 interface Candidate extends Contact {
   asked: boolean
-  answered: boolean
 }
 
 export interface SearchOptions {
@@ -38,7 +37,7 @@ export function search({ target, family, contacts, entries = [], ask, done }: Se
     const name = contact.id.toString('hex')
     if (seen.has(name) || seen.size >= SEEN) return
     seen.add(name)
-    candidates.push({ ...contact, asked: false, answered: false })
+    candidates.push({ ...contact, asked: false })
     candidates.sort((a, b) => compareDistance(a.id, b.id, target))
   }
 
@@ -49,7 +48,6 @@ export function search({ target, family, contacts, entries = [], ask, done }: Se
       inFlight--
       if (response !== undefined) {
         found++
-        if (candidate !== undefined) candidate.answered = true
         for (const contact of contactsOf(response, family)) add(contact)
       } else if (candidate !== undefined) candidates.splice(candidates.indexOf(candidate), 1)
       step()
@@ -77,7 +75,7 @@ export function search({ target, family, contacts, entries = [], ask, done }: Se
 /** The most nodes that one search remembers. */
 const SEEN = 500
 
-/** The nodes in an answer, without those whose addresses are invalid. */
+/** The first 16 nodes in an answer, without those whose addresses are invalid. */
 function contactsOf({ values }: Response, family: Family): Contact[] {
   const nodes = values.get(family === 4 ? 'nodes' : 'nodes6')
   if (!isBytes(nodes)) return []

@@ -109,27 +109,29 @@ export async function startMainline({
     now,
     proximity: proximity && new Proximity(proximity)
   })
-  const gateways: Gateway[] = []
+  const listeners: Listener[] = []
   try {
     for (const place of places) {
       const table = tables.get(familyOf(place.ip))!
-      gateways.push(await Gateway.listen(place, { table, others, answers, entries, counts, ids, transport }))
+      listeners.push(
+        await Listener.listen(place, { table, others, answers, entries, counts, ids, transport })
+      )
     }
   } catch (error) {
-    await Promise.all(gateways.map((gateway) => gateway.stop()))
+    await Promise.all(listeners.map((listener) => listener.stop()))
     throw error
   }
   return {
-    addresses: gateways.map(({ local }) => showEndpoint(local)),
-    contacts: () => gateways.map(({ local }) => ({ ...local, id: tables.get(familyOf(local.ip))!.self })),
+    addresses: listeners.map(({ local }) => showEndpoint(local)),
+    contacts: () => listeners.map(({ local }) => ({ ...local, id: tables.get(familyOf(local.ip))!.self })),
     setGateways: (listed) => {
       const added = others.replace(listed.filter(({ ip }) => !isLocal(ip) || acceptsLocal(ip)))
-      for (const gateway of gateways) gateway.probe(added)
+      for (const listener of listeners) listener.probe(added)
     },
     otherGateways: () => others.answering(4).length + others.answering(6).length,
     nodes: () => [...tables.values()].reduce((sum, { size }) => sum + size, 0),
-    joined: Promise.all(gateways.map((gateway) => gateway.join())).then(() => {}),
-    stop: async () => void (await Promise.all(gateways.map((gateway) => gateway.stop())))
+    joined: Promise.all(listeners.map((listener) => listener.join())).then(() => {}),
+    stop: async () => void (await Promise.all(listeners.map((listener) => listener.stop())))
   }
 }
 
@@ -150,7 +152,7 @@ interface Parts {
 }
 
 /** The Mainline node at one address, with its socket and its timers. */
-class Gateway {
+class Listener {
   readonly #node: MainlineNode
   readonly #family: Family
   readonly #table: RoutingTable
@@ -163,19 +165,19 @@ class Gateway {
   #socket: UdpSocket | undefined
   #stopped = false
 
-  static async listen(place: Endpoint, parts: Parts): Promise<Gateway> {
-    const gateway = new Gateway(familyOf(place.ip), parts)
+  static async listen(place: Endpoint, parts: Parts): Promise<Listener> {
+    const listener = new Listener(familyOf(place.ip), parts)
     try {
-      gateway.#socket = await parts.transport.listen(
+      listener.#socket = await parts.transport.listen(
         place,
-        (packet, from) => gateway.#receive(packet, from),
+        (packet, from) => listener.#receive(packet, from),
         parts.counts.fault
       )
     } catch (error) {
-      await gateway.stop()
+      await listener.stop()
       throw error
     }
-    return gateway
+    return listener
   }
 
   private constructor(family: Family, { table, others, answers, entries, counts, ids, transport }: Parts) {

@@ -11,10 +11,10 @@ import {
   readCompact,
   showEndpoint
 } from '../addresses.ts'
-import { decode, encode } from '../bencode.ts'
+import { encode } from '../bencode.ts'
 import { BittorrentError } from '../errors.ts'
 import { listenUdp } from '../udp.ts'
-import { bytesOf, isBytes } from './krpc.ts'
+import { bytesOf, dictionaryOf, isBytes } from './krpc.ts'
 import { ID_BYTES } from './node-id.ts'
 
 export interface WalkedNode {
@@ -94,6 +94,7 @@ export async function walkMainline(address: string): Promise<MainlineWalker> {
       const { host: ip, port } = parseEndpoint(node)
       socket.send(encode(query), { ip, port })
     })
+  // The first node's id is learned from its answer. If it is silent, any id will do.
   const hello = await ask(showEndpoint(first), own, AbortSignal.timeout(TIMEOUT_MS))
   const id = Buffer.from(hello?.id ?? own).toString('hex')
   return {
@@ -146,12 +147,12 @@ function inBucket(position: Uint8Array, bits: number): Buffer {
 }
 
 function transactionOf(packet: Buffer): string | undefined {
-  const transaction = fieldsOf(packet)?.get('t')
+  const transaction = dictionaryOf(packet)?.get('t')
   return isBytes(transaction) ? Buffer.from(transaction).toString('hex') : undefined
 }
 
 function readAnswer(packet: Buffer): Answer | undefined {
-  const message = fieldsOf(packet)
+  const message = dictionaryOf(packet)
   const values = message?.get('r')
   if (!(values instanceof Map)) return undefined
   const id = bytesOf(values, 'id', ID_BYTES)
@@ -159,16 +160,6 @@ function readAnswer(packet: Buffer): Answer | undefined {
   const [nodes, version] = [values.get('nodes'), message?.get('v')]
   const agent = isBytes(version) && version.length > 0 ? { agent: nameOf(version) } : {}
   return { id, nodes: isBytes(nodes) ? readNodes(nodes) : [], ...agent }
-}
-
-function fieldsOf(packet: Buffer) {
-  try {
-    const message = decode(packet)
-    return message instanceof Map ? message : undefined
-  } catch {
-    // A malformed packet is ignored.
-    return undefined
-  }
 }
 
 /** `UT 176.72`: two letters for the program, and its version. */

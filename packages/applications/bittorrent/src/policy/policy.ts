@@ -41,6 +41,7 @@ export class Policy implements Rules {
   readonly #watching = new AbortController()
   readonly #file: string | undefined
   #saved = '{}'
+  /** Whether the stored policy was read. It is loaded once its lists have arrived too, and only then are requests served. */
   #isRead = false
   #isLoaded = false
   #waiting: PromiseWithResolvers<void> | undefined
@@ -135,9 +136,9 @@ export class Policy implements Rules {
     await this.#proposing
   }
 
-  /** Brings the lists, the secret and the settings in line with the stored policy, and calls the listeners. */
+  /** Brings the lists, the secret and the settings in line with the stored policy, and calls the listeners. @param concernsTorrents false if only keys changed */
   #apply(concernsTorrents = true): void {
-    const before = this.settings.allowedOnly
+    const wasAllowedOnly = this.settings.allowedOnly
     const wasLoaded = this.#isLoaded
     if (this.#watching.signal.aborted || !this.#isRead) return
     const lists = Object.values(this.lists)
@@ -151,9 +152,10 @@ export class Policy implements Rules {
       this.#isLoaded = true
       this.#waiting?.resolve()
     }
-    if (this.#isLoaded && (concernsTorrents || !wasLoaded || before !== this.settings.allowedOnly))
+    if (!this.#isLoaded) return
+    if (concernsTorrents || !wasLoaded || wasAllowedOnly !== this.settings.allowedOnly)
       this.#options.onChange()
-    if (this.#isLoaded) this.#options.onKeysChange?.()
+    this.#options.onKeysChange?.()
   }
 
   #stored(): Settings {

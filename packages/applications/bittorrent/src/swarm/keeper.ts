@@ -77,7 +77,7 @@ export class SwarmKeeper implements Swarms {
     const peer = knownPeer(address, seed)
     const path = swarm.objectsOf(peer)
     const gone = event === 'stopped'
-    // The peer may still be in an object that took it before the swarm was split.
+    // An undefined record removes the peer. It may still be in an object that took it before the swarm was split.
     if (gone) await Promise.all(path.map((object) => this.#writes.add(object, peer.name, undefined, false)))
     else {
       const record = recordOf(peer, this.#wall(), this.#node.coordinates(), rttMs)
@@ -134,6 +134,7 @@ export class SwarmKeeper implements Swarms {
   async end(infoHash: Uint8Array): Promise<void> {
     for (const family of [4, 6] as const) {
       const swarm = this.#swarm(infoHash, family)
+      // A maximum age of -1 reads the root, however fresh its view is.
       await this.#reads.refreshAll(swarm, -1, COUNTS_MS)
       for (const object of swarm.objects()) {
         const peers = await this.#reads.allPeers(object)
@@ -238,6 +239,7 @@ export class SwarmKeeper implements Swarms {
       family + Buffer.from(infoHash.buffer, infoHash.byteOffset, infoHash.length).toString('latin1')
     const now = this.#now()
     const known = this.#swarms.get(name)
+    // A busy swarm moves to the end of the map only once a second.
     if (known !== undefined && now - known.usedAt < VIEW_MS) return known
     const swarm = known ?? new Swarm(name, infoHash, family, this.#prefix)
     swarm.usedAt = now
@@ -264,11 +266,5 @@ function namesOf({ infoHash }: Swarm, address: string, client: string | undefine
 }
 
 function joined(parts: readonly Uint8Array[]): Uint8Array {
-  const all = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0))
-  let at = 0
-  for (const part of parts) {
-    all.set(part, at)
-    at += part.length
-  }
-  return all
+  return new Uint8Array(Buffer.concat(parts))
 }

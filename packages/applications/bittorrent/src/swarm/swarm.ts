@@ -118,28 +118,36 @@ export class Swarm {
   /** Chooses peers for a client. Three quarters are the nearest ones. The others were announced here recently, or are random. */
   pick(requester: PeerAddress, { max, seedsFirst }: PeerQuery): SwarmPeer[] {
     const picked: SwarmPeer[] = []
+    const isRequester = ({ ip, port }: KnownPeer) => port === requester.port && ip === requester.ip
+    // A recent announcement overrides what the objects said of that peer.
     const take = (peer: KnownPeer, upTo: number) => {
-      if (picked.length >= upTo || (peer.port === requester.port && peer.ip === requester.ip)) return
-      if (!this.#recent.has(peer.name)) picked.push(peer)
+      if (picked.length < upTo && !isRequester(peer) && !this.#recent.has(peer.name)) picked.push(peer)
+    }
+    // Starts in the last quarter of the list, which the object itself chose at random from all its peers.
+    const takeRandom = (peers: readonly KnownPeer[], from: number) => {
+      const left = peers.length - from
+      const drawn = Math.min(left, Math.ceil(peers.length / 4))
+      const skip = left - drawn + Math.floor(Math.random() * drawn)
+      for (let at = 0; at < left && picked.length < max; at++) take(peers[from + ((skip + at) % left)]!, max)
     }
     const [first, second] =
       seedsFirst === false ? [this.#leechers, this.#seeds] : [this.#seeds, this.#leechers]
     const near = Math.ceil(max * NEAR_SHARE)
     // A client that does not say what it needs gets both seeds and leechers.
     const isMixed = seedsFirst === undefined
-    let at = 0
-    for (; at < first.length && picked.length < near; at++) {
-      take(first[at] as KnownPeer, near)
-      if (isMixed && at < second.length) take(second[at] as KnownPeer, near)
+    let inFirst = 0
+    for (; inFirst < first.length && picked.length < near; inFirst++) {
+      take(first[inFirst]!, near)
+      if (isMixed && inFirst < second.length) take(second[inFirst]!, near)
     }
-    let then = isMixed ? Math.min(at, second.length) : 0
-    for (; then < second.length && picked.length < near; then++) take(second[then] as KnownPeer, near)
+    let inSecond = isMixed ? Math.min(inFirst, second.length) : 0
+    for (; inSecond < second.length && picked.length < near; inSecond++) take(second[inSecond]!, near)
     for (const { peer, gone } of this.#recent.values()) {
       if (picked.length >= max) break
-      if (!gone && !(peer.port === requester.port && peer.ip === requester.ip)) picked.push(peer)
+      if (!gone && !isRequester(peer)) picked.push(peer)
     }
-    takeRandom(first, at, take, max, () => picked.length)
-    takeRandom(second, then, take, max, () => picked.length)
+    takeRandom(first, inFirst)
+    takeRandom(second, inSecond)
     return picked
   }
 }
@@ -154,21 +162,6 @@ export function sumCounts(all: readonly SwarmCounts[]): SwarmCounts {
     sum.completed += completed
   }
   return sum
-}
-
-/** Takes random peers, starting in the last quarter of the list, which the object itself chose at random from all its peers. */
-function takeRandom(
-  peers: readonly KnownPeer[],
-  from: number,
-  take: (peer: KnownPeer, upTo: number) => void,
-  max: number,
-  count: () => number
-): void {
-  const left = peers.length - from
-  const drawn = Math.min(left, Math.ceil(peers.length / 4))
-  const skip = left - drawn + Math.floor(Math.random() * drawn)
-  for (let at = 0; at < left && count() < max; at++)
-    take(peers[from + ((skip + at) % left)] as KnownPeer, max)
 }
 
 /** Merges lists that are ordered by distance: the first of each list, then the second of each, and so on, which is nearly in order, too. */

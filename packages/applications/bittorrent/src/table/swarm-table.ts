@@ -262,10 +262,12 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     const name = Sessions.nameOf(swarm, client ?? this.#peers.draft.toString('latin1', PEER.kind, PEER.at))
     const last = this.#downloads.read(name)
     const session = { start: last?.start ?? 0, from: NOTHING, at: 0 }
-    if (last?.to[0] === 1) {
+    const hasCompleted = last?.to[0] === 1
+    if (hasCompleted) {
       if (event !== 'completed')
         this.#downloads.write(name, { ...session, start: last.start + 1, to: NOTHING })
     } else if (event === 'completed') {
+      // A full table still counts the download, but cannot recognize a repeated report of it.
       if (this.#downloads.size >= DOWNLOADS.most) this.#count(infoHash, 1)
       else this.#downloads.raise(name, swarm, { ...session, to: [1, 0] })
     }

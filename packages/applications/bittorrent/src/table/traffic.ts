@@ -126,25 +126,22 @@ export class Traffic {
     // borrow such an id for all their torrents. So unless the request has libtorrent's form, only a first twin creates the joint session.
     const jointName = HAS_ID_PER_TORRENT.test(id) ? Sessions.nameOf(key, id) : undefined
     const joint = jointName === undefined ? undefined : this.#sessions.read(jointName)
-    const own = this.#sessions.read(channel)
+    const ofChannel = this.#sessions.read(channel)
     const first = { start: 0, to: each((index) => given[index] ?? 0), at: seconds, age: 0 }
-    const last = laterOf(joint ?? this.#sessions.read(name), own) ?? first
+    const last = laterOf(joint ?? this.#sessions.read(name), ofChannel) ?? first
     const reported = each((index) => given[index] ?? last.to[index])
     const isBelow = ({ to }: { to: Totals }) => reported[0] < to[0] || reported[1] < to[1]
     const isStart = event === 'started'
-    const isBehind = own !== undefined && own.start < last.start
-    // This channel still reports the totals from before the restart.
-    if (
-      isBehind &&
-      !isStart &&
-      !isBelow(own) &&
-      seconds - last.at <= OVERTAKEN_SECONDS &&
-      last.at !== STOPPED
-    )
-      return NOTHING
+    // The channel is behind if another channel has reported a restart since. It may then still report the totals from before that.
+    const isBehind = ofChannel !== undefined && ofChannel.start < last.start
+    const isJustRestarted = last.at !== STOPPED && seconds - last.at <= OVERTAKEN_SECONDS
+    if (isBehind && isJustRestarted && !isStart && !isBelow(ofChannel)) return NOTHING
     // Lower totals mean a restart, unless a later report has merely overtaken this one. Counting then begins again from them.
     const hasRestartedHere =
-      own !== undefined && !isBehind && isBelow(own) && (isStart || own.age > OVERTAKEN_SECONDS)
+      ofChannel !== undefined &&
+      !isBehind &&
+      isBelow(ofChannel) &&
+      (isStart || ofChannel.age > OVERTAKEN_SECONDS)
     const hasEnded = last.age > OVERTAKEN_SECONDS || (isStart && last.at === STOPPED)
     const isRestart = hasRestartedHere || (hasEnded && isBelow(last))
     const start = last.start + (isRestart ? 1 : 0)
@@ -203,11 +200,11 @@ function isTakenBack([first, second]: Totals): boolean {
 
 type Reported = ReturnType<Sessions['read']>
 
-/** The later of a session's totals and its channel's (`own`). The channel is ahead if the client has reported with another key since. */
-function laterOf(session: Reported, own: Reported): Reported {
-  if (session === undefined || own === undefined) return session ?? own
-  if (session.start !== own.start) return session.start > own.start ? session : own
-  return { ...session, to: each((index) => Math.max(session.to[index], own.to[index])) }
+/** The later of a session's totals and its channel's. The channel is ahead if the client has reported with another key since. */
+function laterOf(session: Reported, ofChannel: Reported): Reported {
+  if (session === undefined || ofChannel === undefined) return session ?? ofChannel
+  if (session.start !== ofChannel.start) return session.start > ofChannel.start ? session : ofChannel
+  return { ...session, to: each((index) => Math.max(session.to[index], ofChannel.to[index])) }
 }
 
 class Credits extends Table {

@@ -109,6 +109,7 @@ export class TrackerCore {
 
   #storePeer(peer: Endpoint, asked: AnnounceRequest): Promise<unknown> {
     const { infoHash } = asked
+    // One and a half intervals, in milliseconds.
     const lifetimeMs = Math.max(1_500 * this.rules.settings.interval, MIN_LIFETIME_MS)
     return this.store(peer, asked, lifetimeMs, (what) =>
       peer.port > 0 ? this.swarms.announce(infoHash, peer, what) : this.swarms.catchUp()
@@ -130,32 +131,16 @@ export class TrackerCore {
     lifetimeMs: number,
     write: (what: Announcement) => Promise<unknown>
   ): Promise<unknown> {
-    const { infoHash, peerId, passkey, event, isSeed: seed, rttMs } = asked
+    const { infoHash, peerId, passkey, event, isSeed: seed, rttMs, isLibtorrent } = asked
     const isKeyed = this.check(passkey, infoHash)
     const client = event !== undefined && peerId ? Buffer.from(peerId).toString('latin1') : undefined
-    const written = write({
-      event,
-      seed,
-      client,
-      rttMs,
-      peerId,
-      lifetimeMs,
-      ...(isKeyed && { key: passkey })
-    })
-    if (!isKeyed || peerId === undefined) return written
-    this.#keys.set(holderOf(ip), passkey as string)
+    const key = isKeyed ? passkey : undefined
+    const written = write({ event, seed, client, rttMs, peerId, lifetimeMs, ...(isKeyed && { key }) })
+    if (key === undefined || peerId === undefined) return written
+    this.#keys.set(holderOf(ip), key)
     const bytes = [plausible(asked.uploaded), plausible(asked.downloaded)] as const
-    const report = {
-      key: passkey as string,
-      infoHash,
-      peerId,
-      bytes,
-      event,
-      seed,
-      lifetimeMs,
-      isLibtorrent: asked.isLibtorrent,
-      channel: `${holderOf(ip)} ${port}`
-    }
+    const channel = `${holderOf(ip)} ${port}`
+    const report = { key, infoHash, peerId, bytes, event, seed, lifetimeMs, isLibtorrent, channel }
     const reported = this.#options.traffic?.report(report)
     // Within `Ledger.commit`, both promises are the one of the ledger's round, whose failure the caller handles.
     return reported === undefined || reported === written ? written : Promise.all([written, reported])
@@ -226,19 +211,13 @@ export class TrackerCore {
   /** Counts the error. @returns the reason for the client, without details of the network */
   reasonOf(error: unknown): string {
     const code = error instanceof BittorrentError ? error.code : undefined
-    this.counts.add(
-      code === 'TRACKER_REFUSED'
-        ? 'trackerRefused'
-        : code === 'SWARM_BUSY'
-          ? 'trackerBusy'
-          : 'trackerFailures'
-    )
-    if (!(error instanceof BittorrentError)) {
-      this.counts.fault(error)
-      return 'internal error'
+    if (code === 'TRACKER_REFUSED') {
+      this.counts.add('trackerRefused')
+      return (error as BittorrentError).message
     }
-    if (error.code === 'TRACKER_REFUSED') return error.message
-    return REASONS[error.code as keyof typeof REASONS] ?? 'internal error'
+    this.counts.add(code === 'SWARM_BUSY' ? 'trackerBusy' : 'trackerFailures')
+    if (code === undefined) this.counts.fault(error)
+    return REASONS[code as keyof typeof REASONS] ?? 'internal error'
   }
 }
 

@@ -69,10 +69,10 @@ export async function startTracker(options: TrackerOptions): Promise<Tracker> {
   }
   try {
     for (const endpoint of endpoints) {
-      const isTaken = endpoints.some(
+      const hasIpv4Listener = endpoints.some(
         ({ ip, port }) => familyOf(ip) === 4 && port === endpoint.port && port !== 0
       )
-      const isDualStack = endpoint.ip === '::' && !isTaken
+      const isDualStack = endpoint.ip === '::' && !hasIpv4Listener
       const server = httpTracker(core, { proxies: trustedProxies, web, fullScrape })
       opened.push(await listenBoth(server, tracker, endpoint, isDualStack))
     }
@@ -98,7 +98,7 @@ export async function startTracker(options: TrackerOptions): Promise<Tracker> {
 /** One address with both trackers. */
 interface Listening {
   readonly at: Endpoint
-  stop(): Promise<void>
+  stop(): Promise<unknown>
 }
 
 /**
@@ -116,17 +116,13 @@ async function listenBoth(
     const at = { ip, port: await listenHttp(server, { ip, port }, isDualStack) }
     try {
       const socket = await listenTracker(tracker, at, isDualStack)
-      return { at, stop: () => stopBoth(server, socket) }
+      return { at, stop: () => Promise.all([closeHttp(server), socket.close()]) }
     } catch (error) {
       await new Promise((resolve) => server.close(resolve))
       const isTaken = error instanceof BittorrentError && error.code === 'PORT_IN_USE'
       if (port !== 0 || !isTaken || tries === PORT_TRIES) throw error
     }
   }
-}
-
-async function stopBoth(server: Server, socket: UdpSocket): Promise<void> {
-  await Promise.all([closeHttp(server), socket.close()])
 }
 
 const PORT_TRIES = 5

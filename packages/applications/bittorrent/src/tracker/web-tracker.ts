@@ -41,6 +41,7 @@ interface Connection {
 /** A message between gateways has the time, the place of its receiver, and the text for it. Without a text it asks for a probe. */
 const TIME_BYTES = 6
 const PLACE_BYTES = 40
+const PROBE = ''
 
 const IN_USE = 'peer_id is in use by another connection'
 
@@ -209,7 +210,7 @@ export class WebTracker {
   async #claim(infoHash: Buffer, peerId: Buffer): Promise<void> {
     const holder = this.#places.get(placeOf(infoHash, peerId))
     if (holder !== undefined && (await this.#probe(holder))) throw refused(IN_USE)
-    await this.#forward(infoHash, peerId, '')
+    await this.#forward(infoHash, peerId, PROBE)
     // If the holder is alive, its gateway announces it again. If it is dead, it leaves. A gateway that has crashed does neither.
     const before = this.#table.announcedElsewhere(infoHash, peerId)
     for (let polls = 0; before !== undefined && polls < 2 * WEB.probePolls; polls++) {
@@ -226,12 +227,8 @@ export class WebTracker {
       connection.isAlive = false
       connection.socket.ping()
       // Time is counted in polls, so that a pause of this process is not mistaken for the client's silence.
-      for (
-        let polls = 0;
-        polls < WEB.probePolls && !connection.isAlive && this.#connections.has(connection);
-        polls++
-      )
-        await setTimeout(WEB.pollMs)
+      const isSilent = () => !connection.isAlive && this.#connections.has(connection)
+      for (let polls = 0; polls < WEB.probePolls && isSilent(); polls++) await setTimeout(WEB.pollMs)
       connection.probe = undefined
       if (connection.isAlive && this.#connections.has(connection)) return true
       connection.socket.terminate()

@@ -38,15 +38,17 @@ export class Archive {
         const written = this.#writePiece(id, writes.length, value, lifetime)
         // The error of the write is thrown later, when the write is awaited.
         written.catch(() => {})
-        await writes[writes.push(written) - CONCURRENCY]
+        writes.push(written)
+        // Waiting for an earlier write keeps at most CONCURRENCY pieces in memory.
+        await writes[writes.length - CONCURRENCY]
       }
       return {
         upload: `${id}.${size}.${Math.max(0, ...(await Promise.all(writes)))}`,
         hash: hash.digest('hex')
       }
     } catch (error) {
-      const others = await Promise.all(writes.map((written) => written.catch(() => 0)))
-      await this.discard(`${id}.${size}.${Math.max(0, ...others)}`)
+      const alternatives = await Promise.all(writes.map((written) => written.catch(() => 0)))
+      await this.discard(`${id}.${size}.${Math.max(0, ...alternatives)}`)
       throw error
     }
   }

@@ -6,7 +6,7 @@ import { type Application, helpOf, listen, type Values } from './serving.ts'
 
 const TEXT = { type: 'string' } as const
 const TEXTS = { type: 'string' as const, multiple: true as const, default: [] as string[] }
-const USUAL = {
+const COMMON = {
   listen: TEXT,
   data: TEXT,
   copies: TEXT,
@@ -48,8 +48,8 @@ export async function runAlone(application: Application): Promise<void> {
 function readOptions(application: Application) {
   const { options } = application
   try {
-    const { listen, ...others } = parseArgs({ options: { ...options, ...USUAL } }).values as Values<
-      typeof USUAL
+    const { listen, ...others } = parseArgs({ options: { ...options, ...COMMON } }).values as Values<
+      typeof COMMON
     >
     if (listen === undefined) throw new Error('--listen is missing')
     return { ...others, listen }

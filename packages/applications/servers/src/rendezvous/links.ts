@@ -30,7 +30,7 @@ const [HELLO, WELCOME, THANKS, DATA] = [0, 1, 2, 3]
 /** The frame counter, which is part of the nonce. All ends share it, because an end that returns to a relay uses the same id and key again. */
 let counter = 0
 
-/** The socket that all links of this machine share. */
+/** The socket that all links of this machine share. It hands each frame to the end whose id is the receiver's. */
 export class Links {
   readonly ends = new Map<string, Link>()
   /** Gets the frames that are for no end at this machine. */
@@ -73,6 +73,7 @@ export class Link {
   readonly #links: Links
   readonly #key: Uint8Array
   readonly #receive: (body: Buffer) => void
+  /** The other ends that this one reaches, by id. `count` is the frame counter of an end's last greeting. */
   readonly #paths = new Map<string, Address & { readonly until: number; readonly count: number }>()
   /** The registration is a link to the relay under the id of this end. */
   #relay: { readonly offer: Offer; readonly registration: Link } | undefined
@@ -107,6 +108,7 @@ export class Link {
     for (const [id, { until }] of this.#paths) if (until < performance.now()) this.#paths.delete(id)
   }
 
+  /** Begins a handshake with the end that made the offer: on the path to it, or without one at each offered address and at the relay. */
   greet({ id, addresses, port }: Offer): void {
     const path = this.reached > 0 ? this.#paths.get(id) : undefined
     const offered = addresses
@@ -161,13 +163,8 @@ export class Link {
     const [id, count] = [frame.toString('hex', ID, 2 * ID), frame.readUIntBE(2 * ID, ID)]
     // A replayed greeting must not redirect a path to another address.
     if (count <= (this.#paths.get(id)?.count ?? 0)) return
-    if (text[0] !== HELLO)
-      this.#paths.set(id, {
-        address: from.address,
-        port: from.port,
-        until: performance.now() + ALIVE_MS,
-        count
-      })
+    const { address, port } = from
+    if (text[0] !== HELLO) this.#paths.set(id, { address, port, until: performance.now() + ALIVE_MS, count })
     if (text[0] !== THANKS) this.#send(text[0] === HELLO ? WELCOME : THANKS, id, from)
   }
 

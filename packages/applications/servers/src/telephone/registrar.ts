@@ -7,7 +7,7 @@ import { type Header, type ServerTransaction, SipError } from './transactions.ts
 import { NAME, type Users } from './users.ts'
 
 /** The default lifetime of a registration, in seconds. */
-const USUAL_LEASE = 3_600
+const DEFAULT_LEASE = 3_600
 const MAX_ADDRESS = 300
 
 /** @param node the id of this node @returns the headers of the response @throws SipError */
@@ -29,19 +29,21 @@ export async function register(
   for (const value of values) {
     const uri = uriOf(value)
     const parameters = parametersOf(value)
+    // `Contact: *` with `Expires: 0` removes all of the user's phones.
     if (value === '*' && /^0+$/.test(lease) && values.length === 1) {
       for (const [key, contact] of Object.entries(user?.contacts ?? {}))
         contacts[key] = { ...contact, ...by, until: 0 }
       break
     }
     if (!readUri(uri)?.host || uri.length > MAX_ADDRESS) throw new SipError(400, 'Bad Contact')
-    const seconds = /^\d+$/.exec(parameters.get('expires') ?? lease)?.[0] ?? USUAL_LEASE
+    const seconds = /^\d+$/.exec(parameters.get('expires') ?? lease)?.[0] ?? DEFAULT_LEASE
     const instance = /^<urn:.{1,100}>$/.exec(parameters.get('+sip.instance') ?? '')?.[0]
     contacts[instance ?? uri] = {
       uri,
       ...(needsFlow(uri, asked) ? { flow: flows.to(from) } : {}),
       ...by,
       preference: Number(parameters.get('q') ?? 1) || 0,
+      // In a change, `until` is a lifetime. The object adds its own clock.
       until: Math.min(Number(seconds), LONGEST_LEASE) * 1_000
     }
   }

@@ -6,6 +6,7 @@ import type { Server } from 'node:http'
 import { type AddressInfo, connect, isIP, isIPv6, type Socket } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { connect as connectTls, Server as TlsServer } from 'node:tls'
+import { unmapped } from '../common/forwarded.ts'
 import { reachable } from '../common/front-end.ts'
 import { type Message, type Protocol, readMessage } from './message.ts'
 
@@ -108,7 +109,7 @@ export class Sockets {
         if (isServers(first)) {
           this.#open.delete(socket.setTimeout(0))
           giveBack!.call(this.#server, socket)
-        } else this.#read(socket, { protocol, address: plain(remoteAddress), port: remotePort })
+        } else this.#read(socket, { protocol, address: unmapped(remoteAddress), port: remotePort })
         // A TLS handshake takes the bytes out of the paused socket by itself.
         if (first[0] !== TLS_HANDSHAKE) socket.resume()
       })
@@ -127,7 +128,7 @@ export class Sockets {
     this.#datagrams.on('message', (bytes, { address, port }) => {
       // Phones send empty lines or four zeros to keep a NAT mapping alive.
       if (bytes.length <= 4) return
-      const from = { protocol: 'UDP', address: plain(address), port } as const
+      const from = { protocol: 'UDP', address: unmapped(address), port } as const
       try {
         this.#receive(readMessage(bytes, true)!.message, from)
       } catch {
@@ -222,9 +223,4 @@ export function partyOf(name: string): Party | undefined {
 
 function inUri(address: string): string {
   return isIPv6(address) ? `[${address}]` : address
-}
-
-/** A server for both families sees IPv4 addresses as `::ffff:10.0.0.1`. */
-function plain(address: string): string {
-  return address.replace(/^::ffff:(?=\d+\.)/, '')
 }

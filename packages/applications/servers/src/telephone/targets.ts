@@ -13,9 +13,9 @@ import type { Users } from './users.ts'
 export interface Target {
   readonly uri: string
   readonly party: Party
-  /** The node through which the phone is reached. */
+  /** The flow at another node, if the phone has registered there. */
   readonly route?: string
-  /** The phone is reached through this node. */
+  /** The phone is reached over a flow at this node. */
   readonly isFlow?: boolean
 }
 
@@ -42,6 +42,7 @@ export class Targets {
     // Of two routes, the first faces the sender and the second the receiver (RFC 5658).
     const last = own.at(-1)
     const end = last && endOf(last)
+    // A flow leads on to its phone, unless the request has just come from that phone. With two signed routes, the last is always the receiver's.
     const isOutward = end !== undefined && (signed.length > 1 || nameOf(end) !== nameOf(from))
     if (isOutward && (signed.includes(last!) || (await this.#isRegistered(last!, request))))
       return [[{ uri: request.uri, party: end, isFlow: true }]]
@@ -55,8 +56,9 @@ export class Targets {
       throw new SipError(403, 'Forbidden')
     const party = await partyAt(next)
     if (party === undefined) throw new SipError(480, 'Temporarily Unavailable')
-    const isByName = route === undefined && this.#flows.isOwn({ ...uri, host: party.address })
-    return isByName ? this.#phonesOf(uri.user, request) : [[{ uri: request.uri, party }]]
+    // The request's host name may resolve to this proxy.
+    const isForUs = route === undefined && this.#flows.isOwn({ ...uri, host: party.address })
+    return isForUs ? this.#phonesOf(uri.user, request) : [[{ uri: request.uri, party }]]
   }
 
   async #phonesOf(name: string, request: Message): Promise<Target[][]> {

@@ -47,7 +47,7 @@ export class Transactions {
   readonly #handle: (asked: ServerTransaction) => void
   /** Server transactions, by transaction key and method. */
   readonly #serverTransactions = new Map<string, ServerTransaction & { last?: Message }>()
-  /** By the method and the branch in our `Via`: a CANCEL has the same branch. */
+  /** The receivers of responses to what we have sent, by the method and the branch in our `Via`: a CANCEL has its INVITE's branch. */
   readonly #sent = new Map<string, (response: Message) => void>()
   readonly #tag = randomBytes(6).toString('hex')
 
@@ -80,14 +80,16 @@ export class Transactions {
     const again = this.#serverTransactions.get(key(request.method))
     if (again !== undefined) return again.last && again.respond(again.last)
 
-    // Some phones use a different branch in the ACK of an error response.
-    const invited =
-      this.#serverTransactions.get(key('INVITE')) ?? this.#serverTransactions.get(key('refused', ''))
+    // A refused INVITE is also kept under a key without a branch, because some phones use another branch in their ACK. The ACK removes that
+    // entry, which ends the retransmissions of the refusal.
+    const refusedKey = key('refused', '')
+    const invited = this.#serverTransactions.get(key('INVITE')) ?? this.#serverTransactions.get(refusedKey)
     const isRefused = (invited?.last?.status ?? 0) >= 300
-    if (request.method === 'ACK' && isRefused) return void this.#serverTransactions.delete(key('refused', ''))
+    if (request.method === 'ACK' && isRefused) return void this.#serverTransactions.delete(refusedKey)
 
     const isSymmetric = parameters.has('rport')
     const listening = { ...from, port: portOf({ ...from, port: sender.port }) }
+    // A response returns to where the request came from if the sender asks for that, or its connection is open. Otherwise it goes to the Via's port.
     const back = () =>
       (from.protocol === 'UDP' ? isSymmetric : this.sockets.isOpen(from)) ? from : listening
     const seen = `;received=${from.address}${isSymmetric ? `;rport=${from.port}` : ''}`
@@ -97,15 +99,15 @@ export class Transactions {
       from,
       isSymmetric,
       respond: (response) => {
-        const isFirst = (asked.last?.status ?? 0) < 200
+        const isFirstFinal = response.status! >= 200 && (asked.last?.status ?? 0) < 200
         asked.last = response
         this.#send(response, back())
-        if (!isFirst || response.status! < 200) return
+        if (!isFirstFinal) return
         forget(this.#serverTransactions, key(request.method))
         if (request.method !== 'INVITE' || response.status! < 300) return
-        this.#serverTransactions.set(key('refused', ''), asked)
-        forget(this.#serverTransactions, key('refused', ''))
-        const isOver = () => !this.#serverTransactions.has(key('refused', ''))
+        this.#serverTransactions.set(refusedKey, asked)
+        forget(this.#serverTransactions, refusedKey)
+        const isOver = () => !this.#serverTransactions.has(refusedKey)
         if (from.protocol === 'UDP') repeat(() => this.#send(response, back()), isOver)
       }
     }
@@ -139,17 +141,18 @@ export class Transactions {
     let reasons: readonly string[] = []
 
     const wait = (ms: number) => {
-      clearTimeout(patience)
-      patience = setTimeout(giveUp, ms)
+      clearTimeout(timeout)
+      timeout = setTimeout(giveUp, ms)
     }
     const take = (response: Message) => {
       if (phase === 'over') return
       const wasAsking = phase === 'asking'
       phase = response.status! >= 200 ? 'over' : 'ringing'
       if (phase === 'over') {
-        clearTimeout(patience)
+        clearTimeout(timeout)
         forget(this.#sent, key)
       } else if (isInvite && !isCancelled) wait(RINGING_MS)
+      // The caller cancelled before the first provisional response, so the CANCEL has had to wait.
       else if (isInvite && wasAsking) sendCancel()
       answered(response)
     }
@@ -177,7 +180,7 @@ export class Transactions {
       cancel([])
       fail(408, 'Request Timeout')
     }
-    let patience = setTimeout(giveUp, TIMEOUT_MS)
+    let timeout = setTimeout(giveUp, TIMEOUT_MS)
     this.#sent.set(key, (response) => {
       const status = response.status!
       const wasOver = phase === 'over'

@@ -72,17 +72,17 @@ export class Users {
     const user = await this.#readFor(isRegister ? 'write' : 'read', name)
     if (!user?.digest) return user
     const proofs = request.all(isRegister ? 'Authorization' : 'Proxy-Authorization').map(fieldsOf)
-    const right = proofs.filter(({ realm, username = '', nonce, uri, qop, nc, cnonce, response = '' }) => {
+    const correct = proofs.filter(({ realm, username = '', nonce, uri, qop, nc, cnonce, response = '' }) => {
       // Phones that follow RFC 2543 send no qop.
       const parts = [user.digest, nonce, ...(qop ? [nc, cnonce, qop] : []), md5(`${request.method}:${uri}`)]
       return (
         realm === REALM && username.split('@')[0] === name && response.toLowerCase() === md5(parts.join(':'))
       )
     })
-    if (right.some((proof) => this.#use(proof))) return user
+    if (correct.some((proof) => this.#use(proof))) return user
     const nonce = `${Date.now()}-${randomBytes(8).toString('hex')}`
     // Without `stale`, a phone whose nonce is old or from another machine would take its password for wrong, and give up.
-    const stale = right.length > 0 ? ', stale=true' : ''
+    const stale = correct.length > 0 ? ', stale=true' : ''
     const challenge = `Digest realm="${REALM}", nonce="${nonce}.${this.#sign(nonce)}", qop="auth", algorithm=MD5${stale}`
     throw isRegister
       ? new SipError(401, 'Unauthorized', ['WWW-Authenticate', challenge])

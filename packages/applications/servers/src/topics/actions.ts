@@ -31,10 +31,11 @@ export function actionsOf(text: string): object[] {
 
 function readShortForm(text: string): Action[] {
   const actions: Action[] = []
-  for (let [rest, at] = [text, 0]; rest.trim() !== ''; ) {
-    if (at === 0) actions.push({})
+  for (let [rest, position] = [text, 0]; rest.trim() !== ''; ) {
+    if (position === 0) actions.push({})
     const action = actions.at(-1)!
-    const unnamed = ['action', 'label', NEEDED.get(`${action.action}`.toLowerCase())][at]
+    // The first three fields of an action may omit their names.
+    const unnamed = ['action', 'label', NEEDED.get(`${action.action}`.toLowerCase())][position]
     const [start, key = unnamed] = KEY.exec(rest)!
     const [all, quote, quoted, plain = '', end] = VALUE.exec(rest.slice(start.length)) ?? []
     if (all === undefined) throw new Error('a quote is not closed, or text follows it')
@@ -42,7 +43,7 @@ function readShortForm(text: string): Action[] {
     if (key === undefined) throw new Error(`${value} has no name`)
     assign(action, key, value)
     rest = rest.slice(start.length + all.length)
-    at = end === ';' ? 0 : at + 1
+    position = end === ';' ? 0 : position + 1
   }
   return actions
 }

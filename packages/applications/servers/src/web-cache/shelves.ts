@@ -52,6 +52,7 @@ export class Shelves {
 
   /** The variant of a page that suits the request. @param known a copy whose body need not be read if it is the same */
   async read(address: string, request: Fields, known?: Copy): Promise<Copy | undefined> {
+    // The head under the address says which request fields select a variant, and under which edition the other variants are.
     let stored = await this.#head(address, address)
     const variant = stored && new Policy(stored.head).variantOf(request)
     if (stored !== undefined && stored.variant !== variant)
@@ -67,15 +68,8 @@ export class Shelves {
     const digest = this.#shelved.get(body) ?? hash('sha256', body)
     const first = variant === '' ? undefined : await this.#head(address, address)
     const edition = first?.edition ?? randomUUID()
-    const stored: Stored = {
-      address,
-      edition,
-      head: policy.head,
-      variant,
-      purges,
-      digest,
-      length: body.length
-    }
+    const { head } = policy
+    const stored: Stored = { address, edition, head, variant, purges, digest, length: body.length }
     const text = JSON.stringify(stored)
     if (Buffer.byteLength(text) > HEAD_BYTES) return
     // One piece at a time, so that a large page does not delay the lookups of others.
@@ -94,6 +88,7 @@ export class Shelves {
     if ((await this.#head(address, address)) !== undefined) await this.#node.delete(this.#headKey(address))
   }
 
+  /** @param name decides the slot: the address, or the edition and the variant. The slot may hold another page, which counts as none */
   async #head(address: string, name: string): Promise<Stored | undefined> {
     const { value } = await this.#node.get(this.#headKey(name))
     const stored = typeof value === 'string' ? (JSON.parse(value) as Stored) : undefined

@@ -89,7 +89,7 @@ export class WebCache {
   /** Serves a request that has no usable copy in memory. It waits up to twice for another client's fetch of the page, and otherwise fetches. */
   async #miss(client: ServerResponse): Promise<void> {
     const { url: path = '', method, headers } = client.req
-    const own = withProtocol(client.req)
+    const fields = withProtocol(client.req)
     const request = this.#site.fieldsOf(client.req)
     const hasConditions =
       method === 'HEAD' ||
@@ -102,11 +102,11 @@ export class WebCache {
       return fail(client, 504, 'the page is not in the cache')
     const until = performance.now() + FETCH_MS
     for (let waits = 0; ; waits++) {
-      const known = this.#pages.remembered(path, own)
+      const known = this.#pages.remembered(path, fields)
       if (waits > 0 && this.#serves(known, client)) return
       if (this.#needsOwnRequest(path, known)) return this.#fetch(fetch(known))
       const other = this.#fetching.get(path)
-      if (other === undefined) return this.#inTurn(path, own, (copy) => this.#serves(copy, client), fetch)
+      if (other === undefined) return this.#inTurn(path, fields, (copy) => this.#serves(copy, client), fetch)
       // The first wait may have been for another variant.
       if (waits === 2 || performance.now() >= until) return this.#fetch(fetch(known))
       await within(until - performance.now(), other)
@@ -197,6 +197,7 @@ export class WebCache {
     }
     const isWhole =
       !isVerbatim || (client?.req.method === 'GET' && head.status !== 206 && head.status !== 304)
+    // A range, a 304 or the response to a HEAD is judged as the whole page would be.
     const mayKeep =
       lengthOf(answer) <= LARGEST &&
       (isWhole ? policy : new Policy({ ...head, status: 200 })).isStorable(request)

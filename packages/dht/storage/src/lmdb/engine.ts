@@ -110,10 +110,6 @@ export async function openLmdbEngine(
 
   let hasFreeList = (own.getStats() as unknown as Stats).free.treeDepth > 0
 
-  async function commit(changes: readonly Change[]): Promise<void> {
-    await provided(changes, () => putAll(changes))
-  }
-
   // Reserves disk space for the changes, and then commits what `put` writes.
   async function provided(changes: readonly Change[], put: () => void): Promise<void> {
     const refusal = await room.provide(changes, extent)
@@ -236,7 +232,7 @@ export async function openLmdbEngine(
     usedBytes: () => extent().usedPages * pageBytes,
     get: (space, key) => reading(file, () => copyOf(trees[space].getBinaryFast(key))),
     has: (space, key) => reading(file, () => trees[space].doesExist(key)),
-    commit,
+    commit: (changes) => provided(changes, () => putAll(changes)),
     reserve: (demand) => room.reserve(demand, extent),
     commitReserved,
     room: () => room.left(extent),

@@ -65,6 +65,10 @@ function reservePages({ usedPages }: DatabaseSize): number {
   return Math.min(MAX_SPARE_PAGES, Math.max(SPARE_PAGES, usedPages >> 1))
 }
 
+function grown(size: DatabaseSize, pages: number): DatabaseSize {
+  return { ...size, lastPage: size.lastPage + pages, usedPages: size.usedPages + pages }
+}
+
 /** When the tail is extended, it gets more pages than are needed: an eighth of the file, within these bounds. */
 const MIN_GROWTH_PAGES = 256
 const MAX_GROWTH_PAGES = 4096
@@ -106,29 +110,22 @@ export class SpaceReserve {
   async provide(changes: readonly Change[], measure: () => DatabaseSize): Promise<StorageError | undefined> {
     this.#measured = undefined
     const demand = addWriteSize(emptyWriteSize(this.#pageBytes), changes)
+    // If the tail suffices even by the estimate, the database need not be measured.
     if (this.#estimated !== undefined && !this.#isCapped) {
-      const max = maxPages(demand, this.#estimated).all
-      this.#estimated = {
-        ...this.#estimated,
-        lastPage: this.#estimated.lastPage + max,
-        usedPages: this.#estimated.usedPages + max
-      }
+      this.#estimated = grown(this.#estimated, maxPages(demand, this.#estimated).all)
       if (this.#pages >= this.#estimated.lastPage + 1 + reservePages(this.#estimated)) return undefined
     }
     const extent = measure()
     const { own, all } = maxPages(demand, extent)
-    this.#estimated = { ...extent, lastPage: extent.lastPage + all, usedPages: extent.usedPages + all }
+    this.#estimated = grown(extent, all)
     const [needed, reserve] = [extent.lastPage + 1 + all, reservePages(extent)]
     if (this.#pages >= needed + reserve && !this.#isCapped) return undefined
     const cause = await this.#extend(needed + reserve, extent)
     if (cause === undefined || this.#pages >= needed + reserve) return undefined
-    const refusal = new StorageError(
-      'DISK_FULL',
-      `no room to write ${this.#file}: ${cause.message}`,
-      {},
-      cause
-    )
+    const message = `no room to write ${this.#file}: ${cause.message}`
+    const refusal = new StorageError('DISK_FULL', message, {}, cause)
     const left = this.#pages - extent.usedPages - all
+    // A small commit, which the free pages can hold, may use a part of the reserve.
     const isSmall = own <= Math.min(SPARE_PAGES / 2, extent.lastPage + 1 - extent.usedPages)
     const isUpkeep = changes.every(({ value, usesReserve }) => value === null || usesReserve)
     // Upkeep (removals, and changes marked `usesReserve`) is always tried, because the estimate for many neighbouring keys is far too high.
@@ -152,7 +149,7 @@ export class SpaceReserve {
   }
 
   /**
-   * Reserves space for changes that will be written later, in several commits. Resolves to whether there is enough. The spare pages are not
+   * Reserves space for changes that will be written later, in several commits. Resolves to whether there is enough. The reserve is not
    * used for that, because the caller can still refuse these changes.
    */
   async reserve(demand: WriteSize, measure: () => DatabaseSize): Promise<boolean> {

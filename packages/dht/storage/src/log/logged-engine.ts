@@ -197,7 +197,7 @@ class LoggedEngine implements Engine {
   // The note of the last applied frame (recovery.ts) goes with the last batch, so the database records the checkpoint only when all of it is written.
   async #writeToDatabase(generation: Generation, note: ReturnType<typeof logNote>): Promise<void> {
     let last: Change[] = []
-    for (const batch of commitBatches(generation)) {
+    for (const batch of commitBatches(generation.ordered())) {
       if (last.length > 0) await this.#base.commitReserved(last)
       last = batch
     }
@@ -264,7 +264,8 @@ class LoggedEngine implements Engine {
     // The compacted file may have been renamed just before the failure; see `compact`.
     syncFolder(dirname(this.#file))
     // Not `commitReserved`: the checkpoint that failed may have used a part of the reserved space.
-    for (const batch of commitBatches(this.#pending.copy().newer)) await this.#base.commit(batch)
+    const all = this.#pending.copy().newer.ordered()
+    for (const batch of commitBatches(all)) await this.#base.commit(batch)
     await this.#endLog()
     this.#pending.clear()
     this.#broken = undefined

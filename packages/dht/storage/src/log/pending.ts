@@ -105,7 +105,7 @@ export class PendingChanges {
     this.#newer = new Generation(this.#pageBytes)
   }
 
-  /** A snapshot of the changes, which later ones do not affect. */
+  /** A snapshot of the changes, which later ones do not affect. It has them all in its newer generation. */
   copy(): PendingChanges {
     const copied = new PendingChanges(this.#pageBytes)
     // The database may have a new key of the older generation by now, so its removal must not cancel it.
@@ -187,12 +187,9 @@ function merge(
   let [entryAt, changeAt] = [0, 0]
   while (found.length < entries && left > 0 && (entryAt < stored.length || changeAt < changes.length)) {
     const [entry, change] = [stored[entryAt], changes[changeAt]]
-    const order =
-      entry === undefined
-        ? 1
-        : change === undefined
-          ? -1
-          : direction * Buffer.compare(entry.key, borrowBytes(change.key))
+    // Negative if the stored entry comes first, and 0 if the change replaces it.
+    let order = entry === undefined ? 1 : -1
+    if (entry && change) order = direction * Buffer.compare(entry.key, borrowBytes(change.key))
     if (order <= 0) entryAt++
     if (order >= 0) changeAt++
     const next = order < 0 ? entry : entryOf(change!)

@@ -93,16 +93,16 @@ async function replay(base: LmdbEngine, file: string, salt: Uint8Array, applied:
   if (last === applied) return last
   // The crash may have torn one more frame, so that frame's number is skipped.
   last++
-  for (const piece of commitBatches(pending)) await base.commit(piece)
+  for (const piece of commitBatches(pending.ordered())) await base.commit(piece)
   await base.notes.set(...logNote(salt, last))
   return last
 }
 
 /** The changes in batches, each for one commit to the database. */
-export function* commitBatches(generation: Generation): Generator<Change[]> {
+export function* commitBatches(changes: Iterable<Change>): Generator<Change[]> {
   let piece: Change[] = []
   let bytes = 0
-  for (const change of generation.ordered()) {
+  for (const change of changes) {
     piece.push(change)
     bytes += change.key.length + (change.value?.length ?? 0)
     if (piece.length < CHECKPOINT_CHANGES && bytes < CHECKPOINT_BYTES) continue
