@@ -56,10 +56,7 @@ export function drawCalls(rows: readonly Row[]): string {
       element('title', {}, [TITLE]),
       // Its own background keeps the text readable on a dark page.
       element('rect', { width: WIDTH, height, rx: 6, fill: COLOURS.background }),
-      text(MARGIN, 30, TITLE, {
-        'font-size': 16,
-        'font-weight': 'bold'
-      }),
+      text(MARGIN, 30, TITLE, { 'font-size': 16, 'font-weight': 'bold' }),
       ...drawn
     ])
   )}\n`

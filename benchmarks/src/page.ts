@@ -1,5 +1,5 @@
-// Regenerates the measured sections of the manual's pages on performance, their chart and the README's first table of speed, from benchmarks/results. A section whose heading
-// belongs to no suite is hand-written, and is left unchanged.
+// Regenerates the measured sections of the manual's pages on performance, their chart and the README's first table of speed, from
+// benchmarks/results. A section whose heading belongs to no suite is hand-written, and is left unchanged.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'

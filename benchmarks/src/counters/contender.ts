@@ -34,7 +34,7 @@ export interface Layout {
 /** Nodes listen for each other here. Outgoing sockets are not bound to this address, so a free port stays free. */
 export const PEER_HOST = '127.0.0.2'
 
-/** The port of PEER_HOST at which the other nodes reach this one. */
+/** The port of PEER_HOST at which the other nodes reach this one: its own, or that of a new proxy which adds the round trip. */
 export async function portForPeers(port: number, { rttMs }: Layout): Promise<number> {
   if (rttMs === 0) return port
   const [weather, prng] = [{ ...FAIR, delayMs: rttMs / 2 }, createPrng('delays')]

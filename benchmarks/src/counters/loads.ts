@@ -5,7 +5,7 @@ export interface Load {
   readonly counters: number
   /** Each keeps one request in flight. */
   readonly clients: number
-  /** Default: a counter. */
+  /** Default: the first class that the contender has deployed. */
   readonly className?: ClassName
   /** The requests come from `halley-dht/client` over WebSockets, and not from wrk. */
   readonly isSocket?: true

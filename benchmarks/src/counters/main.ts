@@ -1,5 +1,7 @@
 // The program behind the suites `counters` and `setups`. It runs all contenders in a network namespace with loopback only, and prints its
 // results as JSON. Its arguments are `--short`, `--setups`, and the names of cases. With names it measures only those.
+//
+// Two tables come of it: `costs` has an entry for each case (loads.ts), and `rows` has each system's rates under the loads of COLUMNS.
 import { execFileSync } from 'node:child_process'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -45,6 +47,7 @@ async function compare(layout: Layout, folder: string): Promise<{ rows: Row[]; c
   if (!isFull && cases.length === 0) return { rows: [], costs: [] }
   const systems = await startSystems(layout, folder, cases)
   const trials: Trial[] = []
+  // A load that both tables need is measured once. The cases ask first, so such a trial has `isCase`.
   const trial = (system: Row['system'], load: Load, isCase = false): Trial => {
     const contender = systems.get(system) as Contender
     const known = trials.find((one) => one.contender === contender && one.load === load)
@@ -57,6 +60,7 @@ async function compare(layout: Layout, folder: string): Promise<{ rows: Row[]; c
     theirs: one.peer && trial(peer, one.peer, true)
   }))
   const lines = [...(isFull ? systems : [])].map(([system, contender]) => {
+    // The suite `counters` has these rates already.
     const isInCounters = isSetups && layout === NEAR && system !== 'always-writable'
     return { system, contender, columns: isInCounters ? [] : COLUMNS.map((load) => trial(system, load)) }
   })
@@ -100,6 +104,7 @@ async function run(trials: readonly Trial[], { rttMs }: Layout, script: string):
   // With distant nodes the round trip decides, so neither noise nor the compiler matters much.
   const isBrief = isShort || rttMs > 0
   for (const own of Map.groupBy(trials, (trial) => trial.contender).values()) {
+    // The heaviest load warms the system up.
     const [first, ...rest] = own.toSorted(
       (a, b) => b.load.counters - a.load.counters || b.load.clients - a.load.clients
     ) as [Trial, ...Trial[]]
@@ -140,6 +145,7 @@ function summary({ rounds }: Trial): Figures {
   }
 }
 
+/** Kills the leader, and returns the milliseconds until a change succeeds. */
 async function timePause(contender: Contender): Promise<number> {
   const { killLeader, change } = contender as Required<Contender>
   await untilServing(contender)

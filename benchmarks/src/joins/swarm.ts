@@ -78,6 +78,7 @@ const swarm = {
   async request(op: 'put' | 'get', from: number, count: number) {
     let failures = 0
     for (let at = from; at < from + count; at++) {
+      // The offset makes a get go through another node than the put of its key.
       const node = nodes[(op === 'put' ? at : at + 7) % nodes.length]!
       if (!(await succeeds(node[op](keyOf(at), VALUE)))) failures++
     }

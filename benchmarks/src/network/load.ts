@@ -69,11 +69,11 @@ export async function load(system: System, what: Load): Promise<Loaded> {
   const begun = performance.now()
   if ('perSecond' in pace) await atRate(pace.perSecond, pace.seconds, once)
   else {
-    const line = async (): Promise<void> => {
+    const client = async (): Promise<void> => {
       for (let now = begun; now < begun + 1_000 * pace.seconds; now = performance.now())
         if (!(await once(now))) await setTimeout(REFUSED_PAUSE_MS)
     }
-    await Promise.all(Array.from({ length: pace.inFlight }, line))
+    await Promise.all(Array.from({ length: pace.inFlight }, client))
   }
   const seconds = (performance.now() - begun) / 1_000
   return { latencies: Float64Array.from(latencies), seconds, failures }
@@ -152,7 +152,7 @@ const LONGEST_PAUSE_MS = 10_000
  */
 export async function fill(system: System, objects: Objects, from = 0, inFlight = 16): Promise<void> {
   let next = from
-  const line = async (): Promise<void> => {
+  const client = async (): Promise<void> => {
     while (next < objects.count) {
       const key = `${objects.prefix}-${next++}`
       for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs *= 2) {
@@ -166,5 +166,5 @@ export async function fill(system: System, objects: Objects, from = 0, inFlight 
       }
     }
   }
-  await Promise.all(Array.from({ length: inFlight }, line))
+  await Promise.all(Array.from({ length: inFlight }, client))
 }

@@ -172,9 +172,9 @@ const SAMPLES_PER_NODE = 2
  * Waits until the nodes of a new network are idle. Nodes that have just been started find each other and compare their data, which would
  * count as the cost of requests.
  */
-export async function settle({ pids, size }: Network, quietLooks = QUIET_SAMPLES): Promise<void> {
+export async function settle({ pids, size }: Network, quietSamples = QUIET_SAMPLES): Promise<void> {
   const most = Math.max(MIN_SAMPLES, SAMPLES_PER_NODE * size)
-  for (let looks = 0, quiet = 0; looks < most && quiet < quietLooks; looks++) {
+  for (let samples = 0, quiet = 0; samples < most && quiet < quietSamples; samples++) {
     const { cpuSeconds, seconds } = await watch(pids, () => setTimeout(SAMPLE_MS))
     // On platforms without these figures, this is NaN, and counts as quiet.
     quiet = cpuSeconds / seconds > Math.min(IDLE_CORES, IDLE_SHARE * pids.length) ? 0 : quiet + 1

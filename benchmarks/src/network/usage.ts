@@ -32,7 +32,7 @@ export function usageOf(pids: readonly number[]): Usage {
 
 function usage(pid: number): Usage {
   const stat = read(`/proc/${pid}/stat`)
-  // The program's name is in parentheses and may hold spaces. The fields after it are numbers, from the third on.
+  // The program's name is in parentheses and may hold spaces. `fields` begins after it, so 11 and 12 are utime and stime of proc(5).
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
   const status = read(`/proc/${pid}/status`)
   return {

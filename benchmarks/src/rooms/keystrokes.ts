@@ -47,6 +47,7 @@ async function measure(
   const doc = new Y.Doc()
   const text = doc.getText()
   const piece = PIECE.repeat(Math.ceil(characters / 200_000))
+  // The golden ratio scatters the places, in the same way in each run.
   while (text.length < characters)
     text.insert(((text.length * 0.618 * text.length) % (text.length + 1)) | 0, piece)
   const all = [open(doc), ...Array.from({ length: Math.max(1, writers - 1) }, () => open(new Y.Doc()))]

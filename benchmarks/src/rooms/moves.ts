@@ -108,12 +108,13 @@ async function measure(
 ): Promise<Omit<Moves, 'system'>> {
   const delays: number[] = []
   let [fromMs, untilMs, moved] = [Infinity, Infinity, 0]
-  const counts = (at: number) => at >= fromMs && at < untilMs
+  const isMeasured = (at: number) => at >= fromMs && at < untilMs
+  // `seen` counts the moves that arrive during the measurement, and `delays` has those that were made during it.
   let [seenMs, seen] = [0, 0]
   const see = ({ at }: Cursor): void => {
     seenMs = performance.now()
-    if (counts(seenMs)) seen++
-    if (counts(at)) delays.push(seenMs - at)
+    if (isMeasured(seenMs)) seen++
+    if (isMeasured(at)) delays.push(seenMs - at)
   }
   const users = await Promise.all(Array.from({ length: USERS }, (_, user) => connect(user, see)))
   const begunMs = performance.now()
@@ -124,7 +125,7 @@ async function measure(
     for (sent = Math.max(sent, due - USERS); sent < due; sent++) {
       const at = performance.now()
       users[sent % USERS]?.({ x: sent % 1_920, y: sent % 1_080, at })
-      if (counts(at)) moved++
+      if (isMeasured(at)) moved++
     }
   }, 1)
   try {

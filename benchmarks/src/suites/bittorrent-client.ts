@@ -86,15 +86,15 @@ export class Client {
     const latencies: number[] = []
     const faults: Record<string, number> = {}
     let lost = 0
-    // Each request in flight has a slot and a sequence number, so that a late response is not mistaken for the next one.
+    // A transaction id is a slot and that slot's sequence number, 16 bits each, so that a late response is not mistaken for the next one.
     const askedAt = new Float64Array(inFlight)
-    const times = new Uint16Array(inFlight)
+    const sequences = new Uint16Array(inFlight)
     const ask = (slot: number): void => {
       const socket = slot % SOCKETS
-      times[slot]!++
+      sequences[slot]!++
       askedAt[slot] = performance.now()
       // A copy, because the kernel reads the packet later.
-      const packet = Buffer.from(kind.ask(slot * 65_536 + times[slot]!, socket))
+      const packet = Buffer.from(kind.ask(slot * 65_536 + sequences[slot]!, socket))
       this.#sockets[socket]!.send(packet, kind.port, HOST)
     }
     this.#received = (packet, from, socket) => {
@@ -106,7 +106,7 @@ export class Client {
         return
       }
       const slot = Math.floor(answer.transaction / 65_536)
-      if (times[slot] !== answer.transaction % 65_536) return
+      if (sequences[slot] !== answer.transaction % 65_536) return
       if (answer.fault === undefined) latencies.push(performance.now() - askedAt[slot]!)
       else faults[answer.fault] = (faults[answer.fault] ?? 0) + 1
       ask(slot)

@@ -38,7 +38,7 @@ async function measure(nodes: number, file: string, objects: number): Promise<Ro
   return { nodes, objects, perSecond: figure(objects / seconds), commandMs, nodesMs: each(cpuSeconds) }
 }
 
-/** The CPU time of the child processes that have ended. Linux counts it in hundredths of a second. */
+/** The CPU time of the child processes that have ended: cutime and cstime of proc(5), in hundredths of a second. */
 async function secondsOfChildren(): Promise<number> {
   const stat = await readFile('/proc/self/stat', 'utf8')
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')

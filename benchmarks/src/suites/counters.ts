@@ -49,6 +49,7 @@ export interface CountersResult {
 }
 
 export const ROUNDS = 3
+/** The warm-up of Halley: its `first` seconds, which are measured apart, `all` of it, and that of the `lone` client at each node. */
 export const WARM_SECONDS = { first: 10, all: 30, lone: 7 }
 
 export const COLUMNS = ['1 object, 1 client', '1 object, 64 clients', '1,000 objects, 64 clients']
@@ -85,12 +86,7 @@ export function show({ etcd, workerd, costs }: CountersResult): string {
 
 function showCosts(costs: readonly Cost[]): string[] {
   const all = costs.map((cost) => ({ ...cost, ...(CASES[cost.name] as Case), theirs: cost.peer }))
-  const cells = ({ perSecond, medianMs, p99Ms, cpuUs }: Figures): number[] => [
-    perSecond,
-    medianMs,
-    p99Ms,
-    cpuUs
-  ]
+  const cells = ({ perSecond, medianMs, p99Ms, cpuUs }: Figures) => [perSecond, medianMs, p99Ms, cpuUs]
   const heads = ['calls a second', 'median, ms', 'p99, ms', 'CPU, µs']
   const compared = all.flatMap(({ title, nodes, halley, theirs, firstCpuUs }) =>
     theirs === undefined

@@ -107,7 +107,11 @@ export async function bench(_input?: string, isShort = false): Promise<HeavyResu
   )
   const loops = Array.from({ length: isShort ? 4 : LOOPS }, (_, at) => worker(`loop ${at}`).loop())
   const besideLoops = await latenciesDuring(Promise.allSettled(loops), short)
-  const typing = await type((id) => client.object<Notebook>('notebook', id), cpuMs, isShort ? 300 : 3_000)
+  const typing = await measureTyping(
+    (id) => client.object<Notebook>('notebook', id),
+    cpuMs,
+    isShort ? 300 : 3_000
+  )
   return { sortMs, alone, besideLong, besideLoops, ...typing }
 }
 
@@ -120,7 +124,7 @@ async function latenciesDuring(work: Promise<unknown>, call: () => Promise<unkno
   }
 }
 
-async function type(
+async function measureTyping(
   notebook: (id: string) => {
     [Name in keyof Notebook]: (...args: Parameters<Notebook[Name]>) => Promise<ReturnType<Notebook[Name]>>
   },
@@ -151,6 +155,7 @@ async function type(
   const alternatingMs = await cpuMs(keystrokes, (time) => press(time % 2 === 0 ? 0 : 1))
   const refused = editors[0].type(1, 'k')
   const refusalMs = await cpuMs(keystrokes, () => refuse(refused))
+  // The editor has this keystroke, so the node needs it too. The next one shows whether the refusals have caused a rebuild.
   await notebook('0').edit(refused, 2 * CHARACTERS)
   await press(0)
   const plainMs = await cpuMs(keystrokes, () => notebook('plain').store(refused))

@@ -40,9 +40,9 @@ interface Player {
 
 export interface IndexesResult {
   readonly instances: number
-  /** Medians, with one request in flight. */
+  /** Medians, with one request in flight: of a method that reads, and of a page among few and among many instances. */
   readonly ms: Record<'read' | 'few' | 'many', number>
-  /** Of all nodes for a call, as the medians of the rounds. */
+  /** Medians of all nodes for a call: without an index, `changing` an indexed field, and `leaving` those fields alone. */
   readonly cpuMs: Record<'plain' | 'changing' | 'leaving', number>
   readonly build: { readonly seconds: number; readonly p99Ms: number; readonly calmP99Ms: number }
 }

@@ -45,7 +45,7 @@ export async function bench(_input?: string, isShort = false): Promise<LoadResul
     return combined(all)
   }
   const plain = (pace: Pace) => ask({ objects: objectsOf(smallest), gets: GETS[0], pace })
-  await plain({ inFlight: IN_FLIGHT, seconds })
+  await plain({ inFlight: IN_FLIGHT, seconds }) // warms up
   const inFlight = []
   for (const each of VARIED_IN_FLIGHT)
     inFlight.push({ inFlight: each, ...(await plain({ inFlight: each, seconds })) })

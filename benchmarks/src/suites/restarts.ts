@@ -170,6 +170,7 @@ async function groupsWithMajority(
     )
 }
 
+/** The first of the texts `0`, `1`, `2` and so on that fits. */
 function firstNumber(fits: (text: string) => boolean): string {
   let number = 0
   while (!fits(`${number}`)) number++

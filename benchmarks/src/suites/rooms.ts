@@ -87,14 +87,8 @@ export function show({ workerd, moves, broadcast, keystrokes }: RoomsResult): st
   ].join('\n\n')
 }
 
-function showBroadcast({
-  listeners,
-  gateways,
-  messages,
-  lastMs,
-  cpuMs,
-  joinsPerSecond
-}: Broadcast): string[] {
+function showBroadcast(broadcast: Broadcast): string[] {
+  const { listeners, gateways, messages, lastMs, cpuMs, joinsPerSecond } = broadcast
   return [
     `A method broadcasts to ${count(listeners)} listeners, which share 30 WebSockets at three nodes. The leader’s messages are those beyond what the same call costs in an empty room.`,
     table(

@@ -122,7 +122,7 @@ async function besideNew(
       ask(network, perSecond, seconds, `turn ${turn}`)
     )
     const { latencies } = result
-    // The first round warms up the new nodes.
+    // Negative turns warm up the new nodes.
     if (turn < 0) return
     found[name].push({
       p50Ms: quantile(latencies, 0.5),

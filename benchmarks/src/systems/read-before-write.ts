@@ -34,11 +34,12 @@ export function withReadBeforeWrite<What, Found>(store: Store<What, Found>): Cli
     const known = keys.get(key) ?? { context: undefined, writing: 0, begun: 0 }
     keys.set(key, known)
     const mine = ++known.begun
-    const alone = known.writing++ === 0
+    const beganAlone = known.writing++ === 0
     try {
       const before = known.context ?? (isNew ? undefined : await current(store, key))
       const after = await putOver(store, key, what, before)
-      known.context = alone && known.begun === mine ? after : undefined
+      const hasOverlapped = !beganAlone || known.begun !== mine
+      known.context = hasOverlapped ? undefined : after
     } catch (error) {
       // The put may have succeeded anyway.
       known.context = undefined
@@ -52,6 +53,7 @@ export function withReadBeforeWrite<What, Found>(store: Store<What, Found>): Cli
     const known = keys.get(key)
     const [begun, writing] = [known?.begun, known?.writing ?? 0]
     const { found, context } = await store.get(key)
+    // The context is kept only if no put of the key has overlapped with this get.
     if (known === undefined) {
       if (!keys.has(key)) keys.set(key, { context, writing: 0, begun: 0 })
     } else if (writing === 0 && known.begun === begun) known.context = context

@@ -64,6 +64,7 @@ async function roundsOf(halley: Contender, url: string): Promise<WorkflowsResult
     const times: number[] = []
     arrivals.set(`/timed/${run}`, times)
     await runChecked(halley, `${url}timed/${run}`, 100, 3)
+    // A round has three requests, so every third arrival begins one.
     const pauses = Array.from({ length: 99 }, (_, round) => times[3 * round + 3]! - times[3 * round]!)
     first.push(...pauses.slice(0, 10))
     last.push(...pauses.slice(-10))

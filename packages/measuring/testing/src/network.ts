@@ -172,10 +172,10 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
   if (strict && placement !== 'ring') throw new RangeError("strict needs placement: 'ring'")
   const operators = new Operators(options.operatorKeys ?? [], [])
   const quorum = parseQuorum(options, DEFAULT_QUORUM)
-  const usual = await handlersWith(limits)
+  const defaultHandlers = await handlersWith(limits)
   /** The nodes whose limits differ. */
-  const unusual = new Map<string, Handlers>()
-  const handlersOf = (id: string): Handlers => unusual.get(id) ?? usual
+  const ownHandlers = new Map<string, Handlers>()
+  const handlersOf = (id: string): Handlers => ownHandlers.get(id) ?? defaultHandlers
   const names = Array.from({ length: count }, (_, at) => `n${at}`)
   const { open = false, allowExport = [] } = options
   const probationMs = options.probationMs ? checkDuration(options.probationMs) : 0
@@ -200,7 +200,7 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
   })
   // A class's source is resolved before the handler is queued, because fetching it may take simulated time, which stops while a handler runs.
   const handle: Handle = (id, invocation, yielded, behind) => {
-    const found = 'chain' in invocation ? invocation : made.get(id)!.classes.sources.resolve(invocation)
+    const found = 'chain' in invocation ? invocation : nodeParts.get(id)!.classes.sources.resolve(invocation)
     if (!(found instanceof Promise)) return time.handle(id, found, yielded, behind)
     void found.then((late) => ('failure' in late ? yielded(late) : time.handle(id, late, yielded, behind)))
   }
@@ -216,18 +216,12 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
   )
   const destinationUrls = new Map(Object.keys(servers).map((url) => [url, baseOf(new URL(url))]))
   const eventRules = { destinations }
-  const { limits: ofObjects, deployedLimits } = usual
+  const { limits: ofObjects, deployedLimits } = defaultHandlers
   const nodeOptions = { quorum, placement, strict, limits: ofObjects, destinations, destinationTimeouts }
   const simulation = createSimulation({
     seed,
     nodes: names,
-    options: {
-      ...nodeOptions,
-      destinationUrls,
-      deployedLimits,
-      probationMs,
-      ...trust
-    },
+    options: { ...nodeOptions, destinationUrls, deployedLimits, probationMs, ...trust },
     latencyMs,
     coordinates,
     behindNat: behindNat.map((name) => known('behindNat', name, names)),
@@ -236,17 +230,17 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
     handle,
     rejecting: (id, rejected) => logs.get(id)?.rejected(rejected),
     classesOf: (id) => ({
-      classOf: (key): ClassVersion | undefined => made.get(id)?.classes.catalog.classOf(key),
-      classGuard: (...asked): Failure | undefined => made.get(id)?.classes.guard(...asked)
+      classOf: (key): ClassVersion | undefined => nodeParts.get(id)?.classes.catalog.classOf(key),
+      classGuard: (...asked): Failure | undefined => nodeParts.get(id)?.classes.guard(...asked)
     }),
     outside: {
-      indexes: (id) => made.get(id)?.classes.indexes.wanted,
+      indexes: (id) => nodeParts.get(id)?.classes.indexes.wanted,
       post: (_, webhook, done) =>
         time.interrupt(() => receive(webhooks[webhook.destination]!, webhook).then(done)),
       request: (_, request, report, signal) =>
         time.interrupt(() => respond(servers[request.destination]!, request, report, signal)),
       findClass: (id, key, done, query) =>
-        time.interrupt(() => made.get(id)!.classes.receiverOf(bareKey(key), query).then(done))
+        time.interrupt(() => nodeParts.get(id)!.classes.receiverOf(bareKey(key), query).then(done))
     },
     // Messages are passed on without encoding them, which saves half of the time.
     bytes: false,
@@ -254,14 +248,14 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
   })
   time.begin(simulation)
   const logs = new Map<string, Logs>()
-  const made = new Map<string, ReturnType<typeof testNode>>()
+  const nodeParts = new Map<string, ReturnType<typeof testNode>>()
   const nodes: TestNode[] = []
   const announceFrom = (id: string, revision: number): void => {
-    for (const { classes } of made.values()) classes.catalog.heard(revision, id)
+    for (const { classes } of nodeParts.values()) classes.catalog.heard(revision, id)
   }
   // Real nodes announce their catalogs whenever they connect.
   const reconnected = (): void => {
-    for (const [id, { classes }] of made) announceFrom(id, classes.catalog.revision)
+    for (const [id, { classes }] of nodeParts) announceFrom(id, classes.catalog.revision)
   }
   const make = (id: string, own: Quorum): TestNode => {
     const [{ sandbox, limits }, kept] = [handlersOf(id), new Logs(() => simulation.clock(id))]
@@ -271,7 +265,7 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
       evaluate: (invocation) => evaluate(sandbox, invocation, { id, address: addressOf(id) })
     })
     logs.set(id, kept)
-    made.set(id, parts)
+    nodeParts.set(id, parts)
     nodes.push(parts.node)
     return parts.node
   }
@@ -280,7 +274,7 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
     const newcomer = newcomerOf(wanted, nodes, quorum, placement)
     const handlers = wanted.limits && (await handlersWith({ ...limits, ...wanted.limits }))
     const id = `n${nodes.length}`
-    if (handlers !== undefined) unusual.set(id, handlers)
+    if (handlers !== undefined) ownHandlers.set(id, handlers)
     const { sandbox: _, ...ownLimits } = handlersOf(id)
     simulation.join(id, { ...newcomer, options: { ...newcomer.options, ...ownLimits } })
     const node = make(id, newcomer.options.quorum)
@@ -288,13 +282,14 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
     reconnected()
     return node
   }
+  // Idle time is skipped only once a workflow is deployed, since those may sleep for weeks.
   time.maySkip = () =>
-    [...made.values()].some(({ classes }) =>
+    [...nodeParts.values()].some(({ classes }) =>
       classes.catalog.records.values().some(({ isWorkflow }) => isWorkflow)
     )
   const close = async (): Promise<void> => {
     time.end()
-    await Promise.all([usual, ...unusual.values()].map(({ sandbox }) => sandbox.close()))
+    await Promise.all([defaultHandlers, ...ownHandlers.values()].map(({ sandbox }) => sandbox.close()))
   }
   const idsOf = (group: readonly Named[]) => group.map(({ id }) => id)
   const views = (inSpace: (key: string) => string): TestNetwork['ordered'] => ({

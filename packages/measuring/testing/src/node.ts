@@ -90,6 +90,7 @@ export interface TestNodeInit {
 
 export function testNode(init: TestNodeInit): { readonly node: TestNode; readonly classes: NodeClasses } {
   const { id, simulation, time, quorum, limits, logs } = init
+  /** When the node's last pause ends. */
   let awakeAt = 0
   let signed = 0
   let connections = 0
@@ -109,13 +110,8 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
     const ttlMs =
       request.op === 'put' && request.expiresAt !== undefined ? request.expiresAt - now() : undefined
     const ttl = request.op === 'put' && request.keeps !== undefined ? ('keep' as const) : ttlMs
-    const signing = {
-      user,
-      signer: user,
-      id: caller.attempt?.id ?? `${id} ${signed++}`,
-      at: now(),
-      ttlMs: ttl
-    }
+    const requestId = caller.attempt?.id ?? `${id} ${signed++}`
+    const signing = { user, signer: user, id: requestId, at: now(), ttlMs: ttl }
     return { ...caller, proof: sign(request, signing) }
   }
 
@@ -125,6 +121,7 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
       now,
       request: async (request, caller, waitMs, _name, _signal, onWaiting) => {
         const call = simulation.ask(id, request, { caller: prove(request, caller, user), waitMs })
+        // `broken`: the node has crashed. `isWaiting`: the object has taken the request, and is to reply later.
         const isOver = (): boolean => call.response !== undefined || call.broken
         await answered(wait, () => isOver() || call.isWaiting === true, waitMs)
         if (!isOver() && call.isWaiting) {
@@ -271,6 +268,7 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
 /** A placeholder for the proof (signature) of a call, followed by the user's name. The call can be signed only once its request has been built. */
 const UNSIGNED = 'to be signed by '
 
+/** The method of `Time` by which a request waits. The test's own requests make time pass, and those of a node's background work do not. */
 type Wait = 'wait' | 'waitInBackground'
 
 type Report<Type> = Extract<ReturnType<Simulation['question']>['report'], { type: Type }>

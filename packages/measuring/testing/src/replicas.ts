@@ -54,7 +54,7 @@ function versionOf({ dot, kind, state, code, timers, expiresAt }: Sibling): Test
 }
 
 function localOf({ siblings }: ObjectRecord, packed: Uint8Array | null): { local?: Value } {
-  const lives = siblings.filter(({ kind }) => kind === 'value').map(({ born }) => born)
-  const local = unpackLocal(lives, packed)
+  const incarnations = siblings.filter(({ kind }) => kind === 'value').map(({ born }) => born)
+  const local = unpackLocal(incarnations, packed)
   return local === null ? {} : { local: decodeValue(local, 'the local state') }
 }

@@ -7,7 +7,8 @@
 import { hasSideEffects } from '@halley/objects'
 import type { Handle, Simulation } from '@halley/simulator'
 
-type Parameters = globalThis.Parameters<Handle>
+/** The simulation's request to run a handler: the node, the invocation, a callback for the outcome, and the invocations queued behind it. */
+type Invoked = Parameters<Handle>
 
 interface Waiting {
   readonly isOver: () => boolean
@@ -20,10 +21,10 @@ interface Waiting {
 
 /** Runs a handler in the real sandbox. */
 export type Run = (
-  node: Parameters[0],
-  invocation: Parameters[1],
-  behind: Parameters[3]
-) => Promise<globalThis.Parameters<Parameters[2]>>
+  node: Invoked[0],
+  invocation: Invoked[1],
+  behind: Invoked[3]
+) => Promise<Parameters<Invoked[2]>>
 
 /** Largest step in which time advances if nobody waits for a certain moment, in milliseconds. */
 const STEP_MS = 60_000
@@ -39,7 +40,7 @@ export class Time {
   readonly #run: Run
   #simulation: Simulation | undefined
   #waiting: Waiting[] = []
-  #invoked: Parameters[] = []
+  #invoked: Invoked[] = []
   readonly #tasks: (() => void)[] = []
   #isAdvancing = false
   /** When a handler last had side effects, or time was last skipped. */

@@ -5,6 +5,7 @@ import type { Outside } from '@halley/simulator'
 
 type Webhook = Parameters<Outside['post']>[1]
 type Result = Parameters<Parameters<Outside['post']>[2]>[0]
+/** A workflow's `fetch`, as the simulation passes it: the node, the request, and a callback for the parts of the response. */
 type Asked = Parameters<NonNullable<Outside['request']>>
 
 export interface TestDestination {

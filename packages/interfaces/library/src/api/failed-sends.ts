@@ -82,6 +82,7 @@ export function failedSends(ask: Ask, groupCount: () => Promise<number>): Failed
       (id === undefined || isSendId(id))
     if (!isValid) throw invalid('"key" is the key of a sender, "id" the id of a send, and "to" a name')
     const sender = key === undefined ? undefined : orderedKey(checked(() => parseKey(key)))
+    // A cursor is `GROUP`, or `GROUP-SERIAL` to continue after that send.
     const [, first, cursor] = /^(\d{1,2})(?:-([0-9a-f]{14}))?$/.exec(next ?? '0') ?? []
     if (first === undefined) throw invalid('"next" is that of the page before')
     const groups = await groupCount()
@@ -120,6 +121,7 @@ export function failedSends(ask: Ask, groupCount: () => Promise<number>): Failed
     return byGroup
   }
 
+  /** Asks for a change of the letters, a page at a time. Resolves to the number that were changed. */
   async function change(letters: Letter[], askFor: (serials: string[]) => Promise<{ count: number }>) {
     let count = 0
     for (let at = 0; at < letters.length; at += PAGE_SENDS) {

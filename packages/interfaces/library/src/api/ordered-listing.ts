@@ -1,3 +1,5 @@
+// Lists and exports ordered objects, for `node.ordered` (ordered.ts). The objects are spread over the Raft groups, so a listing asks the leader
+// of each group. `keys` merges their pages by key. Exports and scans read one group after another.
 import type { Scan } from '@halley/classes'
 import { wallMs } from '@halley/clock'
 import { checked, type ExportedObject, type ExportPage, exported, HalleyError } from '@halley/local-client'
@@ -10,8 +12,6 @@ import type { ExportOneOptions } from './api.ts'
 import type { KeysPage } from './keys.ts'
 import { checkKeysOptions, type KeysOptions } from './keys-options.ts'
 
-// Lists and exports ordered objects, for `node.ordered` (ordered.ts). The objects are spread over the Raft groups, so a listing asks the leader
-// of each group. `keys` merges their pages by key. Exports and scans read one group after another.
 /** Objects on a page of an export, and the bytes of their rows after which it ends. */
 const EXPORTED_OBJECTS = 1_000
 const EXPORTED_ROW_BYTES = 2 * 1024 * 1024
@@ -31,15 +31,15 @@ export class OrderedListing {
 
   async keys(options: KeysOptions = {}): Promise<KeysPage> {
     const { prefix, after, limit } = checked(() => checkKeysOptions(options))
-    const length = await this.#groupCount()
+    const groupTotal = await this.#groupCount()
     // Hashing spreads the keys of a page over the groups, so each needs to list little more than its share.
     const listing = {
       prefix,
       after,
-      limit: Math.min(limit, 16 + Math.ceil((2 * limit) / length)),
+      limit: Math.min(limit, 16 + Math.ceil((2 * limit) / groupTotal)),
       withRecords: false
     }
-    const answers = await askEachGroup(length, (group) =>
+    const answers = await askEachGroup(groupTotal, (group) =>
       options.partial ? unlessRefused(this.#list(group, listing)) : this.#list(group, listing)
     )
     const pages = answers.filter((page) => page !== undefined)
@@ -55,16 +55,14 @@ export class OrderedListing {
     return {
       keys: objects
         .filter(({ key }) => isCovered(key) && !key.startsWith(RESERVED_PREFIX))
-        .map(({ key, revision, stateBytes, codeHash, writtenAt }) => {
-          return {
-            key,
-            versions: 1,
-            revision,
-            stateBytes,
-            ...(codeHash === undefined ? {} : { codeHash }),
-            writtenAt
-          }
-        }),
+        .map(({ key, revision, stateBytes, codeHash, writtenAt }) => ({
+          key,
+          versions: 1,
+          revision,
+          stateBytes,
+          ...(codeHash === undefined ? {} : { codeHash }),
+          writtenAt
+        })),
       unread: pages.flatMap(({ unread }) => unread).filter(isCovered),
       ...(silent.length > 0 && { silent }),
       ...(next === undefined ? {} : { next })
@@ -82,10 +80,7 @@ export class OrderedListing {
     if (group >= groupTotal) throw new HalleyError('REQUEST_INVALID', BAD_CURSOR)
     const page = await this.#list(group, { ...wanted, after, limit: EXPORTED_OBJECTS })
     const next = page.next === undefined ? { group: group + 1, after: '' } : { group, after: page.next }
-    return {
-      ...page,
-      next: next.group < groupTotal ? cursorOf(next) : undefined
-    }
+    return { ...page, next: next.group < groupTotal ? cursorOf(next) : undefined }
   }
 
   /**
@@ -110,6 +105,7 @@ export class OrderedListing {
       unread.push(...found.page.unread)
       bytes += found.bytes
       if (found.next === undefined && bytes < EXPORTED_ROW_BYTES) continue
+      // The page ends at this object. The next page lists the later keys again, the damaged ones too.
       unread.push(...listed.unread.filter((other) => byBytes(other, key) < 0))
       return { objects, unread, silent: [], next: cursorOf({ group, after: key, rows: found.next }) }
     }
@@ -154,7 +150,7 @@ export class OrderedListing {
     return { ...page, ...(next && { next: cursorOf({ group: 0, after: key, rows: next }) }) }
   }
 
-  /** One page of the objects with a prefix, for the sweep of a class. */
+  /** One page of the objects with a prefix, for the sweep of a class. A group that refuses this node is skipped, and named in `silent`. */
   async scan(prefix: string, cursor?: string, withRecords = false): ReturnType<Scan> {
     const page = await unlessRefused(this.#scanGroups(cursor, { prefix, withRecords }))
     if (page === undefined) {

@@ -108,6 +108,7 @@ export function orderedApi({
       await recovered()
       return recovery
     }
+    // Some groups may have recovered all the same.
     void recovered()
     throw new HalleyError(
       'NO_MAJORITY',

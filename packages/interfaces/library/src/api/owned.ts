@@ -24,13 +24,8 @@ export function ownedEntries(
 ): OwnedEntries {
   const ask = async (request: ClientRequest, { address, signal }: OwnedOptions): Promise<SignedEntry[]> => {
     counters.add(request.op === 'get' ? 'gets' : 'puts')
-    const response = await node.request(
-      request,
-      { id: self, ...(address && { address }) },
-      undefined,
-      undefined,
-      signal
-    )
+    const caller = { id: self, ...(address && { address }) }
+    const response = await node.request(request, caller, undefined, undefined, signal)
     if (!response.ok) {
       counters.add('failures')
       throw errorOf(response.failure)

@@ -248,7 +248,6 @@ export class RunningNode implements HalleyNode {
       quorum,
       limits,
       ...(deployedLimits && { deployedLimits }),
-      // The versions of Halley that this node and its peers run.
       programs: programsView(node.peers.versions),
       peers: network.peers().filter(({ connected }) => connected).length,
       ...(coordinates === undefined ? {} : { coordinates }),
@@ -336,7 +335,6 @@ export class RunningNode implements HalleyNode {
     })
   }
 
-  /** A consistent snapshot of this node's database, in chunks. */
   copy(): Generator<Uint8Array, void> {
     return this.#parts.storage.copy()
   }
@@ -359,7 +357,6 @@ export class RunningNode implements HalleyNode {
     )
   }
 
-  /** Resolves when this node has left the ring (`leave`) and has handed over all its copies. */
   get departed(): Promise<void> {
     return this.#parts.requests.gone
   }

@@ -31,7 +31,7 @@ export async function askEachGroup<T>(groups: number, ask: (group: number) => Pr
   try {
     await Promise.all(Array.from({ length: GROUPS_AT_ONCE }, work))
   } finally {
-    next = groups
+    next = groups // After a failure, this stops the other workers.
   }
   return answers
 }

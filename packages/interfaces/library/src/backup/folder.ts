@@ -135,14 +135,8 @@ export function surveyCopies(
             `these groups may lack their latest writes, because most of their members are missing: ${lagging.join(', ')}`
           ])
     ]
-    yield {
-      hasManyGroups: survey.groups > FEW_GROUPS,
-      cluster,
-      revision,
-      isRaised,
-      at: at || wallMs(),
-      flaws
-    }
+    const hasManyGroups = survey.groups > FEW_GROUPS
+    yield { hasManyGroups, cluster, revision, isRaised, at: at || wallMs(), flaws }
   })
 }
 
@@ -257,6 +251,7 @@ export function findOversized(folder: string): Promise<Oversized> {
 
 /** The names of the classes whose source passes `isWanted`. Each node keeps a copy of the sources of all classes that are in use. */
 function classesIn(storage: Storage, isWanted: (source: string) => boolean): string[] {
+  // The keys that begin with `class ` (start/class-parts.ts): `!` is the character after the space.
   const span = { after: Buffer.from('class '), before: Buffer.from('class!'), onCorrupt: () => {} }
   const names = new Set<string | undefined>()
   for (const { value } of storage.scan('meta', span)) {

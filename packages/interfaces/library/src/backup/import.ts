@@ -92,7 +92,7 @@ async function checkForm(
   options: ImportOptions,
   staged?: string
 ): Promise<WriteResult> {
-  // These are merged with what is there, without a condition.
+  // The catalog and owned keys are merged with what is there, so `ifMatch` cannot apply to them.
   const isMerged = key === CATALOG_KEY || isOwned(key)
   checkGuards(options, 'pin', 'update', ...(isMerged ? ['ifMatch'] : []))
   if (!Array.isArray(versions) || !versions.every((version) => isPlainObject(version as unknown)))

@@ -24,6 +24,7 @@ interface Cursor {
   /** The id of the consistent snapshot. Absent if none could be taken. */
   readonly cut?: string | undefined
   readonly renewedAt: number
+  /** The cursor of `ExportParts.objects`. */
   readonly objects?: string | undefined
   /** The index of the prefix that is being read. */
   readonly prefix?: number

@@ -241,9 +241,9 @@ function deadLetter({ failure, ...line }: ExportedSend): DeadLetter {
 function savedAnswer(answer: NonNullable<ExportedSend['answer']>, kind: Send['kind']): SavedSend['answer'] {
   if (!isPlainObject(answer as unknown)) throw invalid(NOT_AS_EXPORTED)
   const { status, value, error } = answer
-  const isError =
+  const isErrorValid =
     error === undefined || (typeof error?.code === 'string' && typeof error.message === 'string')
-  if (!isError || !isWhole(status ?? 0, 999)) throw invalid(NOT_AS_EXPORTED)
+  if (!isErrorValid || !isWhole(status ?? 0, 999)) throw invalid(NOT_AS_EXPORTED)
   return fromLegacyAnswer({
     status: status ?? undefined,
     // The body of a response is limited before it is encoded.

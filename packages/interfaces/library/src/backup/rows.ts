@@ -43,12 +43,8 @@ export async function listRows(
       throw invalid(`"limit" has to be from 1 to ${PAGE_ROWS}`)
     for (const name of ['prefix', 'start', 'end', 'after'] as const) checkKey(range[name] ?? '', `"${name}"`)
   })
-  const { rows, revision, totals, isLast } = await ask({
-    kind: 'rows',
-    key,
-    span: spanOfRows(range),
-    limit
-  })
+  const span = spanOfRows(range)
+  const { rows, revision, totals, isLast } = await ask({ kind: 'rows', key, span, limit })
   if (revision === 0) throw new HalleyError('NOT_FOUND', 'there is no ordered object under this key')
   return {
     rows: rows.map(decodedRow),
@@ -110,6 +106,7 @@ export async function exportRows(
   const { part = 0, restarts = 0 } = from ?? {}
   const span =
     from && part > 0 ? spanOfExport({ key: from.after, connection: from.connection }) : spanOfRows({})
+  // 0 asks for a new snapshot of the object. Later pages name it by its revision.
   const snapshot = part === 0 ? 0 : from?.revision
   const page = await unlessDamaged(ask({ kind: 'rows', key, span, limit: PAGE_ROWS, snapshot, cut }))
   if (page === undefined) return undefined

@@ -104,7 +104,7 @@ export async function takeCut(
   if (isImport && given === undefined) await stepAt(0, 'kept', 0)
   const groups = await groupCount()
   const pauseMs = Math.max(PAUSE_MS, PAUSE_MS_PER_GROUP * groups)
-  /** Whether all groups had the snapshot. */
+  /** Whether all groups had the snapshot. `kept` with a lease of 0 ends it. */
   const stepAll = async (step: Step, ms: number): Promise<boolean> =>
     (await askEachGroup(groups, (group) => stepAt(group, step, ms))).every(Boolean)
   if (given !== undefined) return { id, isIntact: await stepAll(isImport ? 'importing' : 'kept', leaseMs) }

@@ -113,7 +113,7 @@ export class Driver {
   readonly #validators = new Validators({ invoke: (run) => this.#init.sandbox.invoke(run) }, steadyMs)
   readonly #stopWatchingClock: () => void
   readonly #tracer: RequestTracer
-  /** For each peer and each reason, when the node was last told that answers will be late. */
+  /** For each peer and each reason, when the cores were last told that answers will be late. */
   readonly #progressAt = new LruMap<string, number>(PEERS)
   /** The RPCs that requests wait for, and when each was sent. */
   readonly #pendingRpcs = new TransitMap<MessageId, { readonly type: Message['type']; readonly at: number }>()
@@ -497,6 +497,7 @@ export class Driver {
     this.#queuedHandlers = []
     const job = new Job(this.#init, this.#network as Network)
     const answers = queued.map(({ effect }) => this.#runHandler(effect, job))
+    // The results that are ready enter the cores as one batch. The others are fed one by one: late ones when they are done, and traced ones with their request.
     const inputs = answers.filter((answer, at): answer is FinishedInput => {
       const request = queued[at]?.request
       if (!(answer instanceof Promise) && request === undefined) return true
@@ -546,6 +547,7 @@ export class Driver {
     if (traceMessage !== undefined) network.send(to, encodeMessage(traceMessage))
     const isLegacy = !this.#init.node.peers.versions.reads(to, FORMS.fields)
     if (network.send(to, ...encodeMessageInPieces(message, isLegacy))) return
+    // The peer's queue is full. Whoever waits for this message gets a failure instead: the peer, or this node.
     const substitute = undeliverable(to, message, { code: 'BUSY', message: `too many bytes wait for ${to}` })
     if (substitute.type === 'message.send') network.send(to, encodeMessage(substitute.message))
     else this.feed(substitute)

@@ -127,6 +127,7 @@ export class OperatorRequests {
     return answer as Promise<AnswerTo<Asked> | Failure>
   }
 
+  /** Settles the request that this effect answers. */
   note(answer: Answer): void {
     switch (answer.type) {
       case 'membership.gone':
@@ -151,14 +152,7 @@ export class OperatorRequests {
   }
 
   stop(): void {
-    for (const pending of [
-      this.#departures,
-      this.#repairs,
-      this.#counts,
-      this.#exports,
-      this.#surveys,
-      this.#questions
-    ])
-      pending.stop()
+    const all = [this.#departures, this.#repairs, this.#counts, this.#exports, this.#surveys, this.#questions]
+    for (const pending of all) pending.stop()
   }
 }

@@ -105,6 +105,7 @@ const COUNT_AT_REST_MS = 120_000
  * an idle node's work.
  */
 export class CountTimes {
+  /** Infinite during a count, unless a node comes or goes meanwhile. */
   #nextAt: Millis = Number.POSITIVE_INFINITY
   #writes = 0
   /** Until when the last count holds if there are no writes. */
@@ -144,11 +145,10 @@ export class CountTimes {
 
   /** @param peers how many other nodes are known */
   ended(copies: Pick<CopiesView, 'short' | 'unknown' | 'refusing'>, now: Millis, peers = 0): void {
-    const { short } = copies
     this.#peers = peers
     const isComplete = isFullyReplicated(copies) && this.#nextAt === Number.POSITIVE_INFINITY
     this.#holdsUntil = isComplete ? now + COUNT_AT_REST_MS : 0
-    const intervalMs = short.length > 0 ? COUNT_WHILE_MISSING_MS : COUNT_MS
+    const intervalMs = copies.short.length > 0 ? COUNT_WHILE_MISSING_MS : COUNT_MS
     this.#nextAt = Math.min(this.#nextAt, now + intervalMs * stretchFor(peers))
   }
 }
@@ -172,9 +172,9 @@ const MAX_NAMED = 3
 export function copiesText(copies: CopiesView): string {
   const { refusing = [] } = copies
   const named = refusing.slice(0, MAX_NAMED).map(({ node, cause }) => `${node} refuses writes: ${cause}`)
-  const beyondOne =
+  const unnamed =
     refusing.length > MAX_NAMED ? [`${refusing.length - MAX_NAMED} more nodes refuse writes`] : []
-  return [countText(copies), ...named, ...beyondOne].join('; ')
+  return [countText(copies), ...named, ...unnamed].join('; ')
 }
 
 /** `12 objects have one copy less than they should; repaired in about 40 s` */
@@ -185,7 +185,7 @@ function countText({ objects, short, unknown, repairedInMs }: CopiesView): strin
   if (lacking === 0)
     return objects === 0
       ? `there are no objects yet${caveat}`
-      : `${objectsHave(objects, 'has', 'have')} as many copies as ${objects === 1 ? 'it' : 'they'} should${caveat}`
+      : `${objectsHave(objects)} as many copies as ${objects === 1 ? 'it' : 'they'} should${caveat}`
   const beyondOne = lacking - (short[0] ?? 0)
   const what =
     beyondOne === 0 ? 'one copy less' : beyondOne === lacking ? 'at least two copies less' : 'fewer copies'
@@ -194,9 +194,9 @@ function countText({ objects, short, unknown, repairedInMs }: CopiesView): strin
       ? ''
       : `, and ${beyondOne.toLocaleString('en-US')} of them lack two or more`
   const end = repairedInMs === undefined ? '' : `; repaired in about ${showDuration(repairedInMs)}`
-  return `${objectsHave(lacking, 'has', 'have')} ${what} than ${lacking === 1 ? 'it' : 'they'} should${worse}${caveat}${end}`
+  return `${objectsHave(lacking)} ${what} than ${lacking === 1 ? 'it' : 'they'} should${worse}${caveat}${end}`
 }
 
-function objectsHave(objects: number, has: string, have: string): string {
-  return objects === 1 ? `1 object ${has}` : `${objects.toLocaleString('en-US')} objects ${have}`
+function objectsHave(objects: number): string {
+  return objects === 1 ? '1 object has' : `${objects.toLocaleString('en-US')} objects have`
 }

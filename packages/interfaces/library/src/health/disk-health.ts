@@ -83,7 +83,7 @@ export class DiskHealth {
     return { ...storage, write }
   }
 
-  /** Probes the disk if it refuses writes. To be called every second or so. */
+  /** Probes the disk if it refuses writes, or if the database has failed to grow (`room`). To be called every second or so. */
   async tryAgain(now: Millis): Promise<void> {
     if (this.#storage === undefined || now < this.#probeAt) return
     if (this.#refusal === undefined && this.#storage.room?.() === undefined) return

@@ -116,7 +116,7 @@ export class EventMonitor {
   readonly #conditions = new Map<string, DebouncedCondition>()
   /** The warnings that hold now, by the names of their conditions. */
   readonly #warnings = new Map<string, string>()
-  /** The counters at the last check, and their values when each condition began. */
+  /** The counters at the last check, and their values when each condition began. Undefined before the first check. */
   #counters: Snapshot['counters'] | undefined
   readonly #countersAtBegin = new Map<string, Snapshot['counters']>()
 
@@ -401,7 +401,7 @@ export class EventMonitor {
     return growth
   }
 
-  /** Logs when a condition begins, and when it is over. */
+  /** Logs when a condition begins, which is when it has held for `afterMs`, and when it is over. Meanwhile its message is among the warnings. */
   #track(name: string, holds: boolean, afterMs: Millis, now: Millis, { begins, ends }: Messages): void {
     let condition = this.#conditions.get(name)
     if (condition === undefined) {

@@ -27,11 +27,11 @@ const MAX_PEERS = 64
 export class GroupsMonitor {
   /** The counts as of the last status poll. */
   counts: GroupCounts = { serving: 0, forming: 0, electing: 0, lost: 0 }
-  #begunAt = Number.NEGATIVE_INFINITY
+  #polledAt = Number.NEGATIVE_INFINITY
   /** The nodes that were up at the last check. */
   #peers = new Set<string>()
   #changedAt = Number.NEGATIVE_INFINITY
-  #firstAt: Millis | undefined
+  #firstCheckAt: Millis | undefined
 
   get unavailable(): number {
     const { forming, electing, lost } = this.counts
@@ -57,16 +57,17 @@ export class GroupsMonitor {
     const hasCome = !this.#peers.isSubsetOf(before)
     // Peers that know of groups say so when they connect. So among many nodes, a node without groups does not poll for a join.
     if (hasGone || (hasCome && (hasGroups || peers.length <= FEW_PEERS))) this.#changedAt = now
-    this.#firstAt ??= now
-    const isStale = this.#begunAt < this.#changedAt + NOTICE_MS
+    this.#firstCheckAt ??= now
+    const isStale = this.#polledAt < this.#changedAt + NOTICE_MS
     const discoveryMs = DISCOVERY_MS * Math.max(1, peers.length / FEW_PEERS)
-    const since = peers.length > FEW_PEERS ? Math.max(this.#begunAt, this.#firstAt) : this.#begunAt
-    const isWanted = hasGroups
-      ? isStale || leaderless + this.unavailable > 0 || (isSmall && this.counts.serving === 0)
-      : isSmall && (isStale || now - since >= discoveryMs)
+    // Among many peers, even the first poll for discovery waits a whole interval.
+    const since = peers.length > FEW_PEERS ? Math.max(this.#polledAt, this.#firstCheckAt) : this.#polledAt
+    const mayBeInTrouble = leaderless + this.unavailable > 0 || (isSmall && this.counts.serving === 0)
+    const isDiscoveryDue = now - since >= discoveryMs
+    const isWanted = hasGroups ? isStale || mayBeInTrouble : isSmall && (isStale || isDiscoveryDue)
     const intervalMs = Math.max(INTERVAL_MS, INTERVAL_MS_PER_GROUP * groups)
-    if (!isWanted || now - this.#begunAt < intervalMs) return false
-    this.#begunAt = now
+    if (!isWanted || now - this.#polledAt < intervalMs) return false
+    this.#polledAt = now
     return true
   }
 

@@ -163,11 +163,9 @@ export class Health {
     const warnings = [...this.#monitor.warnings].flatMap(([name, warning]) =>
       name === 'copies' || name === 'groups' ? [] : [warning]
     )
+    const hasOnlyOrdered = copies.objects === 0 && isFullyReplicated(copies)
     return {
-      summary:
-        verdict === undefined
-          ? text
-          : `${copies.objects === 0 && isFullyReplicated(copies) ? '' : `${text}; `}${verdict.summary}`,
+      summary: verdict === undefined ? text : `${hasOnlyOrdered ? '' : `${text}; `}${verdict.summary}`,
       copies,
       ...(verdict === undefined ? {} : { groups }),
       beforeStop: reasons.filter((reason) => reason !== undefined),

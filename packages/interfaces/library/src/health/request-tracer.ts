@@ -6,7 +6,7 @@
 //
 // The node's state machines turn inputs into effects, and are unaware of tracing. So this file infers it: an effect belongs to the request
 // whose input has caused it, and an answer to the request whose effect it answers. If requests wait for each other at a busy object, one
-// may get the lines of another.
+// may get the lines of another. The message `traced` goes just before an RPC, has the same id, and names its request.
 
 import type { RequestName } from '@halley/local-client'
 import {

@@ -199,7 +199,7 @@ async function createCores(opened: Opened, classes: () => NodeClasses, closers: 
     mayRead: (peer) => mayExport(trust, peer),
     send: (peer, message) => driver.tell(peer, message)
   })
-  const parts = {
+  const driver: Driver = new Driver({
     node,
     activity,
     storage,
@@ -217,8 +217,7 @@ async function createCores(opened: Opened, classes: () => NodeClasses, closers: 
     log: health.log,
     onRun: options.development === true ? withWarnings(publishRun, options.onObjectLog) : publishRun,
     classes
-  }
-  const driver = new Driver(parts)
+  })
   closers.push(() => driver.stop())
   const feed = (input: Input): void => driver.feed(input)
   return { node, driver, feed, sandbox, classes, requests, logs, activity, address, trust, verifier }
@@ -394,21 +393,13 @@ async function startSandbox(
 }
 
 async function joinNetwork(
-  {
-    listen,
-    announce = [],
-    bootstrap = [],
-    mdns,
-    upnp,
-    relay,
-    relayBytes,
-    transports,
-    services
-  }: CreateNodeOptions,
+  options: CreateNodeOptions,
   { events, ...parts }: Pick<Libp2pNetworkOptions, 'cluster' | 'role' | 'events' | 'lastPorts'>,
   addressBook: AddressBook,
   identity: Identity
 ): ReturnType<typeof createLibp2pNetwork> {
+  const { listen, announce = [], bootstrap = [], mdns, upnp, transports, services } = options
+  const { relay, relayBytes } = options
   return createLibp2pNetwork({
     ...parts,
     privateKey: identity.privateKey,
@@ -454,6 +445,7 @@ function keepAddressBook(
   const settledAt = steadyMs() + SETTLED_MS
   const write = async (): Promise<void> => {
     const peers = network.peers().filter(({ visitor }) => !visitor)
+    // The electorate matters only until the groups are created, and only outside a ring.
     const hasVote = node.groups === undefined && node.membership === undefined
     await Promise.all([addressBook.write(peers), hasVote && electorate.update(peers, steadyMs() > settledAt)])
   }

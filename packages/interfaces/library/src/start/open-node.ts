@@ -36,9 +36,9 @@ export async function openNode(options: CreateNodeOptions, closers: Closers) {
   const { data, privateKey } = options
   const given = privateKey === undefined ? undefined : identityFromKey(privateKey)
   if (data !== undefined) prepareDataFolder(data)
-  // Whether the node may have run under the same id before, with a database that is gone.
-  const isWiped = (given !== undefined || hasFile(data, 'identity.key')) && !hasFile(data, 'halley.mdb')
   const hadKey = hasFile(data, 'identity.key')
+  // Whether the node may have run under the same id before, with a database that is gone.
+  const isWiped = (given !== undefined || hadKey) && !hasFile(data, 'halley.mdb')
   const identity = await identityOf(data, given)
   const counters = new Counters()
   const health = new Health(new DiskHealth(options.data, counters.timings), options.log ?? (() => {}))

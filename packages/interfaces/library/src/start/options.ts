@@ -102,12 +102,8 @@ export function withAddressLists(options: CreateNodeOptions): CreateNodeOptions 
 export function nodeOptions(options: CreateNodeOptions): NodeOptions {
   const { n, r, w, tuning = {} } = options
   for (const [name, value] of Object.entries(tuning)) {
-    if (
-      typeof NODE_DEFAULTS[name as keyof NodeOptions] !== 'number' ||
-      typeof value !== 'number' ||
-      !Number.isInteger(value) ||
-      value < 1
-    ) {
+    const isKnown = typeof NODE_DEFAULTS[name as keyof NodeOptions] === 'number'
+    if (!isKnown || typeof value !== 'number' || !Number.isInteger(value) || value < 1) {
       throw new HalleyError(
         'TUNING_INVALID',
         `tuning ${name} is ${String(value)}; it must be one of the cores' options and a whole number of at least 1`
@@ -215,11 +211,7 @@ function placementOf(options: CreateNodeOptions): Placement {
   return placement as Placement
 }
 
-function quorumOf(requested: {
-  n: number | undefined
-  r: number | undefined
-  w: number | undefined
-}): Quorum {
+function quorumOf(requested: Record<keyof Quorum, number | undefined>): Quorum {
   try {
     return parseQuorum(requested)
   } catch (error) {

@@ -43,6 +43,7 @@ export async function* replayJournal(
     limits: trialLimits(code, HIGHEST_OBJECT_LIMITS, true),
     node: { id: NODE }
   }
+  /** Names the heap that the sandbox keeps from one entry to the next. */
   let stamp: number | undefined
   let stored: Uint8Array = encodeValue({})
   let logs: string[] = []
@@ -71,6 +72,7 @@ export async function* replayJournal(
       isPaused?: boolean
     }
     logs.push(...outcome.actions.flatMap((action) => (action.type === 'log' ? action.text : [])))
+    // The workflow has not finished with this entry, so it gets the same one again.
     if (isPaused) continue
     yield {
       entry,

@@ -119,6 +119,7 @@ export async function runEvent(
   if (event === 'load' || !loaded.outcome.ok) return loaded
   const initial = loaded.outcome.state
   if (event === 'upgrade') {
+    // Without onUpgrade, the new code simply loads the former state.
     const { previous = {} } = trial
     return loaded.outcome.handlers.includes('onUpgrade')
       ? invoke({ ...given, event: { ...eventOf(event, trial, payload), incoming: previous } })

@@ -92,6 +92,7 @@ export async function clusterOptions({
   let yielding: Promise<void> | undefined
   const keep = async (next: StoredCluster): Promise<void> => {
     const value = Buffer.from(JSON.stringify(next))
+    // `abandoned` changes when the cluster yields to an older one.
     if (next.abandoned !== last.abandoned) yielding = onYielded({ space: 'meta', key: KEY, value })
     if (last.id !== undefined && next.id !== last.id) onRejoined(isYoung(last, wallMs()))
     last = next

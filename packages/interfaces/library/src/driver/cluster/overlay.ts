@@ -24,6 +24,7 @@ export class Neighbours {
   readonly stop: () => void
   readonly #network: Network
   readonly #feed: (input: Input) => void
+  /** What the cores were last told, as text for comparing. */
   #reported: string | undefined
 
   constructor(network: Network, feed: (input: Input) => void) {

@@ -25,6 +25,7 @@ export async function dropLocals(storage: Storage, log: (event: UntimedEvent) =>
   const onCorrupt = ({ key }: { readonly key: Uint8Array }) =>
     changes.push({ space: 'local', key, value: null })
   for (const { key, value } of storage.scan('local', { onCorrupt })) {
+    // The entry also records the ticks of this replica's timers, which stay.
     const ticksOnly = withoutState(value)
     if (ticksOnly === value) continue
     objects++

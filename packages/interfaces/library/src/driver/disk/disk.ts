@@ -123,13 +123,11 @@ function write(storage: Storage, change: Store, before: Copy | undefined): Promi
   // Undefined if the change does not replace the record: a record is only written together with its index entry.
   const record = forgotten ? EMPTY_RECORD : index && change.record
   if (record === undefined) return storage.write(changesOf(change, false))
-  return diskSources(storage).write(
-    key,
-    record,
-    () =>
-      before?.record.siblings.every(({ code }) => code === undefined) ? [] : sourcesUsedBy(storage, key),
-    (stored) =>
-      changesOf(stored === record ? change : { ...change, record: stored }, diskForm(storage).isLegacy)
+  // If the cached copy has no code, the disk need not be read to learn which sources it uses.
+  const usedBefore = () =>
+    before?.record.siblings.every(({ code }) => code === undefined) ? [] : sourcesUsedBy(storage, key)
+  return diskSources(storage).write(key, record, usedBefore, (stored) =>
+    changesOf(stored === record ? change : { ...change, record: stored }, diskForm(storage).isLegacy)
   )
 }
 
@@ -165,7 +163,7 @@ function changesOf(change: Store, isLegacy: boolean): Change[] {
   if (forgotten === true) changes.push({ space: 'record', key: name, value: null })
   if (local !== undefined || forgotten === true)
     changes.push({ space: 'local', key: name, value: local ?? null })
-  for (const home of hints) changes.push({ space: 'hint', key: hintKey(home, key), value: new Uint8Array(0) })
+  for (const home of hints) changes.push({ space: 'hint', key: hintKey(home, key), value: NOTHING })
   for (const home of unhints) changes.push({ space: 'hint', key: hintKey(home, key), value: null })
   if (epoch !== undefined) changes.push({ space: 'meta', key: EPOCH_KEY, value: fourBytes(epoch) })
   return changes
@@ -179,7 +177,7 @@ export function epochOf(storage: Storage): number {
 
 const EPOCH_KEY = new TextEncoder().encode('epoch')
 
-/** The uptime record that an earlier run has stored. */
+/** The uptime record that an earlier run has stored. It has two entries: `since` and `seenAt` in 16 bytes, and the whole record as JSON. */
 export function readUptime(storage: Storage): UptimeRecord | undefined {
   const bytes = storage.read('meta', UPTIME_KEY)
   if (bytes?.length !== 16) return undefined

@@ -33,6 +33,7 @@ export function orderDisk(storage: Storage): OrderDisk {
         throw error
       }
     },
+    // Damaged entries are yielded too, in their place in the order of the keys.
     *scan(span) {
       const remaining = { after: keyOf(span.after), before: keyOf(span.before), reverse: span.reverse }
       for (let limit = BATCH_SIZE.first; ; limit = Math.min(4 * limit, BATCH_SIZE.max)) {
@@ -138,14 +139,8 @@ export function orderEvent(effect: Effect & { type: 'order.damaged' | 'order.for
   }
 }
 
-function changeOf(change: OrderChange): Change {
-  return {
-    space: 'meta',
-    key: PREFIX + change[0],
-    value: change[1],
-    usesReserve: true,
-    isNew: change[2] === 'new'
-  }
+function changeOf([key, value, hint]: OrderChange): Change {
+  return { space: 'meta', key: PREFIX + key, value, usesReserve: true, isNew: hint === 'new' }
 }
 
 function keyOf(name: string): Uint8Array {

@@ -17,7 +17,7 @@ import { groupRemovals, groupSetRemovals, orderContents } from './order-disk.ts'
 
 const PREFIX = 'halley-set-aside-'
 
-/** The node's copy of the catalog of classes (start/class-parts.ts). */
+/** Removes the node's copy of the catalog of classes (start/class-parts.ts). */
 const NO_CATALOG: Change = { space: 'meta', key: 'class catalog', value: null }
 
 const RETRY_MS = 10_000

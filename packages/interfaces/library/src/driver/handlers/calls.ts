@@ -90,8 +90,8 @@ export function nodeAddressesOf(
 ): NodeAddresses {
   const known = peers.flatMap(({ id, addresses }): [string, string][] => {
     // The address of a relay is not that of the node behind it.
-    const own = addresses.filter((multiaddr) => !multiaddr.includes('/p2p-circuit'))
-    const [address] = own.flatMap((multiaddr) => /^\/ip[46]\/([^/]+)/.exec(multiaddr)?.[1] ?? [])
+    const direct = addresses.filter((multiaddr) => !multiaddr.includes('/p2p-circuit'))
+    const [address] = direct.flatMap((multiaddr) => /^\/ip[46]\/([^/]+)/.exec(multiaddr)?.[1] ?? [])
     return address === undefined ? [] : [[id, address]]
   })
   return new Map(own.address === '' ? known : [...known, [own.id, own.address]])

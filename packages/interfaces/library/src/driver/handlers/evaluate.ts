@@ -236,6 +236,7 @@ export function evaluateJob(
   return outcomes as unknown as JobOutcomes | Promise<JobOutcomes>
 }
 
+/** A run that is still catching up with its journal keeps its heap: it would never finish otherwise. */
 function evaluateWorkflow(sandbox: Sandbox, invocation: Invocation, node: NodeFacts) {
   return evaluateRun(invocation, node.readByAll?.() ?? Infinity, (one) => {
     const dropsCache = node.dropsCache && !isRunBehind(one) ? node.dropsCache : undefined
@@ -255,6 +256,7 @@ export function evaluateBatch(
   invocations: readonly Invocation[],
   node: NodeFacts
 ): (Outcome | Waiting)[] | Promise<(Outcome | Waiting)[]> {
+  // If the batch begins with cached gets, only those are answered.
   const outcomes: (Outcome | Waiting)[] = []
   for (const invocation of invocations) {
     const cached = node.recollections?.of(invocation, node)
@@ -273,7 +275,7 @@ class Evaluation {
   readonly #outcomes: (Outcome | Waiting)[]
   /** Holds back the log lines of all but the first invocation. */
   readonly #held: HeldLog | undefined
-  readonly #later: OutcomeFacts
+  readonly #laterFacts: OutcomeFacts
   /** The changes of rows, by the index of the invocation. */
   #transactions: RowTransaction[] | undefined
   /** The state, the local state and the attachments, as the last successful invocation has left them. */
@@ -293,7 +295,7 @@ class Evaluation {
     this.#node = node
     this.#outcomes = outcomes
     this.#held = invocations.length > 1 && node.logs !== undefined ? new HeldLog(node.logs) : undefined
-    this.#later = this.#held === undefined ? node : { ...node, logs: this.#held }
+    this.#laterFacts = this.#held === undefined ? node : { ...node, logs: this.#held }
     this.#state = this.#first.state
     this.#local = this.#first.local
   }
@@ -330,7 +332,7 @@ class Evaluation {
     const invocation: Mutable<Invocation> = index === 0 ? asked : { ...asked }
     if (index > 0 && this.#state) invocation.state = this.#state
     if (index > 0 && this.#local) invocation.local = this.#local
-    const facts = index === 0 ? this.#node : this.#later
+    const facts = index === 0 ? this.#node : this.#laterFacts
     const outcome = translateOutcome(this.#sandbox, invocation, facts, found, this.#transactions?.[index])
     if ('chain' in outcome && attachments)
       this.#outcomes.push({ ...outcome, begun: this.#begun(invocation, index) })
@@ -400,6 +402,7 @@ async function resume(
   }
 }
 
+/** Translates an outcome for the cores, logs its lines and its failure, and caches a repeatable get. A trial, or a run that is to be repeated, is not logged. */
 function translateOutcome(
   sandbox: Sandbox,
   invocation: Invocation,
@@ -415,18 +418,14 @@ function translateOutcome(
     sandbox.drop(outcome.chain)
     return logRefusal(invocation, node, suspended)
   }
-  const translated = withRows(
-    outcomeOf(
-      outcome.ok && outcome.actions.length > 0 ? withMarks(outcome, invocation) : outcome,
-      invocation
-    ),
-    rows
-  )
+  const marked = outcome.ok && outcome.actions.length > 0 ? withMarks(outcome, invocation) : outcome
+  const translated = withRows(outcomeOf(marked, invocation), rows)
   if (willBeRerun(invocation, translated) || invocation.isTrial) return translated
   // Only an ordered object gets here with `local` withheld. A timer has no client, so the failure is logged for its author.
   if (!translated.ok && translated.failure.code === LOCAL_WITHHELD)
     return logRefusal(invocation, node, { ...translated, failure: NO_LOCAL })
   node.logs?.heard(key, event, outcome, invocation)
+  // `heard` has logged a failure of the handler itself, but not one of the translation, such as a state that is too large.
   if (!translated.ok)
     return outcome.ok
       ? logRefusal(invocation, node, translated)
@@ -437,7 +436,7 @@ function translateOutcome(
   return result
 }
 
-/** Marks the undefined arguments of messages. */
+/** Marks the undefined arguments of messages, so that they survive encoding. Classes that were compiled before 0.3.0 send no such marks. */
 function withMarks(outcome: Finished | Stored, { source }: Invocation): Finished | Stored {
   if (!outcome.actions.some(({ type }) => type === 'send')) return outcome
   const marked = (action: Action): Action => {
@@ -521,6 +520,7 @@ function payloadOf(payload: Uint8Array, source: string): Value {
     : value
 }
 
+/** Turns the marks of undefined arguments into the sandbox's `undefined`, unless the class was compiled before 0.3.0 and knows none. */
 function argumentsOf(marked: readonly Value[], source: string): Value[] {
   const args = unmarkUndefined(marked, UNDEFINED)
   return args.includes(UNDEFINED) && isEarlierClass(source)

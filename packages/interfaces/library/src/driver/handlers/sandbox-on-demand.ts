@@ -38,7 +38,7 @@ export class SandboxOnDemand implements Sandbox {
     try {
       const wasRunning = this.#sandbox !== undefined
       const sandbox = this.#sandbox ?? (await this.#start())
-      if ('ok' in sandbox) return sandbox
+      if (isFailure(sandbox)) return sandbox
       // If the sandbox was running, the caller has tried `attempt` already.
       const attempted = wasRunning ? undefined : sandbox.attempt(invocation)
       return attempted ?? (await sandbox.invoke(invocation))
@@ -87,7 +87,7 @@ export class SandboxOnDemand implements Sandbox {
 
   async #startFor(batch: Batch): Promise<void> {
     const sandbox = this.#closed ? failed('CLOSED', 'the sandbox is closed') : await this.#start()
-    if ('ok' in sandbox) batch.take(sandbox, 0)
+    if (isFailure(sandbox)) batch.take(sandbox, 0)
     else await sandbox.run(batch)
   }
 
@@ -120,6 +120,10 @@ export class SandboxOnDemand implements Sandbox {
     this.#sandbox = undefined
     await ended?.close()
   }
+}
+
+function isFailure(started: Sandbox | Failed): started is Failed {
+  return 'ok' in started
 }
 
 function failed(code: Failed['error']['code'], message: string): Failed {

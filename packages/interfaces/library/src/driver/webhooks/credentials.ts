@@ -33,7 +33,9 @@ export function credentialsIn(url: URL, headers: readonly Header[]): string[] {
   return [...new Set([...found, ...parts])]
 }
 
+/** A value may begin with a scheme, as in `Bearer TOKEN`, and may consist of pairs, as in `sid=TOKEN; theme=dark`. */
 function inHeader({ name, value, isHidden }: Header): string[] {
+  // Undefined if neither the name nor the origin of the value tells.
   const isSecret = isSecretName(name) ?? (isHidden || undefined)
   if (isSecret === false) return []
   const [, scheme = '', rest = value] = /^([a-z][\w-]*) +(.+)$/i.exec(value) ?? []
@@ -41,6 +43,7 @@ function inHeader({ name, value, isHidden }: Header): string[] {
   const pairs = rest.split(/\s*[;,]\s*/)
   const inner = pairs.every((pair) => /^[\w.-]+=[^=]/.test(pair)) ? inPairs(pairs) : undefined
   if (inner?.length) return inner
+  // No pair stands out, so every value of a secret header counts.
   if (isSecret) return inner ? pairs.map((pair) => split(pair).value) : [rest]
   return /^bearer$/i.test(scheme) ? [rest] : rest.split(/[\s;,]+/).filter(looksSecret)
 }
@@ -79,6 +82,7 @@ function looksSecret(encoded: string): boolean {
   return noise.length >= 7 || /secret|password/i.test(text)
 }
 
+/** Whether letters could be a word: they have enough vowels, no six consonants in a row, and a `q` only before `u` or `l`. */
 function isWord(run: string): boolean {
   const vowels = run.match(/[aeiouy]/gi)?.length ?? 0
   const isPronounceable =

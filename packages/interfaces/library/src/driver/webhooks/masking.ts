@@ -39,6 +39,7 @@ interface Decoded {
 type Range = readonly [start: number, end: number]
 
 export class Mask {
+  /** Each credential in every spelling and encoding that is searched for. */
   readonly #forms: readonly string[]
 
   constructor(credentials: readonly string[]) {
@@ -144,6 +145,7 @@ export class StreamMask {
   }
 }
 
+/** The body with `***` in place of each run of masked bytes. */
 function hidden(body: Buffer, isMasked: Uint8Array): Buffer {
   if (!isMasked.includes(1)) return body
   const parts: Buffer[] = []

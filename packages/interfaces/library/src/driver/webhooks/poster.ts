@@ -58,21 +58,20 @@ export class Poster {
     const url = this.#urlOf(webhook, target)
     if (typeof url === 'string') return { problem: url, isFinal: true }
     const signal = AbortSignal.timeout(timeoutMs)
-    let start = () => ''
+    let responseStart = () => ''
     try {
       const own: Record<string, string> = body === undefined ? {} : { 'content-type': String(contentType) }
       const options = { method, headers: headersOf(webhook, target, now(), own), maxHeaderSize: HEADER_BYTES }
       const { sent, response: arriving } = send(url, target, { ...options, signal }, body)
-      start = recordStart(sent)
+      responseStart = recordStart(sent)
       const response = await arriving
       const received = await bodyOf(response)
       // A body without a length ends with its connection, also if the time-out has closed that.
       return resultOf(response, signal.aborted ? 'cut-off' : received, target, now())
     } catch (error) {
       // The destination has done its work, even if the parser refuses the headers with which it says so.
-      const status = /^HPE_/.test((error as NodeJS.ErrnoException).code ?? '')
-        ? successIn(start())
-        : undefined
+      const isParserError = /^HPE_/.test((error as NodeJS.ErrnoException).code ?? '')
+      const status = isParserError ? successIn(responseStart()) : undefined
       if (status !== undefined) return { status, missingBody: 'cut-off' }
       return signal.aborted
         ? { problem: `the destination gave no answer within ${timeoutMs} ms` }
