@@ -108,10 +108,8 @@ function withoutLines<T>(read: () => T): T {
     return read()
   } catch (error) {
     if (!(error instanceof ExperimentError)) throw error
-    throw new ExperimentError(
-      'the experiment',
-      error.faults.map((fault) => ({ ...fault, line: 0 }))
-    )
+    const faults = error.faults.map((fault) => ({ ...fault, line: 0 }))
+    throw new ExperimentError('the experiment', faults)
   }
 }
 

@@ -100,6 +100,7 @@ export class Script {
         this.#enter(argument, this.#trace?.[argument]?.shift()?.to)
         yield { at, type: 'come', node: argument }
       } else if (queue.kind === WORK) yield* this.#work(argument)
+      // A LEAVE is stale if the node has failed since, or a phase has given it a new session.
       else if (this.#leavesAt[argument] === at) yield this.#leave(argument, false)
     }
   }
@@ -123,13 +124,8 @@ export class Script {
       }
       return
     }
-    for (const { isOnline, left } of drawFirst(
-      nodes,
-      churn.start,
-      this.#session,
-      this.#absence,
-      this.#random.churn
-    )) {
+    const drawn = drawFirst(nodes, churn.start, this.#session, this.#absence, this.#random.churn)
+    for (const { isOnline, left } of drawn) {
       const node = this.#create()
       if (isOnline) this.#enter(node, left)
       else this.#queue.add(left, ARRIVE, node)

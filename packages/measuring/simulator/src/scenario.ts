@@ -225,6 +225,7 @@ export function createSimulation(given: SimulationOptions = {}): Simulation {
     return call
   }
   let [skippedMs, faultAt] = [0, -Infinity]
+  /** Wraps an action so that it notes its time. `skip` does nothing soon after a fault. */
   const fault =
     <Args extends unknown[]>(cause: (...args: Args) => void) =>
     (...args: Args): void => {
@@ -234,13 +235,13 @@ export function createSimulation(given: SimulationOptions = {}): Simulation {
   const skip = (ms: Millis): void => {
     const hosts = names.map((name) => world.host(name))
     if (world.agenda.now - faultAt < SKIP.afterFaultMs || hosts.some(({ isStalled }) => isStalled)) return
-    const idle = hosts.map(({ isUp, disk, reading }) => {
+    const idleMs = hosts.map(({ isUp, disk, reading }) => {
       const since = reading - SKIP.overdueMs
       return isUp
         ? Math.min(nextWorkOnDisk(disk.order, since), disk.timers.firstAfter(since)) - reading
         : Infinity
     })
-    const byMs = Math.floor(Math.min(ms, ...idle) - SKIP.leadMs)
+    const byMs = Math.floor(Math.min(ms, ...idleMs) - SKIP.leadMs)
     if (!(byMs >= SKIP.leastMs && byMs < Infinity)) return
     skippedMs += byMs
     for (const host of hosts) host.stepClock(byMs)

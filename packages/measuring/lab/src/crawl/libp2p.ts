@@ -194,6 +194,7 @@ function* fieldsOf(message: Uint8Array): Generator<readonly [field: number, byte
   while (at < message.length) {
     const tag = readNumber()
     const length = readNumber()
+    // The low three bits are the wire type. With 0, the number just read was the field's value. With 2, that many bytes follow.
     if (tag % 8 === 0) continue
     if (tag % 8 !== 2 || at + length > message.length) throw new RangeError('a message of kad-dht is damaged')
     yield [Math.floor(tag / 8), message.subarray(at, at + length)]

@@ -67,10 +67,12 @@ const HALLEY: RunnerSupport = {
   }
 }
 
+const ONLY_SIMULATED = ['bandwidth', 'odd', 'overlay.k', 'overlay.alpha', 'overlay.timeout']
+
 const REAL_HALLEY: RunnerSupport = {
   why: 'real nodes run Halley, which decides this itself',
   supports: Object.fromEntries(
-    Object.entries(HALLEY.supports).filter(([path]) => !/^(?:bandwidth|odd|overlay\.[kat])/.test(path))
+    Object.entries(HALLEY.supports).filter(([path]) => !ONLY_SIMULATED.includes(path))
   )
 }
 
@@ -105,14 +107,12 @@ export function findUnsupported(settings: Settings, on: Place, written: Readonly
   const hasNoObjects = phases.some(({ workload }) => workload.objects === 0)
   const idle = ['workload.popularity', 'cache.at'].filter((path) => hasNoObjects && written.has(path))
   const isTooLarge = nodes > MAX_TABLES && (!overlay.halley || overlay.tables === 'joined')
-  if (depth === 'overlay' && on === 'sim' && isTooLarge)
-    return [
-      {
-        path: 'nodes',
-        text: `nodes is ${nodes}; more than ${MAX_TABLES} need overlay.halley, and tables that are not joined`
-      }
-    ]
-  if (depth === 'overlay' && on === 'sim')
+  const isModel = depth === 'overlay' && on === 'sim'
+  if (isModel && isTooLarge) {
+    const text = `nodes is ${nodes}; more than ${MAX_TABLES} need overlay.halley, and tables that are not joined`
+    return [{ path: 'nodes', text }]
+  }
+  if (isModel)
     return idle.map((path) => ({ path, text: `${path} is about objects: write workload.objects as well` }))
   const { why, supports } = on === 'sim' ? HALLEY : depth === 'nodes' ? REAL_HALLEY : REAL_KAD_DHT
   const where = on === 'sim' ? `depth: ${depth}` : `--on ${on}`
@@ -160,6 +160,7 @@ export function findIgnored(settings: Settings, written: ReadonlySet<string>): s
     depth === 'nodes'
       ? findUnsupported(settings, 'sim', written).map(({ path }) => path)
       : [...written].filter((path) => OF_WHOLE_NODES.some((one) => path.startsWith(one)))
+  // Each depth has its own field for the number of copies. Nothing is lost if both say the same.
   const haveSameCopies = overlay.replicas === copiesOf({ ...settings, depth: 'nodes' })
   return paths.filter((path) => !(haveSameCopies && ['overlay.replicas', 'quorum.n'].includes(path)))
 }

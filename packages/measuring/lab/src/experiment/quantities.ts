@@ -1,7 +1,7 @@
 // Parses the quantities of an experiment file, with their units: `1000 s`, `30 min`, `5 %`, `20 bytes`, `10 /s`. A number without a unit is
 // refused, because 1000 may be seconds in one paper and milliseconds in the next.
 
-/** The parsed value, or an error message. */
+/** The parsed value, or a hint at what is wrong. The hint is empty if the list of allowed values, which the caller adds, says enough. */
 export type Outcome<T> = { readonly value: T } | { readonly wrong: string }
 
 type Units = Readonly<Record<string, number>>

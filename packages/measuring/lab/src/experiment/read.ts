@@ -85,10 +85,8 @@ export function readExperiment(
   const entries = document.parse(text, SECTIONS)
   const experiment = entries && experimentOf(document, entries, file, metricFault, on)
   if (experiment !== undefined && document.faults.length === 0) return experiment
-  throw new ExperimentError(
-    file,
-    document.faults.sort((a, b) => a.line - b.line)
-  )
+  const byLine = document.faults.sort((a, b) => a.line - b.line)
+  throw new ExperimentError(file, byLine)
 }
 
 function experimentOf(

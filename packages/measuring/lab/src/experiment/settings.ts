@@ -48,7 +48,7 @@ function field<T>(
   return { text, allowed, read, show, fallback: { value, ...more }, ...(only && { only }) }
 }
 
-/** A field type for quantities of one kind, within bounds. An optional field defaults to undefined. */
+/** A field type for quantities of one kind. A field gives its default (undefined if it is optional), its bounds, and its sentence for the manual. */
 function quantity(
   read: (written: string) => Outcome<number>,
   what: string,
@@ -204,8 +204,10 @@ function random(
 export const MAX_BYTES = 1_048_576
 export const MAX_STATE_BYTES = 100_000
 
-const NODES = ['depth', 'nodes'] as const
 const OBJECT_BYTES = [1, MAX_BYTES, 'up to 1 MiB'] as const
+
+// Conditions for `only`: the path of a field, and then its values with which the other field applies.
+const NODES = ['depth', 'nodes'] as const
 const XOR = ['overlay.protocol', 'kademlia', 'kad-dht', 'pastry'] as const
 const TABLES = [...XOR, 'chord'] as const
 const OBSERVED = ['observe.from', 'inside', 'outside'] as const

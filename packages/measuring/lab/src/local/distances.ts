@@ -57,6 +57,7 @@ export function delayedTcp(distances: Distances): Tcp {
         await setTimeout(there() + back(), undefined, { signal })
         return options.upgrader.upgradeOutbound(connection, upgrade)
       }
+      // libp2p does not expose the socket. `dial` creates it synchronously, so the one that is published meanwhile is its own.
       subscribe(NEW_SOCKETS, take)
       const dialled = dial(address, { ...options, upgrader: { upgradeOutbound } as Upgrader })
       unsubscribe(NEW_SOCKETS, take)
@@ -115,8 +116,8 @@ class DelayLine {
   readonly #delayMs: () => number
   readonly #isSilent: () => boolean
   readonly #delivered: Distances['delivered']
-  /** The packets in flight, oldest first. */
-  readonly #under: { readonly at: number; readonly delayMs: number; readonly arrive: () => void }[] = []
+  /** Oldest first. */
+  readonly #inFlight: { readonly at: number; readonly delayMs: number; readonly arrive: () => void }[] = []
   #last = 0
 
   constructor(delayMs: () => number, isSilent: () => boolean, delivered: Distances['delivered']) {
@@ -128,19 +129,19 @@ class DelayLine {
   carry(arrive: () => void): void {
     const delayMs = this.#delayMs()
     this.#last = Math.max(this.#last, steadyMs() + delayMs)
-    this.#under.push({ at: this.#last, delayMs, arrive })
-    if (this.#under.length === 1) this.#wait()
+    this.#inFlight.push({ at: this.#last, delayMs, arrive })
+    if (this.#inFlight.length === 1) this.#wait()
   }
 
   #wait(): void {
-    const [next] = this.#under
+    const [next] = this.#inFlight
     if (next === undefined) return
     globalThis.setTimeout(
       () => {
         // Timers have a resolution of one millisecond.
         const now = steadyMs() + 0.5
-        for (let due = this.#under[0]; due !== undefined && due.at <= now; due = this.#under[0]) {
-          this.#under.shift()
+        for (let due = this.#inFlight[0]; due !== undefined && due.at <= now; due = this.#inFlight[0]) {
+          this.#inFlight.shift()
           this.#delivered(due.delayMs, steadyMs() - due.at)
           if (!this.#isSilent()) due.arrive()
         }

@@ -59,8 +59,7 @@ let latency: Latency
 let transport: Tcp
 /** The number of nodes added to the latency model so far. */
 let placed = 0
-/** Whether the latency emulation is on. */
-let isPartitioned = false
+let isLatencyOn = false
 let jitter = createPrng('jitter')
 
 const functions = {
@@ -101,7 +100,7 @@ const functions = {
   },
   /** Turns on the latency emulation. It is off at first, so that the initial nodes join quickly. */
   addLatency: async (): Promise<void> => {
-    isPartitioned = true
+    isLatencyOn = true
   },
   /** Starts a node, and joins through its contacts. Returns its addresses, or undefined if no contact answered. */
   start: async (
@@ -188,7 +187,7 @@ function nodeOf(number: number): RealNode {
 
 function delayMs(from: string, to: string): number {
   const [a, b] = [known.get(from), known.get(to)]
-  if (!isPartitioned || a === undefined || b === undefined) return 0
+  if (!isLatencyOn || a === undefined || b === undefined) return 0
   const roundTrip = latency.roundTrip(a.number, b.number)
   const usual = (roundTrip / 2) * (1 + settings.latency.jitter * (2 * jitter.next() - 1))
   return usual + retransmitDelay(settings.loss, roundTrip, jitter)

@@ -78,7 +78,7 @@ class Run {
   #trafficBefore: ReadonlyMap<string, Traffic> = new Map()
   readonly #before = new Map<number, NodeStats>()
   #hasMeasured = false
-  #measured = 0
+  #nextLookupNumber = 0
   #beganAt = 0
 
   constructor(
@@ -264,8 +264,8 @@ class Run {
   async #issue(act: ScriptStep & { type: 'ask' }): Promise<void> {
     const requester = this.#online.get(act.from)
     if (requester === undefined) return
-    const lookup = this.#measured
-    if (act.isMeasured) this.#measured++
+    const lookup = this.#nextLookupNumber
+    if (act.isMeasured) this.#nextLookupNumber++
     const at = steadyMs() - this.#beganAt
     const result =
       this.#settings.depth === 'nodes' && act.kind !== 'lookup'
@@ -300,13 +300,16 @@ class Run {
       return holders === undefined ? near : near.filter(({ id }) => holders.has(id))
     }
     const aims = aimsNow(workload.success === 'nearest' ? 1 : overlay.replicas)
+    // With `isForOne`, the lookup ends at the first aim that answers. Otherwise it is judged by the aims at its end, after any churn.
     const isForOne = overlay.end === 'reached' && workload.success !== 'all'
-    const isThere = aims.includes(requester)
+    const isAimItself = aims.includes(requester)
     const until = isForOne ? aims.map(({ id }) => id) : []
     const request: Request =
       name === undefined ? { kind: 'lookup', key, until } : { kind: 'get', key: name, isForOne }
     const outcome =
-      isThere && isForOne ? { ms: 0 } : await this.#processes.of('ask', act.from, request, workload.timeout)
+      isAimItself && isForOne
+        ? { ms: 0 }
+        : await this.#processes.of('ask', act.from, request, workload.timeout)
     if (outcome === undefined) return undefined
     const { steps = [], ms, error } = outcome
     const answered = new Map(
@@ -322,7 +325,7 @@ class Run {
     return {
       key: hex(position),
       ms,
-      hops: isThere || depths.length === 0 ? 0 : Math.min(...depths),
+      hops: isAimItself || depths.length === 0 ? 0 : Math.min(...depths),
       requests: steps.length,
       timeouts: steps.length - answered.size,
       found: isForOne ? Math.min(found, 1) : found,

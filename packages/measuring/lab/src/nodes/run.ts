@@ -124,8 +124,8 @@ class Run {
   #beganAt = 0
   #isMeasuring = false
   #hasMeasured = false
-  #measured = 0
-  #open = 0
+  #nextLookupNumber = 0
+  #measuredInFlight = 0
 
   constructor(
     settings: Settings,
@@ -188,7 +188,7 @@ class Run {
     }
     await this.#advanceTime(this.#beganAt + this.#script.lasts)
     // Let measured requests finish, even after the end of the run.
-    while (this.#open > 0) await this.#advanceTime(this.#world.agenda.now + STEP_MS)
+    while (this.#measuredInFlight > 0) await this.#advanceTime(this.#world.agenda.now + STEP_MS)
     const shares = this.#shares()
     for (const node of [...this.#online].sort((a, b) => a - b)) this.#report(node, shares.get(nameOf(node)))
     this.#recorder.progress(1)
@@ -319,7 +319,7 @@ class Run {
     const { timeout, failed } = this.#phase.workload
     const key = keyOf(object)
     const operation: Operation = {
-      number: isMeasured ? this.#measured++ : undefined,
+      number: isMeasured ? this.#nextLookupNumber++ : undefined,
       kind,
       from,
       key,
@@ -332,12 +332,12 @@ class Run {
       timeouts: 0,
       isOver: false
     }
-    if (isMeasured) this.#open++
+    if (isMeasured) this.#measuredInFlight++
     const end = (response?: ClientResponse): void => {
       if (operation.isOver) return
       operation.isOver = true
       if (response?.ok) this.#users.observe(kind, key, response.context)
-      if (isMeasured) this.#open--
+      if (isMeasured) this.#measuredInFlight--
       // A request is not recorded if its node left in the meantime.
       if (isMeasured && this.#online.has(from)) this.#record(operation, response)
     }

@@ -83,6 +83,7 @@ const WITH_COMMA = /^(?:\d+|[1-9]\d{0,2}(?:[.'’\s]\d{3})+)(?:,\d*)?$/
 
 /** Removes thousands separators and decimal commas. `1,234` and `1.234` are ambiguous, so the file's other numbers decide. */
 function withPlainNumbers(lines: readonly Line[], path: string): Line[] {
+  // The first cell of each kind, with its line, for the errors: surely a decimal point, surely a decimal comma, or ambiguous.
   let [point, comma, either]: (string | undefined)[] = []
   for (const { number, cells } of lines)
     for (const cell of cells) {

@@ -96,8 +96,10 @@ export class Judge {
     const isRecursive = mode === 'recursive' || at !== from
     const other = isRecursive ? at : answerer
     const { until } = this.#world.phase.workload
-    const ways = isRecursive ? { answer: 1, arrival: 0, reply: 1 } : { answer: 0, arrival: 1, reply: 2 }
-    return other === undefined || other === from ? 0 : (ways[until] * this.#world.roundTrip(from, other)) / 2
+    const halfTrips = isRecursive ? { answer: 1, arrival: 0, reply: 1 } : { answer: 0, arrival: 1, reply: 2 }
+    return other === undefined || other === from
+      ? 0
+      : (halfTrips[until] * this.#world.roundTrip(from, other)) / 2
   }
 
   /**
@@ -133,14 +135,8 @@ export class Judge {
     if (this.#recorder.step === undefined) return
     const named = Array.isArray(reply) ? reply.filter((id) => isPosition(id) && this.#world.isTaken(id)) : []
     const best = Math.min(...lookup.visited.map((id) => lookup.distanceOf(id)))
-    this.recordStep(
-      lookup,
-      to,
-      ms,
-      undefined,
-      named.length,
-      named.filter((id) => lookup.distanceOf(id) < best).length
-    )
+    const nearer = named.filter((id) => lookup.distanceOf(id) < best)
+    this.recordStep(lookup, to, ms, undefined, named.length, nearer.length)
   }
 
   /** Decides whether a lookup that has ended was a success, and reports its row. `isForOne` means that one responsible node is enough. */
@@ -152,6 +148,7 @@ export class Judge {
     // If the object is lost, there is nothing to find.
     let wanted = holders === 0 ? found : 1
     let hasNearest = found === 1
+    // If one node is enough, the counts above stand, and only `halley lab why` needs the list of wanted nodes.
     if (!isForOne || this.#recorder.wanted !== undefined) {
       const all = this.#findWanted(lookup, isForOne)
       if (!isForOne) {
@@ -171,11 +168,9 @@ export class Judge {
           ...(!isFound && this.#causeOfMiss(lookup, this.#world.host(id)))
         })
     }
-    const isRight = { any: found > 0, nearest: hasNearest, all: found > 0 && found === wanted }[
-      workload.success
-    ]
+    const isRightBy = { any: found > 0, nearest: hasNearest, all: found > 0 && found === wanted }
     const { ms } = lookup
-    const ok = isRight && ms <= workload.timeout
+    const ok = isRightBy[workload.success] && ms <= workload.timeout
     const error = ms > workload.timeout ? 'TIMEOUT' : lookup.requests === 0 ? 'NO_CONTACTS' : 'NOT_FOUND'
     const row: LookupRow = {
       lookup: lookup.number,

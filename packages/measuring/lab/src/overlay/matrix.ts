@@ -34,8 +34,8 @@ const UNIT_IN_TITLE = new RegExp(
 export function readMatrix(path: string): Matrix {
   const { lines, titles } = readTable(path)
   const { size, rtt: measured } = asMatrix(lines, titles, path) ?? asPairs(lines, titles, path)
-  const all = measured.find((ms) => ms > 0)
-  if (all === undefined) throw new RangeError(`${path} has no round trips`)
+  const anyMs = measured.find((ms) => ms > 0)
+  if (anyMs === undefined) throw new RangeError(`${path} has no round trips`)
   const between = (from: number, to: number): number => {
     const [there, back] = [measured[from * size + to] as number, measured[to * size + from] as number]
     return there > 0 && back > 0 ? (there + back) / 2 : there + back
@@ -44,7 +44,7 @@ export function readMatrix(path: string): Matrix {
   for (let from = 0; from < size; from++) {
     const row = Float32Array.from({ length: size }, (_, to) => between(from, to))
     const known = row.filter((ms) => ms > 0).sort()
-    const [nearest = all, median = all] = [known[0], known[known.length >>> 1]]
+    const [nearest = anyMs, median = anyMs] = [known[0], known[known.length >>> 1]]
     // Two nodes on the same host get the round-trip time of that host's nearest neighbour.
     rtt.set(
       row.map((ms, to) => (to === from ? nearest : ms || median)),
@@ -76,11 +76,11 @@ function asMatrix(lines: readonly Line[], titles: readonly string[], path: strin
   const table = rows.map(({ number, cells }) => ({ number, cells: cells.slice(hasIndex ? 1 : 0) }))
   const size = table.length
   const isSquare = table.every(({ cells }) => cells.length === size)
-  const hasDiagonal = table.every(({ cells }, at) => !(Number(cells[at]) > 0))
+  const hasZeroDiagonal = table.every(({ cells }, at) => !(Number(cells[at]) > 0))
   const isNumeric = table.every(({ cells }) => cells.every(isTime))
   // A short list of pairs may be square by chance.
   const mayBePairs = width === 3 || first.cells.some((cell) => TIME.test(cell))
-  if (mayBePairs && !hasBothNames && !(isSquare && isNumeric && (hasDiagonal || isSymmetric(table))))
+  if (mayBePairs && !hasBothNames && !(isSquare && isNumeric && (hasZeroDiagonal || isSymmetric(table))))
     return undefined
   if (!hasIndex && rest.length > 0 && rest.every(({ cells }) => !isTime(cells[0])))
     throw new RangeError(
@@ -100,7 +100,7 @@ function asMatrix(lines: readonly Line[], titles: readonly string[], path: strin
   // If half a matrix has no diagonal, cells.ts has dropped its empty row and column, so the hosts would be shifted.
   const isEmptyAbove = table.every(({ cells }, at) => cells.slice(at + 1).every((cell) => cell === ''))
   const isEmptyBelow = table.every(({ cells }, at) => cells.slice(0, at).every((cell) => cell === ''))
-  if (!hasDiagonal && !hasBothNames && (isEmptyAbove || isEmptyBelow))
+  if (!hasZeroDiagonal && !hasBothNames && (isEmptyAbove || isEmptyBelow))
     throw new RangeError(`${path} is half a matrix: it needs 0 on its diagonal, or the names of its hosts`)
   return { size, rtt }
 }

@@ -33,7 +33,7 @@ export class Membership {
   readonly #objects: Objects
   readonly #report: Report
   readonly #protocol: Protocol
-  readonly #seen: RecordedNetwork | undefined
+  readonly #recorded: RecordedNetwork | undefined
   /** The nodes with which the run begins. */
   readonly #first: Host[] = []
   readonly #sybils = new Set<Host>()
@@ -44,12 +44,18 @@ export class Membership {
   #arrivals = 0
   #hasAdmitted = false
 
-  constructor(world: World, objects: Objects, report: Report, protocol: Protocol, seen?: RecordedNetwork) {
+  constructor(
+    world: World,
+    objects: Objects,
+    report: Report,
+    protocol: Protocol,
+    recorded?: RecordedNetwork
+  ) {
     this.#world = world
     this.#objects = objects
     this.#report = report
     this.#protocol = protocol
-    this.#seen = seen
+    this.#recorded = recorded
   }
 
   /** Creates the initial network, and sets the clock. It yields after each node. @param readyAt when the tables have to be complete */
@@ -76,8 +82,8 @@ export class Membership {
     }
     world.isFilling = true
     for (const { peer, node } of first) {
-      const seen = this.#seen?.tables[node]
-      yield seen === undefined ? peer.fill(view) : peer.contacts.replace(seen)
+      const recorded = this.#recorded?.tables[node]
+      yield recorded === undefined ? peer.fill(view) : peer.contacts.replace(recorded)
     }
     world.isFilling = false
     for (const { peer } of first) yield peer.start(true)
@@ -93,13 +99,8 @@ export class Membership {
       for (const sessions of readTrace(churn.trace)) yield this.#follow(this.#create(), sessions)
       return
     }
-    for (const { isOnline, left } of drawFirst(
-      nodes,
-      churn.start,
-      this.#session,
-      this.#absence,
-      random.churn
-    )) {
+    const drawn = drawFirst(nodes, churn.start, this.#session, this.#absence, random.churn)
+    for (const { isOnline, left } of drawn) {
       const host = this.#create()
       if (isOnline) {
         this.#first.push(host)
@@ -130,7 +131,7 @@ export class Membership {
     const { nodes, overlay, nat, adversaries } = world.settings
     const node = world.hosts.length
     const even = overlay.ids === 'even' && node < nodes ? Math.floor((node * SPACE) / nodes) : undefined
-    let id = beside ?? this.#seen?.positions[node] ?? even ?? ids.below(SPACE)
+    let id = beside ?? this.#recorded?.positions[node] ?? even ?? ids.below(SPACE)
     while (world.isTaken(id)) id = ids.below(SPACE)
     const isBehindNat = beside === undefined && ids.chance(nat.share)
     const isAdversary = beside !== undefined || ids.chance(adversaries.share)

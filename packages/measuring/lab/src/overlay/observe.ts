@@ -25,6 +25,7 @@ export function observedSessions(
   { from, every, contact, lost }: Settings['observe'],
   prng: Prng
 ): number[] {
+  /** The moments at which the observer sees the node: by its own probes, or because a node behind NAT contacts it. */
   const seen: number[] = []
   const isDialled = from === 'inside' || !isBehindNat
   let nextContact = isDialled ? Number.POSITIVE_INFINITY : session.from
@@ -42,6 +43,7 @@ export function observedSessions(
     const isReached = probeAt < session.to && (isDialled || probeAt < openUntil)
     if (isReached && (from === 'inside' || !prng.chance(lost))) seen.push(probeAt)
   }
+  // One missed probe ends a session, and the next sighting begins another.
   const pieces: { from: number; to: number }[] = []
   for (const at of seen) {
     const last = pieces.at(-1)

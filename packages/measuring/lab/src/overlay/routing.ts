@@ -166,6 +166,7 @@ export class Routing implements Driver {
     return this.#world.now - startedAt > this.#world.phase.workload.timeout
   }
 
+  /** @param path undefined in a recursive lookup, whose requests are one-way */
   #ask(lookup: LookupState, id: number, depth: number, path?: Shortlist): void {
     this.#countRequest(lookup)
     new Step(this.#world, this, lookup, id, depth, path).send(path === undefined, lookup)
@@ -248,13 +249,8 @@ export class Routing implements Driver {
       const other = paths > 1 ? index + this.#world.random.upkeep.below(ids.length - index) : index
       const id = checked(ids[other], 'an id, but a lookup begins with it')
       ids[other] = ids[index] as number
-      if (id !== at.id)
-        lookup.addCandidate(
-          shortlists[index % paths] as Shortlist,
-          id,
-          lookup.distanceOf(id),
-          lookup.depth + 1
-        )
+      const path = shortlists[index % paths] as Shortlist
+      if (id !== at.id) lookup.addCandidate(path, id, lookup.distanceOf(id), lookup.depth + 1)
     }
     for (const path of shortlists) if (lookup.isRunning) this.#continuePath(lookup, path)
   }
@@ -267,6 +263,7 @@ export class Routing implements Driver {
     const { overlay, adversaries } = this.#world.settings
     const ms = this.#world.now - sentAt
     path.end(to.id, lookup.distanceOf(to.id), true)
+    // With `first`, another answer of this round has come before, so the nodes that this one names are ignored.
     if (overlay.parallel === 'first' && round < path.round && lookup.answerer !== to) {
       this.#judge.recordStep(lookup, to, ms, undefined, named.length)
       return this.#continuePath(lookup, path)
@@ -296,6 +293,7 @@ export class Routing implements Driver {
   #continuePath(lookup: LookupState, path: Shortlist, added = 0): void {
     const { parallel, end } = this.#world.settings.overlay
     const { alpha, width } = lookup
+    // The most requests in flight are α. But `loose` and `first` (../experiment/settings.ts) add one for each new node, up to α more.
     const more = path.running + Math.min(added, alpha)
     const max =
       parallel === 'loose' ? Math.max(alpha, more) : parallel === 'first' && path.running > 0 ? more : alpha

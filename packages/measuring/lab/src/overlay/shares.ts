@@ -19,6 +19,7 @@ export function sharesByXor(list: Int32Array, count: number): Float64Array {
     const middle = Math.min(to, firstFrom(list, to, (2 * prefix + 1) * 2 ** bit))
     // One half has no nodes, so its keys map to the other half's nodes, in the same proportions as that half's own keys.
     if (middle === from || middle === to) return share(from, to, bit - 1, wanted, weight)
+    // The keys of each half, [low, high), take its nodes first, and the rest from the other half, [start, end).
     for (const [low, high, start, end] of [
       [from, middle, middle, to],
       [middle, to, from, middle]

@@ -1,9 +1,7 @@
 // The candidates of one path of an iterative lookup (routing.ts), nearest to the key first, and whether each was asked, has answered or has
 // failed. A lookup has one shortlist, or one for each of its disjoint paths (as in S/Kademlia).
 
-/**
- * A candidate's mark packs two numbers. The low bits are its status. The others are its depth: the number of hops to it, including itself.
- */
+/** A candidate's mark packs two numbers. The low bits are its status. The others are its depth: the number of hops to it, including itself. */
 const NEW = 0
 const ASKED = 1
 const ANSWERED = 2

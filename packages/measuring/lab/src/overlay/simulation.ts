@@ -28,7 +28,7 @@ export type RecordedLookup = RecordedNetwork & RecordedRequest
 const MAX_EVENTS_PER_NODE = 500
 const MIN_EVENTS = 2_000_000
 
-const STATIC = ['space', 'nodeMetrics', 'lookupMetrics', 'chooseId'] as const
+const STATIC_MEMBERS = ['space', 'nodeMetrics', 'lookupMetrics', 'chooseId'] as const
 
 export class Simulation {
   readonly #world: World
@@ -49,7 +49,7 @@ export class Simulation {
     settings: Settings,
     seed: number,
     recorder: Recorder,
-    seen?: RecordedLookup
+    recorded?: RecordedLookup
   ) {
     const world = new World(settings, seed, protocol)
     const objects = new Objects(world)
@@ -57,7 +57,7 @@ export class Simulation {
     const routing = new Routing(world, objects, new Judge(world, objects, recorder))
     const createPeer = (host: Host): Peer => {
       const peer = new protocol(new NodeHandle(host, network, parts))
-      const misplaced = STATIC.find((name) => name in peer)
+      const misplaced = STATIC_MEMBERS.find((name) => name in peer)
       if (misplaced !== undefined)
         throw new TypeError(`${misplaced} belongs to the class, not to a node: write \`static ${misplaced}\``)
       if (peer.contacts instanceof SortedIds && peer.id === host.id) return peer
@@ -67,8 +67,8 @@ export class Simulation {
     this.#recorder = recorder
     this.#routing = routing
     this.#report = new Report(world, objects, recorder)
-    this.#membership = new Membership(world, objects, this.#report, { network, createPeer }, seen)
-    this.#workload = new Workload(world, objects, routing, seen)
+    this.#membership = new Membership(world, objects, this.#report, { network, createPeer }, recorded)
+    this.#workload = new Workload(world, objects, routing, recorded)
     const parts: Parts = { world, objects, routing, membership: this.#membership }
     this.#steps = this.#prepare()
   }

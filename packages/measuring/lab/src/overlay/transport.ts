@@ -61,6 +61,7 @@ export abstract class Request implements Event {
       this.onTimeout()
     } else if (to.isOnline) this.onAnswer()
     else {
+      // The receiver has left while the request was in flight, so the request times out after all.
       this.isAnswered = false
       world.schedule(Math.max(world.now, this.sentAt + this.#timeout(world.roundTrip(from, to))), this)
     }

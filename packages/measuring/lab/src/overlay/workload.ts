@@ -18,23 +18,23 @@ export interface RecordedRequest {
 }
 
 export class Workload {
-  /** When the first object is stored. */
+  /** When the first object is stored. All are stored at negative times, because the first phase begins at 0. */
   readonly beginsAt: number
   readonly #world: World
   readonly #objects: readonly StoredObject[]
   readonly #routing: Routing
-  readonly #seen: RecordedRequest | undefined
+  readonly #recorded: RecordedRequest | undefined
   /** Maps a random number from 0 to 1 to the object that is requested. */
   #choose: (share: number) => number = () => 0
   #phaseBeganAt = 0
   /** The requests of this phase so far. */
   #issued = 0
 
-  constructor(world: World, { all }: Objects, routing: Routing, seen?: RecordedRequest) {
+  constructor(world: World, { all }: Objects, routing: Routing, recorded?: RecordedRequest) {
     this.#world = world
     this.#objects = all
     this.#routing = routing
-    this.#seen = seen
+    this.#recorded = recorded
     this.beginsAt = all.length === 0 ? 0 : -(all.length * PUT_GAP_MS + PAUSE_MS)
   }
 
@@ -65,10 +65,10 @@ export class Workload {
     const { random, phase, members, hosts } = this.#world
     this.#issued++
     this.#planRequest()
-    if (this.#seen !== undefined)
+    if (this.#recorded !== undefined)
       return this.#routing.start(
-        hosts[this.#seen.from] as Host,
-        this.#seen.key,
+        hosts[this.#recorded.from] as Host,
+        this.#recorded.key,
         { purpose: 'lookup' },
         undefined,
         true
@@ -80,13 +80,8 @@ export class Workload {
     const object = this.#objects[this.#choose(where)]
     const node = phase.workload.targets === 'nodes' ? members.at(Math.floor(where * members.size)) : undefined
     const key = node ?? object?.key ?? Math.floor(where * SPACE)
-    this.#routing.start(
-      from,
-      key,
-      { purpose: object === undefined ? 'lookup' : 'get' },
-      object,
-      phase.measured
-    )
+    const purpose = object === undefined ? 'lookup' : 'get'
+    this.#routing.start(from, key, { purpose }, object, phase.measured)
   }
 
   #put(object: StoredObject): void {

@@ -120,7 +120,8 @@ export class Chord extends Peer {
       this.#adopt([...this.#successorsOf(nearest), nearest])
       this.joined()
     }
-    this.lookUp(clockwise(1, this.id), { purpose: 'join', via, done })
+    const keyJustBefore = clockwise(1, this.id)
+    this.lookUp(keyJustBefore, { purpose: 'join', via, done })
   }
 
   override start(isFirst: boolean): void {
@@ -167,10 +168,8 @@ export class Chord extends Peer {
       if (span <= reach) continue
       const done = ({ hops, nearest }: Lookup): void => {
         if (hops < 0 || nearest === undefined) return
-        this.fingers[finger] = this.pickFinger(
-          finger,
-          this.#successorsOf(nearest).slice(0, FINGER_CANDIDATES)
-        )
+        const candidates = this.#successorsOf(nearest).slice(0, FINGER_CANDIDATES)
+        this.fingers[finger] = this.pickFinger(finger, candidates)
         this.relink()
       }
       this.lookUp((this.id + span - 1) % SPACE, { purpose: 'finger', done })

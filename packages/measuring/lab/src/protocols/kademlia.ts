@@ -150,6 +150,7 @@ export class Kademlia extends Peer {
       for (const id of listOf(this.pick(candidates, this.#roomOf(bits)), 'pick() returned')) chosen.push(id)
     }
     const { b } = this.#overlay
+    // kad-dht has a bucket for each prefix that occurs. Kademlia has one for each other value of each digit of the node's id.
     if (this.#prefix !== undefined)
       for (let rank = 0; rank < all.size; ) {
         const start = startOf(all.at(rank) as number, this.#prefix)
@@ -204,6 +205,7 @@ export class Kademlia extends Peer {
     const bits = this.#bitsOf(id)
     const start = startOf(id, bits)
     const room = this.#roomOf(bits)
+    // The table is sorted, so the bucket is full if the contact in its last place still has the bucket's prefix.
     const last = table.rankOf(start) + room - 1
     const isFull = room === 0 || (last < table.size && startOf(table.list[last] as number, bits) === start)
     if (isFull && !this.isSibling(id)) return room === 0

@@ -40,7 +40,7 @@ export function findProtocol(name: string, given: Parameters = {}): LoadedProtoc
   let protocol = Peer
   guard(() => {
     const module = { exports: {} as { default?: unknown } }
-    const globals = { module, require: requireFor(name, declarer(declared, given)), ...HIDDEN }
+    const globals = { module, require: requireFor(name, declarer(declared, given)), ...SHADOWED_GLOBALS }
     compileFunction(`'use strict';${code}`, Object.keys(globals), { filename: COMPILED })(
       ...Object.values(globals)
     )
@@ -190,7 +190,7 @@ function refusal(name: string, why: string): unknown {
   return new Proxy(function () {}, { get: refuse, apply: refuse, construct: refuse })
 }
 
-const HIDDEN: Record<string, unknown> = {
+const SHADOWED_GLOBALS: Record<string, unknown> = {
   Math: Object.freeze({
     ...Object.fromEntries(Object.getOwnPropertyNames(Math).map((name) => [name, Math[name as keyof Math]])),
     random: refusal('Math.random()', RANDOM)
@@ -230,7 +230,7 @@ function requireFor(path: string, parameters: unknown) {
     const bare = name.replace(/^node:|\/.*/g, '')
     if (Object.hasOwn(REFUSED_MODULES, bare))
       throw new Error(`a protocol cannot use ${name}: ${REFUSED_MODULES[bare]}`)
-    if (bare === 'process') return HIDDEN.process
+    if (bare === 'process') return SHADOWED_GLOBALS.process
     const module = fallback(name)
     if (bare !== 'crypto') return module
     const random = Object.keys(module).filter((one) => /^(?:random|getRandom|generate|webcrypto)/.test(one))

@@ -46,7 +46,7 @@ async function contentOf(path: string, isProtocol: boolean): Promise<Uint8Array>
   }
 }
 
-/** The files that the settings name. The experiment's reader has made their paths absolute, and no other value looks like such a path. */
+/** The files that the settings name. The experiment's reader has made their paths absolute, and no other value looks like one, except a phase's `name`. */
 function filesOf(settings: Settings): string[] {
   const found: string[] = []
   JSON.stringify(settings, (name, value) => {
@@ -89,18 +89,23 @@ export function standalone(text: string, { title, files = new Map() }: Experimen
   const copies = [...files].flatMap(([written, path]) =>
     data.has(path) ? [[written, data.get(path)?.name]] : []
   )
-  const moved = `files: ${JSON.stringify(Object.fromEntries(copies))}`
-  const [first, before] = [contents.items[0]?.key.range[0] ?? contents.range[0] + 1, section('files')]
+  // The text is edited in place, so that comments and layout stay. New sections go before the first, and an old `files` is replaced.
+  const newFiles = `files: ${JSON.stringify(Object.fromEntries(copies))}`
+  const first = contents.items[0]?.key.range[0] ?? contents.range[0] + 1
+  const oldFiles = section('files')
   const added = [
     ...(section('title') === undefined ? [`title: ${JSON.stringify(title)}`] : []),
-    ...(before === undefined && copies.length > 0 ? [moved] : [])
+    ...(oldFiles === undefined && copies.length > 0 ? [newFiles] : [])
   ]
   const indent = / *$/.exec(text.slice(0, first))?.[0]
   const lines = added.map((line) => line + (contents.flow ? ', ' : `\n${indent}`)).join('')
-  const [from, to] = [before?.key.range[0], before?.value?.range[1]]
+  const [from, to] = [oldFiles?.key.range[0], oldFiles?.value?.range[1]]
   const rest =
     from === undefined
       ? text.slice(first)
-      : text.slice(first, from) + moved + (text.slice(from, to).endsWith('\n') ? '\n' : '') + text.slice(to)
+      : text.slice(first, from) +
+        newFiles +
+        (text.slice(from, to).endsWith('\n') ? '\n' : '') +
+        text.slice(to)
   return text.slice(0, first) + lines + rest
 }

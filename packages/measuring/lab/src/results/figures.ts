@@ -208,6 +208,7 @@ function namedAxis(variants: readonly Variant[], labels: Labels, path: string): 
   const names = [...groups].map(([value, [first]]) => {
     const { name, swept } = first as Variant
     const paths = Object.keys(swept)
+    // A variant's name ends with one word for each swept field, such as `routing=recursive`, and the experiment may label that word.
     return labels.get(name.split(' ').at(paths.indexOf(path) - paths.length) ?? '') ?? value
   })
   return {
@@ -273,6 +274,7 @@ function distribution(
   if (largest <= (curve === 'load' ? 1 : 0)) return []
   const { unit, factor } = unitFor(`${curve}.max`, largest)
   const series = seriesOf(variants, (variant) => quantiles(variant).map(({ x, y }) => ({ x: x * factor, y })))
+  // The lowest quantiles do not count for the choice of the scale.
   const values = series.flatMap(({ points }) => points.slice(5).map(({ x }) => x))
   // Loads are interpolated, and averaged over the seeds. Those below one stand for nodes without requests, so the axis stays linear.
   const scale = curve === 'load' && Math.min(...values) < 1 ? 'linear' : scaleFor(values)
@@ -292,17 +294,8 @@ function hops(variants: readonly Labelled[]): Figure[] {
     ? { label: 'Hops', names: Array.from({ length }, (_, at) => String(at)) }
     : { label: 'Hops', isWhole: true }
   const y: Axis = { label: 'Successful lookups (%)', from: 0 }
-  return [
-    {
-      name: 'hops',
-      title: 'Hops',
-      note: meansOf(variants),
-      kind: isBars ? 'bars' : 'marked lines',
-      x,
-      y,
-      series
-    }
-  ]
+  const kind = isBars ? 'bars' : 'marked lines'
+  return [{ name: 'hops', title: 'Hops', note: meansOf(variants), kind, x, y, series }]
 }
 
 function overTime(

@@ -97,6 +97,7 @@ export function metricLabel(name: string, unit: string, labels: Labels = new Map
   const before =
     STATISTICS[statistic] ?? (percentileOf(name) === undefined ? statistic : `p${percentileOf(name)}`)
   const what = QUANTITIES[quantity] ?? words(quantity)
+  // For `hops.share3`, `hops per lookup` becomes `lookups with 3 hops`.
   const counted =
     quantity === 'stale'
       ? `stale entries in bucket ${count}`
@@ -134,7 +135,7 @@ export function variantLabels(
       path === without ? [] : { words: [all[own.length + at] ?? ''], text: valueLabel(path, value, labels) }
     )
   ]
-  // A label for several words, such as `recursive alpha=3`, precedes those for each of them.
+  // A label replaces all parts that have its words. One for several words, such as `recursive alpha=3`, precedes those for each of them.
   for (const [key, text] of [...labels].sort(([one], [other]) => other.length - one.length)) {
     const wanted = key.split(/\s+/)
     const [first, ...others] = found.filter(({ words }) => words.some((word) => wanted.includes(word)))

@@ -340,6 +340,7 @@ export class Tally {
     const kinds = KINDS.filter((_, at) => (this.#lookups[at]?.size ?? 0) > 0)
     const byKind = kinds.length < 2 ? [] : kinds.flatMap((kind) => BY_KIND.map((name) => `${kind}.${name}`))
     const all = new Set([...ALWAYS, ...byKind, ...names])
+    /** The sorted values of each quantity. `#metric` fills this, and `#curves` relies on it for the quantities in ALWAYS. */
     const sorted = new Map<string, Float64Array>()
     const metrics: Record<string, number> = {}
     const samples: Record<string, number> = {}

@@ -76,32 +76,29 @@ export function draw(figure: Figure): string {
     )
   }))
   const all = series.flatMap(({ points, expected = [] }) => [...points, ...expected])
-  const xScale = scaleOf(
-    x,
-    all.map((point) => point.x)
-  )
-  const yScale = scaleOf(
-    y,
-    all.flatMap((point) => [point.y ?? [], point.low ?? [], point.high ?? []].flat())
-  )
+  const xValues = all.map((point) => point.x)
+  const yValues = all.flatMap((point) => [point.y ?? [], point.low ?? [], point.high ?? []].flat())
+  const [xScale, yScale] = [scaleOf(x, xValues), scaleOf(y, yValues)]
   const isRows = kind === 'points'
-  const [along, up] = isRows ? [yScale, xScale] : [xScale, yScale]
+  const [horizontal, vertical] = isRows ? [yScale, xScale] : [xScale, yScale]
   const { styles, groups } = stylesOf(series)
   const styleOf = (rank: number) => styles[rank] as Style
-  const key = legend(series, groups, kind)
+  const legendBox = legend(series, groups, kind)
   // Long names must not make the legend the larger part.
-  const tall = Math.max(series.length > FEW ? (HEIGHT * 4) / 3 : HEIGHT, 2 * key.height)
-  const names = up.ticks.map(({ label }) => wrapped(label, MAX_NAME))
+  const tall = Math.max(series.length > FEW ? (HEIGHT * 4) / 3 : HEIGHT, 2 * legendBox.height)
+  const names = vertical.ticks.map(({ label }) => wrapped(label, MAX_NAME))
   const sideLabel = isRows ? [] : wrapped(y.label, tall + 20)
-  const top = key.height + 6
+  const top = legendBox.height + 6
   const bottom =
     top + (isRows ? Math.max(ROW, ...names.map(({ length }) => LINE * length + 4)) * names.length : tall)
   const left = LINE * sideLabel.length + 7 + Math.max(...names.flat().map(widthOf))
   const inset = kind === 'lines' || kind === 'bars' ? 0 : INSET
-  const right = WIDTH - Math.max(2, widthOf(along.ticks.at(-1)?.label ?? '') / 2 + 1 - inset)
-  const across = (value: number) => left + inset + along.shareOf(value) * (right - left - 2 * inset)
+  const right = WIDTH - Math.max(2, widthOf(horizontal.ticks.at(-1)?.label ?? '') / 2 + 1 - inset)
+  const across = (value: number) => left + inset + horizontal.shareOf(value) * (right - left - 2 * inset)
   const down = (value: number) =>
-    isRows ? top + up.shareOf(value) * (bottom - top) : bottom - up.shareOf(value) * (bottom - top)
+    isRows
+      ? top + vertical.shareOf(value) * (bottom - top)
+      : bottom - vertical.shareOf(value) * (bottom - top)
   const place: Placer = (x, y, aside = 0) =>
     isRows ? [across(y), down(x) + aside] : [across(x) + aside, down(y)]
   const barWidth = (0.8 * (across(1) - across(0))) / series.length
@@ -109,8 +106,8 @@ export function draw(figure: Figure): string {
   const parts = [
     element('title', {}, [title]),
     element('rect', { width: WIDTH, height, fill: '#fff' }),
-    ...key.parts,
-    ...up.ticks.flatMap(({ value }, at) => [
+    ...legendBox.parts,
+    ...vertical.ticks.flatMap(({ value }, at) => [
       stroke(`M${text([left, down(value)])}H${short(right)}`, '#d9d9d9', 0.4),
       stroke(`M${text([left, down(value)])}h-2.5`),
       ...lines(
@@ -119,7 +116,7 @@ export function draw(figure: Figure): string {
         'end'
       )
     ]),
-    ...spaced(along, across).flatMap(({ value, label }) => [
+    ...spaced(horizontal, across).flatMap(({ value, label }) => [
       stroke(`M${text([across(value), bottom])}v2.5`),
       ...lines([label], [across(value), bottom + LINE + 1], 'middle')
     ]),
@@ -299,6 +296,7 @@ function widthOf(words: string): number {
   return FONT * (0.58 * words.length - 0.25 * (narrow as number) + 0.27 * (wide as number))
 }
 
+/** Breaks a label into lines, but not around `=` or before `%`. */
 function wrapped(label: string, width: number): string[] {
   const found: string[] = []
   for (const word of label.split(/(?<!=) (?![=%])/)) {

@@ -48,6 +48,7 @@ export async function traceOf(
     )
   const settings = variants.find(({ name }) => name === row.variant)?.settings
   if (settings === undefined) throw fail(`${folder} has no settings of the variant ${row.variant}`)
+  // The manifest names data files relative to the folder.
   const placed = JSON.parse(JSON.stringify(settings), (_, value) =>
     typeof value === 'string' && Object.hasOwn(data, value) ? resolve(folder, value) : value
   )

@@ -17,19 +17,21 @@ export const budgets: Checker = ({ only }, { faults, world: { node: options } })
   const nodeMicros = (options.handlerPercent / 100) * MS * MS
   const objects = new Budgets({ max: objectMicros, perMs: objectMicros / MINUTE_MS })
   const nodes = new Budgets({ max: nodeMicros, perMs: nodeMicros / MS })
+  /** The events whose first handler has begun, as `node turn`. A turn is the number that a node gives to an event of an object. */
   const begun = new Set<string>()
-  const paused = new Map<NodeId, Millis>()
+  const resumesAt = new Map<NodeId, Millis>()
   const keepsOverdrafts = !faults.some(({ do: what }) => LOSES_OVERDRAFTS.has(what))
   const found: Violation[] = []
   for (const event of only('paused', 'crashed', 'clock', 'invoking', 'invoked')) {
     const { node, at } = event
     switch (event.type) {
       case 'paused':
-        paused.set(node, at + event.ms)
+        resumesAt.set(node, at + event.ms)
         break
       case 'crashed':
         nodes.forget(node)
-        if (keepsOverdrafts && (paused.get(node) ?? 0) + WRITTEN_MS < at)
+        // Only an overdraft that the node had time to store survives. A paused node stores nothing.
+        if (keepsOverdrafts && (resumesAt.get(node) ?? 0) + WRITTEN_MS < at)
           objects.forget(node, (left, spentAt) => left < 0 && spentAt + WRITTEN_MS < at)
         else objects.forget(node)
         for (const turn of begun) if (turn.startsWith(`${node} `)) begun.delete(turn)
@@ -42,11 +44,9 @@ export const budgets: Checker = ({ only }, { faults, world: { node: options } })
         const turn = `${node} ${event.turn}`
         if (begun.has(turn)) break
         begun.add(turn)
-        for (const [accounts, name, of] of [
-          ...(CHECKED.has(event.event) ? [[objects, accountOf(event), event.key] as const] : []),
-          [nodes, `${node} `, 'all objects']
-        ] as const) {
-          const left = accounts.left(name, at)
+        const ofObject = { left: objects.left(accountOf(event), at), of: event.key }
+        const ofNode = { left: nodes.left(`${node} `, at), of: 'all objects' }
+        for (const { left, of } of CHECKED.has(event.event) ? [ofObject, ofNode] : [ofNode]) {
           if (left > 0) continue
           const message = `${node} runs ${event.event} on ${event.key}, though ${of} have overdrawn by ${(-left).toFixed()} µs`
           found.push({ check, message, at })
@@ -67,7 +67,7 @@ function accountOf({ node, key, event }: { node: NodeId; key: string; event: str
   return `${node} ${event === 'get'} ${key}`
 }
 
-/** Token buckets, by name. */
+/** Token buckets of microseconds. Each name begins with the id of its node and a space, by which `forget` finds it. */
 class Budgets {
   readonly #max: number
   readonly #perMs: number

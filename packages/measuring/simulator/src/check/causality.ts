@@ -29,6 +29,7 @@ export const causality: Checker = ({ operations, stores }, plan) => {
   }
   const violations = new Map<string, Violation>()
   const seen = new WeakSet()
+  /** Whether an earlier record knew the put, but had no entry any more for the actor of the superseded version. */
   const wasPruned = ({ key, at }: Stored, put: Dot, { actor }: Dot): boolean =>
     forgetsWithin(at, plan) &&
     stores.some((one) => {

@@ -106,7 +106,7 @@ export const merged: Checker = (story, plan) => {
  * - A cart or a ledger (world/programs.ts) merges its versions when it is read. If handlers have hardly any budget, this is required only
  *   after a successful final read.
  * - In a run without faults, so does every object that accumulates what is put, because its coordinator is the only writer. The exception is an object that
- * was used before the members of a ring knew each other.
+ *   was used before the members of a ring knew each other.
  */
 export const single: Checker = (story, plan) =>
   plan.keys

@@ -35,12 +35,12 @@ export const fresh: Checker = (story, plan) => {
         latest.set(`${event.node} ${event.key}`, event.record)
       const known = disks.get(event.key) ?? new Map<NodeId, VersionVector>()
       const former = known.get(event.node) ?? NOTHING
-      const now = event.type === 'damaged' ? NOTHING : contextOf(event)
+      const now = event.type === 'damaged' ? NOTHING : (event.record?.context ?? NOTHING)
       disks.set(event.key, known.set(event.node, now))
       // A copy that is dropped, replaced or damaged during the get does not count. Its versions may be at homes that cannot be reached.
       if (event.type === 'damaged' || event.forgotten === true || !knowsAll(now, former))
-        for (const [call, known] of before)
-          if (byCall.get(call)?.request.key === event.key) known.delete(event.node)
+        for (const [call, atStart] of before)
+          if (byCall.get(call)?.request.key === event.key) atStart.delete(event.node)
     } else if (event.type === 'asked') {
       if (event.request.op === 'get') before.set(event.call, new Map(disks.get(event.request.key)))
     } else if (event.type === 'sent') {
@@ -122,8 +122,4 @@ function missedEvent(
 /** A read begins with the default R. It learns the R of the object only from the first answers. */
 function leastR(plan: Plan, key: Key): number {
   return Math.min(plan.world.node.quorum.r, quorumOf(plan, key).r)
-}
-
-function contextOf(event: { readonly record?: { readonly context: VersionVector } }): VersionVector {
-  return event.record?.context ?? NOTHING
 }

@@ -20,8 +20,7 @@ export const growth: Checker = (story, plan) => {
   const disks = new Map<string, ObjectRecord>()
   const violations: Violation[] = []
   for (const event of story.only('damaged', 'stored')) {
-    if (event.type === 'damaged' || (event.type === 'stored' && event.forgotten === true))
-      disks.delete(`${event.node} ${event.key}`)
+    if (event.type === 'damaged' || event.forgotten === true) disks.delete(`${event.node} ${event.key}`)
     if (event.type !== 'stored' || event.record === undefined) continue
     const { node, key, record } = event
     const before = disks.get(`${node} ${key}`)

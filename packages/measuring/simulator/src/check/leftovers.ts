@@ -19,20 +19,22 @@ import { knows, knowsAll, remembered, supersedes, unlessPurgeable } from './vers
 
 export const leftovers: Checker = (story, plan) => {
   const { only, damages } = story
+  /** By `node key`: the copy on each disk, the last copy that was purged there, and the preference lists that the node has found. */
   const disks = new Map<string, ObjectRecord>()
   const purged = new Map<string, ObjectRecord>()
   const lists = new Map<string, { readonly at: Millis; readonly list: readonly NodeId[] }[]>()
   const violations: Violation[] = []
-  const stored = new Map<Key, ObjectRecord[]>()
+  const recordsEver = new Map<Key, ObjectRecord[]>()
   const { graceMs, isOpenNetwork, quorum } = plan.world.node
   const absences = new Absences(story, plan)
-  const isKnown = (homes: readonly NodeId[], key: Key, { siblings }: ObjectRecord): boolean =>
+  const isKnownToAny = (homes: readonly NodeId[], key: Key, { siblings }: ObjectRecord): boolean =>
     homes.some((home) => siblings.some(({ dot }) => knows(disks.get(`${home} ${key}`)?.context ?? {}, dot)))
   const wasSuperseded = (key: Key, dot: Dot): boolean =>
-    (stored.get(key) ?? []).some((record) => supersedes(record, dot))
-  const isForgotten = (key: Key, { siblings }: ObjectRecord, at: number): boolean =>
+    (recordsEver.get(key) ?? []).some((record) => supersedes(record, dot))
+  const isOldAndSuperseded = (key: Key, { siblings }: ObjectRecord, at: number): boolean =>
     siblings.every(({ writtenAt }) => writtenAt + graceMs <= readingOf(TRUE_CLOCK, at) + CLOCKS_APART_MS) &&
     siblings.every(({ dot }) => wasSuperseded(key, dot))
+  /** The third exception above. `isOldAndSuperseded` is the second. */
   const isGivenUp = (node: NodeId, homes: readonly NodeId[], before: ObjectRecord, at: number): boolean =>
     absences.isFromBefore(before, node, at) &&
     homes.filter((home) => absences.isWitness(home, before)).length >= WITNESSES
@@ -56,14 +58,15 @@ export const leftovers: Checker = (story, plan) => {
     const held = disks.get(name)
     if (record !== undefined) {
       disks.set(name, record)
-      const records = stored.get(key)
-      if (records === undefined) stored.set(key, [record])
+      const records = recordsEver.get(key)
+      if (records === undefined) recordsEver.set(key, [record])
       else records.push(record)
     }
     if (event.forgotten !== true) continue
     disks.delete(name)
     const before = unlessPurgeable(held, plan, story.clocks.latest(at))
     if (held !== undefined && before !== held) purged.set(name, held)
+    // The homes are those that the node knew of when it began to drop the copy.
     const known = lists.get(name)?.findLast((located) => located.at <= askedAt)?.list ?? []
     const homes = known.slice(0, quorumOf(plan, key).n)
     if (homes.includes(node) || damages.has(name)) continue
@@ -71,8 +74,8 @@ export const leftovers: Checker = (story, plan) => {
     const needed = isOpenNetwork === true && isOutdated ? homes.slice(0, quorum.n) : homes
     const missing = needed.filter((home) => !holdsAll(home, key, before))
     if (missing.length === 0) continue
-    const mayGo = isForgotten(key, before, at) || isGivenUp(node, homes, before, at)
-    if (mayGo && !isKnown(homes, key, before)) continue
+    const mayGo = isOldAndSuperseded(key, before, at) || isGivenUp(node, homes, before, at)
+    if (mayGo && !isKnownToAny(homes, key, before)) continue
     const message = `${node} drops its copy of ${key}, though these homes lack a part of it: ${missing.join(' ')}`
     violations.push({ check: 'leftovers', message, at })
   }

@@ -92,12 +92,14 @@ function ledgerRuns(story: Story, plan: Plan): Violation[] {
       made.set(`${node} ${call}`, { record, at })
       const firstRun = firstRuns.get(call) ?? record.context
       firstRuns.set(call, firstRun)
-      const isAgain = before.record !== record
-      if (violations.has(call) || (!isAgain && (missesOthers || runsIn(ledger)[call] === 1))) continue
+      const isAgainHere = before.record !== record
+      // A node's first run of a call is wrong only if the ledger shows an earlier run, which the node had to notice.
+      const isFirstRunAllowed = missesOthers || runsIn(ledger)[call] === 1
+      if (violations.has(call) || (!isAgainHere && isFirstRunAllowed)) continue
       const hasRestarted = story.starts.some(
         (start) => start.node === node && start.at > before.at && start.at <= at
       )
-      const isUnaware = (!isAgain || hasRestarted) && missesReceipt(record.context, firstRun, plan)
+      const isUnaware = (!isAgainHere || hasRestarted) && missesReceipt(record.context, firstRun, plan)
       if (isUnaware && isOvertaken(call, node)) continue
       violations.set(call, { check: 'once', message: `${node} carries out ${call} again, as ${name}`, at })
     }

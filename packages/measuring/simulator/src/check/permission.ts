@@ -26,7 +26,7 @@ export const permission: Checker = (story, plan) => {
   return found.map(([message, at]): Violation => ({ check: 'permission', message, at }))
 }
 
-/** Rules 1 and 2. Fills `holders`. */
+/** Rules 1 and 2. It also fills `holders`, so it has to run to its end before rule 3 is checked. */
 function* secondPermissions({ only }: Story, holders: Holders): Iterable<[message: string, at: number]> {
   /** By the origin and the id of its message `request`. */
   const handovers = new Map<string, Handover>()

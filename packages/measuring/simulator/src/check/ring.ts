@@ -51,17 +51,14 @@ function askedAfterLeaving({ only, members }: Story): Violation[] {
   const joined = new Set(known.filter(({ status }) => status === 'joined').map(({ id }) => id))
   const left = new Set(known.flatMap(({ id }) => (joined.has(id) ? [] : [id])))
   const violations: Violation[] = []
-  let late = false
+  let hasHealed = false
   for (const event of only('phase', 'sent')) {
-    if (event.type === 'phase' && event.name === 'reading') late = true
-    if (!late || event.type !== 'sent' || !left.has(event.to)) continue
+    if (event.type === 'phase' && event.name === 'reading') hasHealed = true
+    if (!hasHealed || event.type !== 'sent' || !left.has(event.to)) continue
     const { message } = event
     if (isGossip(message) || message.type === 'ping' || message.type === 'pong') continue
-    violations.push({
-      check: 'ring',
-      message: `${event.node} sends a ${message.type} to ${event.to}, which has left`,
-      at: event.at
-    })
+    const problem = `${event.node} sends a ${message.type} to ${event.to}, which has left`
+    violations.push({ check: 'ring', message: problem, at: event.at })
   }
   return violations
 }

@@ -56,26 +56,27 @@ export const room: Checker = ({ only, authors }, plan) => {
     if (event.type === 'unstored') for (const name of sent.get(`${node} ${event.key}`) ?? []) seen.add(name)
     if (event.type !== 'stored') continue
     const { key, record } = event
-    const fresh = (record?.siblings ?? []).filter(({ dot }) => {
+    const madeHere = (record?.siblings ?? []).filter(({ dot }) => {
       const name = nameOf(key, dot)
       return authors.get(name) === node && !seen.has(name)
     })
-    for (const { dot } of fresh) seen.add(nameOf(key, dot))
+    for (const { dot } of madeHere) seen.add(nameOf(key, dot))
     const change = usage.store(event)
     const ever = records.get(key) ?? []
     records.set(key, ever)
     if (record !== undefined) ever.push(record)
     if (isRoomy(plan, node)) continue
     // A store with versions that this node has not made comes from another coordinator. Local state never does.
-    if (record !== undefined && (fresh.length === 0 || fresh.length < change.versions)) continue
-    if (fresh.length > 0 && fresh.every(({ kind }) => kind === 'tombstone')) continue
+    if (record !== undefined && (madeHere.length === 0 || madeHere.length < change.versions)) continue
+    if (madeHere.length > 0 && madeHere.every(({ kind }) => kind === 'tombstone')) continue
     for (const [owner, bytes] of change.grown) {
       if (owner === NO_OWNER || bytes <= 0) continue
       const allowed = owner === ALL ? options.storageBytes : options.ownerStorageBytes
       // A store that a broken disk has refused may still turn up after the next crash.
       const min = usage.min(owner, Math.min(at - FULL_FOR_MS, event.askedAt))
       if (min <= allowed) continue
-      const earlier = ever.filter(({ context }) => !fresh.some(({ dot }) => knows(context, dot)))
+      // The growth is allowed if the new versions replace at least as much at other nodes.
+      const earlier = ever.filter(({ context }) => !madeHere.some(({ dot }) => knows(context, dot)))
       const replaced = replacedRemotely(usage.copyOf(key).record, change.before, earlier, mayResurrect(plan))
       if (bytes <= (sumsOf(replaced, null).get(owner) ?? 0)) continue
       const what =
@@ -89,7 +90,7 @@ export const room: Checker = ({ only, authors }, plan) => {
   return found
 }
 
-/** While homes are full, a get must not miss an acknowledged version that the final read finds. This is required only if quorums overlap. */
+/** While homes are full (the phase `full look` of ../run/run.ts), a get must not miss an acknowledged version that the final read finds, if quorums overlap. */
 export const full: Checker = ({ operations }, plan) => {
   const acknowledged = new Set<string>()
   const lasting = new Map<string, { readonly key: string; readonly dot: Dot }>()
@@ -105,13 +106,10 @@ export const full: Checker = ({ operations }, plan) => {
     const { n, r, w } = quorumOf(plan, operation.request.key)
     const usual = plan.world.node.quorum
     if (Math.min(r, usual.r) + w <= Math.max(n, usual.n)) return []
+    const { call, askedAt } = operation
     return [...lasting].flatMap(([name, { key, dot }]) =>
       key === operation.request.key && acknowledged.has(name) && !knows(success.context, dot)
-        ? {
-            check: 'full',
-            message: `call ${operation.call}, a get, misses ${name} while homes are full`,
-            at: operation.askedAt
-          }
+        ? { check: 'full', message: `call ${call}, a get, misses ${name} while homes are full`, at: askedAt }
         : []
     )
   })
@@ -125,7 +123,7 @@ function replacedRemotely(
   record: ObjectRecord,
   before: ObjectRecord,
   earlier: readonly ObjectRecord[],
-  valuesReturn: boolean
+  mayValuesResurrect: boolean
 ): readonly Sibling[] {
   // The records that the coordinator may have read. It may have pruned their vectors.
   const read = earlier.filter(({ siblings }) => siblings.every(({ dot }) => knows(record.context, dot)))
@@ -134,7 +132,7 @@ function replacedRemotely(
     const { dot } = sibling
     if (knows(before.context, dot) || !supersedes(record, dot)) continue
     // After a vector is pruned, a tombstone that it had superseded counts again, and in some plans a value.
-    if (valuesReturn || sibling.kind === 'tombstone' || !read.some((one) => supersedes(one, dot)))
+    if (mayValuesResurrect || sibling.kind === 'tombstone' || !read.some((one) => supersedes(one, dot)))
       found.set(nameOf('', dot), sibling)
   }
   return [...found.values()]

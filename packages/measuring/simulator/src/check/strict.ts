@@ -43,13 +43,15 @@ export const strict: Checker = (story, plan) => {
     const endedAt = endOf(operation)
     if (endedAt > changedAt) return []
     const damagedAt = damages.findLast(({ key, at }) => key === request.key && at <= endedAt)?.at ?? 0
+    const mustBeRemembered = (dot: Dot): boolean =>
+      knows(remembered({ [dot.actor]: dot.counter }, success.context, plan), dot)
     const missed = writes.find(
       ({ key, dot, at, begunAt }) =>
         key === request.key &&
         begunAt > damagedAt &&
         at < askedAt &&
         !knows(success.context, dot) &&
-        knows(remembered({ [dot.actor]: dot.counter }, success.context, plan), dot) &&
+        mustBeRemembered(dot) &&
         !mayBePurged(key, dot, endedAt)
     )
     if (missed === undefined) return []

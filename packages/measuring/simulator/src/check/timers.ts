@@ -90,10 +90,10 @@ function lostTimers({ held }: Story): Violation[] {
 /** This covers the time that a home waits for the homes before it, and the difference of clocks. */
 const LATE_MS = 60_000
 
-/** The due times of the events that a replica's local state records. */
+/** The due times of the events that a replica's local state records. The packed state begins with its incarnation, which `unpackLocal` asks for. */
 function ticksIn(packed: Uint8Array): number[] {
-  const born = Buffer.from(packed.subarray(0, 16)).toString('latin1')
-  const local = unpackLocal([born], packed)
+  const incarnation = Buffer.from(packed.subarray(0, 16)).toString('latin1')
+  const local = unpackLocal([incarnation], packed)
   return local === null ? [] : ticksOf(local)
 }
 

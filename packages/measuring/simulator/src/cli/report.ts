@@ -100,9 +100,7 @@ export const WAYS = Object.keys({
   'one-replica': true
 } satisfies Record<Way, true>)
 
-/**
- * A search of at least this many runs fails if some way of a request was never taken, because the checks would say nothing about that way.
- */
+/** A search of at least this many runs fails if some way of a request was never taken, because the checks would say nothing about that way. */
 const COVERING_RUNS = 300
 
 /** The totals are printed after every so many runs, so that the log of an interrupted search says how far it came. */

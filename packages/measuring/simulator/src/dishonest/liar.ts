@@ -96,14 +96,10 @@ class Liar implements NodeLike {
     const entries = history.at(-1)?.siblings.flatMap(({ state }) => decodeEntries(key, state) ?? []) ?? []
     switch (prng.pick(this.#lies)) {
       case 'alter': {
-        const [at, change] = [
-          prng.below(entries.length || 1),
-          prng.pick([{ body: '"evil"' }, { seq: 1_000_000 }])
-        ]
-        return ownedRecord(
-          key,
-          entries.map((entry, index) => (index === at ? { ...entry, ...change } : entry))
-        )
+        const at = prng.below(entries.length || 1)
+        const change = prng.pick([{ body: '"evil"' }, { seq: 1_000_000 }])
+        const altered = entries.map((entry, index) => (index === at ? { ...entry, ...change } : entry))
+        return ownedRecord(key, altered)
       }
       case 'drop':
         return ownedRecord(
@@ -127,6 +123,7 @@ class Liar implements NodeLike {
         } as const
         return ownedRecord(key, [...entries, signEntry(signedKey(key), entry)])
       }
+      // The lies `replay` and `vouch`.
       default:
         return prng.pick(history)
     }

@@ -74,6 +74,7 @@ export function runDishonest(plan: Plan, world: World): Violation[] {
   agenda.pass(LAST_LOOK_MS)
 
   const sightings = sightingsIn(trace.events).filter(({ node }) => isHonest(node))
+  /** Each node's last sighting of this kind. */
   const lastOf = (how: Sighting['how'], key: Key): Sighting[] => [
     ...new Map(
       sightings.filter((one) => one.how === how && one.key === key).map((one) => [one.node, one])
@@ -140,11 +141,8 @@ function checkAuthentic(sightings: readonly Sighting[], written: readonly Writte
     const rules = rulesOf(entries ?? [])
     const wrong = entries?.find((entry) => !signed.has(show(key, entry)) || !permits(key, rules, entry))
     if (entries !== undefined && wrong === undefined) return []
-    return {
-      check: 'authentic',
-      at,
-      message: `${node} has ${how} ${wrong ? show(key, wrong) : 'a malformed record'}`
-    }
+    const message = `${node} has ${how} ${wrong ? show(key, wrong) : 'a malformed record'}`
+    return { check: 'authentic', at, message }
   })
 }
 

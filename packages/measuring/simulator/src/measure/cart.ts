@@ -22,6 +22,7 @@ const SESSIONS = 10
 const ROUNDS = 3
 
 export function measureCart({ runs, shared }: typeof CART_DEFAULTS): Results {
+  /** How many reads returned no version, one, two, three, and more. */
   const versions = [0, 0, 0, 0, 0]
   let requests = 0
   let failed = 0

@@ -82,13 +82,13 @@ function differ({ live, holds }: LargeWorld, keys: readonly Key[]): Key[] {
 /** Measures when 50 %, 90 %, 99 % and all of the keys have equal copies at all homes. */
 function until(large: LargeWorld, keys: readonly Key[], from: Millis): Results {
   const { agenda } = large.world
-  const marks = { halfMs: 0.5, nineTenthsMs: 0.1, ninetyNineMs: 0.01, allMs: 0 }
+  const sharesLeft = { halfMs: 0.5, nineTenthsMs: 0.1, ninetyNineMs: 0.01, allMs: 0 }
   const reached: Record<string, number> = {}
   let left = [...keys]
   for (;;) {
     left = differ(large, left)
     const passed = agenda.now - from
-    for (const [name, share] of Object.entries(marks))
+    for (const [name, share] of Object.entries(sharesLeft))
       if (left.length <= share * keys.length) reached[name] ??= passed
     if (left.length === 0 || passed > GIVE_UP_MS) return { ...reached, leftInTheEnd: left.length }
     agenda.pass(COMPARE_EVERY_MS)

@@ -26,7 +26,7 @@ const ABOUT_COPIES: ReadonlySet<string> = new Set(['lease', 'leased', 'write', '
 export function measureReplication(options: typeof REPLICATION_DEFAULTS): Results {
   const mirror = dayOf('mirror', options)
   const chooser = dayOf('chooser', options)
-  const rounds = options.hours * 6
+  const rounds = options.hours * 6 // one every ten minutes
   const puts = rounds * REPLICAS * (REPLICAS - 1)
   const each = (day: Day): number => day.copyBytes + day.answerBytes
   return {

@@ -36,7 +36,7 @@ export function runOdd(plan: Plan, world: World): Violation[] {
 
   trace.add('', { type: 'phase', name: 'last look' })
   for (const [at, { key }] of plan.keys.entries())
-    world.ask(plan.nodes[at % plan.founders] as NodeId, READER, { op: 'get', key }, IGNORED)
+    world.ask(plan.nodes[at % plan.founders] as NodeId, READER, { op: 'get', key })
   agenda.run(agenda.now + LAST_LOOK_MS)
 
   const mayFail = (from: Millis, to: Millis): boolean =>
@@ -45,7 +45,6 @@ export function runOdd(plan: Plan, world: World): Violation[] {
 }
 
 const READER = 'reader'
-const IGNORED = { answered() {}, broken() {} }
 
 function judge(
   events: readonly TraceEvent[],
@@ -54,10 +53,11 @@ function judge(
 ): Violation[] {
   const violations: Violation[] = []
   const open = new Map<number, Asked>()
-  /** The tags of each key, from its last acknowledged put on. */
+  /** The tags (../check/tags.ts) that each key may have: that of its last acknowledged put, and those of later puts that failed. */
   const current = new Map<Key, string[]>()
   const holders = new Map<string, Set<NodeId>>()
 
+  /** Notes a put in `current`. Returns the name of the check that the answer fails, and how it fails. */
   const verdictOn = (asked: Asked, response: ClientResponse, at: Millis): [string, string] | undefined => {
     const { request, client } = asked
     const [tag, tags] = [tagOf(request), current.get(request.key)]

@@ -68,12 +68,12 @@ export class Aftermath {
     return this.#faults.recoveries.length === 0 && !(isDamaged && this.#mayLoseValues)
   }
 
-  /** Polls `wrong` until it returns undefined, or returns its message after `ms`. A forced recovery restarts the time. */
-  #within(ms: Millis, wrong: () => string | undefined): string | undefined {
+  /** Polls `findProblem` until it returns undefined, or returns its message after `ms`. A forced recovery restarts the time. */
+  #within(ms: Millis, findProblem: () => string | undefined): string | undefined {
     const { agenda } = this.#world
     const since = agenda.now
     for (;;) {
-      const message = wrong()
+      const message = findProblem()
       const recoveredAt = this.#faults.recoveries.slice(0, RECOVERIES).at(-1)?.at ?? since
       if (message === undefined || agenda.now > Math.max(since, recoveredAt) + ms) return message
       agenda.pass(POLL_MS)
@@ -86,6 +86,7 @@ export class Aftermath {
     const harmed = new Set(this.#faults.harms)
     if (groups.length === 0) {
       if (this.#mayStayUnfounded(harmed)) this.#recover()
+      // The first request for any ordered key creates the groups.
       else this.#ask([{ op: 'get', key: this.#keys[0]?.key ?? '\u0001k' }])
       return 'the groups were never created'
     }
@@ -211,28 +212,30 @@ export class Aftermath {
     const leaving = [...this.#world.hosts.values()].find((host) => host.isUp && !this.#live.includes(host))
     // A leaving node keeps its memberships until another node joins.
     if (leaving !== undefined && this.#lacksSuccessor) return undefined
-    if (leaving !== undefined && count(leaving, 'G') > 0)
+    if (leaving !== undefined && countKeys(leaving, 'G') > 0)
       return `${leaving.id} is leaving, and still has data of groups`
     for (let group = 0; group < orderedGroups; group++) {
       const [prefix, homes] = [`G${String.fromCharCode(group)}`, this.#homesOf(group)]
       for (const host of this.#live) {
         const what = `${host.id} keeps, of group ${group},`
-        if (!homes.includes(host.id) && count(host, prefix) > 0)
+        if (!homes.includes(host.id) && countKeys(host, prefix) > 0)
           return `${what} data, but is none of ${homes}`
         const isFull = homes.length === this.#plan.world.node.quorum.n
-        if (isFull && count(host, `${prefix}l`) > 0) return `${what} entries that all members have applied`
-        if (2 * receiptMs < TIDY_MS && count(host, `${prefix}dr`) > 0) return `${what} old receipts`
+        if (isFull && countKeys(host, `${prefix}l`) > 0)
+          return `${what} entries that all members have applied`
+        if (2 * receiptMs < TIDY_MS && countKeys(host, `${prefix}dr`) > 0) return `${what} old receipts`
       }
     }
     return undefined
   }
 
+  /** The groups as a random node sees them. If it does not answer, a made-up group that does not serve makes the stage try again. */
   #survey(): readonly GroupView[] {
     const groups = this.#world.survey(this.#anyNode(), REQUEST_MS)
     return groups ?? [{ group: -1, state: 'electing', members: [], revision: 0, era: 0 }]
   }
 
-  /** Has a new client make these requests, one at a time. */
+  /** Has a new client make these requests, one at a time. Its name begins with `z`, by which run.ts finds its calls. */
   #ask(steps: readonly Step[]): Call[] {
     const planned = steps.map((step) => ({
       ...step,
@@ -273,15 +276,13 @@ const RECOVERIES = 6
 
 /** Whether faults have taken so many of the group's disks that it cannot have a majority. */
 function isDestroyed({ members, outgoing }: GroupView, harmed: ReadonlySet<NodeId>): boolean {
-  const isShort = (set: GroupView['members']): boolean =>
-    2 *
-      set.filter(({ node, state }) => state === 'current' || (state !== 'lost' && !harmed.has(node)))
-        .length <=
-    set.length
+  const hasData = ({ node, state }: GroupView['members'][number]): boolean =>
+    state === 'current' || (state !== 'lost' && !harmed.has(node))
+  const isShort = (set: GroupView['members']): boolean => 2 * set.filter(hasData).length <= set.length
   return harmed.size > 0 && (isShort(members) || (outgoing !== undefined && isShort(outgoing)))
 }
 
-function count({ disk }: Host, prefix: string): number {
+function countKeys({ disk }: Host, prefix: string): number {
   return [...disk.order.scan({ after: prefix, before: `${prefix}\xff` })].length
 }
 

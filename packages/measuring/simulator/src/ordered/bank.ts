@@ -104,21 +104,13 @@ export class Bank extends Workload {
       if (is !== should) violations.push({ check, message: `${what}: ${is} instead of ${should}` })
     }
     const all = [...accounts.values()]
-    expect(
-      'sum',
-      'the sum of all accounts',
-      all.reduce((sum, { balance }) => sum + balance, 0),
-      accounts.size * OPENING_BALANCE
-    )
+    const total = all.reduce((sum, { balance }) => sum + balance, 0)
+    expect('sum', 'the sum of all accounts', total, accounts.size * OPENING_BALANCE)
     const committed = all.flatMap(({ sent }) => sent.map(({ item }) => item))
     expect('webhooks', 'the webhooks that were seen', [...this.#seen.keys()].sort(), committed.sort())
     const ids = [...this.#seen.values()].flatMap((some) => [...some])
-    expect(
-      'webhooks',
-      'the ids, and the different ones',
-      [ids.length, new Set(ids).size],
-      [this.#seen.size, this.#seen.size]
-    )
+    const onePerItem = [this.#seen.size, this.#seen.size]
+    expect('webhooks', 'the ids, and the different ones', [ids.length, new Set(ids).size], onePerItem)
     for (const [name, { sent, answers }] of accounts) {
       // The receiver may not have existed yet.
       const missed = new Map(
@@ -135,12 +127,8 @@ export class Bank extends Workload {
         )
         if (deposits.length > 0) this.ways.add('message')
         const found = received.filter((item) => item.startsWith(`${name}.`))
-        expect(
-          'messages',
-          `what ${other} has from ${name}`,
-          found,
-          deposits.map(({ item }) => item)
-        )
+        const deposited = deposits.map(({ item }) => item)
+        expect('messages', `what ${other} has from ${name}`, found, deposited)
       }
     }
     return violations

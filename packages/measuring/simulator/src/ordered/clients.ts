@@ -132,9 +132,10 @@ export class OrderedClient {
     const [world, { name }] = [this.#world, this.#own]
     const { id, step, start } = call
     const { retries = 0, lostMs, ttlMs, waitMs } = step
+    // The connection of the first attempt may break, so that its answer is recorded but does not reach the client.
     const isLost = attempt === 0 && lostMs !== undefined
     let isOver = false
-    const over = (response?: ClientResponse, wasSent = true): void => {
+    const endAttempt = (response?: ClientResponse, wasSent = true): void => {
       if (isOver) return
       isOver = true
       call.response = response
@@ -146,7 +147,7 @@ export class OrderedClient {
     }
     const answered = (response: ClientResponse): void => {
       call.answers.push({ attempt, response })
-      if (!isLost) over(response)
+      if (!isLost) endAttempt(response)
     }
     const sentId = this.#sentId
     const elapsedMs = attempt === 0 ? 0 : Math.ceil(world.agenda.now - start) + 1
@@ -159,8 +160,9 @@ export class OrderedClient {
       ...(waitMs === undefined ? {} : { capability: capabilityOf(node, sha256(id + attempt).slice(0, 32)) })
     }
     const requestOptions = { caller, ...(waitMs === undefined ? {} : { waitMs }) }
-    if (!world.ask(node, name, request, { answered, broken: over }, requestOptions)) over(undefined, false)
-    else world.agenda.after(isLost ? lostMs : ATTEMPT_TIMEOUT_MS, over)
+    if (!world.ask(node, name, request, { answered, broken: endAttempt }, requestOptions))
+      endAttempt(undefined, false)
+    else world.agenda.after(isLost ? lostMs : ATTEMPT_TIMEOUT_MS, endAttempt)
   }
 
   #done(call: Call): void {

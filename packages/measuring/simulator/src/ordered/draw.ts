@@ -46,10 +46,13 @@ export function drawOrderedPlan(seed: string, fair: boolean): Plan {
     faults
   })
   const plan = hasSignups(seed) ? withSignups(drawn) : withOlderPeers(prng.fork('older peers'), drawn)
-  const unmarked = prng.chance(0.15) ? plan.keys.slice(1, 2) : []
+  const alwaysWritable = prng.chance(0.15) ? plan.keys.slice(1, 2) : []
   if (hasLeague(seed))
-    return withMarks({ ...plan, keys: [...plan.keys, { key: LEAGUE_KEY, program: CLASS }] }, unmarked)
-  return withMarks(hasCrowd(seed) ? withCrowd(prng.fork('crowd'), plan, spanMs) : plan, unmarked)
+    return withOrderedKeys(
+      { ...plan, keys: [...plan.keys, { key: LEAGUE_KEY, program: CLASS }] },
+      alwaysWritable
+    )
+  return withOrderedKeys(hasCrowd(seed) ? withCrowd(prng.fork('crowd'), plan, spanMs) : plan, alwaysWritable)
 }
 
 /** Three worlds in ten also have an instance of a class, whose calls come in batches. */
@@ -196,10 +199,10 @@ function drawListStep(prng: Prng, tag: string): Action {
   return { op: 'get', tag, ...(prng.chance(0.2) ? { waitMs: 200 + prng.below(1_500) } : {}) }
 }
 
-/** Marks the keys as ordered, except those that stay always-writable. */
-function withMarks(plan: Plan, unmarked: readonly KeyPlan[]): Plan {
+/** The plan is drawn with bare keys. This makes them ordered, except for `alwaysWritable`. */
+function withOrderedKeys(plan: Plan, alwaysWritable: readonly KeyPlan[]): Plan {
   const mark = <T extends { readonly key: string }>(part: T): T =>
-    unmarked.some(({ key }) => key === part.key) ? part : { ...part, key: orderedKey(part.key) }
+    alwaysWritable.some(({ key }) => key === part.key) ? part : { ...part, key: orderedKey(part.key) }
   return {
     ...plan,
     keys: plan.keys.map(mark),

@@ -114,6 +114,7 @@ export class Eavesdropper {
     if (type === 'voted') this.#notice({ is: 'vote', sender: nodeOf(from), voters, newcomers })
   }
 
+  /** Checks an append, and notes its entries and what it commits. Returns which kind of moment it is. */
   #append(
     history: GroupHistory,
     leaderTerm: LeaderTerm,
@@ -123,12 +124,8 @@ export class Eavesdropper {
     leaderTerm.firstCommit ??= commit
     // Section 3.6.2: a leader must not commit an entry of an earlier term by counting its copies. A later leader could overwrite that entry, but only after
     // a sequence of faults that is rarely drawn, so the rule itself is checked.
-    if (
-      commit > leaderTerm.firstCommit &&
-      commit === previous.index &&
-      previous.term > 0 &&
-      previous.term < term
-    )
+    const isOfEarlierTerm = previous.term > 0 && previous.term < term
+    if (commit > leaderTerm.firstCommit && commit === previous.index && isOfEarlierTerm)
       this.#violated(
         'own term',
         `the leader of term ${term} committed entry ${commit} of term ${previous.term} by itself`
@@ -155,7 +152,7 @@ export class Eavesdropper {
     return is
   }
 
-  /** Checks leader completeness: a leader has all entries that were committed in earlier terms. */
+  /** Checks leader completeness: a leader has all entries that were committed in earlier terms. Any other entry is noted as `open`. */
   #checkCompleteness(
     { committed }: GroupHistory,
     leaderTerm: LeaderTerm,

@@ -62,6 +62,7 @@ function operationsOf(calls: readonly Call[], { program }: KeyPlan, slackMs: Mil
       return isDecided(call) ? [{ ...common, apply: read }] : []
     if (program === undefined || step.op === 'delete')
       return [{ ...common, apply: (state) => write(call, state, common.isOptional, slackMs) }]
+    // An append has to follow the items that clients saw before its own. A get with a tag appends only to a list that exists.
     const append: Operation['apply'] = (state) => {
       const [items, tag] = [state?.items ?? [], step.tag ?? '']
       const fits =
@@ -88,6 +89,7 @@ function write(
   slackMs: Millis
 ): ReturnType<Operation['apply']> {
   const { step, expected, start, end, response } = call
+  // If there is no object, `If-Match` always fails. A context fails too, unless it expects no object, or the call is a delete.
   const fitsAbsent = !step.matching && (expected === '' || step.op === 'delete')
   const isExpected =
     expected === undefined || (state === undefined ? fitsAbsent : state.items[0] === expected)
@@ -105,9 +107,7 @@ function write(
   }
 }
 
-/**
- * Whether every group has more right clocks than wrong ones, whichever nodes its members are.
- */
+/** Whether every group has more right clocks than wrong ones, whichever nodes its members are. */
 export function areMostClocksRight({ faults, founders, world }: Plan): boolean {
   const wrong = new Set(faults.flatMap((step) => (step.do === 'clock' ? [step.node] : [])))
   const gone = faults.filter((step) => ['die', 'leave', 'remove'].includes(step.do)).length
@@ -149,6 +149,7 @@ function checkRevisions(calls: readonly Call[]): string | undefined {
   for (const later of answered) {
     const isWrite =
       later.step.op === 'put' || (later.step.tag !== undefined && itemsOf(later.response) !== undefined)
+    // A read may repeat the revision of a call that ended before it. A write has to exceed it.
     const earlier = answered.find(
       ({ end, revision }) => end < later.start && revision + Number(isWrite) > later.revision
     )

@@ -40,13 +40,10 @@ export function bestMargin(changes: readonly MemberChange[], group: number, epoc
 export function mayLeaveInSilence({ faults, world }: Plan, node: NodeId): boolean {
   const leaves = (step: FaultStep): boolean => ['leave', 'remove'].includes(step.do)
   const hits = (step: FaultStep): boolean => 'node' in step && step.node === node
+  // A lasting fault of the node itself, or any fault of links except a break, which ends at once.
   const silences = (step: FaultStep): boolean =>
     'node' in step ? hits(step) && 'forMs' in step : step.do !== 'break'
-  const isUnsteady =
-    world.links.loss +
-      world.links.latency.slowChance +
-      world.disk.storeFails +
-      world.disk.storing.slowChance >
-    0
+  const { links, disk } = world
+  const isUnsteady = links.loss + links.latency.slowChance + disk.storeFails + disk.storing.slowChance > 0
   return faults.some((step) => leaves(step) && hits(step)) && (isUnsteady || faults.some(silences))
 }

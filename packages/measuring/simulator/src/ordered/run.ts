@@ -45,7 +45,7 @@ export function runOrdered(plan: Plan, world: World): [Violation[], OrderedWay[]
   const batched = new Set<string>()
   trace.listen((event) => {
     if (event.type === 'invoking' && event.isBatched) batched.add(event.key)
-    trace.events.push(event)
+    trace.events.push(event) // A trace with a listener keeps no events by itself.
     if (event.type === 'sent' && event.message.type === 'ordered')
       eavesdropper.hear(event.node, event.message.body, event.at)
     if (event.type !== 'shown') return
@@ -83,8 +83,8 @@ export function runOrdered(plan: Plan, world: World): [Violation[], OrderedWay[]
   const unwell = aftermath.run(() => {
     const at = plan.watchers.findIndex(({ node, key }, number) => {
       const last = history.findLast(({ id, step }) => id.startsWith('z') && step.key === key)?.response
-      const isFollowed = isOrdered(key) && last?.ok && world.hosts.get(node)?.isUp
-      return isFollowed && (revisionOf(shown.get(`w${number}`)?.response) ?? 0) < (revisionOf(last) ?? 0)
+      const mustHaveSeenIt = isOrdered(key) && last?.ok && world.hosts.get(node)?.isUp
+      return mustHaveSeenIt && (revisionOf(shown.get(`w${number}`)?.response) ?? 0) < (revisionOf(last) ?? 0)
     })
     return at < 0 ? undefined : `w${at} has not seen the last write`
   })
@@ -182,6 +182,7 @@ function isSpared(id: string, fault: Plan['faults'][number]): boolean {
     case 'partition':
       return !fault.from.includes(id)
     case 'cut': {
+      // A single cut link spares both of its ends. Otherwise the smaller side is the one that is cut off.
       const [few, many] = [fault.from, fault.to].sort((a, b) => a.length - b.length)
       return (few?.length === 1 && many?.length === 1) || !few?.includes(id)
     }

@@ -130,6 +130,7 @@ export class Faults {
       case 'recover':
         // At a node that knows of no groups, this would create a second set of groups, which cannot be repaired.
         return this.#at(step.node)?.groups === undefined ? undefined : this.recover(step.node)
+      // These are read from the plan elsewhere: by ../ordered/aims.ts, ../dishonest/liar.ts and `#join`.
       case 'aim':
       case 'lie':
       case 'odd':
@@ -179,12 +180,12 @@ export class Faults {
     this.#start(node)
   }
 
-  /** Runs `disk`, which destroys a disk. If that was the last one with the record of the groups' creation (`F`), the cluster begins again, empty. */
-  #destroy(disk: () => void): void {
+  /** Runs `destroyDisk`. If that disk was the last one with the record of the groups' creation (`F`), the cluster begins again, empty. */
+  #destroy(destroyDisk: () => void): void {
     const isFounded = (): boolean =>
       [...this.#world.hosts.values()].some(({ gone, disk }) => !gone && disk.order.read('F') !== undefined)
     const wasFounded = isFounded()
-    disk()
+    destroyDisk()
     if (wasFounded && !isFounded()) this.recoveries.push({ at: this.#world.agenda.now, groups: 'all' })
   }
 

@@ -5,7 +5,7 @@
 // - safety: the clients work while faults happen.
 // - healed: all faults are over, and the nodes repair their copies.
 // - full, full look, room: only if homes may refuse copies. Full homes cannot converge, so `full` and `full look` first read every key as the next two
-// phases do. Then `room` raises the quotas.
+//   phases do. Then `room` raises the quotas.
 // - reading: every key is read three times through several nodes, so that the nodes refresh their cached lists of replicas.
 // - last look: every key is read once more. These answers have to be right.
 // - end: all copies, hints and open work go into the trace.

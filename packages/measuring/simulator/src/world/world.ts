@@ -65,9 +65,7 @@ export interface WorldOptions {
   readonly bytes: boolean
 }
 
-/**
- * The options of real nodes, but without probation, which would outlast most runs, and without measuring round trips, which costs time.
- */
+/** The options of real nodes, but without probation, which would outlast most runs, and without measuring round trips, which costs time. */
 export const SIMULATED_DEFAULTS: NodeOptions = {
   ...NODE_DEFAULTS,
   probationMs: 0,
@@ -293,6 +291,7 @@ export class World {
     host.take({ type: 'placement.leave', forGood })
   }
 
+  /** The disk is lost with the node, unless its operator has asked for the departure and `left` copies could not be handed over. */
   #handedOver(host: Host, left: number): void {
     if (host.notHandedOver !== undefined) host.notHandedOver = left
     this.agenda.after(CLOSING_MS, () => this.close(host.id, !host.notHandedOver))

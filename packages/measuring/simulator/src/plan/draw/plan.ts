@@ -54,8 +54,8 @@ export function drawPlan(seed: string, { fair = false }: DrawOptions = {}): Plan
   const world = drawWorld(prng.fork('world'), { nodes: count, calm, forgetAfterMs })
   // Nodes join and die, but enough of them stay for the largest N.
   const joins = count > 3 && prng.chance(0.4) ? 1 + prng.below(Math.min(3, count - 3)) : 0
-  const max = Math.max(world.node.quorum.n, ...keys.map(({ quorum }) => quorum?.n ?? 0))
-  const deaths = calm || prng.chance(0.5) ? 0 : Math.min(1 + prng.below(2), Math.max(0, count - max))
+  const largestN = Math.max(world.node.quorum.n, ...keys.map(({ quorum }) => quorum?.n ?? 0))
+  const deaths = calm || prng.chance(0.5) ? 0 : Math.min(1 + prng.below(2), Math.max(0, count - largestN))
   const clients = drawClients(prng.fork('clients'), { nodes, keys, slowness: long ? 4 : 1 })
   const times = {
     // Shorter than the time after which the overlay forgets a node, so that a home that is down for a while stays a home.
@@ -92,12 +92,15 @@ export function drawPlan(seed: string, { fair = false }: DrawOptions = {}): Plan
   }
   // Long absences (sleep.ts) go only into short runs that have faults but no deaths. Runs with faults and no sleeper may get restores, wipes and a wrong
   // clock.
-  const isLasting = calm || long || deaths > 0
-  const away = isLasting ? 0 : Math.min(prng.fork('sleepers').pick([1, 1, 2, 3]), count - joins - max)
-  const rested = withSleep(prng.fork('sleep'), plan, { max: away, spanMs: spanOf(clients) })
+  const allowsNoSleep = calm || long || deaths > 0
+  const sleepers = allowsNoSleep
+    ? 0
+    : Math.min(prng.fork('sleepers').pick([1, 1, 2, 3]), count - joins - largestN)
+  const withSleepers = withSleep(prng.fork('sleep'), plan, { max: sleepers, spanMs: spanOf(clients) })
   const vary = (whole: Plan): Plan =>
     Object.entries(VARIATIONS).reduce((varied, [name, add]) => add(prng.fork(name), varied), whole)
-  if (calm || rested !== plan) return vary(rested)
+  const hasSleepers = withSleepers !== plan
+  if (calm || hasSleepers) return vary(withSleepers)
   const restores = drawRestores(prng.fork('restores'), { nodes, ...times })
   const wipes = drawWipes(prng.fork('wipes'), { nodes, ...times })
   const harmed = { ...plan, faults: [...plan.faults, ...restores, ...wipes].sort((a, b) => a.atMs - b.atMs) }
