@@ -1,6 +1,7 @@
 // A plan can be written as text and read again. The result is the same plan, and the same run.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { drawOrderedPlan } from '../src/ordered/draw.ts'
 import { drawPlan } from '../src/plan/draw/plan.ts'
 import { planText, readPlan } from '../src/plan/plan-text.ts'
 import { runPlan } from '../src/run/run.ts'
@@ -13,6 +14,13 @@ test('reading the text of a plan gives the same plan', () => {
     assert.deepEqual(readPlan(text), plan)
     assert.equal(planText(readPlan(text)), text)
   }
+})
+
+test('the clients of an ordered plan keep their sessions', () => {
+  const sessions = ({ clients }: ReturnType<typeof readPlan>) => clients.map(({ markEvery }) => markEvery)
+  const plans = ['1', '2', '3'].map((seed) => drawOrderedPlan(seed, true))
+  assert.ok(plans.flatMap(sessions).some(Boolean))
+  for (const plan of plans) assert.deepEqual(sessions(readPlan(planText(plan))), sessions(plan))
 })
 
 test('a plan that was read runs like the one that was drawn', () => {

@@ -36,8 +36,8 @@ export function planText(plan: Plan): string {
         `key ${encodeURIComponent(key)}${formatValues({ program, quorum: listOf(quorum) })}`
     )
   ]
-  for (const { name, steps } of clients) {
-    lines.push(`client ${name}`)
+  for (const { name, steps, ...settings } of clients) {
+    lines.push(`client ${name}${formatValues(settings)}`)
     for (const { thinkMs, node: at, op, key, ...rest } of steps)
       lines.push(`  +${thinkMs} ${at} ${op} ${encodeURIComponent(key)}${formatValues(rest)}`)
   }
@@ -86,7 +86,8 @@ class PlanParser {
     else if (head === 'key') this.#key(words)
     else if (head === 'watcher')
       this.#watchers.push({ node: words[0] ?? '', key: decodeURIComponent(words[1] ?? '') })
-    else if (head === 'client') this.#clients.push({ name: rest, steps: [] })
+    else if (head === 'client')
+      this.#clients.push({ name: words[0] ?? '', steps: [], ...parseValues(words.slice(1)) })
     else if (PARTS.has(head)) this.#parts[head] = JSON.parse(rest)
     else if (head !== 'faults') throw new Error(`"${head}" begins no line of a plan`)
   }

@@ -71,10 +71,10 @@ function stepsOf({ clients }: Plan, name: string): ClientPlan['steps'] {
   return clients.find((client) => client.name === name)?.steps ?? []
 }
 
-function withSteps(plan: Plan, changed: ClientPlan): Plan {
+function withSteps(plan: Plan, changed: Pick<ClientPlan, 'name' | 'steps'>): Plan {
   return {
     ...plan,
-    clients: plan.clients.map((client) => (client.name === changed.name ? changed : client))
+    clients: plan.clients.map((client) => (client.name === changed.name ? { ...client, ...changed } : client))
   }
 }
 
