@@ -200,7 +200,7 @@ export type Message =
   | { readonly type: 'ordered'; readonly id: MessageId; readonly body: Uint8Array }
   /** The sender has this revision of the catalog of classes. The receiver reads the catalog if its own is older. No answer. */
   | { readonly type: 'catalog'; readonly id: MessageId; readonly revision: number }
-  /** Asks for the logs or counts of a class, and answers that. Only interfaces/library/src/activity reads the body. */
+  /** Asks for the logs or counts of a class, and answers that. Only ordered/classes/src/activity reads the body. */
   | { readonly type: 'inquiry' | 'report'; readonly id: MessageId; readonly body: Uint8Array }
   /** Asks the sender of a copy for a source that it has omitted. Answered by `source`. The id is 0. */
   | { readonly type: 'fetch'; readonly id: MessageId; readonly hash: string }

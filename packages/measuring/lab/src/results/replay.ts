@@ -1,7 +1,7 @@
 // Animated diagrams of single lookups for an experiment's report (report.ts): the key space as a circle, and the requests that cross it.
 //
 // The key is at the top. A circle drawn to scale would show nothing, because a lookup quickly halves its distance ten times. So the scale is
-// logarithmic. Distance is the protocol's own: XOR, or clockwise for Chord and the ring.
+// logarithmic. Distance is the protocol's own: clockwise for Chord, and otherwise XOR, which also orders Pastry's prefixes.
 import { element, escaped, pointAt, svgText } from '@halley/drawing'
 import type { Settings } from '../experiment/settings.ts'
 import type { LookupRow, NodeRow, StepRow } from '../rows.ts'
@@ -135,7 +135,7 @@ function timeoutOf({ overlay }: Settings): number {
 }
 
 function placer(key: string, { nodes, overlay }: Settings): (id: string) => readonly [x: number, y: number] {
-  const isCircle = overlay.protocol === 'chord' || overlay.protocol === 'ring'
+  const isCircle = overlay.protocol === 'chord'
   const target = position(key)
   // A lookup halves its distance about log2(nodes) times. The scale has room for two more, for nodes that are unusually near.
   const halvings = Math.log2(nodes) + 2
