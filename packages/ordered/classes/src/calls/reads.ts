@@ -78,9 +78,15 @@ export class InstanceReads {
           AbortSignal.any([stop, deployed.signal])
         )) {
           const { digest, revision } = seenRead(seen, response)
-          // At first, the same revision is enough, because a method that reads the clock gives another result each time.
-          const isSame = digest === seen.digest || (isFirst && response.ok && revision === seen.revision)
-          if (!isSame && isFirst) await this.#parts.sleep(REPEAT_MS)
+          let isSame = digest === seen.digest
+          if (!isSame && isFirst) {
+            await this.#parts.sleep(REPEAT_MS)
+            // Another result at the same revision comes from a deploy, or from a method that reads the clock. Only the latter keeps changing.
+            if (response.ok && revision === seen.revision) {
+              const again = await this.read(seen, reader.object)
+              isSame = again.ok && seenRead(seen, again).digest !== digest
+            }
+          }
           if (!isSame) return response.ok || retryOf(response.failure) === 'no'
           isFirst = false
         }
@@ -154,7 +160,7 @@ export class FollowedReads {
   }
 }
 
-export function nameOf({ key, payload, digest }: SeenRead): string {
+function nameOf({ key, payload, digest }: SeenRead): string {
   return `${digest} ${Buffer.from(payload).toString('base64')} ${key}`
 }
 
