@@ -124,6 +124,88 @@ test('access follows reads', async (t) => {
   })
 })
 
+test('access follows code', async (t) => {
+  await using network = await createTestNetwork({ nodes: 3, story: false })
+  const [a, b] = [network.nodes[0]!, network.nodes[1]!]
+  const ROLE = "(await comet.object('org', 'o').all())[user]"
+  const deploy = async (name: string, code: Promise<string>, percent = 100) =>
+    a.classes.deploy(name, { code: await code, percent })
+  await deploy('org', classCode(ORG))
+  await deploy('hall', hall(ROLE))
+  const [ann, ben] = [b.as('ann').room('hall', 'h'), b.as('ben').room('hall', 'h')]
+  await Promise.all([ann.ready, ben.ready])
+  const { id } = ann
+  /** Ben stays out until his backoff is at its longest. */
+  const outAndBack = async (admit: () => Promise<unknown>) => {
+    await network.until(() => ben.error?.code === 'FORBIDDEN' && ann.peers.length === 0, '1s')
+    await network.advance('20s')
+    await admit()
+    await network.until(() => ben.status === 'joined', '1s')
+    assert.equal(ann.id, id)
+  }
+
+  await t.test('that is stricter with the same reads, and its rollback', async () => {
+    await deploy('hall', hall(`[${ROLE}].find(() => user !== 'ben')`))
+    await outAndBack(() => a.classes.rollback('hall'))
+  })
+
+  await t.test('that refuses before it reads', async () => {
+    await deploy('hall', hall(`user !== 'ben' && ${ROLE}`))
+    await outAndBack(() => a.classes.rollback('hall'))
+  })
+
+  await t.test('of a share, once it is widened to the room, and through a pause', async () => {
+    const strict = hall(`user != 'ben' && ${ROLE}`)
+    await deploy('hall', strict, 1)
+    await network.advance('2s')
+    assert.equal(ben.status, 'joined')
+    await deploy('hall', strict, 99)
+    await outAndBack(async () => {
+      await a.classes.pause('hall')
+      await network.advance('2s')
+      await a.classes.rollback('hall')
+    })
+  })
+
+  await t.test('of a class that is read, just after a check, and without a stored instance', async () => {
+    const strict = classCode(ORG.replace('return this.roles', 'return { ann: this.roles.ann }'))
+    await deploy('hall', hall(ROLE, 'other() {}'))
+    await network.advance(100)
+    await deploy('org', strict)
+    await outAndBack(() => a.classes.rollback('org'))
+  })
+
+  await t.test('but a rule for newcomers that reads nothing ends no connection', async () => {
+    await deploy('game', hall("this.joins === 0 && 'player'"))
+    await using player = b.as('ben').room('game', 'g')
+    await player.ready
+    const { id } = player
+    await deploy(
+      'game',
+      hall("this.joins === 0 && 'player'", `role(user) { return ${ROLE.replace('await', '')} }`)
+    )
+    await network.advance('5s')
+    assert.deepEqual([player.status, player.id], ['joined', id])
+  })
+
+  await t.test('of a document, in canWrite and in onJoin', async (t) => {
+    const notes = (member: string) => codeWithPackages(NOTES.replace(/async canWrite.*/, member))
+    await deploy('notes', notes(''))
+    const provider = new HalleyProvider(b.as('ben'), 'notes', 'n', new Y.Doc())
+    t.after(provider.destroy)
+    provider.on('error', ({ code }) => assert.equal(code, 'REFUSED'))
+    await network.until(() => provider.canWrite === true, '1s')
+    const strict = notes(`canWrite() { return false } async onJoin({ user }) { return ${ROLE} === 'editor' }`)
+    await deploy('notes', strict)
+    await network.until(() => provider.status === 'connected' && provider.canWrite === false, '1s')
+    await a.object('org', 'o').set!('ben', 'guest')
+    await network.until(() => provider.status === 'disconnected', '1s')
+    await network.advance('20s')
+    await a.classes.rollback('notes')
+    await network.until(() => provider.synced && provider.canWrite === true, '1s')
+  })
+})
+
 test('a connection ends while what it has read is out of reach, and returns afterwards', async () => {
   await using network = await createTestNetwork({ nodes: 5, story: false })
   const a = network.nodes[0]!

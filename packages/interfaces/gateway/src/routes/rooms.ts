@@ -32,7 +32,7 @@ const JOIN: RouteDescription = {
     session:
       'random text that the client keeps secret, and repeats when it joins again. Its earlier connection then leaves first. Default: none',
     waits:
-      'with `true`, the client does not join. After a refusal with `details.reads` in this session, the request fails with `NOT_JOINED` when one of those reads changes. Default: `false`'
+      'with `true`, the client does not join. After a refusal with `details.reads` in this session, the request fails with `NOT_JOINED` when those reads or the class change. Default: `false`'
   },
   assumedType: 'application/json',
   statuses: { 200: 'the class has admitted the client', 400: 'the request is not on a WebSocket, as here' },

@@ -126,7 +126,7 @@ export interface RoomTransport {
   /**
    * Begins a join. It must not call `hear` before it has returned.
    * @param dropCalls rejects the calls that wait for the join, because the user who has made them is gone
-   * @param waits if true, the link does not join. It only reports `lost` when something that the refusing `onJoin` has read changes
+   * @param waits if true, the link does not join. It only reports `lost` when the refusing `onJoin`, or something that it has read, changes
    * @throws if the presence is invalid
    */
   join(presence: unknown, hear: (update: RoomUpdate) => void, dropCalls: () => void, waits?: true): RoomLink
@@ -339,7 +339,7 @@ class Handle {
     else this.#show('left', error)
   }
 
-  /** Ends the backoff early when an instance that `onJoin` has read changes. If the gateway cannot report that, the backoff runs out. */
+  /** Ends the backoff early when `onJoin`, or an instance that it has read, changes. If the gateway cannot report that, the backoff runs out. */
   #untilReadsChange(paused: Promise<boolean>, signal: AbortSignal): Promise<boolean> {
     return new Promise((resolve) => {
       const hear = (update: RoomUpdate) => {

@@ -1,13 +1,16 @@
-// Checks a room connection's access again when something changes that `onJoin` has read of other instances. It follows those reads as a watch does
-// (../calls/reads.ts).
+// Checks a room connection's access again when the room's code changes, or something that `onJoin` has read of other instances. It follows
+// both as a watch does (../calls/reads.ts).
 //
-// When a result changes, the connection is *checked*: `onLeave` and `onJoin` run as for a reconnect, and their changes are discarded. Unless
-// the client is admitted with the same info, its connection ends. It then joins again, and gets the refusal or the new info.
+// In a *check*, `onLeave` and `onJoin` run as for a reconnect, and their changes are discarded. Unless the client is admitted with the same
+// info, its connection ends. It then joins again, and gets the refusal or the new info.
 // A connection also ends if a read stays out of reach, because its access may have been taken away meanwhile.
+//
+// An `onJoin` that reads nothing, before and after a deploy, decides only about newcomers. It may refuse everybody once a game has begun, and
+// a deploy must not end that game.
 import { HalleyError } from '@halley/local-client'
-import { FORMS, hasReads, OWN_FORMS, type SeenRead, seenRead } from '@halley/model'
+import { type ClassVersion, FORMS, hasReads, OWN_FORMS, type SeenRead, seenRead } from '@halley/model'
 import { retryOf } from '@halley/model/retries'
-import { nameOf, type Reader } from '../calls/reads.ts'
+import type { Reader } from '../calls/reads.ts'
 import { takesCalls, targetOf } from '../classes/record.ts'
 import type { Connection } from './connection.ts'
 import type { RoomParts } from './parts.ts'
@@ -15,8 +18,18 @@ import type { RoomParts } from './parts.ts'
 /** The pause after a check, and after an outage. */
 const PAUSE_MS = 250
 
-/** How long a read may be out of reach. An election takes less. */
+/** How long a read or a check may be out of reach. An election takes less. */
 const OUTAGE_MS = 15_000
+
+/** The method by which a Yjs provider catches up, and learns whether it may write (interfaces/client/src/yjs/document.ts). */
+const DOCUMENT_METHOD = 'yjsRead'
+
+/** What a run of `onJoin` has depended on. */
+export interface Grounds {
+  readonly reads: readonly SeenRead[]
+  /** Of the room's class. Undefined if it is unknown. */
+  readonly version: number | undefined
+}
 
 export class Access {
   /** What the latest run of `onJoin` has read. */
@@ -33,39 +46,53 @@ export class Access {
     this.#reader = reader
   }
 
-  /** The hash of the code that the instance should have. */
-  get code(): string | undefined {
+  /** The version that the instance should have. */
+  get target(): ClassVersion | undefined {
     const record = this.#parts.catalog.records.get(this.#name)
-    return takesCalls(record) ? targetOf(record, this.#reader.object).hash : undefined
+    return takesCalls(record) ? targetOf(record, this.#reader.object) : undefined
   }
 
-  /** Checks the connection after each change of a read or of the code. @param code the hash of the admitting code. Undefined if the join's response was lost */
-  async follow(code: string | undefined, check: () => Promise<unknown>): Promise<void> {
-    const { sources, sleep } = this.#parts
-    for (let admitted = this.reads; ; await sleep(PAUSE_MS)) {
-      const hasChanged = await this.untilChanged(admitted, () => this.code !== code)
-      if (this.#isOver) return
-      const deployed = this.code
+  /**
+   * Checks the connection after each change of a read or of the code. Resolves with true if a check has ended the connection.
+   * @param version of the admitting code. Undefined if the join's response was lost
+   */
+  async follow(version: number | undefined, check: () => Promise<unknown>): Promise<boolean> {
+    const { sources, sleep, steady } = this.#parts
+    for (let admitted = this.reads, dueAt: number | undefined; ; await sleep(PAUSE_MS)) {
+      const hasReadChanged = await this.untilChanged({ reads: admitted, version })
+      if (this.#isOver) return false
+      const { target } = this
+      const isFollowed = admitted.length > 0
+      dueAt ??= steady()
       try {
-        if (hasChanged || (deployed !== undefined && hasReads(await sources.get(deployed)))) await check()
+        const isDue = target && (isFollowed || this.#isDocument || hasReads(await sources.get(target.hash)))
+        if (hasReadChanged || isDue) await check()
       } catch (error) {
         if (!(error instanceof HalleyError)) throw error
+        // After a deploy, every connection is checked. If an overload ended them, their joins would add to it.
+        const mayRetry = !hasReadChanged && retryOf(error) !== 'no'
+        const hasRead = isFollowed || this.reads.length > 0
         // The check is sent as an emit, and the leader discards an emit that writes. A successful join writes, so this error means success.
         if (error.code === 'METHOD_WRITES' && error.details.method === undefined) admitted = this.reads
-        // A refusal without new or changed reads, as in a game that has begun since, is meant for newcomers, and does not end the connection.
-        else if (hasChanged || this.#hasReadBeyond(admitted)) return this.#leaveAfter(error)
-        else if (retryOf(error) !== 'no') continue
+        else if (mayRetry && (!hasRead || steady() - dueAt < OUTAGE_MS)) continue
+        else if (hasRead) {
+          this.#leaveAfter(error)
+          return true
+        }
       }
-      code = deployed
+      // A provider polls only a class that has a `canWrite`, so it would not notice a deploy that adds one.
+      if (target?.version !== version && this.#isDocument) this.#connection.hear({ type: 'missed' })
+      version = target?.version
+      dueAt = undefined
     }
   }
 
-  /** Resolves with true when a read gives another result, and with false when `isDue` or the connection is over. It outlasts short outages. */
-  async untilChanged(seen: readonly SeenRead[], isDue = () => false): Promise<boolean> {
+  /** Resolves with true when a read gives another result, and with false when the code changes or the connection is over. It outlasts short outages. */
+  async untilChanged({ reads: seen, version }: Grounds): Promise<boolean> {
     const { catalog, reads, sleep, steady } = this.#parts
     const done = new AbortController()
     const { promise, resolve } = Promise.withResolvers<boolean>()
-    const look = () => (this.#isOver || isDue()) && resolve(false)
+    const look = () => (this.#isOver || this.target?.version !== version) && resolve(false)
     const unfollow = catalog.follow(look)
     const follow = async (read: SeenRead): Promise<void> => {
       for (let lostAt: number | undefined; !done.signal.aborted && !this.#isOver; await sleep(PAUSE_MS)) {
@@ -102,7 +129,8 @@ export class Access {
     return state === 'leaving' || state === 'ended' || this.#parts.stopping.aborted
   }
 
-  #hasReadBeyond(admitted: readonly SeenRead[]): boolean {
-    return !new Set(this.reads.map(nameOf)).isSubsetOf(new Set(admitted.map(nameOf)))
+  get #isDocument(): boolean {
+    const { methods = [] } = this.#parts.catalog.records.get(this.#name) ?? {}
+    return methods.some(({ name }) => name === DOCUMENT_METHOD)
   }
 }

@@ -25,8 +25,7 @@ import {
 import { retryOf } from '@halley/model/retries'
 import { groupOf } from '@halley/request-path'
 import { usable } from '../calls/calls.ts'
-import { afterReads } from '../calls/reads.ts'
-import { Access } from './access.ts'
+import { Access, type Grounds } from './access.ts'
 import type { ConnectionsPage, NodeRoomOptions, RoomCommands } from './api.ts'
 import { Connection } from './connection.ts'
 import { roomOf } from './handle.ts'
@@ -57,8 +56,8 @@ export class NodeRooms implements RoomCommands {
   readonly #groups = new Map<number, Group>()
   readonly #visitors = new Map<Source, number>()
   readonly #visitorJoins = new LruMap<Source, TokenBucket>(10_000)
-  /** What `onJoin` has read before it refused a client, by session. */
-  readonly #refusals = new LruMap<string, readonly SeenRead[]>(1_000)
+  /** By session: why a client is kept out, if `onJoin` has read other instances or a check has ended its connection. */
+  readonly #refusals = new LruMap<string, Grounds>(1_000)
 
   constructor(parts: RoomParts) {
     this.#parts = parts
@@ -89,29 +88,37 @@ export class NodeRooms implements RoomCommands {
     // As an emit, the same call only checks that `onJoin` would still admit the client (access.ts).
     const send = (event: 'join' | 'emit', as: CallOptions) =>
       parts.call(name, instance, JOIN_METHOD, args, as, { connection: { id, event }, onReads })
+    let version: number | undefined
+    const remember = () => this.#refusals.set(sessionOf(id), { reads: access.reads, version })
     const run = async (): Promise<void> => {
       this.#admit(connection, options.isVisitor ? sourceOf(address) : undefined)
       if (waits) {
-        await access.untilChanged(this.#refusals.get(session) ?? [])
+        await access.untilChanged(
+          this.#refusals.get(session) ?? { reads: [], version: access.target?.version }
+        )
         return connection.end('lost')
       }
       const { key, group } = await this.#locate(name, instance)
       const inTurn = (task: () => Promise<unknown>) => takeTurn(this.#groupOf(group), sourceOf(address), task)
-      let { code } = access
+      version = access.target?.version
       try {
         await inTurn(() => this.#join(connection, key, group, () => send('join', caller)))
       } catch (error) {
         // The stream may have named the join although its response was lost.
         if (connection.state !== 'joined') throw error
-        code = undefined
+        version = undefined
       }
-      void access.follow(code, () => inTurn(() => send('emit', {})))
+      this.#refusals.delete(session)
+      if (await access.follow(version, () => inTurn(() => send('emit', {})))) remember()
     }
     run().catch((error: unknown) => {
       if (!(error instanceof HalleyError)) throw error
       const isPassing = retryOf(error) !== 'no'
-      if (access.reads.length > 0) this.#refusals.set(sessionOf(id), access.reads)
-      connection.end(isPassing ? 'lost' : 'refused', afterReads(joinError(error, name), access.reads.length))
+      const reads = access.reads.length
+      // With `details.reads`, the client waits for a change. After a failed check it does so even if the new code refuses before its first read.
+      const isFollowed = !waits && (reads > 0 || this.#refusals.get(session) !== undefined)
+      if (isFollowed) remember()
+      connection.end(isPassing ? 'lost' : 'refused', joinError(error, name, isFollowed ? { reads } : {}))
     })
     return connection
   }
@@ -226,12 +233,12 @@ function passTurn(group: Group): void {
   if (queue.length > 0) group.waiting.set(source, queue)
 }
 
-function joinError(error: HalleyError, name: string): HalleyError {
+function joinError(error: HalleyError, name: string, details: { reads?: number }): HalleyError {
   if (error.details.method === undefined) return error
   const isUnknown = error.code === 'METHOD_UNKNOWN' && error.message.includes(JOIN_METHOD)
   return isUnknown
     ? notARoom(name)
-    : new HalleyError(error.code, error.message, { ...error.details, method: 'onJoin' })
+    : new HalleyError(error.code, error.message, { ...error.details, ...details, method: 'onJoin' })
 }
 
 function notARoom(name: string): HalleyError {
