@@ -23,6 +23,7 @@ async function run(body: string, payload: Value) {
 
 const FORM =
   "const form = await new Response(payload[1], { headers: { 'content-type': payload[0] } }).formData()"
+const URLENCODED = 'application/x-www-form-urlencoded'
 const BOUNDARY = '-'.repeat(40)
 
 function multipart(parts: readonly (readonly [parameters: string, content: string])[]): Value {
@@ -56,7 +57,7 @@ it('fields that code does not ask for cost no instructions', async () => {
     (count: number) => multipart(Array(count).fill(['name="a"', ''])),
     (count: number) => multipart(Array(count).fill(['name="a"; filename=""', ''])),
     ...['a&', '%&', '+=+&', '%ff&'].map((pair) => (count: number) => [
-      'application/x-www-form-urlencoded',
+      `${URLENCODED}; charset=iso-8859-1`,
       pair.repeat(count)
     ])
   ]
@@ -97,4 +98,39 @@ it('a form that Node.js has written is read with the same fields', async () => {
     }),
     { seed: 41, numRuns: 100 }
   )
+})
+
+it('a URL-encoded form is read as URLSearchParams reads it', async () => {
+  const unit = fc.constantFrom('x', '=', '&', '+', '?', '%', '%z', '%2B', '%26', '%25', '%c3%A9', '%EF%BB%BF')
+  await fc.assert(
+    fc.asyncProperty(fc.string({ unit }), async (body) => {
+      const { reply } = await run(`${FORM}; return [...form]`, [URLENCODED, body])
+      assert.deepEqual(reply, [...new URLSearchParams(body)])
+    }),
+    { seed: 41, numRuns: 100 }
+  )
+})
+
+it('a form that is not UTF-8 is read as the Latin-1 that it declares, or refused', async () => {
+  const read = async (type: string, body: Value) =>
+    (
+      await run(`try { ${FORM}; return [...form].join() } catch (error) { return error.message }`, [
+        type,
+        body
+      ])
+    ).reply
+  const [type, parts] = multipart([['name="\xe9"', 'caf\xe9 \x80\x9f']]) as [string, Value]
+  for (const [plain, body] of [
+    [URLENCODED, '%E9=caf%E9+%80%9F'],
+    [URLENCODED, Buffer.from('\xe9=caf\xe9 \x80\x9f', 'latin1')],
+    [type, parts]
+  ] as const) {
+    for (const charset of ['ISO-8859-1', '"windows-1252"'])
+      assert.equal(await read(`${plain}; charset=${charset}`, body), 'é,café €Ÿ')
+    for (const rest of ['', '; charset=utf-8', '; charset=iso-8859-15'])
+      assert.match(String(await read(plain + rest, body)), /not UTF-8/)
+  }
+  const labelled = multipart([['name="a"\r\nContent-Type: text/plain; charset=latin1', '\xe9']])
+  assert.equal(await read(...(labelled as [string, Value])), 'a,é')
+  assert.equal(await read(`${URLENCODED}; charset=iso-8859-1`, 'a=%C3%A9&b=é'), 'a,é,b,é')
 })

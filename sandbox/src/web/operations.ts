@@ -4,7 +4,7 @@
 // step represents 4 to 5 ns.
 import { hash } from 'node:crypto'
 import type { Value } from '../values/value.ts'
-import { parseMultipart } from './forms.ts'
+import { parseMultipart, parseUrlencoded } from './forms.ts'
 import { intl } from './intl.ts'
 import { operateForRun } from './runs.ts'
 import { FAILURE_STEPS, type Services, settled } from './services.ts'
@@ -78,10 +78,8 @@ export function operate([name, ...operands]: readonly Value[], services: Service
     }
     case 'parseQuery':
       return pairsOf(text, services)
-    case 'parseUrlencoded': {
-      const pairs = pairsOf(text, services)
-      return [pairs.map(([key]) => key), pairs.map(([, value]) => value)]
-    }
+    case 'parseUrlencoded':
+      return second instanceof Uint8Array ? parseUrlencoded(text, second, services) : null
     case 'parseMultipart':
       return second instanceof Uint8Array ? parseMultipart(text, second, services) : null
     case 'writeQuery': {
