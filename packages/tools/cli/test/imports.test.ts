@@ -87,6 +87,19 @@ test('a line that is written by hand becomes an instance, and undo takes it back
   assert.deepEqual([await ids(), await call('tally/a', 'read')], [[], 0])
 })
 
+test('an import warns of repeated keys, and of values whose types it cannot check', async (t) => {
+  const { node, halley, write } = await cluster(t)
+  const code = await classCode('export default class { tags: string[] = []; at = new Date(0) }')
+  await node.classes.deploy('item', { code })
+  const warnings = async (...lines: object[]) => (await halley('import', write(lines), '--no-save')).err
+  const item = (value: object) => ({ key: 'item/a', ordered: true, value })
+  const at = { $object: ['Date', '2026-01-31T12:00:00Z'] }
+  const plain = { key: 'a', value: { tags: [1] } }
+  assert.equal(await warnings(item({ tags: [], at }), plain, { ...plain, ordered: true }), '')
+  assert.match(await warnings(item({ tags: [1] })), /item, such as tags, are not checked/)
+  assert.match(await warnings(plain, item({}), plain, item({})), /in 2 lines, first in line 3 \(a\)/)
+})
+
 test('a node of 0.3.0 gets plain objects, with a warning if one blocks an instance', async (t) => {
   const { node, url, write } = await cluster(t)
   await node.classes.deploy('counter', { code: await counterCode(1) })

@@ -9,7 +9,7 @@ import {
   isReserved,
   type Line,
   markedKeyOf,
-  noticingKinds,
+  noticingMistakes,
   prepareInstances,
   readExport,
   type Save,
@@ -53,7 +53,7 @@ export function addImport(program: Command, terminal: Terminal): void {
       }
       if (isSaved) await saveNow()
       await addClasses?.()
-      const lines = noticingKinds(readExport(file, selection, warn), retries, warn)
+      const lines = noticingMistakes(readExport(file, selection, warn), retries, warn)
       const resumption = {
         hasTimers: contents?.hasTimers ?? true,
         beforeRepeat: options.ifAbsent ? undefined : saveNow

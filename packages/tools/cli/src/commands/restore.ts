@@ -22,7 +22,7 @@ import {
   checkImport,
   deployedClasses,
   type Line,
-  noticingKinds,
+  noticingMistakes,
   prepareInstances,
   readExport,
   renumbered,
@@ -130,7 +130,7 @@ async function restore(
     terminal.out(`${view.name} has got an onUpgrade since, so ${showCode(view, upgrading[at])}`)
   const resumption = { hasTimers: contents.hasTimers, beforeRepeat: options.ifAbsent ? undefined : save }
   await storeObjects(
-    renumbered(noticingKinds(lines(), retries, warn), await classes()),
+    renumbered(noticingMistakes(lines(), retries, warn), await classes()),
     options,
     terminal,
     resumption

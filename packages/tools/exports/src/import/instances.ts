@@ -1,8 +1,8 @@
 // Brings the classes of imported instances and runs along, and warns of lines that will not work as such. The node sees one line at a time, so it cannot tell whether
 // their code is still to come.
 
-import { CliError, isTransient, type Retries } from '@halley/cli-kit'
-import { isOrdered, orderedKey, parseStub } from '@halley/model'
+import { CliError, isTransient, plural, type Retries } from '@halley/cli-kit'
+import { isOrdered, isPlainObject, orderedKey, parseStub } from '@halley/model'
 import type { ClassView } from 'halley'
 import {
   Contents,
@@ -65,25 +65,59 @@ export async function prepareInstances(
   return () => send('/v1/import')
 }
 
-/** Passes the lines on, and then warns of hand-written ones that have a class's name, but are in the other key space than its instances. */
-export async function* noticingKinds(
+/** Bounds the memory for an endless pipe. A repetition of a later key goes unnoticed. */
+const REMEMBERED_KEYS = 1_000_000
+
+/**
+ * Passes the lines on, and then warns of hand-written ones that may not do what their author expects: they repeat a key, are in the other key
+ * space than the instances of their class, or have nested values, whose declared types the node does not know.
+ */
+export async function* noticingMistakes(
   lines: AsyncIterable<Line>,
   retries: Retries,
   warn: (text: string) => void
 ): AsyncGenerator<Line> {
-  // One key for each class name, which keeps the prefix of ordered keys if the line is ordered.
+  // For each class name, which keeps the prefix of ordered keys if the line is ordered: one key, and a field with nested values.
   const samples = new Map<string, string>()
+  const nested = new Map<string, string>()
+  const seen = new Set<string>()
+  let repeats = 0
+  let firstRepeat = ''
   for await (const line of lines) {
-    const isHandWritten = 'object' in line && 'value' in line.object && !('owner' in line.object)
-    if (isHandWritten && classOf(line.key) !== '') samples.set(classOf(markedKeyOf(line.object)), line.key)
+    if ('object' in line && 'value' in line.object && !('owner' in line.object)) {
+      const key = markedKeyOf(line.object)
+      if (seen.has(key) && repeats++ === 0) firstRepeat = `line ${line.line} (${line.key})`
+      if (seen.size < REMEMBERED_KEYS) seen.add(key)
+      if (classOf(line.key) !== '') samples.set(classOf(key), line.key)
+      const field = classOf(line.key) && nestedField(line.object.value)
+      if (field) nested.set(classOf(key), field)
+    }
     yield line
   }
+  if (repeats > 0)
+    warn(
+      `an earlier key is repeated in ${plural(repeats, 'line')}, first in ${firstRepeat}; only one object for each key is kept`
+    )
   for (const { name, ordered } of samples.size === 0 ? [] : await classesIfAvailable(retries)) {
-    const inOtherSpace = ordered ? name : orderedKey(name)
-    const key = samples.get(inOtherSpace)
+    const [inOwnSpace, inOtherSpace] = ordered ? [orderedKey(name), name] : [name, orderedKey(name)]
+    const [field, key] = [nested.get(inOwnSpace), samples.get(inOtherSpace)]
+    if (field !== undefined)
+      warn(
+        `the types inside fields of ${name}, such as ${field}, are not checked; to check them, load through a method with "halley call --each"`
+      )
     const advice = ordered ? 'add "ordered": true' : 'leave out "ordered"'
     if (key !== undefined) warn(`${key} is stored as a plain object; for an instance of ${name}, ${advice}`)
   }
+}
+
+/** The first field that contains further values. A date or bytes in their JSON form contain none. */
+function nestedField(state: unknown): string | undefined {
+  const hasParts = (value: unknown): boolean => {
+    if (!isPlainObject(value)) return Array.isArray(value) && value.length > 0
+    if (Array.isArray(value.$object)) return hasParts(value.$object[1])
+    return Object.keys(value).some((name) => !name.startsWith('$'))
+  }
+  return isPlainObject(state) ? Object.keys(state).find((field) => hasParts(state[field])) : undefined
 }
 
 /** The deployed classes, if the objects may concern any. */
