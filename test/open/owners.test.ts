@@ -177,7 +177,7 @@ test('a modified node that is no replica can neither replace nor destroy the pag
   const raw = puts.mock.calls.find(({ arguments: [key] }) => key === CATALOG)?.this as Client
   const releases = releasesOf(
     { clients: { ordered: raw }, hasGroups: async () => true, wall: () => network.time, open: {} } as never,
-    other.classes
+    { api: other.classes, catalog: { records: new Map() } } as never
   )
   const piece = new Uint8Array([1, 2, 3])
   assert.equal(await outcome(releases.upload(piece)), 'done')

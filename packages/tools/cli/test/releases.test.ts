@@ -158,6 +158,9 @@ test('a rollback takes back one deploy, whatever came before it', async (t) => {
   }
   const editionOf = async (name: string) => ((await node.object(name, 'a').add!()) as number[])[0]
   const shares = async () => (await node.classes.list()).map(({ percent }) => percent)
+  const ids = Array.from({ length: 20 }, (_, id) => String(id))
+  const editions = () =>
+    Promise.all(ids.map(async (id) => ((await node.object('counter', id).add!()) as number[])[0]))
   await deploy('alone', 1)
   rmSync(join(folder, 'alone.ts'))
   for (const edition of [1, 2]) {
@@ -184,27 +187,44 @@ test('a rollback takes back one deploy, whatever came before it', async (t) => {
     await deploy('alone', 4, '--percent', '20')
     await deploy('alone', 4, '--percent', '30')
     await halley('rollback')
+    assert.deepEqual(await shares(), [20, 10])
+    await halley('rollback')
     assert.deepEqual(await shares(), [100, 10])
     await halley('rollback')
     assert.deepEqual([await shares(), await editionOf('counter')], [[100, 100], 2])
   })
 
   await t.test('of a share that has grown or was replaced after the deploy of another class', async () => {
+    await deploy('counter', 5, '--percent', '40')
+    await deploy('alone', 5)
+    const before = await editions()
+    assert.deepEqual(new Set(before), new Set([2, 5]))
     for (const [edition, percent] of [
       [5, '80'],
       [5, '100'],
-      [6, '100']
+      [6, '10'],
+      [6, '60'],
+      [6, '100'],
+      [2, '100']
     ] as const) {
-      await deploy('counter', 5, '--percent', '40')
-      await deploy('alone', 5)
       await deploy('counter', edition, '--percent', percent)
-      assert.match(await halley('rollback'), /again\n {2}counter has its earlier code for all instances/)
-      assert.deepEqual(
-        [await shares(), await editionOf('alone'), await editionOf('counter')],
-        [[100, 100], 5, 2]
-      )
+      assert.notDeepEqual(await editions(), before)
+      assert.match(await halley('rollback'), /again\n {2}counter has its earlier share again: .* 40 %/)
+      assert.deepEqual([await editions(), await editionOf('alone')], [before, 5])
+    }
+    await halley('rollback')
+    assert.deepEqual([await editions(), await editionOf('alone')], [before, 1])
+    await halley('rollback')
+    assert.deepEqual(new Set(await editions()), new Set([2]))
+  })
+
+  await t.test('without spreading a share that was paused or rolled back', async () => {
+    for (const command of ['pause', 'rollback']) {
+      await deploy('counter', 5, '--percent', '40')
+      await halley('class', command, 'counter')
+      await deploy('counter', 6)
       await halley('rollback')
-      assert.deepEqual([await editionOf('alone'), await editionOf('counter')], [1, 2])
+      assert.deepEqual(new Set(await editions()), new Set([2]))
     }
   })
 
@@ -212,8 +232,8 @@ test('a rollback takes back one deploy, whatever came before it', async (t) => {
     await deploy('counter', 7, '--percent', '40')
     await deploy('alone', 7)
     await node.classes.deploy('counter', { code: await readObject(join(folder, 'counter.ts')), percent: 80 })
-    assert.match(await halley('rollback'), /counter .* its share has ended/)
-    assert.deepEqual([await shares(), await editionOf('alone')], [[100, 100], 7])
+    assert.match(await halley('rollback'), /counter has its earlier share again/)
+    assert.deepEqual([await shares(), await editionOf('alone')], [[100, 40], 7])
   })
 
   await t.test('and says what each has changed', async () => {
@@ -226,4 +246,35 @@ test('a rollback takes back one deploy, whatever came before it', async (t) => {
     await deploy('extra', 1)
     assert.match(await halley('rollback'), /no code has changed/)
   })
+
+  await t.test('and neither lists nor undoes the rollback of a class with it', async () => {
+    await deploy('counter', 8)
+    await deploy('alone', 8)
+    await halley('class', 'rollback', 'counter')
+    await deploy('alone', 9)
+    assert.match(await halley('rollback', '--list'), /Z +counter *\n.*Z +alone *\n.*Z +alone +current\s*$/)
+    await halley('rollback')
+    await halley('rollback')
+    assert.deepEqual([await editionOf('alone'), await editionOf('counter')], [1, 2])
+  })
+})
+
+test('a query finds every instance after a rollback has restored a share with another index', async (t) => {
+  const folder = temporaryFolder(t)
+  const { node, halley } = await cluster(t)
+  const deploy = (key: string, percent: string) => {
+    const code = `import { indexes } from 'halley-dht/object'
+      export default class { static indexes = indexes({ all: { key: ['${key}'] } }); a = 1; b = 2; c = 3; key() { this.a++; return '${key}' } }`
+    writeFileSync(join(folder, 'item.ts'), code)
+    return halley('deploy', folder, '--percent', percent)
+  }
+  const keys = () => Promise.all([...'0123456789'].map((id) => node.object('item', id).key!()))
+  await deploy('a', '100')
+  await deploy('b', '40')
+  const before = await keys()
+  await deploy('c', '60')
+  assert.notDeepEqual(await keys(), before)
+  await halley('rollback')
+  assert.deepEqual(await keys(), before)
+  assert.equal((await node.classes.query('item', 'all')).items.length, 10)
 })

@@ -13,6 +13,7 @@ const RELEASE = {
   follows: 'the number of the release that was current before it, if there was one',
   classes:
     'of each class and workflow: its `name`, the `hash` of its code, and perhaps that of a `share`, with its `percent`',
+  changed: 'the names of those that its deploy has changed',
   page: 'if it has one: its `hash`, and the numbers of its `files` and `bytes`',
   retiredPages:
     'if pages of older releases are kept for [open tabs](../build/pages.md#open-tabs): the `hash` of each, and `at`, when its release left the list',

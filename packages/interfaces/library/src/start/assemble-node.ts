@@ -114,7 +114,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     rooms: classes.rooms,
     activity,
     signIn: provider,
-    releases: releasesOf(classParts, classes.api),
+    releases: releasesOf(classParts, classes),
     arrivals: classes.arrivals,
     audience,
     network,

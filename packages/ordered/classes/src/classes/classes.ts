@@ -41,7 +41,8 @@ import type {
   Ownership,
   TriedUpgrade,
   TryUpgradeOptions,
-  UpgradeTrial
+  UpgradeTrial,
+  VersionView
 } from './api.ts'
 import { Arrivals } from './arrivals.ts'
 import { Catalog, type Records } from './catalog.ts'
@@ -71,7 +72,8 @@ import {
   targetOf,
   unlessRemoved,
   versionReader,
-  viewOf
+  viewOf,
+  withStableCode
 } from './record.ts'
 import { Seeds } from './seeds.ts'
 import { ShapeChecks } from './shape-checks.ts'
@@ -84,6 +86,9 @@ import { type ExportedRules, refuseNewerRules, withChosenRules } from './workflo
 const PREFETCH_MS = 2_000
 
 const LONGEST_HOLD_MS = 3_600_000
+
+/** Changes the record of a class before a rollback deploys the code with this hash. */
+type Rollback = (record: ClassRecord, hash: string) => ClassRecord
 
 export class NodeClasses {
   readonly catalog: Catalog
@@ -147,6 +152,20 @@ export class NodeClasses {
     return receiverOf(this.catalog, key)
   }
 
+  /** Rolls a class back to an earlier canary and the stable code beside it. It is one write, so no instance passes through the other code. */
+  async restoreCanary(
+    name: string,
+    stable: VersionView,
+    share: string,
+    percent: number,
+    ownership?: Ownership
+  ): Promise<ClassView> {
+    const options = { ...ownership, code: await this.sources.get(share), percent }
+    return this.#deploy(name, options, (record) =>
+      withStableCode(record, stable, Math.round(this.#parts.wall()))
+    )
+  }
+
   /** For the health of the node: the migrations that have not ended, by its copy of the catalog. */
   get warnings(): string[] {
     return [...this.catalog.records].flatMap(([name, record]) => {
@@ -192,13 +211,9 @@ export class NodeClasses {
   }
 
   /** Deploys in four steps: check the code, collect warnings and try the indexes, store source and catalog, and wait until all nodes have it. */
-  async #deploy(name: string, options: ClassOptions, isRollback = false): Promise<ClassView> {
+  async #deploy(name: string, options: ClassOptions, rollback?: Rollback): Promise<ClassView> {
     const { dryRun } = options
-    const { code, aboutRules, description, before, after, change } = await this.#plan(
-      name,
-      options,
-      isRollback
-    )
+    const { code, aboutRules, description, before, after, change } = await this.#plan(name, options, rollback)
     const former = takesCalls(before) ? await this.#latestVersion(before) : undefined
     const next = { ...description, code }
     const changes = await changesOf(this.#parts, name, former, next)
@@ -234,7 +249,7 @@ export class NodeClasses {
   }
 
   /** Checks a deploy before anything is stored, so that one that is refused leaves no source behind. */
-  async #plan(name: string, options: ClassOptions, isRollback = false) {
+  async #plan(name: string, options: ClassOptions, rollback?: Rollback) {
     const { percent = 100, dryRun } = options
     checked(() => parseClassName(name))
     if (!Number.isInteger(percent) || percent < 1 || percent > 100)
@@ -247,7 +262,7 @@ export class NodeClasses {
     const isEmpty = dryRun && !(await this.#parts.hasGroups())
     const before = isEmpty ? undefined : (await this.catalog.read()).records.get(name)
     const former =
-      description.isWorkflow && !isRollback && takesCalls(before)
+      description.isWorkflow && !rollback && takesCalls(before)
         ? await this.#latestVersion(before)
         : undefined
     const { code, warnings: aboutRules } = description.isWorkflow
@@ -260,7 +275,7 @@ export class NodeClasses {
       const existing = unlessRemoved(before)
       checkOwner(this.#parts, `the class ${name}`, existing, options)
       const after = deployed(
-        isRollback && before !== undefined ? rolledBack(before, version.hash) : before,
+        rollback && before !== undefined ? rollback(before, version.hash) : before,
         description,
         { ...version, ...(trial && { trial }) },
         percent
@@ -335,7 +350,7 @@ export class NodeClasses {
     const number = version ?? rollbackTarget(record)
     const earlier = versions.find((one) => one.version === number)
     if (earlier !== undefined)
-      return this.#deploy(name, { ...ownership, code: await this.sources.get(earlier.hash) }, true)
+      return this.#deploy(name, { ...ownership, code: await this.sources.get(earlier.hash) }, rolledBack)
     const wanted = version === undefined ? 'earlier code' : `version ${version}`
     throw new HalleyError(
       'CLASS_UNKNOWN',

@@ -22,6 +22,8 @@ export interface ClassRecord
   readonly migrating?: Migrating & { readonly rollout: string }
   /** Until a rollout to all instances has ended: the version that becomes `stable` again if it is paused. */
   readonly former?: number
+  /** The code that ran before the last deploy, for the rollback of its release. Absent if an older node has made that deploy. */
+  readonly previous?: Running
   /** Counts how often the sweep of this version was begun again (arrivals.ts). */
   readonly round?: number
   /** The sweep of this round waits for an import. */
@@ -34,6 +36,13 @@ export interface ClassRecord
   readonly isGuarded?: true
   /** The nodes through which the owner imports instances, and until when, in milliseconds since 1970. */
   readonly importers?: Readonly<Record<string, number>>
+}
+
+/** The code that a class runs: `hash` is its stable code, and `share` the hash of its canary, which `percent` of the instances get. */
+export interface Running {
+  readonly hash: string
+  readonly share?: string
+  readonly percent?: number
 }
 
 /** Why the sweep of a rollout cannot finish. */
@@ -103,6 +112,15 @@ export function latestOf({ versions }: Pick<ClassView, 'versions'>): VersionView
 /** The latest version and, during a rollout to a share, the stable one. */
 export function servingVersionsOf(record: ClassRecord): VersionView[] {
   return record.versions.filter((one) => one === latestOf(record) || one.version === record.stable)
+}
+
+export function runningOf({
+  versions,
+  stable,
+  percent
+}: Pick<ClassView, 'versions' | 'stable' | 'percent'>): Running {
+  const hash = versions.find(({ version }) => version === stable)?.hash ?? ''
+  return percent < 100 ? { hash, share: latestOf({ versions }).hash, percent } : { hash }
 }
 
 /** Whether the sweep has offered the latest version to every instance. */
@@ -210,6 +228,8 @@ export function deployed(
     percent,
     stable,
     ...(percent === 100 && { former: formerOf(before) ?? before.stable }),
+    // Paused code must not spread again through a rollback.
+    previous: runningOf(before.isPaused ? { ...before, percent: 100 } : before),
     state: 'upgrading',
     failures: []
   }
@@ -255,6 +275,19 @@ export function rolledBack(record: ClassRecord, wantedHash: string): ClassRecord
     ...record,
     versions: record.versions.map((one) => (one.hash === hash ? { ...one, isRolledBack: true } : one))
   }
+}
+
+/**
+ * The record with this earlier code for all instances, as the first half of a rollback that restores a canary. No instance goes back to a lower
+ * version, so those that leave the canary need the stable code under a new number.
+ */
+export function withStableCode(
+  record: ClassRecord,
+  { hash, indexes, hasGrace }: VersionView,
+  deployedAt: number
+): ClassRecord {
+  const description = { ...record, ...(indexes && { indexes }), ...(hasGrace && { hasGrace }) }
+  return deployed(rolledBack(record, hash), description, { hash, deployedAt }, 100)
 }
 
 /**

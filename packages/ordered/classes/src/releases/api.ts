@@ -14,7 +14,7 @@ export interface Releases {
    */
   add(release: ReleaseOptions): Promise<Release>
   /**
-   * Takes back the last deploy: the classes that the current release has changed get their earlier code as by `classes.rollback`, and then
+   * Takes back the last deploy: the classes that the current release has changed get their earlier code and canaries, and then
    * the earlier page is served. If classes were deployed without a release since, only these go back, and the current release stays.
    * @throws HalleyError RELEASE_UNKNOWN, CLASS_UNKNOWN, NOT_OWNER
    */
@@ -53,6 +53,8 @@ export interface Release {
     readonly share?: string
     readonly percent?: number
   }[]
+  /** The names of the classes that its deploy has changed. Absent if an older node has made the release. */
+  readonly changed?: readonly string[]
   readonly page?: { readonly hash: string; readonly files: number; readonly bytes: number }
   /** The pages of releases that have left the list, the latest first, and when each left. They stay for a day, for open tabs. */
   readonly retiredPages?: readonly { readonly hash: string; readonly at: number }[]

@@ -4,7 +4,8 @@
 import { keptPages, PAGE_LIMITS, type PageFile, parsePageFiles } from '@halley/class-model'
 import { checked, HalleyError } from '@halley/local-client'
 import { CodedError, isPlainObject, type Value } from '@halley/model'
-import type { Classes, ClassView, Ownership } from '../classes/api.ts'
+import type { ClassView, Ownership } from '../classes/api.ts'
+import type { NodeClasses } from '../classes/classes.ts'
 import {
   checkOwner,
   hasGuardedRelease,
@@ -14,11 +15,12 @@ import {
   RELEASES_KEY
 } from '../classes/owners.ts'
 import type { ClassParts } from '../classes/parts.ts'
+import { type Running, runningOf } from '../classes/record.ts'
 import { unlessUnmet } from '../classes/unmet.ts'
 import type { Release, ReleaseOptions, Releases } from './api.ts'
 import { Pieces } from './pieces.ts'
 
-/** The code of one class in a release: `hash` is its stable code, and `share` the hash of its canary, if it has one. */
+/** The code of one class in a release. */
 type Code = Release['classes'][number]
 
 /** `isGuarded`: the nodes that store the list check its owner too (../classes/guard.ts). */
@@ -34,7 +36,9 @@ const RETIRED_MS = 24 * 3_600_000
 /** Limits the storage of such pages, and the lists that a request for a missing file searches. */
 const MOST_RETIRED = 40
 
-export function releasesOf(parts: ClassParts, classes: Classes): Releases {
+export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Releases {
+  const { api: classes, catalog } = nodeClasses
+  const previousOf = (name: string) => catalog.records.get(name)?.previous
   const { ordered } = parts.clients
   const pieces = new Pieces(parts)
 
@@ -126,13 +130,14 @@ export function releasesOf(parts: ClassParts, classes: Classes): Releases {
       checkOwner(parts, WHAT, ownedRelease(releases), ownership)
       const { owner } = releases.length === 0 ? newOwner(parts, ownership) : { ...ownedRelease(releases) }
       const number = (releases.at(-1)?.number ?? 0) + 1
-      const earlier = beforeDeploy(withoutPastShares(releases, code), deployed, code)
-      const follows = earlier.findLast(isInForce)?.number
+      const earlier = beforeDeploy(releases, deployed, code, previousOf)
+      const followed = earlier.findLast(isInForce)
       return appended(earlier, {
         number,
-        ...(follows !== undefined && { follows }),
+        ...(followed && { follows: followed.number }),
         at: Math.round(parts.wall()),
         classes: code,
+        changed: differing(code, followed),
         ...(page && { page }),
         ...(owner && { owner, isGuarded: true })
       })
@@ -167,20 +172,30 @@ export function releasesOf(parts: ClassParts, classes: Classes): Releases {
         'RELEASE_UNKNOWN',
         'there is no earlier release to return to; "halley class rollback" takes back the deploy of one class'
       )
-    const isChanged = (code: Code): boolean =>
-      later.includes(code.name) || !current.classes.some((one) => isSameCode(one, code))
-    const steps = release.classes.filter(isChanged).flatMap(({ name, hash }) => {
+    const changed = later.length > 0 ? later : (current.changed ?? differing(current.classes, release))
+    const steps = release.classes.flatMap((code) => {
+      const { name, hash, percent } = code
+      if (!changed.includes(name)) return []
       const view = deployed.find((one) => one.name === name)
       const { versions = [], state } = view ?? {}
-      const version = versions.findLast((one) => one.hash === hash)
-      if (version !== undefined && version === versions.at(-1)) return []
+      const [stable, canary] = [hash, code.share].map((wanted) =>
+        versions.findLast((one) => one.hash === wanted)
+      )
+      // No deploy has corrected the current release, so its canary may have been paused or rolled back since.
+      const hasCanary = canary && percent && (release !== current || previousOf(name)?.share === canary.hash)
+      if (view && (hasCanary ? isSameCode(code, codeOf(view)) : stable === versions.at(-1))) return []
       checkOwner(parts, `the class ${name}`, view, ownership)
-      if (version !== undefined && state !== 'removing') return { name, ...version }
-      const message = `the cluster no longer has the code that ${name} had in release ${release.number}, so nothing was changed; deploy that code again`
-      throw new HalleyError('CLASS_UNKNOWN', message)
+      if (stable === undefined || state === 'removing') {
+        const message = `the cluster no longer has the code that ${name} had in release ${release.number}, so nothing was changed; deploy that code again`
+        throw new HalleyError('CLASS_UNKNOWN', message)
+      }
+      return () =>
+        hasCanary
+          ? nodeClasses.restoreCanary(name, stable, canary.hash, percent, ownership)
+          : classes.rollback(name, stable.version, ownership)
     })
     const views: ClassView[] = []
-    for (const { name, version } of steps) views.push(await classes.rollback(name, version, ownership))
+    for (const step of steps) views.push(await step())
     if (release !== current)
       await update(
         (releases) =>
@@ -234,31 +249,6 @@ function appended(releases: readonly Release[], release: Stored): Release[] {
   return [...staying, { ...release, ...(retiredPages.length > 0 && { retiredPages }) }]
 }
 
-/**
- * The list without the canaries that this deploy widens or replaces. A canary's percentage cannot fall, so a rollback ends the canary instead of
- * returning to it. A release that has only started such a canary is dropped.
- */
-function withoutPastShares(releases: readonly Release[], next: readonly Code[]): Release[] {
-  const past = (releases.findLast(isInForce)?.classes ?? []).filter(
-    (code) => code.share !== undefined && !next.some((one) => isSameCode(one, code) && !hasGrown(code, one))
-  )
-  const isPast = (code: Code): boolean => past.some((one) => isSameCode(one, code))
-  const kept: Release[] = []
-  for (const release of releases) {
-    const classes = release.classes.map((one) => (isPast(one) ? { name: one.name, hash: one.hash } : one))
-    const previous = kept.findLast(isInForce)
-    const isEmptied =
-      previous !== undefined &&
-      release.classes.some(isPast) &&
-      release.page?.hash === previous.page?.hash &&
-      classes.every((code) => previous.classes.some((one) => isSameCode(one, code)))
-    const { retiredPages } = release
-    if (!isEmptied) kept.push({ ...release, classes })
-    else if (retiredPages) kept[kept.indexOf(previous)] = { ...previous, retiredPages }
-  }
-  return kept
-}
-
 function hasGrown({ percent: before = 100 }: Code, { percent = 100 }: Pick<Code, 'percent'>): boolean {
   return percent > before
 }
@@ -270,7 +260,8 @@ function hasGrown({ percent: before = 100 }: Code, { percent = 100 }: Pick<Code,
 function beforeDeploy(
   releases: readonly Release[],
   deployed: readonly ClassView[],
-  next: readonly Code[]
+  next: readonly Code[],
+  previousOf: (name: string) => Running | undefined
 ): readonly Release[] {
   const current = releases.findLast(isInForce)
   if (current === undefined) return releases
@@ -279,6 +270,8 @@ function beforeDeploy(
     if (recorded !== undefined && isSameCode(recorded, code)) return [recorded]
     const view = deployed.find(({ name }) => name === code.name) as ClassView
     if (!isDeployedSince(view, recorded === undefined ? current.at : 0)) return [code]
+    const previous = previousOf(code.name)
+    if (previous !== undefined) return [{ name: code.name, ...previous }]
     const former = view.versions.slice(0, -1).findLast(({ percent }) => percent === undefined)
     return former === undefined ? (recorded ? [recorded] : []) : [{ name: code.name, hash: former.hash }]
   }
@@ -300,8 +293,16 @@ function isDeployedSince({ versions }: ClassView, at: number): boolean {
   return (versions.at(-1)?.deployedAt ?? 0) >= at && !versions.at(-2)?.isRolledBack
 }
 
+/** The names of the classes whose code is not as in that release. */
+function differing(classes: readonly Code[], release: Release | undefined): string[] {
+  return classes.flatMap((code) => (release?.classes.some((one) => isSameCode(one, code)) ? [] : code.name))
+}
+
 function isSameCode(one: Code, other: Code): boolean {
-  return one.name === other.name && one.hash === other.hash && one.share === other.share
+  // Older nodes record a canary without its percentage.
+  const isSameShare =
+    one.share === other.share && (!one.percent || !other.percent || one.percent === other.percent)
+  return one.name === other.name && one.hash === other.hash && isSameShare
 }
 
 function isInForce({ isRolledBack }: Release): boolean {
@@ -323,13 +324,8 @@ function piecesOf(files: readonly PageFile[]): Set<string> {
   return new Set(files.flatMap(({ pieces }) => pieces))
 }
 
-function codeOf({ name, versions, stable, percent }: ClassView): Code {
-  const share = percent < 100 ? versions.at(-1)?.hash : undefined
-  return {
-    name,
-    hash: versions.find(({ version }) => version === stable)?.hash ?? '',
-    ...(share && { share, percent })
-  }
+function codeOf(view: ClassView): Code {
+  return { name: view.name, ...runningOf(view) }
 }
 
 function isRelease(value: unknown): value is Release {

@@ -39,8 +39,11 @@ export function addRollback(program: Command, terminal: Terminal): void {
       const undone = currentOf(releases)
       for (const view of classes) {
         const hadShare = undone?.classes.some(({ name, share }) => name === view.name && share)
+        const { name, percent, stable } = view
         terminal.out(
-          `  ${view.name} has its earlier code for all instances, as version ${latestVersion(view)}${hadShare ? '; its share has ended' : ''}`
+          percent < 100
+            ? `  ${name} has its earlier share again: version ${latestVersion(view)} for ${percent} % of the instances, ${stable} for the others`
+            : `  ${name} has its earlier code for all instances, as version ${latestVersion(view)}${hadShare ? '; its share has ended' : ''}`
         )
         for (const line of showWarnings(view.warnings)) terminal.err(line)
       }
@@ -63,6 +66,7 @@ function show(releases: readonly Release[]): string {
     const before = followed || currentOf(releases.slice(0, at))
     const changed = classes.filter(
       (one) =>
+        release.changed?.includes(one.name) ??
         !before?.classes.some(
           ({ name, hash, share }) => name === one.name && hash === one.hash && share === one.share
         )
