@@ -56,10 +56,7 @@ it('fields that code does not ask for cost no instructions', async () => {
   const forms = [
     (count: number) => multipart(Array(count).fill(['name="a"', ''])),
     (count: number) => multipart(Array(count).fill(['name="a"; filename=""', ''])),
-    ...['a&', '%&', '+=+&', '%ff&'].map((pair) => (count: number) => [
-      `${URLENCODED}; charset=iso-8859-1`,
-      pair.repeat(count)
-    ])
+    ...['a&', '%&', '+=+&', '%ff&'].map((pair) => (count: number) => [URLENCODED, pair.repeat(count)])
   ]
   for (const form of forms) {
     const costOf = async (count: number) =>
@@ -111,26 +108,15 @@ it('a URL-encoded form is read as URLSearchParams reads it', async () => {
   )
 })
 
-it('a form that is not UTF-8 is read as the Latin-1 that it declares, or refused', async () => {
+it('a form that is not UTF-8 is read as windows-1252, whatever it declares', async () => {
   const read = async (type: string, body: Value) =>
-    (
-      await run(`try { ${FORM}; return [...form].join() } catch (error) { return error.message }`, [
-        type,
-        body
-      ])
-    ).reply
+    (await run(`${FORM}; return [...form].join()`, [type, body])).reply
   const [type, parts] = multipart([['name="\xe9"', 'caf\xe9 \x80\x9f']]) as [string, Value]
   for (const [plain, body] of [
     [URLENCODED, '%E9=caf%E9+%80%9F'],
     [URLENCODED, Buffer.from('\xe9=caf\xe9 \x80\x9f', 'latin1')],
     [type, parts]
-  ] as const) {
-    for (const charset of ['ISO-8859-1', '"windows-1252"'])
-      assert.equal(await read(`${plain}; charset=${charset}`, body), 'é,café €Ÿ')
-    for (const rest of ['', '; charset=utf-8', '; charset=iso-8859-15'])
-      assert.match(String(await read(plain + rest, body)), /not UTF-8/)
-  }
-  const labelled = multipart([['name="a"\r\nContent-Type: text/plain; charset=latin1', '\xe9']])
-  assert.equal(await read(...(labelled as [string, Value])), 'a,é')
+  ] as const)
+    for (const rest of ['', '; charset=ISO-8859-1']) assert.equal(await read(plain + rest, body), 'é,café €Ÿ')
   assert.equal(await read(`${URLENCODED}; charset=iso-8859-1`, 'a=%C3%A9&b=é'), 'a,é,b,é')
 })

@@ -74,12 +74,8 @@ export function host(name: 'parseUrl', url: string, base: string | null): UrlPar
 export function host(name: 'changeUrl', url: string, part: keyof UrlParts, value: string): UrlParts | null
 export function host(name: 'parseQuery', query: string): string[][]
 export function host(name: 'writeQuery', pairs: string[][]): string
-/** A string says why the form is refused. */
-export function host(
-  name: 'parseUrlencoded' | 'parseMultipart',
-  contentType: string,
-  body: Uint8Array
-): ParsedForm | string
+export function host(name: 'parseUrlencoded', body: Uint8Array): ParsedForm
+export function host(name: 'parseMultipart', contentType: string, body: Uint8Array): ParsedForm | null
 export function host(
   name: 'intl',
   kind: string,

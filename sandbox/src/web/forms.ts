@@ -1,8 +1,8 @@
 // Parses the body of a form for `formData()` (../guest/web/forms.js). Anybody may send one, and a search in the interpreter would cost
 // instructions for each byte that looks like the start of a delimiter. Here the price of a file depends on its length alone.
 //
-// Text is UTF-8 if it is valid as such, because some clients declare Latin-1 whatever they send. Other text is Latin-1 if the form declares
-// that, and is refused otherwise.
+// Text is UTF-8 if it is valid as such, and otherwise windows-1252, which is what browsers write for Latin-1. A declared charset is no help: browsers
+// declare none, and some clients declare Latin-1 whatever they send.
 import { isUtf8 } from 'node:buffer'
 import type { Value } from '../values/value.ts'
 import type { Services } from './services.ts'
@@ -19,54 +19,45 @@ const FIELD_STEPS = 200
 const HYPHEN = 45
 const END_OF_HEADERS = Buffer.from('\r\n\r\n')
 
-const MALFORMED = 'the body is not a valid form'
-const NOT_TEXT = 'the form is not UTF-8, and does not declare charset=iso-8859-1; send it as UTF-8'
-
-/** Browsers write windows-1252 under all these names. Other encodings depend on how Node.js was built, and replicas must agree. */
-const LATIN_1 = /;\s*charset="?(?:iso[-_]?8859-1|latin-?1|(?:windows-|cp)1252)(?![\w-])/i
 /** The characters of windows-1252 from 0x80 to 0x9f. All others have the code of their byte. */
 const WINDOWS_1252 = '€\x81‚ƒ„…†‡ˆ‰Š‹Œ\x8dŽ\x8f\x90‘’“”•–—˜™š›œ\x9džŸ'
 
 const parameter = (name: string): RegExp => new RegExp(`;\\s*${name}=(?:"([^"]*)"|([^;\\s]+))`, 'i')
 const [BOUNDARY, NAME, FILENAME] = [parameter('boundary'), parameter('name'), parameter('filename')]
 
-/** The names and the values of a URL-encoded form, or why it is refused. */
-export function parseUrlencoded(type: string, body: Uint8Array, { spend }: Services): Value {
+/** The names and the values of a URL-encoded form. */
+export function parseUrlencoded(body: Uint8Array, { spend }: Services): Value {
   spend(ENCODED_STEPS * body.length)
   const fields = Buffer.from(body)
     .toString('latin1')
     .replace(/^(?:\xef\xbb\xbf)?\??/, '')
     .split('&')
   spend(FIELD_STEPS * fields.length)
-  const isLatin1 = LATIN_1.test(type)
-  const decoded = (encoded: string): string | undefined => {
+  const decoded = (encoded: string): string => {
     if (!/[+%\x80-\xff]/.test(encoded)) return encoded
     const bytes = encoded
       .replaceAll('+', ' ')
       .replace(/%([0-9a-f]{2})/gi, (_, hex) => String.fromCharCode(Number.parseInt(hex, 16)))
-    return textOf(Buffer.from(bytes, 'latin1'), isLatin1)
+    return textOf(Buffer.from(bytes, 'latin1'))
   }
   const names: string[] = []
   const values: string[] = []
   for (const field of fields) {
     if (field === '') continue
     const at = `${field}=`.indexOf('=')
-    const [name, value] = [decoded(field.slice(0, at)), decoded(field.slice(at + 1))]
-    if (name === undefined || value === undefined) return NOT_TEXT
-    names.push(name)
-    values.push(value)
+    names.push(decoded(field.slice(0, at)))
+    values.push(decoded(field.slice(at + 1)))
   }
   return [names, values]
 }
 
 /**
- * The names and the values of a multipart form, or why it is refused. A file is `[filename, type, start, end]`.
+ * The names and the values of a multipart form, or null if it is malformed. A file is `[filename, type, start, end]`.
  * @param type the Content-Type, which has the boundary
  */
 export function parseMultipart(type: string, body: Uint8Array, { spend }: Services): Value {
   const boundary = parameterOf(type, BOUNDARY)
-  if (boundary === undefined || boundary.includes('\r')) return MALFORMED
-  const isLatin1 = LATIN_1.test(type)
+  if (boundary === undefined || boundary.includes('\r')) return null
   const delimiter = Buffer.from(`\r\n--${boundary}`)
   const names: string[] = []
   const values: Value[] = []
@@ -75,30 +66,26 @@ export function parseMultipart(type: string, body: Uint8Array, { spend }: Servic
   // Two hyphens follow the last delimiter.
   while (at >= 0 && body[at] !== HYPHEN) {
     const start = endOf(body, END_OF_HEADERS, at)
-    if (start < 0) return MALFORMED
+    if (start < 0) return null
     spend(PART_STEPS + HEADER_STEPS * (start - at))
-    const headers = textOf(body.subarray(at, start), isLatin1)
-    if (headers === undefined) return NOT_TEXT
+    const headers = textOf(body.subarray(at, start))
     const partType = /^content-type:\s*(.*)/im.exec(headers)?.[1] ?? 'text/plain'
     const disposition = /^content-disposition:.*/im.exec(headers)?.[0] ?? ''
     const [name, filename] = [parameterOf(disposition, NAME), parameterOf(disposition, FILENAME)]
     at = endOf(body, delimiter, start)
-    if (name === undefined || at < 0) return MALFORMED
+    if (name === undefined || at < 0) return null
     const end = at - delimiter.length
     names.push(unescaped(name))
     if (filename === undefined) {
       spend(TEXT_STEPS * (end - start))
-      const text = textOf(body.subarray(start, end), isLatin1 || LATIN_1.test(partType))
-      if (text === undefined) return NOT_TEXT
-      values.push(text.replace(/^\ufeff/, ''))
+      values.push(textOf(body.subarray(start, end)).replace(/^\ufeff/, ''))
     } else values.push([unescaped(filename), partType, start, end])
   }
-  return at < 0 ? MALFORMED : [names, values]
+  return at < 0 ? null : [names, values]
 }
 
-function textOf(bytes: Uint8Array, mayBeLatin1: boolean): string | undefined {
+function textOf(bytes: Uint8Array): string {
   if (isUtf8(bytes)) return Buffer.from(bytes).toString()
-  if (!mayBeLatin1) return undefined
   const wide = Buffer.alloc(2 * bytes.length)
   for (let at = 0; at < bytes.length; at++) {
     const byte = bytes[at] as number

@@ -79,7 +79,7 @@ export function operate([name, ...operands]: readonly Value[], services: Service
     case 'parseQuery':
       return pairsOf(text, services)
     case 'parseUrlencoded':
-      return second instanceof Uint8Array ? parseUrlencoded(text, second, services) : null
+      return first instanceof Uint8Array ? parseUrlencoded(first, services) : null
     case 'parseMultipart':
       return second instanceof Uint8Array ? parseMultipart(text, second, services) : null
     case 'writeQuery': {

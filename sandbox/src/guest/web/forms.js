@@ -32,12 +32,12 @@ export const multipart = (form) => {
 
 /** @param {Uint8Array} body @param {string} type */
 export const formOf = (body, type) => {
-  const isMultipart = /^multipart\/form-data\b.*;\s*boundary=/is.test(type)
-  if (!isMultipart && !/^application\/x-www-form-urlencoded\b/i.test(type))
+  if (/^application\/x-www-form-urlencoded\b/i.test(type))
+    return FormData[PARSED](host('parseUrlencoded', body))
+  if (!/^multipart\/form-data\b.*;\s*boundary=/is.test(type))
     throw new TypeError('the Content-Type is not that of a form')
-  const fields = host(isMultipart ? 'parseMultipart' : 'parseUrlencoded', type, body)
-  if (typeof fields === 'string') throw new TypeError(fields)
-  if (!isMultipart) return FormData[PARSED](fields)
+  const fields = host('parseMultipart', type, body)
+  if (fields === null) throw new TypeError('the body is not a valid form')
   const lastModified = fields[1].some(Array.isArray) ? Date.now() : undefined
   /** @param {ParsedFile} file */
   const fileOf = ([name, type, start, end]) =>
