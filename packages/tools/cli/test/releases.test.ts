@@ -187,21 +187,29 @@ test('a rollback takes back one deploy, whatever came before it', async (t) => {
     await deploy('alone', 4, '--percent', '20')
     await deploy('alone', 4, '--percent', '30')
     await halley('rollback')
-    assert.deepEqual(await shares(), [20, 10])
-    await halley('rollback')
     assert.deepEqual(await shares(), [100, 10])
     await halley('rollback')
     assert.deepEqual([await shares(), await editionOf('counter')], [[100, 100], 2])
   })
 
-  await t.test('of a share that has grown or was replaced after the deploy of another class', async () => {
+  await t.test('of a share that has grown after the deploy of another class', async () => {
+    for (const percent of ['80', '100']) {
+      await deploy('counter', 5, '--percent', '40')
+      await deploy('alone', 5)
+      await deploy('counter', 5, '--percent', percent)
+      assert.match(await halley('rollback'), /again\n {2}counter has its earlier code for all instances/)
+      assert.deepEqual([new Set(await editions()), await editionOf('alone')], [new Set([2]), 5])
+      await halley('rollback')
+      assert.deepEqual([await editionOf('alone'), await editionOf('counter')], [1, 2])
+    }
+  })
+
+  await t.test('of a share that was replaced after the deploy of another class', async () => {
     await deploy('counter', 5, '--percent', '40')
     await deploy('alone', 5)
     const before = await editions()
     assert.deepEqual(new Set(before), new Set([2, 5]))
     for (const [edition, percent] of [
-      [5, '80'],
-      [5, '100'],
       [6, '10'],
       [6, '60'],
       [6, '100'],
@@ -232,8 +240,8 @@ test('a rollback takes back one deploy, whatever came before it', async (t) => {
     await deploy('counter', 7, '--percent', '40')
     await deploy('alone', 7)
     await node.classes.deploy('counter', { code: await readObject(join(folder, 'counter.ts')), percent: 80 })
-    assert.match(await halley('rollback'), /counter has its earlier share again/)
-    assert.deepEqual([await shares(), await editionOf('alone')], [[100, 40], 7])
+    assert.match(await halley('rollback'), /counter .* its share has ended/)
+    assert.deepEqual([await shares(), await editionOf('alone')], [[100, 100], 7])
   })
 
   await t.test('and says what each has changed', async () => {

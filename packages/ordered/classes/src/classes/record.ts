@@ -228,8 +228,8 @@ export function deployed(
     percent,
     stable,
     ...(percent === 100 && { former: formerOf(before) ?? before.stable }),
-    // Paused code must not spread again through a rollback.
-    previous: runningOf(before.isPaused ? { ...before, percent: 100 } : before),
+    // A rollback must not bring back a canary that is paused, or that has the very code which it takes back.
+    previous: runningOf(before.isPaused || isKnownVersion ? { ...before, percent: 100 } : before),
     state: 'upgrading',
     failures: []
   }

@@ -130,7 +130,7 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
       checkOwner(parts, WHAT, ownedRelease(releases), ownership)
       const { owner } = releases.length === 0 ? newOwner(parts, ownership) : { ...ownedRelease(releases) }
       const number = (releases.at(-1)?.number ?? 0) + 1
-      const earlier = beforeDeploy(releases, deployed, code, previousOf)
+      const earlier = beforeDeploy(withoutWidened(releases, code), deployed, code, previousOf)
       const followed = earlier.findLast(isInForce)
       return appended(earlier, {
         number,
@@ -247,6 +247,33 @@ function appended(releases: readonly Release[], release: Stored): Release[] {
     ...retired.filter(({ hash, at }) => hash !== leaving && release.at - at < RETIRED_MS)
   ].slice(0, MOST_RETIRED)
   return [...staying, { ...release, ...(retiredPages.length > 0 && { retiredPages }) }]
+}
+
+/**
+ * The list without the canaries that this deploy widens. Whoever rolls that deploy back wants to be rid of its code, so the rollback ends the canary
+ * instead of returning to it. A release that has only started such a canary is dropped.
+ */
+function withoutWidened(releases: readonly Release[], next: readonly Code[]): Release[] {
+  const past = (releases.findLast(isInForce)?.classes ?? []).filter((code) =>
+    next.some(
+      (one) => one.name === code.name && (one.share ?? one.hash) === code.share && hasGrown(code, one)
+    )
+  )
+  const isPast = (code: Code): boolean => past.some((one) => isSameCode(one, code))
+  const kept: Release[] = []
+  for (const release of releases) {
+    const classes = release.classes.map((one) => (isPast(one) ? { name: one.name, hash: one.hash } : one))
+    const previous = kept.findLast(isInForce)
+    const isEmptied =
+      previous !== undefined &&
+      release.classes.some(isPast) &&
+      release.page?.hash === previous.page?.hash &&
+      classes.every((code) => previous.classes.some((one) => isSameCode(one, code)))
+    const { retiredPages } = release
+    if (!isEmptied) kept.push({ ...release, classes })
+    else if (retiredPages) kept[kept.indexOf(previous)] = { ...previous, retiredPages }
+  }
+  return kept
 }
 
 function hasGrown({ percent: before = 100 }: Code, { percent = 100 }: Pick<Code, 'percent'>): boolean {
