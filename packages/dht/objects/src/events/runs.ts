@@ -1,5 +1,5 @@
-// How the run of a workflow differs from other instances (dht/model/src/ordered.ts): it keeps its code, it knows its version, and its messages
-// may call public methods.
+// How the run of a workflow differs from other instances of a class: it keeps its code after a deploy, its state names the version of that code, and its
+// messages may call public methods. instance.ts and outbox.ts apply these exceptions.
 import {
   type ClassVersion,
   decodeBoxed,
@@ -18,31 +18,43 @@ import { propertiesOf } from '../step.ts'
 import type { TurnRequest } from '../turn-request.ts'
 
 /**
- * Whether the version is a run that must not be upgraded. A run gets the latest code only when it restarts, or when an operator resumes it. If resuming
- * fails, so does the upgrade.
+ * Whether the instance is a run that this request must not upgrade to the latest code. A run replays its journal, which other code might not repeat.
+ * So it is upgraded in only two cases:
+ *
+ * - It has called `comet.restart()`, which begins an empty journal, and sets `isRestarting` until the next event.
+ * - It has failed, and the request is an operator's call of `resume`. The upgrade commits with that call, so a refused call leaves the old code.
  */
-export function keepsCode(version: Sibling, request: TurnRequest): boolean {
-  if (!hasRunHandlers(version.code?.handlers)) return false
-  const { isRestarting, state } = propertiesOf(version) ?? {}
-  if (state !== 'failed') return isRestarting !== true
-  const call = 'payload' in request && request.payload && decodeBoxed(request.payload, 'the call')
-  return !(Array.isArray(call) && call[0] === 'resume')
+export function keepsCode(instance: Sibling, request: TurnRequest): boolean {
+  if (!hasRunHandlers(instance.code?.handlers)) return false
+  const { isRestarting, state } = propertiesOf(instance) ?? {}
+  const takesLatestCode = state === 'failed' ? callsResume(request) : isRestarting === true
+  return !takesLatestCode
 }
 
-/** The state of an instance that has just got this version of its class. A run also stores the version's number, which it reports but its code cannot know. */
+/** The payload of a call is `[method, ...args]`. */
+function callsResume(request: TurnRequest): boolean {
+  const call = 'payload' in request && request.payload && decodeBoxed(request.payload, 'the call')
+  return Array.isArray(call) && call[0] === 'resume'
+}
+
+/**
+ * The state to store for an instance that has just been created or upgraded. A run's status shows which version of the workflow it runs. The code
+ * does not know the number that its deploy got, so the node adds that to the state.
+ */
 export function stateWith(outcome: Succeeded, { version }: ClassVersion): EncodedValue {
   if (!hasRunHandlers(outcome.handlers)) return outcome.state
   return encodeValue({ ...propertiesOf(outcome), version }, 'the state', PLAIN_VALUE_BYTES)
 }
 
-const MARK = Buffer.from(RUN_CALL)
+const RUN_CALL_BYTES = Buffer.from(RUN_CALL)
 
-/** The payload of the call, if the message is a run's call of a method. */
+/** A run calls a method by a message with the prefix RUN_CALL, such as `await total`. Returns the payload of that call, or undefined for other mail. */
 export function callOf({ event, argument }: Mail): EncodedValue | undefined {
   // A quick search for the prefix avoids decoding other messages.
-  if (event !== 'message' || !includesBytes(argument, MARK)) return undefined
+  if (event !== 'message' || !includesBytes(argument, RUN_CALL_BYTES)) return undefined
   const message = decodeBoxed(argument, 'the message', PLAIN_VALUE_BYTES)
   const { class: sender, method, args } = isPlainObject(message) ? message : ({} as Record<string, unknown>)
+  // `class` is the sender's class. A message without one comes from a single object, and so not from a run.
   if (sender === undefined || typeof method !== 'string' || !method.startsWith(RUN_CALL)) return undefined
   return Array.isArray(args) ? encodeValue([method.slice(RUN_CALL.length), ...args]) : undefined
 }

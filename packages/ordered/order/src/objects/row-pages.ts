@@ -1,9 +1,17 @@
-// Reads an object's rows for an operator, without a handler: for listings and exports.
+// Reads pages of an object's rows for an operator, without a handler: for listings and exports.
 //
-// An export takes many pages, and has to show rows and state as of one revision while events continue. An export of all objects reads a
-// consistent snapshot (consistent-snapshots.ts). Without one, the leader keeps a snapshot of the object: the former values of the rows that
-// have changed since. A snapshot exists only in this leader's memory. If it is lost, the page names another revision, and the export of
-// that object begins again.
+// An export takes many pages, and has to show rows and state as of one revision while events continue. There are two ways:
+//
+// - An export of all objects names a `cut`: a consistent snapshot of the whole cluster, on disk (consistent-snapshots.ts).
+// - Without a cut, the leader keeps a `Snapshot` of the one object in memory: the former values of the rows that have changed since the first page.
+//
+// The request's field `snapshot` says which page it wants:
+//
+//   absent       a page of a listing        reads the current rows
+//   FIRST_PAGE   an export's first page     reads the current rows, and keeps a Snapshot if more pages follow
+//   a revision   an export's later page     reads the Snapshot of that revision, or the current rows if it is lost
+//
+// Each page names the revision that it shows. If that is not the one requested, the exporter begins the object again.
 
 import { exportedRow, spanOfExport } from '@halley/class-model'
 import {
@@ -26,6 +34,9 @@ import { versionIn } from './sources.ts'
 import type { Store } from './store.ts'
 import type { Readable } from './view.ts'
 
+/** As a request's `snapshot`. No object has the revision 0. */
+const FIRST_PAGE = 0
+
 /** A page ends when it has this many bytes. */
 const PAGE_BYTES = 512 * 1024
 
@@ -36,9 +47,11 @@ const SNAPSHOTS = { count: 4, bytes: 32 * 1024 * 1024, idleMs: 60_000 }
 const OVERHEAD_BYTES = 200
 
 interface Snapshot {
+  /** The object at the first page. `dot.counter` is its revision, and `born` tells it from a later object with the same key. */
   readonly version: Sibling
   /** The current rows, with the former values on top. */
   readonly rows: ChangedAttachments
+  /** The names of the rows whose former values it has. */
   readonly saved: Set<string>
   bytes: number
   readAt: Millis
@@ -69,29 +82,34 @@ export class RowPages {
 
   /** @throws Damaged */
   read(asked: FieldsOf<'rows'>): RowsPage {
-    // An export begins with `snapshot` 0. Its span includes the room's connections, which the wire format cannot express, so it is set here.
-    const listing = asked.snapshot === 0 ? { ...asked, span: spanOfExport() } : asked
-    const { key, span, limit, snapshot: wanted } = listing
-    const store = this.#store
-    const earlier = viewAt(store.view, listing.cut)
-    if (earlier !== undefined) return this.#readAt(earlier, listing)
-    const current = store.load(key)
-    const kept = [...this.#snapshots].find(
-      ({ version }) => version.dot.counter === wanted && version.born === current?.born
-    )
-    const version = kept?.version ?? current
-    const totals = store.attachmentsOf(current).totals(ROWS_TABLE)
-    const page = pageOfRows(kept?.rows ?? store.attachmentsOf(current), span, limit)
-    const found = { revision: version?.dot.counter ?? 0, totals, ...page }
-    const isWanted = version !== undefined && (wanted === 0 || wanted === found.revision)
-    if (!isWanted) return found
-    if (page.isLast) return { ...found, record: store.recordOf(version) }
-    if (kept === undefined) this.#begin(version)
-    else kept.readAt = store.age
-    return found
+    // If the object is a room, its connections are stored in front of its rows, and exported with them. A span on the wire cannot begin that early.
+    const request = asked.snapshot === FIRST_PAGE ? { ...asked, span: spanOfExport() } : asked
+    const cut = viewAt(this.#store.view, request.cut)
+    return cut === undefined ? this.#readWithoutCut(request) : this.#readCut(cut, request)
   }
 
-  #readAt(view: Readable, { key, span, limit }: FieldsOf<'rows'>): RowsPage {
+  #readWithoutCut({ key, span, limit, snapshot: askedRevision }: FieldsOf<'rows'>): RowsPage {
+    const store = this.#store
+    const current = store.load(key)
+    const snapshot = [...this.#snapshots].find(
+      ({ version }) => version.dot.counter === askedRevision && version.born === current?.born
+    )
+    const version = snapshot?.version ?? current
+    const revision = version?.dot.counter ?? 0
+    const totals = store.attachmentsOf(current).totals(ROWS_TABLE)
+    const rows = snapshot?.rows ?? store.attachmentsOf(current)
+    const page = { revision, totals, ...pageOfRows(rows, span, limit) }
+    // False for a listing, and for an export whose snapshot is lost and whose object has changed since.
+    const continuesExport = askedRevision === FIRST_PAGE || askedRevision === revision
+    if (version === undefined || !continuesExport) return page
+    // An export's last page carries the object's state. Any other page needs a snapshot for the next.
+    if (page.isLast) return { ...page, record: store.recordOf(version) }
+    if (snapshot === undefined) this.#takeSnapshot(version)
+    else snapshot.readAt = store.age
+    return page
+  }
+
+  #readCut(view: Readable, { key, span, limit }: FieldsOf<'rows'>): RowsPage {
     const version = versionIn(view, textKey(bareKey(key)))
     const rows = version === undefined ? NO_ATTACHMENTS : attachmentsIn(view, version.born)
     const page = pageOfRows(rows, span, limit)
@@ -99,7 +117,7 @@ export class RowPages {
     return { revision: version?.dot.counter ?? 0, totals: rows.totals(ROWS_TABLE), ...page, record }
   }
 
-  /** To be called before the attachments of an object change. */
+  /** Saves the former values in the object's snapshots. To be called before its attachments, such as rows, change. */
   changing(version: Sibling, changes: readonly AttachmentChange[]): void {
     for (const snapshot of this.#snapshots) {
       if (snapshot.version.born !== version.born) continue
@@ -114,7 +132,7 @@ export class RowPages {
       if (this.#store.age - snapshot.readAt > SNAPSHOTS.idleMs) this.#snapshots.delete(snapshot)
   }
 
-  #begin(version: Sibling): void {
+  #takeSnapshot(version: Sibling): void {
     const store = this.#store
     const [stalest] = [...this.#snapshots].sort((a, b) => a.readAt - b.readAt)
     if (stalest !== undefined && this.#snapshots.size === SNAPSHOTS.count) this.#snapshots.delete(stalest)
@@ -123,6 +141,7 @@ export class RowPages {
   }
 }
 
+/** Returns true, because `unlessDamaged` gives undefined for a row that cannot be read. */
 function save(snapshot: Snapshot, changes: readonly AttachmentChange[]): true {
   const { rows, saved } = snapshot
   for (const [name] of changes) {
