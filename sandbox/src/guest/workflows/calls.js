@@ -1,6 +1,10 @@
 // The steps of a workflow that go through the run's outbox: calls of instances, of query functions and of other runs, and the requests of `fetch`.
 // `real` is the `comet` of the run's own instance (values.js).
 // `rules` is the run's revision of the rules: 1 for '0.3', 2 for '0.4' and 3 for '0.5' (policy.js).
+//
+//   context  of `send` and `abort`: the step's number, which returns with the answer
+//   Context  what the policy, the code for cancellation under the run's rules, knows of the code that asks for a step
+//   cleanup  code that may still begin steps after a cancellation, such as a refund
 /** @import { Step } from './formats.js' */
 /** @import { Context } from './policy.js' */
 import { host, rules } from '../host.js'
@@ -77,6 +81,7 @@ export const remoteRun = (name, id) => {
       call(key, called, args, 'workflow')
   /** @param {unknown[]} args @param {boolean} needsResult */
   const startChild = (args, needsResult) => {
+    // `round` tells the parent's restarts apart: it is the index of the latest start in its journal (`startFor` in methods.js).
     const { user } = start.caller
     return rules > 1
       ? call(key, 'startFor', [{ user, round: start.index, needsResult }, ...args], 'workflow', 'start')

@@ -6,6 +6,7 @@
 // A cleanup is deferred while earlier steps are in flight. Its leftovers are the steps and timers that its task has begun but not awaited.
 // A stray is a step or timer that only looks like a leftover. A package's task queue begins its next task when the one before ends, so in the cleanup's
 // last turn. Strays do not count as cleanup, unless another cleanup runs, because the queued task may belong to that one.
+// A series is several requests with one Idempotency-Key, which count as one call in flight. A step that is held back throws RUN_CANCELLED later (steps.js).
 /** @import { TimerContext } from './policy.js' */
 /** @import { PendingStep } from './steps.js' */
 /** @import { Timeout } from './timers.js' */
@@ -62,6 +63,7 @@ export const isInRunningCleanup = () => running > 0 && isInCleanup()
 
 export const hasCleanups = () => running + deferred.length > 0
 
+/** Whether steps outside of cleanup are pending, for which a cancellation waits before it throws. */
 export const isSettling = () => series.size > 0 || pending.values().some(({ isCleanup }) => !isCleanup)
 
 /** The oldest call or request outside of cleanup that has no response. Waits and streamed bodies may take days, so they do not count. */
@@ -160,6 +162,7 @@ export const timerContext = () => ({
   }
 })
 
+/** The last cleanup has ended in this turn, so the steps and timers that cleanup has begun in it become strays. */
 const dismissStrays = () => {
   const stray = { isCleanup: false, isStray: true }
   for (const [id, timer] of timers) if (id > turn.timersBefore && timer.isCleanup) Object.assign(timer, stray)
@@ -186,7 +189,7 @@ const leftovers = () =>
 const isEndless = (left) =>
   'kind' in left ? left.kind === 'receive' && left.until === undefined : left.every !== undefined
 
-/** Returns the task of the next turn, if one has to follow at once. */
+/** Runs after each turn. Returns the task of the next turn, if one has to follow at once. */
 export const continueCleanups = () => {
   wasOpenInEntry ||= isOpen
   if (isOpen && running === 0) {

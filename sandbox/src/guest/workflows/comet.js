@@ -1,4 +1,6 @@
 // The `comet` that a workflow's function gets, and the changes to other globals that keep the function deterministic.
+// `real` is the `comet` of the run's own instance (values.js). `rules` is the run's revision of the rules: 1 for '0.3', 2 for '0.4' and 3 for '0.5'.
+// `policy` is the code for races and cancellation under those rules (policy.js).
 import { log, rules } from '../host.js'
 import { remoteInstance, remoteQueries, remoteRun } from './calls.js'
 import { cleanup } from './cleanups.js'

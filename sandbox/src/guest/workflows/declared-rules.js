@@ -1,10 +1,18 @@
 // Races and cancellation of workflows with `rules = '0.5'`, where the author declares cleanup (docs/internals/workflows.md#races-and-cancellation).
-// A wait is a sleep or a `receive`. A turn runs the function until it waits again (inputs.js).
+// policy.js says when the engine calls each hook of `declaredPolicy`.
 //
 // A cancellation has two phases, so that cleanup knows all that has been done, and cannot overtake it:
 //
 //   1. Settle.   `comet.signal` aborts. The steps in flight deliver their outcomes. Waits, new steps and new cleanups are held back.
 //   2. Refuse.   The cleanups begin. What was held back throws RUN_CANCELLED, and so does every later step outside of cleanup.
+//
+//   cleanup  a task of `comet.cleanup`, which continues after a cancellation (cleanups.js)
+//   wait     a sleep or a `receive`
+//   turn     one task, such as delivering an outcome, with all promise jobs that follow. So the function runs until it waits again
+//   branch   one of several async functions that run concurrently, as in a `Promise.all`
+//   series   requests with one Idempotency-Key, which a cancellation treats as one call in flight (steps.js)
+//   stray    a step that was begun as a cleanup ended, and so does not count as cleanup
+//   ending   how the function has ended. The run ends later, with `finish` (execution.js)
 /** @import { End } from './execution.js' */
 /** @import { Cancel } from './formats.js' */
 /** @import { Turns } from './inputs.js' */

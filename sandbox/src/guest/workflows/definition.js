@@ -1,4 +1,4 @@
-// Holds the definition of the workflow that this heap runs: the author's function and the file's other exports. They are set when its module loads.
+// Holds the definition of the workflow that this interpreter runs: the author's function and the file's other exports. They are set when its module loads.
 import { millisOf } from './values.js'
 
 /**

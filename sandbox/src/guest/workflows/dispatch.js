@@ -1,5 +1,7 @@
 // Sends what a run has to send: its new steps, and its result to the runs that wait for it. An event may ask for 64 actions, so the rest
 // waits for the next one.
+// A step is `pending` until its last outcome, and `unsent` until it is in the outbox (steps.js). Both lists are in the interpreter's heap, which a replay
+// rebuilds, so only `run.sent` records what has been sent. A subscriber is a run that awaits this one's result. `real` is the `comet` of the run's instance.
 /** @import { Outcome, Run } from './formats.js' */
 /** @import { PendingStep } from './steps.js' */
 import { hasThrown } from './execution.js'

@@ -1,5 +1,10 @@
 // The execution of a workflow's function: what the heap knows of a run. None of it is stored, because a replay of the journal builds it again.
 // A heap holds one execution, because the variables of the author's modules are part of it.
+//
+//   entry    one input in the run's journal: the start, the outcome of a step, a signal, a cancellation, or the passing of time
+//   turn     one task, such as delivering an outcome, with all promise jobs that follow. So the function runs until it waits again
+//   heap     the interpreter's memory, with the suspended function. The node caches it between events, and a replay of the journal rebuilds it
+//   cleanup  code that may still begin steps after a cancellation, such as a refund
 /** @import { Arguments, Effects, Entry, Start } from './formats.js' */
 import { coded } from './values.js'
 
@@ -46,7 +51,10 @@ export let now = 0
 export let isSilent = false
 let isRunning = false
 
-/** @param {Entry} entry @param {boolean} isRepeated @param {boolean} wasPaused */
+/**
+ * Called before the function sees an entry, as `leave` is afterwards (inputs.js).
+ * @param {Entry} entry @param {boolean} isRepeated @param {boolean} wasPaused whether an earlier event has begun this entry
+ */
 export const enter = (entry, isRepeated, wasPaused) => {
   isRunning = true
   isSilent = isRepeated

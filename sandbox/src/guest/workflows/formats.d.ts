@@ -1,5 +1,6 @@
 // What a run of a workflow stores: its state, and the entries of its journal. Runs outlive releases of Halley, so a field keeps its name and its meaning
 // for ever, and a new field must be optional. Times are milliseconds since 1970. "The first rules" are those of Halley 0.3.0.
+// An entry is one input of the run. The heap is the interpreter's memory, with the suspended function. Cleanup is code that may begin steps after a cancellation.
 
 /** The state of a run's instance. */
 export interface Run {

@@ -5,6 +5,8 @@
 //   000000012.value      its value, if that is large
 //   000000012.body0, …   its bytes, in pieces
 //   000000012.steps0, …  the steps that began and ended
+//
+// An entry is one input of the run, such as a signal or the outcome of a step. formats.d.ts has the fields. `real` is the `comet` of the run's own instance.
 /** @import { Effects, Entry, Input, Run } from './formats.js' */
 import { measure, real } from './values.js'
 

@@ -3,7 +3,10 @@
 //
 //   the instance    main.js → methods.js → run.js → replay.js, dispatch.js, journal.js        what is stored: formats.d.ts
 //   the function    inputs.js → steps.js, timers.js, waits.js ← calls.js, comet.js             what is in the heap: execution.js
-//   its branches    declared-rules.js and cleanups.js, or first-rules.js or marked/            what they share: policy.js
+//   cancellation    declared-rules.js and cleanups.js, or first-rules.js or marked/            what they share: policy.js
+//
+// An entry is one input in the run's journal. The heap is the interpreter's memory, with the suspended function; the node caches it between events.
+// `rules` is the run's revision of the rules, from 1. It chooses the policy: the code for races and cancellation.
 /** @import { Entry, NoRun, Outcome, Run, Start } from './formats.js' */
 /** @import { ExportedEntry } from './replay.js' */
 import { log, rules } from '../host.js'
@@ -113,6 +116,7 @@ const define = (...definition) => {
   return handlers
 }
 
+// The globals that a workflow gets. The sandbox's `fetch` and the workflow's bundle find the engine under the two symbols.
 export default {
   setTimeout,
   setInterval,

@@ -1,5 +1,10 @@
 // The methods of a workflow's run, such as `start` and `cancel`, which clients, operators and other objects call, and who may call each
 // (docs/build/workflows.md). `rules` is the run's revision of the rules: 1 for '0.3', 2 for '0.4' and 3 for '0.5' (policy.js).
+//
+//   entry    one input in the run's journal: the start, the outcome of a step, a signal, a cancellation, or the passing of time
+//   round    the part of a run between two restarts, named by the index of its start entry. The first is 0
+//   origin   a waiting run's `startedAt`, which tells it from a later run with the same key
+//   cleanup  code that may still begin steps after a cancellation, such as a refund
 /** @import { NoRun, Outcome, Run, Starter } from './formats.js' */
 /** @import { ExportedEntry } from './replay.js' */
 import { rules } from '../host.js'
@@ -59,6 +64,7 @@ const refuseEnded = (run) =>
 const checkArguments = (args) => {
   const [parameters, fewest, most, check] = workflow.signature
   while (args.length > most && args.at(-1) === undefined) args.pop()
+  // The index of a wrong argument, or -1 if their number is wrong.
   const wrong = args.length < fewest || args.length > most ? -1 : check?.(args)
   if (wrong === undefined) return
   const given =

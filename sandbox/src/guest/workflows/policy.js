@@ -3,6 +3,14 @@
 //   first-rules.js     rules = '0.3'
 //   marked/rules.js    rules = '0.4'
 //   declared-rules.js  rules = '0.5'
+//
+// The rest of the engine calls the hooks of `Policy`, and needs these terms:
+//
+//   entry      one input in the run's journal: the start, the outcome of a step, a signal, a cancellation, or the passing of time
+//   turn       one task, such as delivering an outcome, with all promise jobs that follow. So the function runs until it waits again
+//   Turns      a generator of such tasks. inputs.js runs each in a turn of its own
+//   cleanup    code that may still begin steps after a cancellation, such as a refund
+//   held back  of a step that a cancellation stops: it stays unsettled until the steps in flight have settled, and then throws RUN_CANCELLED
 /** @import { End } from './execution.js' */
 /** @import { Cancel, Outcome } from './formats.js' */
 /** @import { Turns } from './inputs.js' */
@@ -20,21 +28,24 @@
 
 /**
  * @typedef {object} Policy
- * @property {() => Context} context of the code that is running
- * @property {() => Context} [requestContext] the same for a step that begins later, if the context may change meanwhile
- * @property {() => TimerContext} timerContext for the callback of a timer that this code sets
- * @property {(task: () => unknown) => unknown} apart runs a task that is no part of the code that is running
- * @property {(step: PendingStep, context: never) => boolean} admit false if the step is held back. Throws if it is refused
- * @property {() => void} [admitRestart] throws if it is refused
- * @property {(begin: BeginWait) => Promise<unknown>} wait
- * @property {(step: PendingStep, outcome: Outcome) => void} [noteOutcome]
- * @property {(messages: string[]) => void} [noteRejections] those that nothing has handled, after each entry
- * @property {(end: End, called?: Promise<unknown>) => void} end the function has ended or restarted, or a callback has thrown
- * @property {(entry: Cancel) => Turns | void} cancel
- * @property {() => (() => void) | void} [afterTurn] may return the task of a further turn
- * @property {() => Turns} [afterInput] of a cancelled run, before signals are delivered
- * @property {() => Turns | void} [whenStuck]
- * @property {(key: string, task: () => Promise<unknown>) => Promise<unknown>} [uninterrupted] see `series` in steps.js
+ * @property {() => Context} context describes the code that is running
+ * @property {() => Context} [requestContext] the same for a `fetch`, whose step begins later, when other code may be running
+ * @property {() => TimerContext} timerContext says how to run the callback of a timer that the running code sets
+ * @property {(task: () => unknown) => unknown} apart runs a task of the engine, outside of the context of the running code
+ * @property {(step: PendingStep, context: never) => boolean} admit decides whether a step begins. Returns false if it is held back, and throws if it is
+ *   refused. It gets the policy's own kind of context, hence `never`
+ * @property {() => void} [admitRestart] throws if `comet.restart()` is refused
+ * @property {(begin: BeginWait) => Promise<unknown>} wait begins a sleep or a `receive`, and counts who awaits it, to tell when it has lost a race
+ * @property {(step: PendingStep, outcome: Outcome) => void} [noteOutcome] sees each outcome before the function does
+ * @property {(messages: string[]) => void} [noteRejections] sees the unhandled rejections, after each entry
+ * @property {(end: End, called?: Promise<unknown>) => void} end the function has ended or restarted, or a callback has thrown. `called` is the function's
+ *   promise, if that has settled
+ * @property {(entry: Cancel) => Turns | void} cancel delivers the entry of a cancellation
+ * @property {() => (() => void) | void} [afterTurn] runs after each turn, and may return the task of a further one
+ * @property {() => Turns} [afterInput] continues a cancellation after each entry, before signals are delivered
+ * @property {() => Turns | void} [whenStuck] runs if no step and no timer is left. Unless it changes that, the function ends with PROMISE_PENDING
+ * @property {(key: string, task: () => Promise<unknown>) => Promise<unknown>} [uninterrupted] runs a task whose requests a cancellation treats as one
+ *   call in flight (`series` in steps.js)
  */
 
 /** @type {Policy} */

@@ -5,6 +5,11 @@
 //
 // The heap is a cache. Without it, `position` begins at `first`, and each replayed entry must make the function begin the steps that it
 // began before. A long replay takes several events. Nothing is sent until `position` has reached the end.
+//
+//   entry    one input in the run's journal: the start, the outcome of a step, a signal, a cancellation, or the passing of time
+//   effects  the steps that the function began and ended when it saw an entry. They are stored beside it
+//   heap     the interpreter's memory, with the suspended function. The node keeps it between events as long as `comet.cached` has the key 'run'
+//   real     the `comet` of the run's own instance (values.js)
 /** @import { Effects, Entry, Run, Step } from './formats.js' */
 import { host, quietly } from '../host.js'
 import { execution, hasThrown } from './execution.js'
@@ -126,6 +131,7 @@ export const catchUp = (run, fresh) => {
     if (entry.type === 'outcome' && entry.isRetried && pending.get(entry.step)?.hasOutcome)
       differs(`step ${entry.step} cannot be retried, because the code has read a part of its response`)
     const done = showEntry(entry, isReplay || run.stopped !== undefined)
+    // The host has paused a long computation. The next event continues it, with the same entry.
     if (done === undefined) return false
     cursor.position++
     if (recorded && run.retry !== undefined) amend(index, recorded, done, run.retry)

@@ -3,7 +3,12 @@
 //
 // An event that fails through the author's code runs once more, with the failure in the field `stopped`, and then records it
 // (packages/ordered/classes/src/workflows/events.ts). So a run can also fail by a limit, which no code can catch.
-// `rules` is the run's revision of the rules: 1 for '0.3', 2 for '0.4' and 3 for '0.5' (policy.js).
+// `rules` is the run's revision of the rules: 1 for '0.3', 2 for '0.4' and 3 for '0.5' (policy.js). formats.d.ts explains the fields of `run`.
+//
+//   entry    one input in the run's journal: the start, the outcome of a step, a signal, a cancellation, or the passing of time
+//   heap     the interpreter's memory, with the suspended function. The node caches it between events, and a replay of the journal rebuilds it
+//   round    the part of a run between two restarts. Each has a journal of its own
+//   cleanup  code that may still begin steps after a cancellation, such as a refund
 /** @import { Arguments, Entry, Input, Run } from './formats.js' */
 import { host, log, rules } from '../host.js'
 import { workflow } from './definition.js'
@@ -118,7 +123,7 @@ const linger = (run, endedAt) => {
   wake(run, run.subscribers?.length ? Date.now() : endedAt + workflow.retentionMs)
 }
 
-/** @type {(keyof Run)[]} */
+/** The fields that a run loses when it ends. @type {(keyof Run)[]} */
 const WHILE_LIVE = [
   'wakeAt',
   'due',
@@ -214,6 +219,7 @@ export const advance = (run, fresh, isTrial = false) => {
   const { stopped } = run
   const place = stopped && { file: stopped.file, line: stopped.line, column: stopped.column }
   try {
+    // A thrown error is produced again, which records the steps before it. Any other failure, such as a limit, would only stop this attempt too.
     if (stopped === undefined || stopped.isThrown) execute(run, fresh)
     else endRun(run, { state: 'failed', error: { ...errorOf(stopped), ...place } })
   } catch (thrown) {
@@ -248,6 +254,7 @@ export const wakeUp = (run) => {
     return hasExpired ? real.deleteSelf() : linger(run, endedAt)
   }
   if (time >= (run.abandonAt ?? NEVER)) return abandon(run)
+  // Deletes the journal of earlier rounds, about 100 rows in each event.
   for (let count = 0; run.removed < run.first && count < 100; ) count += removeEntry(run.removed++)
   const isLate = due !== undefined && time - due > LATE.ms
   const expectsInput = run.state === 'running' || run.waitsFor?.some(({ kind }) => kind !== 'sleep')

@@ -2,6 +2,12 @@
 // last outcome, or until it is dropped. This file sends nothing; dispatch.js does.
 //
 // A new kind of step needs one call of `perform`, and an answer for the run's onAnswer with the context that `send` was given.
+//
+//   outcome  what a step's `take` gets: a result, an error, or a part of a streamed response
+//   dropped  of a step that ends without a journal entry of its own, such as a sleep that is over, or an aborted request
+//   context  in `send` and `abort`, the step's number, which returns with the answer. In `perform`, what the policy knows of the calling code
+//   policy   the code for races and cancellation under the run's revision of the rules (policy.js)
+//   cleanup  code that may still begin steps after a cancellation, such as a refund
 /** @import { Outcome, Step } from './formats.js' */
 /** @import { CleanupWait } from './marked/cleanup.js' */
 /** @import { Context } from './policy.js' */
@@ -33,7 +39,7 @@ import { coded, measure, real } from './values.js'
  * @property {(outcome: Outcome) => void} take gets each outcome, until one lacks `more`
  * @property {number} retries by an operator
  * @property {boolean} isCleanup whether it continues after a cancellation
- * @property {boolean} [isStray] see cleanups.js
+ * @property {boolean} [isStray] whether it was begun as a cleanup ended, and so does not count as cleanup (cleanups.js)
  * @property {CleanupWait} [wait] under the rules of 0.4.0: of a sleep or a `receive` that cleanup has begun
  * @property {PendingStep} [repeated] under these rules: the interrupted request that it repeats
  * @property {boolean} [isResolved] of an interrupted request: whether its repetition has got a response
@@ -48,13 +54,14 @@ import { coded, measure, real } from './values.js'
 const PENDING_STEPS = 5_000
 export const NAME_CHARACTERS = 120
 
+// `then` is saved here, before marked/promises.js replaces it.
 export const NativePromise = Promise
 export const { then } = Promise.prototype
 export const resolved = Promise.resolve()
 
 /** By their numbers, in order. @type {Map<number, PendingStep>} */
 export const pending = new Map()
-/** @type {Set<PendingStep>} */
+/** The pending steps that dispatch.js has yet to hand to the outbox. @type {Set<PendingStep>} */
 export const unsent = new Set()
 /** Dropped requests, which the node has yet to be told to abort. @type {PendingStep[]} */
 export const aborted = []
@@ -71,7 +78,7 @@ export const series = new Map()
 /** @param {string} key @param {() => Promise<unknown>} task makes the requests */
 export const inSeries = (key, task) => {
   if (execution.cancellation === undefined) series.set(key, undefined)
-  // Under the rules of 0.4.0 this promise has no link, so the errors that the task catches do not turn the code after it into cleanup.
+  // Under the rules of 0.4.0 this promise is not traced (marked/links.js), so the errors that the task catches do not turn the code after it into cleanup.
   const { promise, resolve, reject } = Promise.withResolvers()
   /** @type {(settle: (result: unknown) => void) => (result: unknown) => void} */
   const end = (settle) => (result) => {

@@ -1,5 +1,10 @@
 // `setTimeout` and its relatives for a workflow's function. They run on the journal's clock. The instance has one real timer for all of them.
 // `rules` is the run's revision of the rules: 1 for '0.3', 2 for '0.4' and 3 for '0.5' (policy.js).
+//
+//   entry    one input in the run's journal: the start, the outcome of a step, a signal, a cancellation, or the passing of time
+//   Turns    a generator of tasks. After each task, the function runs until it waits again (inputs.js)
+//   policy   the code for races and cancellation under the run's revision of the rules (policy.js)
+//   cleanup  code that may still begin steps after a cancellation, such as a refund
 /** @import { Turns } from './inputs.js' */
 import { failure, rules } from '../host.js'
 import { needRunning, now } from './execution.js'
@@ -9,9 +14,9 @@ import { policy } from './policy.js'
  * @typedef {object} Timeout
  * @property {number} due
  * @property {(timer: Timeout) => void} fire
- * @property {number | undefined} every
+ * @property {number | undefined} every the period of an interval
  * @property {boolean} isCleanup whether a cancelled run waits for it. Under the rules of 0.4.0, no interval is
- * @property {boolean} [isStray] see cleanups.js
+ * @property {boolean} [isStray] whether it was set as a cleanup ended, and so does not count as cleanup (cleanups.js)
  * @property {boolean} [isUnreferenced] of `AbortSignal.timeout`, for which no run waits, as in Node.js
  */
 
@@ -32,6 +37,7 @@ const timerOf =
     needRunning(`${what}()`)
     if (typeof task !== 'function') throw new TypeError(`${what}() needs a function`)
     const delay = Math.max(isRepeated ? 1 : 0, Number.isFinite(+ms) ? Math.ceil(+ms) : 0)
+    // `run` gives the callback the context of this code. A timer is hurried if it only delays a retry that a cancelled run will refuse.
     const { run, isCleanup, isHurried } = policy.timerContext()
     /** @param {Timeout} timer */
     const fire = (timer) => run(() => task(...args), timer)
@@ -48,7 +54,7 @@ export const clearTimeout = (id) => void timers.delete(+id)
 AbortSignal.timeout = (ms) => {
   const controller = new AbortController()
   const abort = () => controller.abort(failure('TimeoutError', 'The operation was aborted due to timeout'))
-  // Nothing clears this timer, so cleanup would seem to wait for it.
+  // Nothing clears this timer, so cleanup would seem to wait for it. Hence it is set apart from the context of the calling code.
   policy.apart(() => Object.assign(Object(timers.get(setTimeout(abort, ms))), { isUnreferenced: true }))
   return controller.signal
 }

@@ -1,5 +1,11 @@
 // Records what the cancellation of a workflow's run has left undone or uncertain, for the run's status: refused steps, unanswered requests and failed
 // cleanup. The function sees none of it, so it is the same under all revisions of the rules.
+//
+//   cleanup  code that may still begin steps after a cancellation, such as a refund
+//   refused  of a step that the cancellation keeps from beginning
+//   told     of code that has got the error RUN_CANCELLED
+//   stray    a step that was begun as a cleanup ended, and so does not count as cleanup (cleanups.js)
+//   request  a step of `fetch`. Only these have `abort`, and only they and calls have `send`
 /** @import { Outcome, Run } from './formats.js' */
 /** @import { PendingStep } from './steps.js' */
 import { cancelled, execution } from './execution.js'

@@ -1,5 +1,10 @@
 // `comet.sleep` and `comet.receive` of a workflow: the steps that wait for a time or a signal, and send nothing.
 // `rules` is the run's revision of the rules: 1 for '0.3', 2 for '0.4' and 3 for '0.5' (policy.js).
+//
+//   Turns     a generator of tasks. After each task, the function runs until it waits again (inputs.js)
+//   policy    the code for races and cancellation under the run's rules (policy.js). It chooses the class of a wait's promise, and counts who awaits that
+//   attended  of a wait that has not lost a race
+//   parked    of a wait that has lost a race: it takes no signal and has no timer, until it is awaited again
 /** @import { Entry, Signal } from './formats.js' */
 /** @import { Turns } from './inputs.js' */
 /** @import { Description, PendingStep } from './steps.js' */

@@ -1,4 +1,5 @@
 // The part of `comet` that concerns workflows (docs/build/workflows.md), and the type of a workflow's export `allow`.
+// Cleanup is code that continues after a cancellation. A replay runs the function again from the run's journal, as when it moves to another node.
 import type { Duration } from '../comet.ts'
 import type { Caller } from '../object.ts'
 import type { AnyClass, AnyQueries, Remote, RemoteQueries } from '../remote.ts'

@@ -1,5 +1,6 @@
 // Compiles a workflow, a file whose default export is an async function. The sandbox makes an object of the function
 // (sandbox/src/guest/workflows/main.js), so the bundle only adds the checks of its arguments.
+// `rules` is the revision of the engine's behaviour that a workflow asks for (docs/internals/workflows.md#rules).
 import { basename } from 'node:path'
 import type { Function as FunctionNode, Node } from '@babel/types'
 import { rulesNamed, WORKFLOW_LINE } from '@halley/model'
@@ -10,6 +11,7 @@ import { ArgumentChecks } from '../classes/arguments.ts'
 import { withoutTypes } from '../classes/fields.ts'
 import { TypeNames } from '../classes/types.ts'
 
+/** The expression by which a bundle reaches the workflow engine in the sandbox. */
 export const RUN = 'globalThis[Symbol.for("halley.run")]'
 
 /** A workflow has a `comet` of its own, whether it imports that or takes it as a global. */

@@ -1,5 +1,6 @@
 // A run of a workflow as its clients see it. It is a thin layer over the methods of the run's instance (sandbox/src/guest/workflows/methods.js). The
 // library, the test network and the client share this file, so it runs in browsers, too.
+// The journal records the run's inputs, each as an entry. Cleanup is code that continues after a cancellation.
 import { ORIGIN, type Remote, type Watched } from '../remote.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: stands for any async function

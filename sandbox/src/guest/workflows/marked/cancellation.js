@@ -3,6 +3,13 @@
 //   1. Settle.   New steps are held back, unless cleanup begins them. Calls and requests in flight deliver their outcomes.
 //   2. Throw.    The waits, and the steps that were held back, throw RUN_CANCELLED.
 //   3. Unwind.   Whenever no cleanup is under way, the newest of the remaining awaits is interrupted, until none is left.
+//
+//   cleanup  code that may still begin steps after a cancellation, as inferred from `catch` and `finally`
+//   frame    one call of an async function or of a callback. It knows whether its code is cleanup (frames.js)
+//   wait     a sleep or a `receive`. Only those of cleanup have `step.wait`, which says whether they may continue (cleanup.js)
+//   request  a step of `fetch`. Only these have `abort`, and `ownKey` is the Idempotency-Key that the code has set
+//   series   requests with one such key, which count as one call in flight (../steps.js)
+//   Turns    a generator of tasks. Each runs in a turn: the function continues until it waits again (../inputs.js)
 /** @import { Frame } from './frames.js' */
 /** @import { Turns } from '../inputs.js' */
 /** @import { PendingStep } from '../steps.js' */
@@ -54,11 +61,12 @@ const mayBegin = (step) => {
     return false
   }
   step.repeated = earlier[at]
+  // Moves it to the end, so that the next repetition takes another of several equal requests.
   earlier.push(...earlier.splice(at, 1))
   return true
 }
 
-/** @param {PendingStep} step @param {Frame} frame */
+/** Returns whether the step begins, or false if it is held back. Throws if it is refused. @param {PendingStep} step @param {Frame} frame that asks for it */
 export const admitMarked = (step, frame) => {
   const { kind, name, send, until } = step
   step.isCleanup = frame.isCleanup && send !== undefined
@@ -123,6 +131,7 @@ const isCleaningUp = () => pending.size > 0 || timers.values().some(({ isCleanup
 
 /** @param {Frame} frame @returns {Turns} */
 function* interrupt(frame) {
+  // If its waiters were never counted, a function of the author (`site` above 0) counts as awaited.
   const isAwaited = (frame.waiters ?? frame.site) > 0
   if (frame.isCleanup && frame.scope?.isPause === false && isAwaited)
     noteCutShort('it has awaited a promise that nothing settles after a cancellation')

@@ -1,5 +1,11 @@
 // Under the rules of 0.4.0 (rules.js): decides which sleeps of a cancelled run's cleanup continue, and whether that cleanup has failed. A failure becomes
 // the run's `cleanupError`.
+//
+//   cleanup  code that may still begin steps after a cancellation, as inferred from marks: calls that the bundler inserts. Other code is "new work"
+//   frame    one call of an async function or of a callback. It knows whether its code is cleanup (frames.js)
+//   scope    an outermost `catch` or `finally`, with all that it calls. `hasStep` says that it has begun a call or a request
+//   pause    its last `await` in front of a retry. Nothing is lost if a cancellation ends that early
+//   origins  says for each error whether cleanup has thrown it
 /** @import { Outcome } from '../formats.js' */
 /** @import { Frame, Scope } from './frames.js' */
 import { log } from '../../host.js'

@@ -8,6 +8,13 @@
 //   - once it has been told of the cancellation, by catching an error or by awaiting something that has caught one;
 //   - but not while it repeats the loop in which it was told. That is the next item of a batch, or a retry. A state machine that has
 //     turned to a new state repeats nothing.
+//
+//   link      the record of a promise: what it waits for (`hold`, `release`), and how many wait for it (links.js). A frame is the link of its call's promise
+//   site      the number of a function or a callback in the author's code. Those of packages have 0
+//   handler   a `catch` or `finally`, as a block or as a promise's callback
+//   new work  code that is not cleanup
+//   machine   a loop that chooses its steps by a variable, its state. It "turns" when a `catch` block sets that, as in `state = 'refund'`
+//   branch    the statements of a machine that depend on its state. They "compensate" if they count as cleanup
 import { cancelled, execution } from '../execution.js'
 import { resolved, then } from '../steps.js'
 import { Link, linked, linkOf } from './links.js'
@@ -232,7 +239,7 @@ export class Frame extends Link {
     return { [Symbol.asyncIterator]: () => ({ next, return: close }) }
   }
 
-  /** Marks the beginning of cleanup, if the count is 1. */
+  /** Marks the beginning of cleanup. The count is 0 for an `if` that tests whether the `try` before it has failed, when it has not. */
   begin(count = 1) {
     this.blocks += count
     if (count > 0) this.scope ??= { hasStep: false, isPause: false }
@@ -255,7 +262,7 @@ export class Frame extends Link {
     if (execution.cancellation) this.tell(told)
   }
 
-  /** Marks the beginning of a `try` whose `catch` continues with the code after it. */
+  /** Marks the beginning of a `try` whose `catch` continues with the code after it. The result goes to `passed`. */
   attempt() {
     return execution.cancellation === undefined
   }
@@ -295,6 +302,7 @@ export class Frame extends Link {
    */
   branch(loop, value) {
     const outer = this.loop()
+    // Objects differ in each round, so all of them count as one state, and null as another.
     const state = typeof value === 'object' ? value !== null : value
     loop.states ??= new Map()
     const { states } = loop

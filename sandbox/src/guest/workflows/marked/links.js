@@ -6,6 +6,8 @@
 //
 // When the race is decided, it releases its sources. A link that has lost its last waiter is lost, and no longer counts as a waiter of its
 // own sources. Awaiting it again reverses that.
+// A link can also be a call of an async function (frames.js). A waiter wants a link's value. A listener runs code with effects when the value comes, even if
+// it has lost. losers.js reads both counts.
 
 /** @typedef {[link: Link, waiters: number | undefined, listeners: number]} Change */
 
@@ -22,7 +24,7 @@ export class Link {
   hasCode = false
   /** Whether the link only hands a value on, and so waits for nothing until something waits for it. */
   isPassive = false
-  /** What its value says about the cancellation (frames.js). */
+  /** Whether the code behind its value has caught the run's cancellation (TOLD in frames.js). */
   told = 0
 
   /** What it adds to the `waiters` of its sources. Undefined leaves them as they are. */
@@ -42,14 +44,14 @@ export class Link {
     this.listeners += listeners
   }
 
-  /** @param {Link | undefined} source */
+  /** Begins to wait for the source. @param {Link | undefined} source */
   hold(source) {
     if (source === undefined) return
     this.sources.push(source)
     recount(source, this.asWaiter, this.asListener)
   }
 
-  /** @param {Link | undefined} source */
+  /** Stops waiting for it. @param {Link | undefined} source */
   release(source) {
     const at = source === undefined ? -1 : this.sources.lastIndexOf(source)
     if (at < 0) return
@@ -62,7 +64,10 @@ export class Link {
   }
 }
 
-/** The count does not recurse, because a chain of promises may be very long. @type {(...change: Change) => void} */
+/**
+ * Adds to a link's counts, and passes the change on to its sources. It does not recurse, because a chain of promises may be very long.
+ * @type {(...change: Change) => void}
+ */
 const recount = (first, waiters, listeners) => {
   if (first.sources.length === 0) return first.count(waiters, listeners)
   /** @type {Change[]} */

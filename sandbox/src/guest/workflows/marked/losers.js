@@ -1,5 +1,11 @@
 // Under the rules of 0.4.0 (rules.js): parks a sleep or a `receive` that has lost a race (links.js). A parked step is no longer pending, takes no signal
 // and has no timer. It returns if the code awaits it again. A sleep is parked only if no code depends on it, because a branch that has lost still runs on.
+//
+//   wait       a sleep or a `receive`
+//   link       the record of a promise, with two counts (links.js)
+//   waiters    how many want its value. With 0 it has lost
+//   listeners  how many, lost or not, run code with effects when the value comes
+//   turn       one stretch of the function, until it waits again. `parkLosers` runs after each
 /** @import { PendingStep } from '../steps.js' */
 import { execution } from '../execution.js'
 import { drop, pending } from '../steps.js'
@@ -31,7 +37,7 @@ export class WaitLink extends Link {
   }
 }
 
-/** Parks the waits that have lost, and brings back those that are awaited again. */
+/** Parks the waits that have lost, and brings back those that are awaited again. After a cancellation only those of cleanup return: they have `step.wait`. */
 export const parkLosers = () => {
   for (const link of recounted) {
     const { step } = link

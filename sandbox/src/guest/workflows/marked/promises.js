@@ -1,5 +1,11 @@
 // Under the rules of 0.4.0 (rules.js): patches `Promise`, so that each promise records what it waits for (links.js), and each callback runs in a frame that
 // tells whether it is cleanup (frames.js).
+//
+//   link     the record of a promise. It `hold`s the links that it waits for, until it `release`s them. A sleep or a `receive` that none holds has lost a race
+//   frame    the link of one call of an async function or of a callback. `current` is the one that is running
+//   told     what a frame knows of the run's cancellation. Once it has caught that error, its further code is cleanup, and may still begin steps
+//   mark     a call that the bundler inserts into the workflow's code. `site` numbers the marked functions
+//   handler  a callback for errors, or that of `.finally`
 import { rules } from '../../host.js'
 import { execution } from '../execution.js'
 import { then } from '../steps.js'

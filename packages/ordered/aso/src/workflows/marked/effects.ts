@@ -1,4 +1,6 @@
 // Syntactic tests of what a piece of a workflow's code can do, such as await or write. marks.ts uses them to choose the calls that it inserts.
+// Those calls, the "marks", tell the engine which code is cleanup, and may still begin steps after a cancellation. Deployed workflows depend on these
+// tests, so they are frozen.
 
 import type { CallExpression, Function as FunctionNode, IfStatement, Node, TryStatement } from '@babel/types'
 import { childrenOf, isFunction, propertyOf, targetOf } from '../../syntax/tree.ts'

@@ -8,6 +8,20 @@
 //   }                                }) }
 //
 // Packages get only the marks of functions and awaits, so their own handlers, such as the retries of an SDK, are never cleanup.
+//
+// Cleanup is code that may still begin steps after a cancellation. The other terms, with the marks that report them:
+//
+//   frame     one call of an async function. Most marks are its methods
+//   site      the number of a marked function or callback, by which a frame recognises recursion
+//   handler   a `catch` or `finally`, as a block or as a callback. It is cleanup (`begin`, `end`)
+//   told      a frame that has caught the cancellation is told, and its further code is cleanup too (`caught`)
+//   retry     a handler's call of its own function. That is new work, and so is the next round of a loop (`retry`, `loop`, `round`)
+//   pause     a handler's backoff in front of a retry. A cancellation may end it early (`pause`)
+//   machine   a loop that chooses its steps by a variable, its state, as in `while (…) try { await steps[state]() } catch { state = 'refund' }`
+//   turn      a `catch` block that sets that state (`turn`)
+//   branch    a statement that depends on the state. It is cleanup if only an error has led to that state (`branch`)
+//
+// No node is rewritten. `#wrap` notes a text for each side of a node, and `markAll` inserts them when it gets there. The first wrapper is the outermost.
 
 import type { CallExpression, Function as FunctionNode, Loop, Node, TryStatement } from '@babel/types'
 import { type Edit, edited } from '../../bundle/edits.ts'
@@ -47,6 +61,7 @@ interface Place {
   readonly marked?: FunctionNode | undefined
   /** The nearest function, marked or not. */
   readonly named?: Named | undefined
+  /** In any part of a `try` statement. Such an `await` may have to clean up even if it has lost a race. */
   readonly isInTry?: boolean
   /** In the block of a `try` whose `catch` handles errors. */
   readonly isGuarded?: boolean
@@ -116,10 +131,12 @@ class Marker {
     if (isOwn && node.type === 'CallExpression') this.#markCallbacks(node, place)
     if (marked === undefined) return undefined
     if (node.type === 'AwaitExpression') {
-      // 0: the awaited value is used. 1: it is not. 2: it is not, and a `catch` guards the `await` (IGNORED_BY_USE in frames.js).
+      // `use` decides what this frame is told if the awaited function has swallowed the cancellation (IGNORED_BY_USE in frames.js).
+      // 0: the value is used, as in `ok = await f()`. 1: it is not, as in `await f()`. 2: it is not, and a `catch` guards the `await`.
       const use = parent.type === 'ExpressionStatement' ? (isGuarded ? 2 : 1) : 0
       this.#wrap(node.argument, ` ${FRAME}.wait((`, `),${use},${isInTry})`)
     }
+    // A frame also waits for a promise that it returns (`follow`), and for each item of a `for await` (`each`).
     if (node.type === 'ReturnStatement' && node.argument && !marked.generator)
       this.#wrap(node.argument, ` ${FRAME}.follow((`, '))')
     if (node.type === 'ForOfStatement' && node.await)
@@ -130,16 +147,27 @@ class Marker {
     return LOOP.test(node.type) ? () => ({ isInLoop: true }) : undefined
   }
 
-  /** The function becomes a plain one around an async arrow function, because only its caller gets the promise of an async function. */
+  /**
+   * Gives an async function a frame. The engine has to tie the frame to the function's promise, which only a caller gets. So the function becomes a
+   * plain one, which has the engine call the original as an async arrow function. Without the prefixes of the names:
+   *
+   *   async function f(a, b = 1) {…}    function f(_0) { return call(site, hasCode, arguments, { f: async (frame, a, b = 1) => {…} }.f) }
+   *   f = async (a) => x                f = (_0, ..._) => call(site, hasCode, [_0, ..._], { f: async (frame, a) => frame.follow(x) }.f)
+   *   async function* f() {…}           async function* f() { const frame = halley.frame(site); … }
+   *
+   * `hasCode` is false if the function only waits, so that a sleep in it can be put aside when it loses a race.
+   */
   #markFunction(node: FunctionNode, { parent, isOwn }: Place): (child: Node) => Partial<Place> {
     const { body, params } = node
-    // Code finds the class of async functions by means of an empty one.
+    // An empty function stays async, because code finds the class of async functions by `(async () => {}).constructor`.
     const isEmpty = body.type === 'BlockStatement' && body.body.length === 0
     const marked = node.async && (isOwn ? !isEmpty : awaits(body)) ? node : undefined
     const id = 'id' in node ? node.id : undefined
     const name = ('key' in node ? keyOf(node) : (id?.name ?? impliedName(parent))) ?? ''
+    // How the function would call itself in a retry.
     const path = id || parent.type === 'VariableDeclarator' ? name : `this.${name}`
     const inner = { marked, named: { path, node }, isInTry: false, isGuarded: false, isInLoop: false }
+    // A method's computed key is evaluated outside of the method.
     const within = (child: Node) => ('key' in node && child === node.key ? {} : inner)
     if (marked === undefined) return within
     const site = isOwn ? ++this.#sites : 0
@@ -147,12 +175,12 @@ class Marker {
       this.#wrap(body, `{const ${FRAME}=${MARKS}.frame(${site});`, '}')
       return within
     }
-    // The outer function keeps the `length`.
+    // The outer function keeps the `length`, which counts the parameters in front of the first default or rest.
     const counted = params.findIndex(({ type }) => type === 'AssignmentPattern' || type === 'RestElement')
     const names = params.slice(0, counted < 0 ? undefined : counted).map((_, at) => `${MARKS}${at}`)
     const call = `${MARKS}.call(${site},${!onlyWaits(node)},`
     const open = this.#code.indexOf('(', ('key' in node ? node.key : id)?.end ?? node.start ?? 0)
-    // The inner function gets the name, for stacks.
+    // The inner function gets the name for stacks, by being a property of an object literal.
     const key = JSON.stringify(name)
     const [before, after] = [`{[${key}]:`, `}[${key}])`]
     if (node.type === 'ArrowFunctionExpression') {
@@ -161,6 +189,7 @@ class Marker {
       if (body.type !== 'BlockStatement') this.#wrap(body, `${FRAME}.follow((`, '))')
     } else {
       this.#insert(open, `(${names}){return ${call}arguments,${before}async`)
+      // `#replace` recognises the function by this `=>`, so it has to be the body's first wrapper.
       this.#wrap(body, '=>', `${after}}`)
     }
     this.#insert(open + 1, `${FRAME},`)
@@ -170,7 +199,7 @@ class Marker {
   /** Replaces the first words of a node. That has to follow the texts that are inserted in front of it. */
   #replace(node: Node, { isOwn }: Place): void {
     const start = node.start ?? 0
-    // `#markFunction` has moved this function's body into an async arrow function, so the function itself loses its `async`.
+    // If the body's first wrapper begins with `=>`, `#markFunction` has made it an async arrow function's. The function itself then loses its `async`.
     if (isFunction(node) && this.#wrappers.get(node.body)?.[0]?.[0] === '=>')
       this.#insert(this.#code.indexOf('async', start), '     ', 'async'.length)
     const isPromise = node.type === 'NewExpression' && this.#code.startsWith('new Promise(', start)
@@ -178,6 +207,7 @@ class Marker {
       this.#insert(start, `${MARKS}.promise`, 'new Promise'.length)
   }
 
+  /** Wraps each argument of `.then`, `.catch` and `.finally`, so that it runs in a frame of its own. */
   #markCallbacks({ callee, arguments: given }: CallExpression, place: Place): void {
     const isMethod = callee.type === 'MemberExpression' && !callee.computed
     const name = isMethod && callee.property.type === 'Identifier' ? callee.property.name : ''
@@ -196,7 +226,7 @@ class Marker {
     }
   }
 
-  /** Marks the retries of a handler, and the pauses in front of them. Returns whether all of it may be a pause. */
+  /** Marks the retries of a handler, and the pauses in front of them. Returns whether all of it may be a pause. @param hasFrame whether it can use `__frame` */
   #markRetries(handler: Node, { named, isInLoop = false }: Place, hasFrame: boolean): boolean {
     const retries = retriesIn(handler, named)
     for (const retry of retries) this.#retries.add(retry)
@@ -205,19 +235,32 @@ class Marker {
     return isInLoop || retries.length > 0 || isWait(handler)
   }
 
+  /**
+   * Makes the handlers cleanup. If the block awaits, a cancellation may be what they catch, and the code after them may be cleanup too. All marks,
+   * for `try { A } catch { B } if (!ok) C`, without the `try … finally` that ensures each `end`:
+   *
+   *   try { began = attempt(); failed = 0; try { A } catch (error) { throw threw(error) }; passed(began) }
+   *   catch { caught(told); failed = 1; begin(); B; end() }
+   *   begin(failed); if (!ok) C; end(failed)
+   *
+   * `threw` records whether an error has come from cleanup, or from new work.
+   */
   #markTry(node: TryStatement, place: Place): (child: Node) => Partial<Place> {
     const { parent, isGuarded, isInLoop } = place
     const { block, handler, finalizer } = node
     const [mayBeCancelled, isIgnoring] = [awaits(block), ignoresErrors(node)]
     if (handler && mayBeCancelled) {
-      // What the code after the `catch` knows of a cancellation. 0: nothing. 1: its error was ignored. 2: it was caught (TOLD in frames.js).
+      // What the frame is told if this `catch` runs after a cancellation (TOLD in frames.js). 2, caught: the statement may leave a trace of the error.
+      // 1, ignored: it leaves none, as in `try { await f() } catch {}`. 0, nothing: it leaves none, and is part of the work that an outer `catch` guards.
       const told = isIgnoring ? (isGuarded ? 0 : 1) : 2
       this.#wrap(handler.body, `{${FRAME}.caught(${told});`, '}')
     }
     if (handler && mayBeCancelled && continuesAfterCatch(node)) {
+      // The code after the statement runs whether the block fails or not, like a `finally`. So it is cleanup if a cancellation comes between `attempt` and
+      // `passed`, even though the block succeeds.
       if (!isGuarded && !isInLoop)
         this.#wrap(block, `{const __began=${FRAME}.attempt();`, `${FRAME}.passed(__began)}`)
-      // Compensation outside of the `catch` block must continue too, if a cancellation comes while it runs.
+      // An `if` that follows, such as `if (!paid) await refund()`, is cleanup if the `catch` block has run.
       const siblings = parent.type === 'BlockStatement' ? parent.body : []
       const next = siblings[siblings.indexOf(node) + 1]
       if (!isInLoop && testsOutcome(node, next)) {
@@ -231,22 +274,30 @@ class Marker {
     for (const cleanup of [handler?.body, finalizer]) if (cleanup) this.#markCleanup(cleanup)
     if (handler && mayBeCancelled) this.#markRetries(handler.body, place, true)
     if (finalizer) this.#markRetries(finalizer, { ...place, named: undefined }, true)
-    // The last attempt of a retry loop may clean up before it gives up.
+    // A block of the `catch` that leaves the loop, such as `if (++tries > 3) { await refund(); throw error }`, is no retry. `giveUp` keeps it cleanup.
     for (const part of handler && isInLoop && mayBeCancelled ? partsOf(handler.body) : [])
       if (leaves(part)) this.#markBranch(part, 'giveUp(__loop)')
     const isGuarding = Boolean(handler) && !isIgnoring
     return (child) => ({ isInTry: true, ...(child === block && isGuarding && { isGuarded: true }) })
   }
 
+  /** @param count the name of a variable that is 1 if the node is cleanup, and otherwise 0. Without one, it always is */
   #markCleanup(node: Node, count = ''): void {
     this.#wrap(node, `{${FRAME}.begin(${count});try{`, `}${THREW}finally{${FRAME}.end(${count})}}`)
   }
 
+  /** @param mark a call that changes whether the frame is cleanup. `exit` undoes that after the node */
   #markBranch(node: Node, mark: string): void {
     this.#wrap(node, `{const __outer=${FRAME}.${mark};try{`, `}finally{${FRAME}.exit(__outer)}}`)
   }
 
-  /** A label has to stay directly in front of its loop. */
+  /**
+   * Marks a loop that awaits, and the turns and branches of a machine. Without the `try … finally` that ensures `round` and `exit`:
+   *
+   *   while (x) A    __loop = loop(); while (x) { A; round(__loop) }; exit(__loop)
+   *
+   * A label has to stay directly in front of its loop, so a loop with labels is wrapped at the outermost one.
+   */
   #markLoop(node: Node, parent: Node): void {
     let loop = node
     while (loop.type === 'LabeledStatement') loop = loop.body
@@ -259,6 +310,7 @@ class Marker {
     const name = `__machine${++this.#sites}`
     this.#wrap(node, `{const ${name}=__loop;`, '}')
     for (const turn of machine.turns) this.#wrap(turn, `{${FRAME}.turn(${name});`, '}')
+    // The mark reads the state with `?.`, so that it cannot throw.
     for (const branch of machine.branches)
       this.#markBranch(branch, `branch(${name},${machine.path.replaceAll('.', '?.')})`)
   }

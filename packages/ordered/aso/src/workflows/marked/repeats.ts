@@ -1,5 +1,12 @@
 // Recognises how a workflow's code continues after an error: it pauses, it retries, or its loop switches to compensating steps. marks.ts marks these
 // places, so that a cancellation ends pauses and retries, but lets compensation run. A "handler" here is a `catch` block or callback.
+//
+//   compensation  steps that undo earlier ones, such as a refund. Other steps are "new work"
+//   retry         a handler's call of its own function, or the next round of a loop
+//   pause         a handler's last `await` in front of a retry: its backoff
+//   machine       a loop that chooses its steps by a variable, as in `while (…) try { await steps[state]() } catch { state = 'refund' }`
+//   turn          a `catch` block that sets that variable
+//   path          the text of a variable or of one of its fields, such as `this.state.kind`
 
 import type { AssignmentExpression, Function as FunctionNode, Loop, Node, TryStatement } from '@babel/types'
 import { isWithin } from '../../syntax/tree.ts'
@@ -89,7 +96,8 @@ export function isWait(node: Node): boolean {
 
 /**
  * The statements of a handler after which it has nothing left to await, and which may be its backoff.
- * @param repeats whether the next round of a loop follows
+ * @param repeats whether a retry or the next round of a loop follows
+ * @param isLast whether the handler awaits nothing between the node and its own end or a retry
  */
 export function pausesIn(node: Node, retries: readonly Node[], repeats: boolean, isLast = true): Node[] {
   if (node.type === 'IfStatement')
@@ -150,6 +158,7 @@ export function machineOf(loop: Loop): Machine | undefined {
   const waits = parts.filter(({ type }) => type === 'AwaitExpression')
   const guarded = waits.filter((wait) => attempts.some(({ block }) => isWithin(wait, block)))
 
+  /** The machine that has this variable as its state, if there is one. */
   const machineFor = (path: string): Machine | undefined => {
     const sets = assignments.filter(({ left }) => `${path}.`.startsWith(`${pathOf(left)}.`))
     if (sets.length === 0) return undefined
@@ -163,12 +172,14 @@ export function machineOf(loop: Loop): Machine | undefined {
       .filter((body) => sets.some((set) => isWithin(set, body) && isName(set.right, root)))
     const isSetToState = ({ right }: AssignmentExpression) => callsBy(right, [path]) || isText(right)
     if (turns.length === 0 && !sets.some(isSetToState)) return undefined
+    // Variables that the state chooses, as in `const step = steps[state]`.
     const aliases = declarators.flatMap(({ id, init }) =>
       init?.type === 'MemberExpression' && init.computed && mentions(init.property, path)
         ? (pathOf(id) ?? [])
         : []
     )
     const choices = parts.filter((node) => branchesOn(node, path))
+    // Assignments that compute the next state from this one, as in `state = await next(state)`.
     const reducers = sets.filter(({ right }) => turns.length > 0 && mentions(right, path))
     // The name of a state may be an argument, as in `await perform(state)`. A flag or a number there only varies a retry.
     const isNamed = sets.some((set) => isText(set.right) && turns.some((turn) => isWithin(set, turn)))
@@ -178,6 +189,7 @@ export function machineOf(loop: Loop): Machine | undefined {
       callsBy(wait, [path, ...aliases]) ||
       takesName(wait) ||
       [...choices, ...reducers].some((outer) => isWithin(wait, outer))
+    // If the state chooses every step, or every one in a `try`, the whole body is one branch.
     if ((guarded.length > 0 ? guarded : waits).every(isChosen)) return { path, turns, branches: [loop.body] }
     // Some steps are begun in every state. Those count as new work, and not as compensation.
     const branches = choices.filter(
@@ -189,6 +201,7 @@ export function machineOf(loop: Loop): Machine | undefined {
     return branches.length > 0 ? { path, turns, branches } : undefined
   }
 
+  // Tries every variable, the longest path first, and prefers one that chooses the whole body.
   const paths = new Set(pathsIn(loop.body))
   const machines = [...paths].sort((a, b) => b.length - a.length).flatMap((path) => machineFor(path) ?? [])
   return machines.find(({ branches }) => branches[0] === loop.body) ?? machines[0]
