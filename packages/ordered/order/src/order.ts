@@ -522,7 +522,7 @@ export class Order {
 
   /** Checks a query's sender and passes the query to the group's service. A follower forwards it to the leader instead. */
   #asked(from: NodeId, message: GroupMessageOf<'ask'>): void {
-    const { self, prove } = this.#init
+    const { self, prove, mayExport = () => true } = this.#init
     const { group: index, epoch, origin, id, query } = message
     const reply = (result: Result): void => this.#reply(from, message, result)
     const group = this.#members?.groupAt(index, epoch)
@@ -547,7 +547,11 @@ export class Order {
     if (!maySpeak) return reply({ kind: 'elsewhere', mayHaveRun: false })
     if (query.kind !== 'request' || from === self) return group.service.ask(query, reply, sender)
     if (!this.#queries.add(origin, id)) return
-    const isVouched = query.caller.id === origin && sender === origin
+    // Only the reads of a private cluster name a calling object. Messages name theirs in a delivery, which is checked above.
+    const isVouched =
+      query.caller.id === origin &&
+      sender === origin &&
+      (query.caller.object === undefined || mayExport(origin))
     const caller = isVouched ? prove(query.request, query.caller) : UNPROVEN
     if (caller === UNPROVEN && from !== origin) reply({ kind: 'elsewhere', mayHaveRun: false })
     else if ('code' in caller) reply(failed(caller))

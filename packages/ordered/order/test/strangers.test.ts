@@ -3,11 +3,19 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { spanOfRows } from '@halley/class-model'
-import { EMPTY_RECORD, encodeValue, type Key, type NodeId, orderedKey } from '@halley/model'
+import {
+  type ClientResponse,
+  EMPTY_RECORD,
+  encodeValue,
+  type Key,
+  type NodeId,
+  orderedKey
+} from '@halley/model'
 import { groupOf } from '../src/groups/group-of.ts'
 import { stagingToken } from '../src/objects/imports.ts'
 import { serialOf } from '../src/outbox/format.ts'
-import type { Question, RowsPage } from '../src/questions.ts'
+import { NodeTransport } from '../src/outbox/transport.ts'
+import { CUT_STEPS, type Question, type RowsPage } from '../src/questions.ts'
 import { altered, BORN, Cluster, run, SENDER } from './cluster.ts'
 import { PUT } from './odd-messages.ts'
 
@@ -16,8 +24,8 @@ const nameIn = (group: number): string =>
 
 const MEMBERS = ['abc', 'def']
 
-function started(): Cluster {
-  const cluster = new Cluster({ orderedGroups: 2 }, [...'abcdefx'])
+function started(destinations = {}): Cluster {
+  const cluster = new Cluster({ orderedGroups: 2, destinations }, [...'abcdefx'])
   cluster.isOpen = true
   cluster.listOf = (group) => [...(MEMBERS[group] as string)]
   assert.ok(cluster.request('a', PUT).ok)
@@ -82,7 +90,7 @@ test('a stranger can neither add sends to an outbox nor take them out', () => {
   const group = groupOf(SENDER, 2)
   const member = MEMBERS[group]?.[1] as NodeId
   // Without a pause, the webhook would fail at once, because the nodes have no destinations.
-  ask(cluster, 'x', { kind: 'step', group, cut: BORN, step: 'importing', leaseMs: 600_000 })
+  ask(cluster, member, { kind: 'step', group, cut: BORN, step: 'importing', leaseMs: 600_000 })
   assert.ok(cluster.request('x', { ...PUT, key: SENDER }).ok)
   const cancel = { kind: 'cancel', key: SENDER, withMessages: true } as const
   const serials = [serialOf(1, 0)]
@@ -98,6 +106,60 @@ test('a stranger can neither add sends to an outbox nor take them out', () => {
   takeImports(cluster)
   assert.ok(cluster.request('x', restore(SENDER)).ok)
   assert.deepEqual(ask(cluster, member, cancel), { kind: 'count', count: 2 })
+})
+
+test('a stranger can neither pause a group, nor end the pause of a member', (t) => {
+  const cluster = started({ shop: ['*'] })
+  const group = groupOf(SENDER, 2)
+  const member = MEMBERS[group]?.[1] as NodeId
+  const step = (node: NodeId, step: (typeof CUT_STEPS)[number], leaseMs: number, cut = BORN) =>
+    (ask(cluster, node, { kind: 'step', group, cut, step, leaseMs }) as { count: number }).count
+  const posts = t.mock.method(NodeTransport.prototype, 'post')
+  /** Whether a new webhook is held back. */
+  const isPaused = (): boolean => {
+    const before = posts.mock.callCount()
+    assert.ok(cluster.request('x', { ...PUT, key: SENDER }).ok)
+    cluster.pass(500)
+    ask(cluster, member, { kind: 'cancel', key: SENDER, withMessages: true })
+    return posts.mock.callCount() === before
+  }
+  // The stranger's import continues, and its backup learns that it has no snapshot.
+  for (const name of CUT_STEPS) {
+    assert.equal(step('x', name, 600_000), name === 'importing' ? 1 : 0)
+    assert.equal(isPaused(), false, name)
+  }
+  step(member, 'importing', 600_000)
+  step('x', 'kept', 0)
+  // A group keeps only a few snapshots.
+  for (const digit of '12345') step('x', 'paused', 900_000, digit.repeat(16))
+  assert.equal(isPaused(), true)
+  assert.equal(step(member, 'importing', 0), 1)
+  assert.equal(isPaused(), false)
+  assert.ok(step('x', 'paused', 0, '0000010000000000') >= 2 ** 40, 'an import still raises the revisions')
+})
+
+test('a stranger cannot make a request in the name of an object', () => {
+  const cluster = started()
+  const callers: unknown[] = []
+  cluster.run = (event) => {
+    callers.push(event.caller.object)
+    run(event)
+  }
+  const request = { op: 'get', key: orderedKey(nameIn(0)) } as const
+  const send = () =>
+    cluster.answer<ClientResponse>('x', (core, done) =>
+      core.request(request, { id: 'x', object: 'bank/1' }, done)
+    )
+  const refused = send()
+  assert.equal(refused.ok || refused.failure.code, 'CALLER_UNPROVEN')
+  // Nor through a follower.
+  const query = { kind: 'request', request, caller: { id: 'x', object: 'bank/1' } } as const
+  for (const [id, node] of [...'abc'].entries())
+    cluster.inject('x', node, { type: 'ask', group: 0, epoch: 0, origin: 'x', id, query })
+  assert.deepEqual(callers, [])
+  cluster.isOpen = false
+  assert.ok(send().ok)
+  assert.deepEqual(callers, ['bank/1'])
 })
 
 test("a stranger cannot replace the rows of another node's import", () => {

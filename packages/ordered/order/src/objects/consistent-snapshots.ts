@@ -83,9 +83,11 @@ export class ConsistentSnapshots {
   }
 
   /** Returns whether the group had the snapshot before, or the group's revision if the step raises it. */
-  advance({ cut, step, leaseMs }: FieldsOf<'step'>): boolean | number {
+  advance({ cut, step, leaseMs }: FieldsOf<'step'>, isStranger: boolean): boolean | number {
     if (step === 'paused' && leaseMs === 0)
       return this.#store.raise(Math.min(Number.parseInt(cut, 16), HIGHEST_RAISE))
+    // A stranger can neither read a snapshot nor import sends, so its steps change nothing. Its pause is acknowledged, or its import of free keys would fail.
+    if (isStranger) return step === 'importing'
     const known = this.#leases.get(cut)
     if (known === undefined && (isMarked(step) || leaseMs === 0)) return false
     if (known === undefined && this.size >= CUTS) {

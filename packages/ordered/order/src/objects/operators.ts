@@ -52,7 +52,7 @@ const SERVERS: Servers = {
   list: (listing, { store }) => store.list(listing),
   rows: (query, { rowPages }) => rowPages.read(query),
   stage: (query, { store }, stranger) => stage(store, query, stranger) ?? STAGED,
-  step: (query, { cuts }) => ({ count: Number(cuts.advance(query)) }),
+  step: (query, { cuts }, stranger) => ({ count: Number(cuts.advance(query, stranger !== undefined)) }),
   sends: ({ cut, afterSerial }, parts) => pageOfSends(stateAt(parts.store, cut), parts, afterSerial),
   received: ({ cut, key, senders }, { store, groups }) =>
     recordedIn(stateAt(store, cut), key, senders, groups),
