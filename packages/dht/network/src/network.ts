@@ -200,6 +200,7 @@ class Libp2pNetwork implements Network {
   #hasMetOthers = false
   /** Counts the changes of peers and addresses that the roster does not see. It is part of `revision` (port.ts). */
   #changes = 0
+  #lastUnmet = 0
 
   constructor(
     host: Host,
@@ -352,6 +353,9 @@ class Libp2pNetwork implements Network {
   }
 
   get revision(): number {
+    const { unmet } = this
+    if (unmet !== this.#lastUnmet) this.#changes++
+    this.#lastUnmet = unmet
     return this.#roster.revision + this.#changes + Math.floor(steadyMs() / REVISION_MS)
   }
 
@@ -530,7 +534,10 @@ class Libp2pNetwork implements Network {
   }
 
   get unmet(): number {
-    return this.#overlay.unmet
+    // The network behind a silent bootstrap address may have all the data, if the nodes that have answered have none.
+    const isStranded =
+      this.#presence.awaitsBootstrap && [...this.#roster.all()].every(({ metAs }) => metAs === 'empty')
+    return isStranded ? BUCKET_SIZE : this.#overlay.unmet
   }
 
   stop(): Promise<void> {

@@ -53,11 +53,11 @@ export interface Network {
    */
   neighbours(): { id: NodeId; position: Uint8Array; machine?: string; metAs?: 'empty' | 'late' | undefined }[]
 
-  /** How many neighbours this node has heard of in its join, but not reached. Absent for a network in memory. */
+  /** How many neighbours this node has heard of in its join, but not reached; a full bucket if it could not ask. Absent for a network in memory. */
   readonly unmet?: number
 
   /**
-   * A number that changes when the homes in `peers` or `neighbours` do, so that a caller who polls those can skip work. It also changes every ten seconds, so
+   * A number that changes when `unmet` or the homes in `peers` or `neighbours` do, so that a caller who polls those can skip work. It also changes every ten seconds, so
    * that the caller sees changes of their other fields. Absent for a network in memory.
    */
   readonly revision?: number

@@ -255,6 +255,7 @@ export class Node {
     }
     const origin = new Origin({
       ...parts,
+      isJoining: () => this.standing?.isJoining === true,
       serve: (id, request, caller, via) => this.#coordinator.fromClient(id, request, caller, via),
       answer: (id, response) => this.#answered(id, response)
     })

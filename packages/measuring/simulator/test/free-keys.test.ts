@@ -6,6 +6,7 @@ import { NODE_DEFAULTS } from '@halley/request-path'
 import { createSimulation, type Simulation } from '../src/scenario.ts'
 
 const { probationMs } = NODE_DEFAULTS
+const OPEN = { placement: 'xor', probationMs, isOpenNetwork: true, limitsCopies: true } as const
 const KEYS = Array.from({ length: 40 }, (_, at) => `key ${at}`)
 const REQUEST_MESSAGES = /^(request|response|read|record|write|stored|confirm|confirmed|failed)$/
 
@@ -76,8 +77,7 @@ for (const isOpenNetwork of [true, false]) {
 }
 
 test('when a hundred nodes join five in a second, and push the homes out of sight, every get finds its object', () => {
-  const options = { placement: 'xor', probationMs, isOpenNetwork: true, limitsCopies: true } as const
-  const simulation = createSimulation({ nodes: 5, options, latencyMs: 40, bytes: false, story: false })
+  const simulation = createSimulation({ nodes: 5, options: OPEN, latencyMs: 40, bytes: false, story: false })
   const keyOf = (at: number): string => `a ${at % 40}`
   simulation.advance(1_000)
   for (let at = 0; at < 40; at++) simulation.answer(simulation.ask(`n${at % 5}`, set(keyOf(at))))
@@ -92,4 +92,43 @@ test('when a hundred nodes join five in a second, and push the homes out of sigh
     answers.filter((one) => !(one.ok && one.op === 'get' && one.replies.length === 1)),
     []
   )
+})
+
+/** Five nodes with data, and four joiners that reach only each other. The first of these has met the old nodes, and names them. */
+function withStrandedJoiners() {
+  const simulation = createSimulation({ nodes: 5, options: OPEN, bytes: false })
+  askAll(simulation, set)
+  simulation.join('m0', { via: 'n0' })
+  simulation.partition(['m0'])
+  for (const node of ['m1', 'm2', 'm3']) simulation.join(node, { via: 'm0' })
+  simulation.advance(1_100)
+  const calls = KEYS.map((key, at) => simulation.ask(`m${1 + (at % 3)}`, get(key)))
+  const outcomes = (): Set<unknown> => {
+    const answers = calls.map((call) => simulation.answer(call))
+    return new Set(answers.map((one) => (one.ok ? one.op === 'get' && one.replies.length : one.failure.code)))
+  }
+  return { simulation, outcomes }
+}
+
+test('joiners that have met only each other do not say "not found"', () => {
+  assert.deepEqual(withStrandedJoiners().outcomes(), new Set(['READ_QUORUM_UNMET']))
+})
+
+test('the first get of a joiner waits until it has met the homes', () => {
+  const { simulation, outcomes } = withStrandedJoiners()
+  simulation.advance(3_000)
+  simulation.heal()
+  assert.deepEqual(outcomes(), new Set([1]))
+})
+
+test('a joiner that cannot reach the homes stays on probation for a minute, before it takes their place', () => {
+  const simulation = createSimulation({ nodes: 5, options: OPEN, bytes: false, story: false })
+  simulation.advance(probationMs / 4)
+  simulation.partition(['n0'])
+  simulation.join('m0', { via: 'n0' })
+  const roles = [50_000, 15_000].map((ms) => {
+    simulation.advance(ms)
+    return simulation.machine('m0').role
+  })
+  assert.deepEqual(roles, ['probation', 'home'])
 })

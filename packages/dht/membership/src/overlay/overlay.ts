@@ -179,10 +179,10 @@ export class Overlay {
 
   /** How many of the k nearest nodes that the last join has heard of have not answered so far. If its contacts have not answered, all k count. */
   get unmet(): number {
-    const { heard = [], respondents = [] } = this.#joinLookup ?? {}
+    const [heard, respondents] = [this.#joinLookup?.heard ?? [], this.#joinLookup?.respondents ?? []]
     if (heard.length > 0 && respondents.length === 0) return this.#init.options.k
     const isMet = (id: NodeId): boolean =>
-      this.#init.roster.has(id) || this.#outsiders.peek(id)?.is === 'other'
+      this.#init.roster.has(id) || respondents.includes(id) || this.#outsiders.peek(id)?.is === 'other'
     return heard.filter((id) => !isMet(id)).length
   }
 

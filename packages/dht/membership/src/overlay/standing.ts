@@ -191,9 +191,15 @@ export class Standing {
     return this.#init.isFresh && this.#mayLackCopies && this.isNew(this.#init.self)
   }
 
-  /** Whether this node is late, and may have yet to meet all nodes that have acknowledged a write. */
+  /**
+   * Whether this node came empty, and may have yet to meet all nodes that have acknowledged a write. That the nodes it has met are empty
+   * proves nothing on an open network, where they may be joining too. In a private cluster they are taken for its founders.
+   */
   get isJoining(): boolean {
-    return this.isLate && this.#hasJustArrived && (this.#missesQuorum || this.#isInCrowd)
+    const { self, isFresh } = this.#init
+    if (!isFresh || !this.isNew(self) || !this.#hasJustArrived) return false
+    if (this.isLate) return this.#missesQuorum || this.#isInCrowd
+    return this.#missesQuorum && (this.#isOpen || this.#metHomesAt === undefined)
   }
 
   get #hasJustArrived(): boolean {
@@ -420,7 +426,10 @@ export class Standing {
     }
     if (shortSince === undefined) return endsAt
     const remaining = (endsAt - shortSince) / this.#init.options.probationMs
-    return Math.min(endsAt, Math.ceil(shortSince + least + remaining * (most - least)))
+    // Homes that a new node has heard of, but not reached, may just be busy with a crowd. The whole crowd would then skip its probation.
+    const mayBeSlow = this.#unmet >= this.#init.options.quorum.w && this.#leaving.size === 0
+    const joinedAt = mayBeSlow && this.#metHomesAt !== undefined ? this.#metHomesAt + JOINING_MS : shortSince
+    return Math.min(endsAt, Math.max(joinedAt, Math.ceil(shortSince + least + remaining * (most - least))))
   }
 
   get #isWaiting(): boolean {

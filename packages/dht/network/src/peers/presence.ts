@@ -49,6 +49,8 @@ export interface PresenceParent {
 const REROUTE_MS = 2_000
 /** A peer's agent string is truncated to this length. */
 const AGENT_CHARACTERS = 128
+/** How long after the start a silent bootstrap address may be that of a busy node. */
+const BUSY_MS = 60_000
 
 export class Presence {
   readonly #libp2p: Host
@@ -74,6 +76,8 @@ export class Presence {
   readonly #untried = new Set<string>()
   /** Bootstrap addresses that have neither answered nor been reported, and since when they are dialled. */
   readonly #unanswered = new Map<string, { readonly sinceMs: number; reason?: string }>()
+  /** Bootstrap addresses that have neither answered nor refused a dial, and until when they are awaited. */
+  readonly #awaited = new Map<string, number>()
   #stopped = false
 
   constructor(
@@ -129,6 +133,7 @@ export class Presence {
   keepDialingBootstrap(addresses: readonly string[]): void {
     for (const address of addresses) {
       this.#untried.add(address)
+      this.#awaited.set(address, steadyMs() + BUSY_MS)
       this.#unanswered.set(address, { sinceMs: steadyMs() })
       this.#redialer.redial(address, true, 0)
     }
@@ -148,6 +153,11 @@ export class Presence {
   /** Whether each bootstrap address was dialled once, with success or not. */
   get hasTriedBootstrap(): boolean {
     return this.#untried.size === 0
+  }
+
+  /** Whether a node at a bootstrap address may be too busy to answer. */
+  get awaitsBootstrap(): boolean {
+    return this.#awaited.values().some((untilMs) => steadyMs() < untilMs)
   }
 
   /** Dials these peers with the same backoff as after a lost connection. */
@@ -398,18 +408,23 @@ export class Presence {
       if (address === target) this.#bootstrapOf.delete(former)
     this.#bootstrapOf.set(id, target)
     this.#gate.named(target, id)
-    await this.#awaitIdentity(connection, { signal })
+    await this.#awaitIdentity(connection, { signal }).finally(() => {
+      if (this.#identified.has(id) || !signal.aborted) this.#awaited.delete(target)
+    })
     if (this.#identified.get(id) !== undefined) this.#parent.onJoined()
   }
 
   /** Reports an address that keeps failing. The nodes of a new network may start in any order, so the first failures are normal. */
   async #dialBootstrap(address: string, signal: AbortSignal): Promise<Connection> {
     const { dialTimeoutMs } = this.#tuning
+    const beganMs = steadyMs()
     try {
       const connection = await this.#libp2p.dial(multiaddr(address), { signal })
       this.#unanswered.delete(address)
       return connection
     } catch (error) {
+      // A busy node ends a handshake that has taken too long, so only a quick failure is a refusal.
+      if (steadyMs() - beganMs < dialTimeoutMs / 2) this.#awaited.delete(address)
       const failing = this.#unanswered.get(address)
       if (failing !== undefined && !signal.aborted) failing.reason = messageOf(error)
       if (failing !== undefined && (signal.aborted || steadyMs() - failing.sinceMs >= dialTimeoutMs))

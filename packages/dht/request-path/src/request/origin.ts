@@ -12,6 +12,8 @@
 // In the state `permitted`, the origin waits for its coordinator, and asks no other unless that one declines (permission.ts,
 // declining.ts).
 //
+// While the origin is joining the network, a request that finds too few replicas returns to `locating`, and waits there for more nodes.
+//
 // A coordinator that the origin has given up on may still make a write that needs no permission. A refusal by the next one then becomes a TIMEOUT, because a
 // refusal tells the client that nothing was written. Any other failure then says that the outcome is unknown.
 import {
@@ -53,6 +55,8 @@ export interface OriginInit {
   readonly limits: string
   /** Whether the node has announced a release that knows neither declines nor a caller's quorum. */
   readonly isEarlier: (node: NodeId) => boolean
+  /** Whether this node has yet to meet nodes that may have the only copies of a key. Default: no. */
+  readonly isJoining?: () => boolean
   readonly now: () => Millis
   /** Reports a failed assertion. */
   readonly broken: (message: string) => void
@@ -76,6 +80,8 @@ interface Route extends Progress {
   check: Check | undefined
   list: PreferenceList
   wasRelocated: boolean
+  /** Whether this node was joining when it looked up `list`. */
+  wasJoining: boolean
   triedDirect: boolean
   readonly tried: Set<NodeId>
   wasRedirected: boolean
@@ -98,13 +104,15 @@ interface Route extends Progress {
   cancelPing: Cancel
 }
 
-interface Due {
-  readonly id: number
-  readonly what: 'timeout' | 'ping' | 'ping homes' | 'second home'
-}
+type Due =
+  | { readonly id: number; readonly what: 'timeout' | 'ping' | 'ping homes' | 'second home' }
+  | { readonly id: number; readonly what: 'join'; readonly failure: Failure }
 
 /** A coordinator gets a ping if it has not answered within this time. */
 const PING_AFTER_MS = 250
+
+/** How often a request that waits for this node's join checks its preference list. */
+const JOIN_POLL_MS = 250
 
 /** Failures of the direct way that might not recur at the coordinator. Nothing was written. */
 const DIRECT_FAILURES: ReadonlySet<string> = new Set([...OUT_OF_SERVICE, HEDGE_DECLINED, 'READ_QUORUM_UNMET'])
@@ -153,6 +161,10 @@ function tellsMore(failure: Failure, earlier: Failure | undefined): boolean {
   // If the homes are busy, the next node is no home, so they withhold their copies from it.
   const isOfStranger = earlier.code === 'BUSY' && failure.details?.withheld !== undefined
   return !isLimit(earlier) && !isOfStranger && !(earlier.code === 'BUSY' && isDoubt(failure))
+}
+
+function isSameList(list: PreferenceList, before: PreferenceList): boolean {
+  return list.every((node, at) => node === before[at])
 }
 
 export class Origin {
@@ -204,6 +216,7 @@ export class Origin {
       check: undefined,
       list: [],
       wasRelocated: false,
+      wasJoining: this.#init.isJoining?.() === true,
       triedDirect: false,
       tried: new Set(),
       wasRedirected: false,
@@ -543,7 +556,7 @@ export class Origin {
 
   /**
    * Nodes that withhold their copies, or name a coordinator that is not on the list, know nodes that this one does not. The key is then
-   * looked up again, once. Returns whether that has begun.
+   * looked up again, once. A joining node knows too few nodes anyway, and waits for more. Returns whether either has begun.
    */
   #relocates(route: Route, failure: Failure): boolean {
     const { withheld, decides } = failure.details ?? {}
@@ -551,28 +564,57 @@ export class Origin {
       (failure.code === 'READ_QUORUM_UNMET' && withheld !== undefined) ||
       (failure.code === 'NO_REPLICA' && typeof decides === 'string' && !route.list.includes(decides))
     const mayRepeat = route.state !== 'permitted' && !route.mayHaveRun && this.#init.now() < route.until
-    if (!isOutdated || !mayRepeat || route.wasRelocated) return false
-    route.wasRelocated = true
+    const looksAgain = isOutdated && !route.wasRelocated
+    const lacksReplicas = failure.code === 'READ_QUORUM_UNMET' || failure.code === 'NO_REPLICA'
+    const waits = lacksReplicas && (route.wasJoining || this.#init.isJoining?.() === true)
+    if (!mayRepeat || !(looksAgain || waits)) return false
     route.state = 'locating'
     route.asked = undefined
+    if (!looksAgain) {
+      this.#awaitJoin(route, failure)
+      return true
+    }
+    route.wasRelocated = true
     this.#init.replication.relocate(route.request.key, (list) => {
       if (route.state !== 'locating') return
-      if (list.every((node, at) => node === route.list[at])) return this.#fail(route, failure)
-      route.list = list
-      // What the nodes of the outdated list have said does not count against those of the new one.
-      route.tried.clear()
-      route.refusal = undefined
-      route.refusers = []
-      route.declines = 0
-      route.cleared = []
-      route.wasRedirected = false
-      this.#tryNext(route)
+      if (isSameList(list, route.list)) this.#fail(route, failure)
+      else this.#restart(route, list)
     })
     return true
   }
 
+  /** Tries again when the key's list has changed, or the join is over. If neither happens in time, the client gets the failure. */
+  #awaitJoin(route: Route, failure: Failure): void {
+    const { replication, isJoining, now } = this.#init
+    const { id, request, until } = route
+    replication.nodesOf(request.key, now(), (list) => {
+      if (route.state !== 'locating') return
+      route.wasJoining = isJoining?.() === true
+      if (!route.wasJoining || !isSameList(list, route.list)) return this.#restart(route, list)
+      if (now() + JOIN_POLL_MS >= until) return this.#giveUp(route, failure)
+      route.cancelPing()
+      const due = { id, what: 'join', failure } as const
+      route.cancelPing = this.#deadlines.set(now() + JOIN_POLL_MS, 'this node may have joined', due)
+    })
+  }
+
+  // What the nodes of an outdated list have said does not count against those of the new one.
+  #restart(route: Route, list: PreferenceList): void {
+    route.list = list
+    route.tried.clear()
+    route.refusal = undefined
+    route.refusers = []
+    route.declines = 0
+    route.cleared = []
+    route.wasRedirected = false
+    this.#tryNext(route)
+  }
+
   #fail(route: Route, failure: Failure): void {
-    if (this.#relocates(route, failure)) return
+    if (!this.#relocates(route, failure)) this.#giveUp(route, failure)
+  }
+
+  #giveUp(route: Route, failure: Failure): void {
     const isMisleading = route.isOutcomeUnknown && effectOf(failure) !== 'unknown'
     this.#finish(route, { ok: false, failure: isMisleading ? withUnknownOutcome(failure) : failure })
   }
@@ -600,10 +642,12 @@ export class Origin {
   tick(now: Millis): void {
     // First, so that a request whose coordinator has timed out moves on instead of pinging it.
     this.#init.replication.expire(now)
-    for (const { id, what } of this.#deadlines.due(now)) {
+    for (const due of this.#deadlines.due(now)) {
+      const { id, what } = due
       const route = this.#routes.get(id)
       if (route === undefined) continue
       if (what === 'timeout') this.#timeOut(route)
+      else if (due.what === 'join') this.#awaitJoin(route, due.failure)
       else if (what === 'ping') this.#pingCoordinator(route)
       else if (what === 'ping homes') this.#pingHomes(route)
       else if (route.check !== undefined && this.#checks.giveUp(route.check))
