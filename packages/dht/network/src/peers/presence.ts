@@ -8,6 +8,9 @@
 // A lost peer is redialled by both nodes: at once by the node with the smaller id, and a moment later by the other one. So a short
 // interruption does not lead to two connections. A peer whose connection was closed as idle (idle.ts) has parted, and is not lost: it stays
 // in the roster and the routing table until a dial fails, or for `abandonAfterMs`.
+//
+// A bootstrap address is dialled until a node answers there. It is `#untried` until its first dial has ended, which the node's start waits for. It is `#unanswered`
+// until it answers or the operator is told. And it is `#awaited` while its node may merely be busy, in which case no key counts as absent yet.
 import { setTimeout as pause } from 'node:timers/promises'
 import { every, steadyMs } from '@halley/clock'
 import type { Roster } from '@halley/membership'

@@ -167,19 +167,25 @@ export function planUpgrade(
     field,
     ...['', '#', '_'].map((prefix) => prefix + bare(field)).filter((name) => !fields.includes(name))
   ]
-  // Phase 2: classify the fields that have an initial value.
+  // Phase 2: classify the fields that have an initial value, but no value in this instance:
+  //   it had a value when an earlier version removed it   `lost`, unless the class allows it to be empty
+  //   it was removed while it was empty                   it stays empty
+  //   it replaces a setter                                `converted`
+  //   otherwise                                           `added`
   for (const field of next.valued) {
     const isPresent =
       formerFields.includes(field) || stored.includes(field) || renamed.some(([, to]) => to === field)
     // The name under which the field may have been removed earlier.
     const was = (isPresent ? undefined : namesOf(field).find((name) => hadValues.has(name))) ?? field
     if (was !== field && stored.includes(was)) renamed.push([was, field])
+    // Undefined if the field was never removed.
     const hadValue = hadValues.get(was)
     hadValues.delete(was)
     // The field keeps its value, or stays used up.
     if (stored.includes(field) || former?.valued.includes(field) || renamed.some(([, to]) => to === field))
       continue
     const isOptional = next.optional.includes(field)
+    // Undefined if the former version is unknown.
     const wasDeclared = former?.empty.some((name) => namesOf(field).includes(name))
     if (hadValue && !isOptional && !wasDeclared) returns(field, plan.lost)
     // A field that was removed earlier is not new. Nor is an optional one, unless the former version is known to have lacked it.

@@ -11,10 +11,13 @@
 // when the answers differ or know nothing.
 //
 // Objects that seem not to exist. If no node knows the object, more nodes are asked, and R homes have to confirm its absence, because fallbacks may know
-// nothing of an object that exists. New homes may not know it either, so R of the former homes have to confirm too. No former home lies beyond N nodes
-// that are old, or "early": they came before anything was stored. The absence is never confirmed if a node withholds its copy, if W nodes are leaving (the
+// nothing of an object that exists. The absence is never confirmed if a node withholds its copy, if W nodes are leaving (the
 // object may be on its way to its homes), or if a node has seen all homes go (repair/outages.ts). A put needs no confirmation, since its version becomes a
 // sibling of whatever exists.
+//
+// New homes. A node is "new" for ten minutes, while its keys may still be at the "former homes" that it has displaced. It is a "latecomer" if it is known to be
+// new, and does not merely seem so to a node that has just started. An "early" node came before anything was stored, and so displaced nobody. If a key has new
+// homes, R former ones have to confirm an absence too. The read seeks them further down the list, until it has passed N nodes that are early or not new.
 //
 // Full nodes. A home that refuses copies still answers reads, while fallbacks keep the writes for it. So its answer is merged, but R other
 // homes have to answer too. If there are fewer, the read asks the whole list and waits for all, and then every answer counts.
