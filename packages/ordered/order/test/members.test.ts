@@ -63,6 +63,22 @@ test('a node that is started with a smaller N than the others does not cut the g
   assert.equal(membersAfter(cluster, 30_000, 'b'), 'abc')
 })
 
+test('a new group serves although all its members have another N than the cluster', () => {
+  const cluster = new Cluster({ placement: 'ring' }, [...'abcd'])
+  for (const node of 'abc') cluster.misfits.add(node)
+  for (const value of ['first', 'second']) {
+    assert.ok(cluster.request('d', put(value)).ok)
+    cluster.pass(20_000)
+  }
+})
+
+test('two members with another N pass the leadership on to the third, which replaces a member', () => {
+  const cluster = formed('abcde')
+  for (const node of 'ab') cluster.misfits.add(node)
+  cluster.left.add('a')
+  assert.equal(membersAfter(cluster, 60_000, 'c'), 'bcd')
+})
+
 test('a member on a snapshot of its disk elects nobody who lacks a write that a running member has', () => {
   for (const [rolledBack, lagging, holder] of ['abc', 'acb', 'bca', 'cba'])
     for (let starts = 0; starts < 5; starts++) {

@@ -201,9 +201,10 @@ export class Reconfiguration {
     const { leader, counts, now, placement, assignment, group } = this.#init
     this.#isContent = false
     if (this.#list === undefined || !leader.isSettled || leader.isHandingOver) return
-    // This node's N is not the cluster's, so another leader has to decide on the members.
-    if (placement.isMisfit() && !this.#isRetiring) return this.#transferLeadership()
     const { voters, isForming } = leader.members
+    // The creator of a group has nobody to hand it to yet, so even a misfit invites the first members.
+    const needsFirstMembers = isForming && voters.length === 1 && this.#init.options.quorum.n > 1
+    if (placement.isMisfit() && !this.#isRetiring && !needsFirstMembers) return this.#passOnAsMisfit()
     if (isForming || this.#trustsAssignment) this.#assigned = assignment.of(group)
     if (isForming && this.#assigned === undefined) return
     const wanted = this.#isRetiring ? this.#others : this.#wanted(this.#ranked(this.#list))
@@ -375,8 +376,21 @@ export class Reconfiguration {
     if (voters.length >= Math.min(2, options.quorum.n) || epoch > 0) leader.append([], { voters })
   }
 
-  #transferLeadership(): void {
-    const successor = this.#others.find((member) => this.stateOf(member) === 'current')
+  /**
+   * This node's N is not the cluster's, so another leader has to decide on the members. The voters get the leadership in turn, because the others
+   * may be misfits too. All may be, so each lets the group serve for a while first.
+   */
+  #passOnAsMisfit(): void {
+    const { leader, member: own, predecessor, now } = this.#init
+    const { voters, isForming } = leader.members
+    if (predecessor !== undefined && isForming && voters.length > 1) return this.#finishForming()
+    if (predecessor !== undefined && now() - this.#calmSince < STABLE_MS) return
+    const at = voters.indexOf(own)
+    this.#transferLeadership([...voters.slice(at + 1), ...voters.slice(0, at)])
+  }
+
+  #transferLeadership(candidates = this.#others): void {
+    const successor = candidates.find((member) => this.stateOf(member) === 'current')
     if (successor !== undefined) this.#init.leader.handOver(successor)
   }
 
