@@ -285,6 +285,12 @@ export class Objects {
     this.#advance(turn)
   }
 
+  /** The copy with the changes that earlier turns have yet to write, which `refreshed` will show the turn too. */
+  withUnwritten(id: number, copy: Pick<ReadObject, 'record' | 'local'>): Pick<ReadObject, 'record'> {
+    const key = this.#turns.get(id)?.request.key
+    return (key === undefined ? undefined : this.#gathering.get(key)?.over(copy)) ?? copy
+  }
+
   /** The object could not be read. */
   unread(id: number, failure: Failure): void {
     const turn = this.#turns.get(id)

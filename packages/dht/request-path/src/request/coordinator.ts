@@ -228,10 +228,10 @@ export class Coordinator {
     else objects.unread(turn, failure)
   }
 
-  /** The turn has waited for others, and has read this node's copy again. That may now hold the write of an earlier attempt. */
+  /** The turn has waited for others, and has read this node's copy again. That, or what those others have read, may now hold the write of an earlier attempt. */
   refreshed(turn: number, copy: Pick<ReadObject, 'record' | 'local'>): void {
     const { objects, now } = this.#init
-    const failure = this.repeats.read(turn, copy, now())
+    const failure = this.repeats.read(turn, objects.withUnwritten(turn, copy), now())
     if (failure === undefined) objects.refreshed(turn, copy, now())
     else objects.unread(turn, failure)
   }
