@@ -4,7 +4,7 @@
 // Throughout this package, a BEP is one of BitTorrent's specifications (a BitTorrent Enhancement Proposal).
 import { isIP, isIPv6 } from 'node:net'
 import type { Holder } from '@halley/network'
-import { BittorrentError } from './errors.ts'
+import { invalidAddress } from './errors.ts'
 
 /** Size of a compact peer, by family. */
 export const COMPACT_BYTES = { 4: 6, 6: 18 } as const
@@ -15,12 +15,18 @@ const OCTETS = new Uint8Array(4)
 export type Family = 4 | 6
 
 export interface Endpoint {
+  /** In canonical form: dotted for IPv4; for IPv6 in lower case and as short as possible. */
   readonly ip: string
   readonly port: number
 }
 
 export function familyOf(ip: string): Family {
   return ip.includes(':') ? 6 : 4
+}
+
+/** The family of a valid address, as a `BlockList` names it. */
+export function typeOf(ip: string): 'ipv4' | 'ipv6' {
+  return familyOf(ip) === 4 ? 'ipv4' : 'ipv6'
 }
 
 /** Writes a valid address, in 4 or 16 bytes. Returns the offset after it. */
@@ -65,14 +71,10 @@ export function compactOf(endpoint: Endpoint): Buffer {
 /** The canonical text (RFC 5952) of an address of 4 or 16 bytes. */
 export function ipText(bytes: Uint8Array): string {
   if (bytes.length === 4) return `${bytes[0]}.${bytes[1]}.${bytes[2]}.${bytes[3]}`
-  const groups = Array.from({ length: 8 }, (_, at) => (bytes[2 * at]! << 8) | bytes[2 * at + 1]!)
-  const { begin, length } = longestZeros(groups)
-  const hex = (from: number, to: number) =>
-    groups
-      .slice(from, to)
-      .map((group) => group.toString(16))
-      .join(':')
-  return length < 2 ? hex(0, 8) : `${hex(0, begin)}::${hex(begin + length, 8)}`
+  let groups = ''
+  for (let at = 0; at < 16; at += 2) groups += `:${((bytes[at]! << 8) | bytes[at + 1]!).toString(16)}`
+  // A URL shortens the longest run of zeros as the RFC says, and puts the address in brackets.
+  return new URL(`http://[${groups.slice(1)}]`).hostname.slice(1, -1)
 }
 
 /** Reads a compact peer at the offset. */
@@ -127,12 +129,13 @@ export function parseEndpoint(text: string): { host: string; port: number } {
   const match = /^(?:\[([0-9a-fA-F:.]+)\]|([^\s:[\]]+)):(\d{1,5})$/.exec(text)
   const host = match?.[1] ?? match?.[2]
   const port = Number(match?.[3])
-  if (host === undefined || port > 65_535 || (match?.[1] !== undefined && !isIPv6(host)))
-    throw new BittorrentError(
-      'ADDRESS_INVALID',
-      `"${text.slice(0, 100)}" is not a valid address; write HOST:PORT, and an IPv6 address in brackets`,
-      { address: text.slice(0, 100) }
+  if (host === undefined || port > 65_535 || (match?.[1] !== undefined && !isIPv6(host))) {
+    const shown = text.slice(0, 100)
+    throw invalidAddress(
+      shown,
+      `"${shown}" is not a valid address; write HOST:PORT, and an IPv6 address in brackets`
     )
+  }
   return { host: isIP(host) === 0 ? host : canonicalIp(host), port }
 }
 
@@ -164,15 +167,4 @@ function groupsOf(text: string): number[] {
     const four = ipBytes(group)
     return [four.readUInt16BE(0), four.readUInt16BE(2)]
   })
-}
-
-function longestZeros(groups: readonly number[]): { begin: number; length: number } {
-  let best = { begin: 0, length: 0 }
-  for (let begin = 0; begin < groups.length; begin++) {
-    let end = begin
-    while (groups[end] === 0) end++
-    if (end - begin > best.length) best = { begin, length: end - begin }
-    if (end > begin) begin = end
-  }
-  return best
 }

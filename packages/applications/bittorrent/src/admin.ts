@@ -2,9 +2,9 @@
 // the feed of their traffic. The HTTP gateway serves it under /v1/tracker and passes on its clients' input unchecked, so this file validates it.
 import { randomBytes } from 'node:crypto'
 import { setImmediate } from 'node:timers/promises'
-import { ModelError, parseDuration } from '@halley/model'
+import { parseDuration } from '@halley/model'
 import { HalleyError } from 'halley'
-import { BittorrentError } from './errors.ts'
+import { BittorrentError, invalid } from './errors.ts'
 import type { Feed, FeedPage } from './feed/feed.ts'
 import type { Ledger } from './ledger/ledger.ts'
 import { NEVER } from './ledger/table.ts'
@@ -13,8 +13,7 @@ import { isKey, KEY_BYTES, keyBytes, keyText } from './policy/keys.ts'
 import type { Policy } from './policy/policy.ts'
 import type { Rules, Settings } from './policy/rules.ts'
 import type { SharedList } from './policy/shared-list.ts'
-import type { SwarmCounts } from './swarms.ts'
-import { HASH_BYTES } from './table/peers.ts'
+import { HASH_BYTES, type SwarmCounts } from './swarms.ts'
 import type { SwarmTable } from './table/swarm-table.ts'
 import type { Traffic } from './table/traffic.ts'
 import { INTERVAL_SECONDS } from './tracker/limits.ts'
@@ -247,8 +246,4 @@ function secondsOf(interval: unknown): number {
 function checkKey(key: unknown): string {
   if (isKey(key)) return key
   throw invalid(`a key has 1 to ${KEY_BYTES} letters, digits, hyphens and underscores`)
-}
-
-function invalid(message: string): ModelError {
-  return new ModelError('REQUEST_INVALID', message)
 }

@@ -123,9 +123,8 @@ class Decoder {
 
   #string(): Uint8Array {
     const length = this.#length()
-    const begin = this.#at
     this.#at += length
-    return this.#bytes.subarray(begin, this.#at)
+    return this.#bytes.subarray(this.#at - length, this.#at)
   }
 
   /** Reads `LENGTH:`, and checks that as many bytes follow. */
@@ -190,36 +189,19 @@ export type Encodable =
 
 /** Writes a value in the only form that BEP 3 allows. Keys are written as Latin-1. */
 export function encode(value: Encodable): Buffer {
-  const parts: Buffer[] = []
-  append(parts, value)
-  return Buffer.concat(parts)
+  return Buffer.from(encoded(value), 'latin1')
 }
 
-function append(parts: Buffer[], value: Encodable): void {
-  if (typeof value === 'number' || typeof value === 'bigint') parts.push(Buffer.from(`i${value}e`, 'latin1'))
-  else if (typeof value === 'string') appendBytes(parts, Buffer.from(value))
-  else if (value instanceof Uint8Array) appendBytes(parts, value)
-  else if (Array.isArray(value)) {
-    parts.push(Buffer.from('l'))
-    for (const item of value as readonly Encodable[]) append(parts, item)
-    parts.push(Buffer.from('e'))
-  } else {
-    const entries: [string, Encodable | undefined][] =
-      value instanceof Map ? [...value] : Object.entries(value as Readonly<Record<string, Encodable>>)
-    entries.sort(([a], [b]) => (a < b ? -1 : 1))
-    parts.push(Buffer.from('d'))
-    for (const [key, item] of entries) {
-      if (item === undefined) continue
-      appendBytes(parts, Buffer.from(key, 'latin1'))
-      append(parts, item)
-    }
-    parts.push(Buffer.from('e'))
-  }
-}
-
-function appendBytes(parts: Buffer[], bytes: Uint8Array): void {
-  parts.push(
-    Buffer.from(`${bytes.length}:`, 'latin1'),
-    Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+/** The bytes of a value, as a text with one character for each. */
+function encoded(value: Encodable): string {
+  if (typeof value === 'number' || typeof value === 'bigint') return `i${value}e`
+  if (typeof value === 'string') return encoded(Buffer.from(value))
+  if (value instanceof Uint8Array) return `${value.length}:${Buffer.from(value).toString('latin1')}`
+  if (Array.isArray(value)) return `l${value.map(encoded).join('')}e`
+  const entries: [string, Encodable | undefined][] = value instanceof Map ? [...value] : Object.entries(value)
+  entries.sort(([a], [b]) => (a < b ? -1 : 1))
+  const given = entries.map(([key, item]) =>
+    item === undefined ? '' : `${key.length}:${key}${encoded(item)}`
   )
+  return `d${given.join('')}e`
 }

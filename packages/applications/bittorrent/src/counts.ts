@@ -64,7 +64,7 @@ const BITTORRENT_COUNTS = {
     'internal errors while a packet or a connection was served, which was dropped. The log has the error: please report it'
 } as const
 
-type BittorrentCount = keyof typeof BITTORRENT_COUNTS
+export type BittorrentCount = keyof typeof BITTORRENT_COUNTS
 
 /** A client that can cause a fault must not be able to fill the log. */
 const REPORT_MS = 10_000
@@ -115,23 +115,17 @@ export function metricsOf(
   counts: BittorrentCounts,
   read: () => Partial<Record<keyof typeof GAUGES, number>>
 ): Metric[] {
-  const counters = Object.entries(BITTORRENT_COUNTS).map(
-    ([name, help]): Metric => ({
-      name: metricName(name),
-      help,
-      kind: 'counter',
-      read: () => counts.all()[name as BittorrentCount]
-    })
-  )
-  const gauges = Object.entries(GAUGES).map(
-    ([name, help]): Metric => ({
-      name: metricName(name),
-      help,
-      kind: 'gauge',
-      read: () => read()[name as keyof typeof GAUGES] ?? 0
-    })
-  )
-  return [...counters, ...gauges]
+  return [...metricsIn(BITTORRENT_COUNTS, 'counter', () => counts.all()), ...metricsIn(GAUGES, 'gauge', read)]
+}
+
+function metricsIn(
+  helps: Record<string, string>,
+  kind: Metric['kind'],
+  values: () => Partial<Record<string, number>>
+): Metric[] {
+  return Object.entries(helps).map(([name, help]) => {
+    return { name: metricName(name), help, kind, read: () => values()[name] ?? 0 }
+  })
 }
 
 function metricName(name: string): string {

@@ -1,5 +1,5 @@
 // The errors of the BitTorrent gateway. The codes are stable, because callers switch on them.
-import { CodedError } from '@halley/model'
+import { CodedError, ModelError } from '@halley/model'
 import { HalleyError } from 'halley'
 
 /** docs/reference/errors.md is generated from this table. */
@@ -61,12 +61,26 @@ export function refused(why: string): BittorrentError {
   return new BittorrentError('TRACKER_REFUSED', why)
 }
 
+/** The error for a wrong request of the operator. */
+export function invalid(message: string): ModelError {
+  return new ModelError('REQUEST_INVALID', message)
+}
+
+export function invalidAddress(address: string, message: string, cause?: unknown): BittorrentError {
+  return new BittorrentError('ADDRESS_INVALID', message, { address }, cause)
+}
+
 /** The error for a socket that could not be opened. */
 export function listenError(address: string, error: NodeJS.ErrnoException): BittorrentError {
   if (error.code === 'EADDRINUSE')
     return new BittorrentError('PORT_IN_USE', `another process listens on ${address}`, { address })
   const message = `cannot listen on ${address}: ${error.message}`
   return new BittorrentError('LISTEN_FAILED', message, { address }, error)
+}
+
+/** Whether a request to the network has failed with this code. */
+export function hasCode(error: unknown, code: HalleyError['code']): boolean {
+  return error instanceof HalleyError && error.code === code
 }
 
 /** The error for a request to the network that failed. @param key of the object that the request was for */

@@ -1,11 +1,12 @@
 // The HTTP server of the trackers and the pkarr relay. It is open to anybody, so it limits the connections of each address, and their time.
 import { lookup } from 'node:dns/promises'
+import { once } from 'node:events'
 import { createServer, IncomingMessage, type RequestListener, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { Shares } from '@halley/network'
 import { canonicalIp, type Endpoint, holderOf, parseEndpoint, showEndpoint } from './addresses.ts'
 import type { BittorrentCounts } from './counts.ts'
-import { BittorrentError, listenError } from './errors.ts'
+import { invalidAddress, listenError } from './errors.ts'
 
 /** Largest HTTP header: a scrape has 74 info-hashes of 60 characters and a path. */
 const HEADER_BYTES = 8_192
@@ -93,15 +94,12 @@ export async function closeHttp(server: Server): Promise<void> {
 }
 
 /** @returns the port @throws BittorrentError PORT_IN_USE, LISTEN_FAILED */
-export function listenHttp(server: Server, { ip, port }: Endpoint, isDualStack: boolean): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const failed = (error: Error) => reject(listenError(showEndpoint({ ip, port }), error))
-    server.once('error', failed)
-    server.listen({ host: ip, port, ipv6Only: ip.includes(':') && !isDualStack }, () => {
-      server.off('error', failed)
-      resolve((server.address() as AddressInfo).port)
-    })
+export async function listenHttp(server: Server, at: Endpoint, isDualStack: boolean): Promise<number> {
+  server.listen({ host: at.ip, port: at.port, ipv6Only: at.ip.includes(':') && !isDualStack })
+  await once(server, 'listening').catch((error) => {
+    throw listenError(showEndpoint(at), error)
   })
+  return (server.address() as AddressInfo).port
 }
 
 /** @throws BittorrentError ADDRESS_INVALID */
@@ -110,6 +108,6 @@ export async function resolveEndpoint(text: string): Promise<Endpoint> {
   try {
     return { ip: canonicalIp((await lookup(host)).address), port }
   } catch (error) {
-    throw new BittorrentError('ADDRESS_INVALID', `cannot resolve ${host}`, { address: host }, error)
+    throw invalidAddress(host, `cannot resolve ${host}`, error)
   }
 }

@@ -6,7 +6,7 @@
 //   at a public address      none
 import { BlockList } from 'node:net'
 import { networkInterfaces } from 'node:os'
-import { type Endpoint, familyOf, isLocal } from './addresses.ts'
+import { type Endpoint, isLocal, typeOf } from './addresses.ts'
 
 /** The networks of the machine may change. If a peer is in none of them, they are read again, but not more often than this. */
 const READ_MS = 10_000
@@ -22,7 +22,7 @@ export function privatePeers(places: readonly Endpoint[], now: () => number): (i
   let networks = ownNetworks()
   let readAt = now()
   return (ip) => {
-    const isNear = () => networks.check(ip, familyOf(ip) === 4 ? 'ipv4' : 'ipv6')
+    const isNear = () => networks.check(ip, typeOf(ip))
     if (isNear() || now() - readAt < READ_MS) return isNear()
     networks = ownNetworks()
     readAt = now()
@@ -34,6 +34,6 @@ function ownNetworks(): BlockList {
   const networks = new BlockList()
   for (const { address, cidr } of Object.values(networkInterfaces()).flatMap((all) => all ?? []))
     if (cidr !== null && isLocal(address))
-      networks.addSubnet(address, Number(cidr.split('/')[1]), familyOf(address) === 4 ? 'ipv4' : 'ipv6')
+      networks.addSubnet(address, Number(cidr.split('/')[1]), typeOf(address))
   return networks
 }

@@ -25,9 +25,9 @@ export class RateLimit {
   readonly #reserve: number
   readonly #addresses = new LruMap<string, TokenBucket>(MAX_ADDRESSES)
 
-  constructor({ address, all, burst }: Rates, now: number) {
+  constructor({ address, all, burst }: Rates) {
     this.#address = { size: address * burst, gain: address, everyMs: 1_000 }
-    this.#all = new TokenBucket({ size: all * burst, gain: all, everyMs: 1_000 }, now)
+    this.#all = new TokenBucket({ size: all * burst, gain: all, everyMs: 1_000 })
     this.#reserve = (all * burst) / 2
   }
 

@@ -7,15 +7,14 @@ import { TRACKER_PREFIX } from '@halley/model'
 import type { HalleyNode } from 'halley'
 import { TrackerAdmin } from './admin.ts'
 import { BittorrentCounts, type Metric, metricsOf } from './counts.ts'
-import { DhtSwarms } from './dht-swarms.ts'
+import { dhtSwarms } from './dht-swarms.ts'
 import { Feed } from './feed/feed.ts'
 import { joinGatewayList } from './gateway-list.ts'
 import { HalleyItems } from './items/halley-items.ts'
 import { Ledger } from './ledger/ledger.ts'
 import { type Mainline, startMainline } from './mainline/start.ts'
 import { type Relay, startRelay } from './pkarr/relay.ts'
-import { EndedKeys } from './policy/ended-keys.ts'
-import { Enforcement } from './policy/enforcement.ts'
+import { Enforcement, endedKeysPass } from './policy/enforcement.ts'
 import { Policy } from './policy/policy.ts'
 import { RecentKeys } from './policy/recent-keys.ts'
 import type { RateOptions } from './rates.ts'
@@ -71,8 +70,8 @@ export interface Bittorrent {
 /** @throws BittorrentError ADDRESS_INVALID, PORT_IN_USE, LISTEN_FAILED */
 export async function startBittorrent(node: HalleyNode, options: BittorrentOptions): Promise<Bittorrent> {
   const { mainline: listen = [], bootstrap = [], trackerObject, rates = {}, folder } = options
-  const { tracker: at = [], trackerProxies: proxies = [] } = options
-  const kept = folder === undefined ? {} : { folder }
+  const { trackerProxies: proxies = [] } = options
+  const trackers = [options.tracker ?? []].flat()
   const code = trackerObject ?? (await readFile(new URL('./swarm/swarm.aso.js', import.meta.url), 'utf8'))
   const counts = new BittorrentCounts(options.onFault)
   const { now, stop: stopClock } = networkClock(node)
@@ -95,13 +94,12 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
     tracker?.recheck()
     return table.endRefused(policy)
   })
-  const endedKeys = new EndedKeys()
-  const keyEnforcement = new Enforcement(() => endedKeys.enforce(policy, table))
   const policy: Policy = new Policy(node, {
     ...{ now, counts, folder, recentKeys: new RecentKeys(ledger) },
     onChange: () => enforcement.begin(),
     onKeysChange: () => keyEnforcement.begin()
   })
+  const keyEnforcement: Enforcement = new Enforcement(endedKeysPass(policy, table))
   let publishing: Promise<void> | undefined
   /** Why the last attempt to publish the feed failed. An outage is reported once, and again if its cause changes. */
   let feedFailure: string | undefined
@@ -144,46 +142,42 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
     await Promise.all([ledger.stop(), ...keepers.map((keeper) => keeper.settle())])
   }
   try {
-    if (policy.isFirstStart && trackerObject === undefined && [at].flat().length > 0) {
+    if (policy.isFirstStart && trackerObject === undefined && trackers.length > 0) {
       const parts = { from: dhtObjects, to: table, rules: policy, signal: stopping.signal }
       await Promise.race([
         copyEarlierSwarms(node, parts).catch(counts.fault),
         setTimeout(COPYING_MS, undefined, { ref: false })
       ])
     }
-    if (listen.length > 0)
+    if (listen.length > 0) {
       mainline = await startMainline({
-        swarms: new DhtSwarms(policy, dhtObjects, trackerObjects ?? table),
+        swarms: dhtSwarms(policy, dhtObjects, trackerObjects ?? table),
         items,
         listen,
         bootstrap,
         rates,
         counts,
         proximity: options.proximity ? { now, secret: () => policy.secrets[0] as string } : undefined,
-        ...kept
+        folder
       })
-    if (mainline !== undefined)
       gatewayList = joinGatewayList(node, mainline, { now, counts, multiaddrs: () => node.addresses() })
-    if ([at].flat().length > 0)
+    }
+    if (trackers.length > 0)
       tracker = await startTracker({
         swarms: trackerObjects === undefined ? table : new ObjectSwarms(trackerObjects),
         shared: { table, ledger },
         rules: policy,
         secrets: () => policy.secrets,
         traffic,
-        listen: at,
+        listen: trackers,
         proxies,
         rates,
         counts
       })
-    if (options.pkarr !== undefined)
-      relay = await startRelay({
-        items,
-        listen: options.pkarr,
-        proxies,
-        copies: node.status().quorum.w,
-        counts
-      })
+    if (options.pkarr !== undefined) {
+      const copies = node.status().quorum.w
+      relay = await startRelay({ items, listen: options.pkarr, proxies, copies, counts })
+    }
   } catch (error) {
     await stop()
     throw error

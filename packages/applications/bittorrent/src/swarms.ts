@@ -1,17 +1,12 @@
 // The interfaces between the protocols (the Mainline DHT and the trackers) and the stores of swarms: swarm/keeper.ts has them in objects of
 // Halley, and table/swarm-table.ts in the memory of every gateway. A swarm is the set of peers of one torrent, and is identified by the
 // torrent's info-hash of 20 bytes.
+import type { Endpoint, Family } from './addresses.ts'
 
+export const HASH_BYTES = 20
 export const EVENTS = ['started', 'stopped', 'completed'] as const
 
-export interface PeerAddress {
-  /** In canonical form: dotted for IPv4; for IPv6 in lower case and as short as possible. */
-  readonly ip: string
-  /** 1 to 65,535 */
-  readonly port: number
-}
-
-export interface SwarmPeer extends PeerAddress {
+export interface SwarmPeer extends Endpoint {
   /** Whether the peer has the complete download. */
   readonly seed: boolean
 }
@@ -53,7 +48,7 @@ export interface Report extends Pick<Announcement, 'event' | 'seed'> {
 export interface PeerQuery {
   /** Largest number of peers. */
   readonly max: number
-  readonly family: 4 | 6
+  readonly family: Family
   /** Whether seeds come first, as downloading peers need them. Absent if it is unknown what the client needs: then both are mixed. */
   readonly seedsFirst?: boolean
 }
@@ -65,24 +60,17 @@ export interface SwarmCounts {
   readonly completed: number
 }
 
+/** The peers come without a promise if they are cached. */
+export type FoundPeers = readonly SwarmPeer[] | Promise<readonly SwarmPeer[]>
+
 /** What the Mainline node needs. */
 export interface Swarms {
   /** Resolves when the announcement is durable (docs/more/bittorrent.md). */
-  announce(infoHash: Uint8Array, peer: PeerAddress, what: Announcement): Promise<void>
-  /**
-   * Peers for the client at `requester`: most of them near the client, and some at random. The answer comes without a promise if it is cached.
-   * An unknown swarm has no peers.
-   */
-  peers(
-    infoHash: Uint8Array,
-    requester: PeerAddress,
-    want: PeerQuery
-  ): readonly SwarmPeer[] | Promise<readonly SwarmPeer[]>
-  /**
-   * All peers of the swarm, to count them. If this method is missing, callers count the result of `peers`.
-   * @param max about how many are needed; the result may have more
-   */
-  allPeers?(infoHash: Uint8Array, family: 4 | 6, max: number): Promise<readonly SwarmPeer[]>
+  announce(infoHash: Uint8Array, peer: Endpoint, what: Announcement): Promise<void>
+  /** Peers for the client at `requester`: most of them near the client, and some at random. An unknown swarm has no peers. */
+  peers(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): FoundPeers
+  /** All peers of the swarm, to count them. @param max about how many are needed; the result may have more */
+  allPeers(infoHash: Uint8Array, family: Family, max: number): Promise<readonly SwarmPeer[]>
   /** At most `max` info-hashes of swarms that have peers, and were announced through the DHT (BEP 51). */
   sample(max: number): readonly Uint8Array[]
 }
@@ -96,11 +84,11 @@ export interface Offer {
 
 /** What the trackers need. */
 export interface TrackerSwarms extends Pick<Swarms, 'announce'> {
-  offer(infoHash: Uint8Array, requester: PeerAddress, want: PeerQuery): Offer | Promise<Offer>
+  offer(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): Offer | Promise<Offer>
   /** Resolves when `offer` is as fresh as after an announcement. */
   catchUp(): Promise<void>
   /** @param ip the address of the client that asks */
   scrapeAll(hashes: readonly Uint8Array[], ip: string): Promise<SwarmCounts[]>
   /** The id that a peer has announced, if it is known. */
-  peerIdOf(infoHash: Uint8Array, peer: PeerAddress): Uint8Array | undefined
+  peerIdOf(infoHash: Uint8Array, peer: Endpoint): Uint8Array | undefined
 }

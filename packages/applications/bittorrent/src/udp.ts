@@ -1,7 +1,10 @@
 // Opens the UDP sockets of the DHT node and the tracker, with minimal overhead: each packet is sent with one call, and without a DNS lookup.
-import { createSocket } from 'node:dgram'
-import { type Endpoint, type Family, familyOf, showEndpoint } from './addresses.ts'
+import { createSocket, type RemoteInfo } from 'node:dgram'
+import { type Endpoint, familyOf, showEndpoint } from './addresses.ts'
 import { listenError } from './errors.ts'
+
+/** The source of a packet, as the socket reports it. */
+export type Sender = Readonly<Pick<RemoteInfo, 'address' | 'port'>>
 
 export interface UdpSocket {
   /** The address that the socket listens on. */
@@ -19,7 +22,7 @@ export interface UdpSocket {
  */
 export async function listenUdp(
   at: Endpoint,
-  received: (packet: Buffer, from: { readonly address: string; readonly port: number }) => unknown,
+  received: (packet: Buffer, from: Sender) => unknown,
   onFault: (error: unknown) => void,
   both = false
 ): Promise<UdpSocket> {
@@ -29,7 +32,7 @@ export async function listenUdp(
     ipv6Only: family === 6 && !both,
     recvBufferSize: RECEIVE_BYTES,
     // Only addresses are passed to the socket, never names, so there is nothing to look up.
-    lookup: (address, _options, done) => done(null, address, family satisfies Family)
+    lookup: (address, _options, done) => done(null, address, family)
   })
   await new Promise<void>((resolve, reject) => {
     socket.once('error', reject)

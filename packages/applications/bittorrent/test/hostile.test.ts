@@ -96,7 +96,7 @@ test('one address with many ports cannot take all pings by which addresses are p
 })
 
 test('a local address leaves half of the common rate to others', () => {
-  const rates = new RateLimit({ address: 1, all: 100, burst: 1 }, 0)
+  const rates = new RateLimit({ address: 1, all: 100, burst: 1 })
   for (let now = 0; now < 10_000; now += 100) {
     while (rates.take('10.0.0.1', now) === undefined);
     assert.equal(rates.take(`10.0.1.${now / 100}`, now), undefined)
@@ -104,7 +104,7 @@ test('a local address leaves half of the common rate to others', () => {
 })
 
 test('the addresses of a public IPv6 /64 share one rate', () => {
-  const rates = new RateLimit({ address: 1, all: 100, burst: 1 }, 0)
+  const rates = new RateLimit({ address: 1, all: 100, burst: 1 })
   const taken = ['2001:db8::1', '2001:db8::2:3', '2001:db8:0:1::1'].map((ip) => rates.take(ip, 0))
   assert.deepEqual(taken, [undefined, 'address', undefined])
 })

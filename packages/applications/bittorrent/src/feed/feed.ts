@@ -8,8 +8,9 @@
 import { randomBytes } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { deflateRawSync, inflateRawSync } from 'node:zlib'
-import { ModelError, TRACKER_PREFIX } from '@halley/model'
-import { HalleyError, type HalleyNode, type Value } from 'halley'
+import { TRACKER_PREFIX } from '@halley/model'
+import type { HalleyNode, Value } from 'halley'
+import { hasCode, invalid } from '../errors.ts'
 import type { Ledger } from '../ledger/ledger.ts'
 import { NEVER, Table } from '../ledger/table.ts'
 import { KEY_BYTES, keyBytes, keyText } from '../policy/keys.ts'
@@ -207,7 +208,7 @@ class Entries extends Table {
     return this.#numberOf(row) <= this.#progressOf(row).published ? 0 : NEVER
   }
 
-  protected override entered(row: number): void {
+  protected override tally(row: number): void {
     const progress = this.#progressOf(row)
     progress.last = Math.max(progress.last, this.#numberOf(row))
   }
@@ -238,10 +239,6 @@ function entryAt(bytes: Buffer, record: number, position: number): FeedEntry {
 }
 
 function unlessAbsent(error: unknown): undefined {
-  if (error instanceof HalleyError && error.code === 'NOT_FOUND') return undefined
+  if (hasCode(error, 'NOT_FOUND')) return undefined
   throw error
-}
-
-function invalid(message: string): ModelError {
-  return new ModelError('REQUEST_INVALID', message)
 }

@@ -4,8 +4,10 @@
 // Signatures are checked twice. The object checks what is put. This module checks what is read, because anybody may put any object under a
 // free key, and because an item's DHT key (its target) is a SHA-1 hash, which handlers cannot compute.
 import { readFileSync } from 'node:fs'
-import { HalleyError, type HalleyNode, type Value } from 'halley'
+import type { HalleyNode, Value } from 'halley'
 import { whileBusy } from '../busy.ts'
+import { hasCode } from '../errors.ts'
+import { valuesOf } from '../shared-map.ts'
 import { type Item, type Items, isAuthentic, type PutResult, type StoredItem } from './item.ts'
 
 /** Requests in progress. Even an overloaded node accepts sixteen; a burst waits here, where it is not refused. */
@@ -22,8 +24,7 @@ export class HalleyItems implements Items {
   }
 
   async get(target: Uint8Array): Promise<StoredItem | undefined> {
-    const { value, siblings } = await this.#inTurn(() => this.#node.get(keyOf(target)))
-    const values = siblings?.map((sibling) => sibling.value) ?? [value]
+    const values = valuesOf(await this.#inTurn(() => this.#node.get(keyOf(target))))
     const items = values.flatMap((one) => itemOf(one) ?? []).filter((item) => isAuthentic(item, target))
     if (items.length === 0) return undefined
     return items.reduce((a, b) => ((b.seq ?? 0) > (a.seq ?? 0) ? b : a))
@@ -35,7 +36,7 @@ export class HalleyItems implements Items {
       await this.#inTurn(() => this.#write(keyOf(target), value))
       return 'stored'
     } catch (error) {
-      if (!(error instanceof HalleyError && error.code === 'REFUSED')) throw error
+      if (!hasCode(error, 'REFUSED')) throw error
       return this.#reason(target, item, cas)
     }
   }
@@ -56,7 +57,7 @@ export class HalleyItems implements Items {
     try {
       await this.#node.put(key, { value, update: true })
     } catch (error) {
-      if (!(error instanceof HalleyError && error.code === 'NOT_FOUND')) throw error
+      if (!hasCode(error, 'NOT_FOUND')) throw error
       this.#code ??= readFileSync(new URL('./item.aso.js', import.meta.url), 'utf8')
       await this.#node.put(key, { code: this.#code, value })
     }

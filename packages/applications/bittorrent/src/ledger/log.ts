@@ -7,8 +7,9 @@
 // A record is its type (1 byte), its length (2), and its bytes. A compaction begins a new generation, appends the records that still count,
 // and then drops the generation before. Generations alternate between two sets of keys, so they leave no tombstones.
 import { type Coordinate, isPlainObject, TRACKER_PREFIX } from '@halley/model'
-import { HalleyError, type HalleyNode, type Value } from 'halley'
+import type { HalleyNode, Value } from 'halley'
 import { whileBusy } from '../busy.ts'
+import { hasCode } from '../errors.ts'
 import { inParallel, valuesOf } from '../shared-map.ts'
 import { MAX_PAGES, PAGE_BYTES, TAIL_BYTES } from './limits.ts'
 import { copy } from './rows.ts'
@@ -112,7 +113,7 @@ export class LogWriter {
       return (await this.#node.get(key)).context
     } catch (error) {
       // The small side of a partition cannot confirm that a key is unused. It can add a version, and readers take the latest one.
-      if (error instanceof HalleyError && error.code === 'READ_QUORUM_UNMET') return undefined
+      if (hasCode(error, 'READ_QUORUM_UNMET')) return undefined
       throw error
     }
   }

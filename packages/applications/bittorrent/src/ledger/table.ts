@@ -48,11 +48,11 @@ export class Table extends Rows {
       // If two logs have the same record, both keep it. Otherwise each might rely on the other.
       if (same === recordBytes && isOurs) this.#mark(row, 1)
       if (same === recordBytes || source[at + same]! < this.bytes[row + same]!) return
-      this.leaving(row)
+      this.tally(row, -1)
     }
     copy(source, at + keyBytes, this.bytes, row + keyBytes, recordBytes - keyBytes)
     this.#mark(row, isOurs ? 1 : 0)
-    this.entered(row)
+    this.tally(row, 1)
   }
 
   isOurs(row: number): boolean {
@@ -70,7 +70,7 @@ export class Table extends Rows {
       this.#checked = row
       if (row === 0) return
       if (this.expiryOf(row) > now) continue
-      this.leaving(row)
+      this.tally(row, -1)
       this.#mark(row, 0)
       this.remove(row)
     }
@@ -85,11 +85,8 @@ export class Table extends Rows {
   /** Called before a record is logged again, which happens at least hourly. It may postpone the expiry. */
   renew(_row: number, _now: number): void {}
 
-  /** Hook for subclasses: called after a record was written into a row. */
-  protected entered(_row: number): void {}
-
-  /** Called before the record of a row is replaced or removed. */
-  protected leaving(_row: number): void {}
+  /** For subclasses that keep sums or an index: called with 1 after a record was written, and with -1 before it is replaced or removed. */
+  protected tally(_row: number, _sign: 1 | -1): void {}
 }
 
 /** The index of a row's first local word. */

@@ -7,14 +7,14 @@ import { BittorrentError } from '../errors.ts'
 import { RateLimit, type RateOptions } from '../rates.ts'
 import type { SwarmPeer, Swarms } from '../swarms.ts'
 import { Filters } from './filters.ts'
-import type { ItemAnswers } from './item-answers.ts'
+import { ItemAnswers, type ItemAnswersOptions } from './item-answers.ts'
 import { bytesOf, isInteger, type Query } from './krpc.ts'
 import { ANNOUNCEMENTS, ANNOUNCEMENTS_IN_FLIGHT, MIN_SAMPLE_MS, SAMPLE_SECONDS, SAMPLES } from './limits.ts'
-import type { Nearest } from './nearest.ts'
 import { ID_BYTES } from './node-id.ts'
 import type { Proximity } from './proximity.ts'
 import {
   type Answer,
+  type Answering,
   BAD_TOKEN,
   BUSY,
   NO_HASH,
@@ -25,26 +25,22 @@ import {
   unavailable
 } from './reply.ts'
 import type { RoundTrip } from './round-trips.ts'
-import type { Tokens } from './tokens.ts'
 
-export interface AnswersOptions {
+export interface AnswersOptions extends ItemAnswersOptions {
   readonly swarms: Swarms
-  readonly items: ItemAnswers
-  readonly tokens: Tokens
-  readonly nearest: Nearest
   /** Chooses the peers for clients whose round-trip time is known. Default: the store does. */
   readonly proximity?: Proximity | undefined
   /** Whether a peer at this private address is accepted (private-peers.ts). */
   acceptsLocal(ip: string): boolean
   /** Accepted announcements per second. Default: see limits.ts. */
-  readonly rates?: RateOptions
-  readonly now: number
+  readonly rates?: RateOptions | undefined
 }
 
 export class Answers {
   readonly #options: AnswersOptions
   readonly #announcements: RateLimit
   readonly #filters: Filters
+  readonly #items: ItemAnswers
   readonly #inFlight = new Shares(ANNOUNCEMENTS_IN_FLIGHT)
   /** The current sample of info-hashes (BEP 51), and when it expires. */
   #sample = sampleOf([])
@@ -53,7 +49,8 @@ export class Answers {
   constructor(options: AnswersOptions) {
     this.#options = options
     this.#filters = new Filters(options.swarms)
-    this.#announcements = new RateLimit({ ...ANNOUNCEMENTS, ...options.rates }, options.now)
+    this.#announcements = new RateLimit({ ...ANNOUNCEMENTS, ...options.rates })
+    this.#items = new ItemAnswers(options)
   }
 
   /** Whether the answer depends on the round-trip time to the client. */
@@ -61,8 +58,7 @@ export class Answers {
     return this.#options.proximity !== undefined && (method === 'get_peers' || method === 'announce_peer')
   }
 
-  to(query: Query, from: Requester, now: number, roundTrip?: RoundTrip): Answer | Promise<Answer> {
-    const { items } = this.#options
+  to(query: Query, from: Requester, now: number, roundTrip?: RoundTrip): Answering {
     switch (query.method) {
       case 'ping':
         return { id: this.#options.nearest.self(from.family) }
@@ -73,9 +69,9 @@ export class Answers {
       case 'announce_peer':
         return this.#announcePeer(query, from, now, roundTrip)
       case 'get':
-        return items.get(query, from, now)
+        return this.#items.get(query, from, now)
       case 'put':
-        return items.put(query, from, now)
+        return this.#items.put(query, from, now)
       case 'sample_infohashes':
         return this.#sampleHashes(query, from, now)
       default:
@@ -89,7 +85,7 @@ export class Answers {
     return this.#options.nearest.reply(target, query, from)
   }
 
-  #getPeers(query: Query, from: Requester, now: number, roundTrip?: RoundTrip): Answer | Promise<Answer> {
+  #getPeers(query: Query, from: Requester, now: number, roundTrip?: RoundTrip): Answering {
     const { args } = query
     const infoHash = bytesOf(args, 'info_hash', ID_BYTES)
     if (infoHash === undefined) return NO_HASH
@@ -110,7 +106,7 @@ export class Answers {
       return leechersOnly ? known.filter(({ seed }) => !seed) : known
     }
     if (isScrape) {
-      const filters = this.#filters.of(infoHash, from, from.family, now)
+      const filters = this.#filters.of(infoHash, from.family, now)
       return Promise.all([peers, filters]).then(([known, made]): Answer => {
         return { ...near, token, ...(made === undefined ? {} : { filters: made }), values: valuesOf(known) }
       }, unavailable)
@@ -119,12 +115,7 @@ export class Answers {
     return peers.then((known): Answer => ({ ...near, token, values: valuesOf(known) }), unavailable)
   }
 
-  #announcePeer(
-    { args }: Query,
-    from: Requester,
-    now: number,
-    roundTrip?: RoundTrip
-  ): Answer | Promise<Answer> {
+  #announcePeer({ args }: Query, from: Requester, now: number, roundTrip?: RoundTrip): Answering {
     const { swarms, tokens, acceptsLocal, nearest, proximity } = this.#options
     const infoHash = bytesOf(args, 'info_hash', ID_BYTES)
     if (infoHash === undefined) return NO_HASH

@@ -1,9 +1,7 @@
-// Builds the Bloom filters with which clients estimate the number of peers of a torrent, without fetching them (BEP 33). They are cached,
-// because building them is expensive and anybody may ask for them.
 import { createHash } from 'node:crypto'
 import { LruMap } from '@halley/model'
 import { type Family, ipBytes } from '../addresses.ts'
-import type { PeerAddress, SwarmPeer, Swarms } from '../swarms.ts'
+import type { SwarmPeer, Swarms } from '../swarms.ts'
 import { FILTER_MS, FILTER_PEERS, FILTERED_SWARMS } from './limits.ts'
 
 export interface SwarmFilters {
@@ -11,12 +9,10 @@ export interface SwarmFilters {
   readonly peers: Buffer
 }
 
-/** Undefined for a swarm without peers. */
-type MaybeFilters = SwarmFilters | undefined
-
 interface Cached {
   readonly until: number
-  readonly filters: MaybeFilters | Promise<MaybeFilters>
+  /** Undefined for a swarm without peers. */
+  readonly filters: Promise<SwarmFilters | undefined>
 }
 
 export class Filters {
@@ -27,27 +23,19 @@ export class Filters {
     this.#swarms = swarms
   }
 
-  of(
-    infoHash: Uint8Array,
-    requester: PeerAddress,
-    family: Family,
-    now: number
-  ): MaybeFilters | Promise<MaybeFilters> {
+  of(infoHash: Uint8Array, family: Family, now: number): Cached['filters'] {
     const name = family + Buffer.from(infoHash).toString('latin1')
     const cached = this.#cache.get(name)
     if (cached !== undefined && now < cached.until) return cached.filters
-    const all =
-      this.#swarms.allPeers?.(infoHash, family, FILTER_PEERS) ??
-      this.#swarms.peers(infoHash, requester, { max: FILTER_PEERS, family })
-    const filters = all instanceof Promise ? all.then(filtersOf) : filtersOf(all)
+    const filters = this.#swarms.allPeers(infoHash, family, FILTER_PEERS).then(filtersOf)
     this.#cache.set(name, { filters, until: now + FILTER_MS })
-    if (filters instanceof Promise) filters.catch(() => this.#cache.delete(name))
+    filters.catch(() => this.#cache.delete(name))
     return filters
   }
 }
 
 /** An IP address counts once, even if several clients share it (BEP 33). */
-function filtersOf(all: readonly SwarmPeer[]): MaybeFilters {
+function filtersOf(all: readonly SwarmPeer[]): SwarmFilters | undefined {
   if (all.length === 0) return undefined
   const seeds = new Set(all.filter(({ seed }) => seed).map(({ ip }) => ip))
   const peers = new Set(all.map(({ ip }) => ip)).difference(seeds)

@@ -12,6 +12,7 @@ import type { Nearest } from './nearest.ts'
 import { ID_BYTES } from './node-id.ts'
 import {
   type Answer,
+  type Answering,
   BAD_TOKEN,
   BUSY,
   NO_TARGET,
@@ -25,22 +26,19 @@ export interface ItemAnswersOptions {
   readonly items: Items
   readonly tokens: Tokens
   readonly nearest: Nearest
-  readonly now: number
 }
 
 export class ItemAnswers {
   readonly #options: ItemAnswersOptions
-  readonly #puts: RateLimit
-  readonly #gets: RateLimit
+  readonly #puts = new RateLimit(PUTS)
+  readonly #gets = new RateLimit(GETS)
   readonly #inFlight = new Shares(ITEMS_IN_FLIGHT)
 
   constructor(options: ItemAnswersOptions) {
     this.#options = options
-    this.#puts = new RateLimit(PUTS, options.now)
-    this.#gets = new RateLimit(GETS, options.now)
   }
 
-  get(query: Query, from: Requester, now: number): Answer | Promise<Answer> {
+  get(query: Query, from: Requester, now: number): Answering {
     const target = bytesOf(query.args, 'target', ID_BYTES)
     if (target === undefined) return NO_TARGET
     const { items, tokens, nearest } = this.#options
@@ -62,7 +60,7 @@ export class ItemAnswers {
       .finally(release)
   }
 
-  put({ args }: Query, from: Requester, now: number): Answer | Promise<Answer> {
+  put({ args }: Query, from: Requester, now: number): Answering {
     const { items, tokens, nearest } = this.#options
     const hasToken = tokens.holds(args.get('token'), from.ip, now)
     const reached = this.#puts.take(from.ip, now, hasToken)

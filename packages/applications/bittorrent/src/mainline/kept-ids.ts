@@ -1,44 +1,45 @@
 // Persists this node's ids in the Mainline DHT, so that after a restart other nodes still find it under the id that they know (BEP 5).
 // There is one file of 20 bytes for IPv4 and one for IPv6. If a file cannot be written, the node works anyway, and the next start has a new
 // id.
+import { randomBytes } from 'node:crypto'
 import { readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Family } from '../addresses.ts'
-import { ID_BYTES } from './node-id.ts'
+import { type Family, familyOf, isLocal, isUnicast } from '../addresses.ts'
+import type { BittorrentCounts } from '../counts.ts'
+import { ID_BYTES, isIdOf, makeNodeId } from './node-id.ts'
 
-export class KeptIds {
-  readonly #folder: string | undefined
-  readonly #failed: () => void
+export interface IdStore {
+  /** Without a folder, no ids are kept. */
+  readonly folder: string | undefined
+  readonly counts: BittorrentCounts
+}
 
-  /**
-   * @param folder for the files; if undefined, no ids are kept
-   * @param failed called when a file could not be written
-   */
-  constructor(folder: string | undefined, failed: () => void) {
-    this.#folder = folder
-    this.#failed = failed
+/** The id of the last start, or a new one. At a public address, the id has to belong to the address. */
+export function idAt(ip: string, store: IdStore): Buffer {
+  const isPublic = isUnicast(ip) && !isLocal(ip)
+  const kept = readId(familyOf(ip), store)
+  if (kept?.length === ID_BYTES && (!isPublic || isIdOf(kept, ip))) return kept
+  const id = isPublic ? makeNodeId(ip, randomBytes(ID_BYTES)) : randomBytes(ID_BYTES)
+  keepId(familyOf(ip), id, store)
+  return id
+}
+
+export function keepId(family: Family, id: Uint8Array, { folder, counts }: IdStore): void {
+  if (folder === undefined) return
+  const file = fileOf(folder, family)
+  try {
+    writeFileSync(`${file}.new`, id, { mode: 0o600 })
+    renameSync(`${file}.new`, file)
+  } catch {
+    counts.add('idFailures')
   }
+}
 
-  /** The kept id; undefined if there is none, or if the file is damaged. */
-  read(family: Family): Buffer | undefined {
-    if (this.#folder === undefined) return undefined
-    try {
-      const id = readFileSync(fileOf(this.#folder, family))
-      return id.length === ID_BYTES ? id : undefined
-    } catch {
-      return undefined
-    }
-  }
-
-  keep(family: Family, id: Uint8Array): void {
-    if (this.#folder === undefined) return
-    const file = fileOf(this.#folder, family)
-    try {
-      writeFileSync(`${file}.new`, id, { mode: 0o600 })
-      renameSync(`${file}.new`, file)
-    } catch {
-      this.#failed()
-    }
+function readId(family: Family, { folder }: IdStore): Buffer | undefined {
+  try {
+    return folder === undefined ? undefined : readFileSync(fileOf(folder, family))
+  } catch {
+    return undefined
   }
 }
 

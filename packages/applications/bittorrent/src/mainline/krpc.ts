@@ -139,14 +139,6 @@ function textOf(value: Bencoded | undefined): string | undefined {
   return (value as Buffer).toString('latin1')
 }
 
-export function encodeQuery(
-  transaction: Uint8Array,
-  method: string,
-  args: { readonly [key: string]: Uint8Array | number | readonly string[] }
-): Buffer {
-  return encode({ a: args, q: method, t: transaction, y: 'q' })
-}
-
 /** @param text is short, so that the packet is not longer than the query */
 export function encodeError(transaction: Uint8Array, name: KrpcErrorName, text: string): Buffer {
   return encode({ e: [KRPC_ERRORS[name], text], t: transaction, y: 'e' })

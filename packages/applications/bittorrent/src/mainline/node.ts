@@ -2,23 +2,23 @@
 // clock, random bytes and the socket are passed in, so that tests can run it without them.
 import { LruMap } from '@halley/model'
 import {
+  COMPACT_BYTES,
   compactOf,
   type Endpoint,
   type Family,
-  ipText,
   isLocal,
   isUnicast,
+  readCompact,
   showEndpoint
 } from '../addresses.ts'
-import type { BittorrentCounts } from '../counts.ts'
+import type { BittorrentCount, BittorrentCounts } from '../counts.ts'
 import type { Answers } from './answers.ts'
 import { encodeError, type KrpcErrorName, type Query, type Response, readMessage } from './krpc.ts'
 import { MAX_ADDRESSES, MUTE_MS, SHORT_BYTES } from './limits.ts'
 import { isIdOf, makeNodeId } from './node-id.ts'
 import { Proofs } from './proofs.ts'
 import { type OnResponse, Queries } from './queries.ts'
-import type { Answer, Requester } from './reply.ts'
-import { encodeInFull, encodeWithin } from './reply.ts'
+import { type Answer, encodeInFull, encodeWithin, type Requester } from './reply.ts'
 import { RoundTrips } from './round-trips.ts'
 import { search } from './search.ts'
 import type { Contact, RoutingTable } from './table.ts'
@@ -56,7 +56,7 @@ export class MainlineNode {
       options.send(packet, to)
     }
     this.#queries = new Queries(send, draw)
-    this.#proofs = new Proofs({ send, challenge: (to) => this.#ping(to, undefined, now()), now: now() })
+    this.#proofs = new Proofs({ send, challenge: (to) => this.#ping(to, undefined, now()) })
     this.#roundTrips = new RoundTrips({
       ping: (to, done) => this.#ping(to, undefined, now(), (response) => done(response !== undefined)),
       mayChallenge: (ip, at) => this.#proofs.mayChallenge(ip, at),
@@ -78,19 +78,12 @@ export class MainlineNode {
       counts.add('packetsDropped')
       return
     }
-    switch (message.kind) {
-      case 'query':
-        this.#receiveQuery(message, from, packet.length)
-        break
-      case 'malformed': {
-        const refusal = { error: 'protocol', text: message.reason } as const
-        this.#reply(refusal, { transaction: message.transaction, readOnly: true }, from, packet.length)
-        break
-      }
-      default:
-        if (this.#queries.receive(message, from)) this.#proofs.prove(from.ip, now)
-        else counts.add('answersUnasked')
-    }
+    if (message.kind === 'query') this.#receiveQuery(message, from, packet.length)
+    else if (message.kind === 'malformed') {
+      const refusal = { error: 'protocol', text: message.reason } as const
+      this.#reply(refusal, { transaction: message.transaction, readOnly: true }, from, packet.length)
+    } else if (this.#queries.receive(message, from)) this.#proofs.prove(from.ip, now)
+    else counts.add('answersUnasked')
   }
 
   /** Ends queries that were not answered in time, and answers whose clients did not prove their addresses in time. */
@@ -100,11 +93,7 @@ export class MainlineNode {
     this.#proofs.expire(now)
   }
 
-  /**
-   * Finds the nodes nearest to our own id.
-   * @param entries nodes to ask first, besides those in the routing table
-   * @param done called with the number of nodes that answered
-   */
+  /** Finds the nodes nearest to our own id. @param entries nodes to ask first, besides those in the routing table */
   join(entries: readonly Endpoint[], done: (found: number) => void): void {
     this.#search(this.#options.table.self, entries, done)
   }
@@ -218,8 +207,8 @@ export class MainlineNode {
 
   #learnOwnAddress({ ip }: Response, from: Endpoint): void {
     const { family, table, renamed, draw, now } = this.#options
-    if (ip?.length !== (family === 4 ? 6 : 18)) return
-    const own = ipText(ip.subarray(0, ip.length - 2))
+    if (ip?.length !== COMPACT_BYTES[family]) return
+    const own = readCompact(ip, 0, family).ip
     if (!isUnicast(own)) return
     const agreed = this.#address.receive(from.ip, own)
     if (agreed === undefined || isIdOf(table.self, agreed)) return
@@ -242,9 +231,7 @@ const ANSWERED = {
 } as const
 
 /** The counter for each error. */
-const REFUSALS: Readonly<
-  Record<KrpcErrorName, 'refusedOften' | 'refusedBusy' | 'refusedWrong' | 'refusedStale'>
-> = {
+const REFUSALS: Readonly<Record<KrpcErrorName, BittorrentCount>> = {
   generic: 'refusedOften',
   server: 'refusedBusy',
   protocol: 'refusedWrong',

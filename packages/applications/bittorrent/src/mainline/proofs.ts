@@ -36,7 +36,7 @@ export interface Delivery {
   shorten(): Buffer | undefined
 }
 
-interface Waiting {
+interface Queue {
   readonly since: number
   readonly answers: Delivery[]
 }
@@ -45,41 +45,30 @@ export interface ProofsOptions {
   send(packet: Buffer, to: Endpoint): void
   /** Sends a ping. `prove` has to be called when the reply arrives. */
   challenge(to: Endpoint): void
-  readonly now: number
 }
 
 export class Proofs {
+  /** Number of answers that wait for a proof. */
+  waiting = 0
   readonly #options: ProofsOptions
   /** Proven addresses, each with the end of its proof. */
   readonly #proven = new LruMap<string, number>(MAX_ADDRESSES)
   /** Addresses that did not reply, each with the time from which it may be pinged again. */
   readonly #unresponsive = new LruMap<string, number>(MAX_ADDRESSES)
   /** Answers that wait for a proof, by address, oldest first. */
-  readonly #waiting = new Map<string, Waiting>()
-  readonly #unprovenRate: RateLimit
-  readonly #challengeRate: RateLimit
-  #count = 0
+  readonly #queues = new Map<string, Queue>()
+  readonly #unprovenRate = new RateLimit(UNPROVEN)
+  readonly #challengeRate = new RateLimit(CHALLENGES)
 
   constructor(options: ProofsOptions) {
     this.#options = options
-    this.#unprovenRate = new RateLimit(UNPROVEN, options.now)
-    this.#challengeRate = new RateLimit(CHALLENGES, options.now)
-  }
-
-  /** Number of answers that wait for a proof. */
-  get waiting(): number {
-    return this.#count
-  }
-
-  isProven(ip: string, now: number): boolean {
-    const until = this.#proven.get(ip)
-    return until !== undefined && now < until
   }
 
   /** Sends an answer by the rules above. */
   deliver(answer: Delivery, now: number): void {
     const { to, bytes, full, readOnly } = answer
-    if (full.length <= Math.max(bytes, SHORT_BYTES) || this.isProven(to.ip, now)) this.#options.send(full, to)
+    const isSmall = full.length <= Math.max(bytes, SHORT_BYTES)
+    if (isSmall || now < (this.#proven.get(to.ip) ?? 0)) this.#options.send(full, to)
     else if (readOnly || !this.#wait(answer, now)) this.#sendUnproven(answer, now)
   }
 
@@ -92,7 +81,7 @@ export class Proofs {
 
   /** Sends the answers whose proof did not come in time, as rules 3 and 4 say. */
   expire(now: number): void {
-    for (const [ip, { since }] of this.#waiting) {
+    for (const [ip, { since }] of this.#queues) {
       if (now - since < PROOF_MS) return
       this.#unresponsive.set(ip, now + MUTE_MS)
       for (const answer of this.#take(ip)) this.#sendUnproven(answer, now)
@@ -101,15 +90,15 @@ export class Proofs {
 
   #wait(answer: Delivery, now: number): boolean {
     const { ip } = answer.to
-    if (this.#count >= MAX_WAITING || now < (this.#unresponsive.get(ip) ?? 0)) return false
-    const waiting = this.#waiting.get(ip)
-    if (waiting === undefined) {
+    if (this.waiting >= MAX_WAITING || now < (this.#unresponsive.get(ip) ?? 0)) return false
+    const queue = this.#queues.get(ip)
+    if (queue === undefined) {
       if (!this.mayChallenge(ip, now)) return false
-      this.#waiting.set(ip, { since: now, answers: [answer] })
+      this.#queues.set(ip, { since: now, answers: [answer] })
       this.#options.challenge(answer.to)
-    } else if (waiting.answers.length < MAX_WAITING_PER_ADDRESS) waiting.answers.push(answer)
+    } else if (queue.answers.length < MAX_WAITING_PER_ADDRESS) queue.answers.push(answer)
     else return false
-    this.#count++
+    this.waiting++
     return true
   }
 
@@ -119,9 +108,9 @@ export class Proofs {
   }
 
   #take(ip: string): readonly Delivery[] {
-    const answers = this.#waiting.get(ip)?.answers ?? []
-    this.#waiting.delete(ip)
-    this.#count -= answers.length
+    const answers = this.#queues.get(ip)?.answers ?? []
+    this.#queues.delete(ip)
+    this.waiting -= answers.length
     return answers
   }
 

@@ -1,10 +1,9 @@
 // Sends this node's DHT queries, and matches responses to them. A response counts only if it has the query's random transaction id, comes
 // from the address that was asked, and arrives in time.
 import type { Endpoint } from '../addresses.ts'
-import { encodeQuery, type Refusal, type Response } from './krpc.ts'
+import { type Encodable, encode } from '../bencode.ts'
+import type { Refusal, Response } from './krpc.ts'
 import { MAX_QUERIES, QUERY_MS } from './limits.ts'
-
-export type Arguments = Readonly<Record<string, Uint8Array | number | readonly string[]>>
 
 /** Called with the response, or with undefined if an error or no answer came. */
 export type OnResponse = (response: Response | undefined) => void
@@ -31,14 +30,14 @@ export class Queries {
   }
 
   /** Sends a query. If too many are open, `answered` is called at once, as if there was no answer. */
-  ask(to: Endpoint, method: string, args: Arguments, now: number, answered: OnResponse): void {
+  ask(to: Endpoint, method: string, args: Encodable, now: number, answered: OnResponse): void {
     if (this.#open.size >= MAX_QUERIES) {
       answered(undefined)
       return
     }
     const transaction = Buffer.from(this.#draw(TRANSACTION_BYTES))
     this.#open.set(transaction.toString('latin1'), { to, askedAt: now, answered })
-    this.#send(encodeQuery(transaction, method, args), to)
+    this.#send(encode({ a: args, q: method, t: transaction, y: 'q' }), to)
   }
 
   /** Hands a response to its query's callback. @returns whether it belongs to a query to this address */

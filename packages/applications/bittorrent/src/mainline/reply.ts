@@ -35,6 +35,8 @@ export interface Refused {
 }
 
 export type Answer = Reply | Refused
+/** An answer that needs no request to Halley comes without a promise. */
+export type Answering = Answer | Promise<Answer>
 
 export const NO_HASH: Refused = { error: 'protocol', text: 'info_hash is not 20 bytes' }
 export const NO_TARGET: Refused = { error: 'protocol', text: 'target is not 20 bytes' }
@@ -107,17 +109,17 @@ export function encodeInFull(transaction: Uint8Array, reply: Reply, ip: Uint8Arr
   const own = fitting(family === 4 ? nodes : nodes6, family)
   const others =
     rest.filters === undefined ? fitting(family === 4 ? nodes6 : nodes, family === 4 ? 6 : 4) : {}
-  const peers = Math.max(0, Math.floor((room - VALUES_FRAME) / valueBytes(family)))
-  return encodeReply(transaction, { ...rest, ...own, ...others, values: values.slice(0, peers) }, ip)
+  const peers = values.slice(0, peersIn(room, family))
+  return encodeReply(transaction, { ...rest, ...own, ...others, values: peers }, ip)
 }
 
-/**
- * The number of peers that fit into an answer.
- * @param nodes size of the nodes in the answer
- */
+/** The number of peers that fit into an answer. @param nodes size of the nodes in the answer */
 export function peersThatFit(nodes: number, family: Family, hasFilters: boolean): number {
-  const room = ANSWER_BYTES - FRAME - nodes - VALUES_FRAME - (hasFilters ? FILTERS : 0)
-  return Math.max(0, Math.floor(room / valueBytes(family)))
+  return peersIn(ANSWER_BYTES - FRAME - nodes - (hasFilters ? FILTERS : 0), family)
+}
+
+function peersIn(room: number, family: Family): number {
+  return Math.max(0, Math.floor((room - VALUES_FRAME) / valueBytes(family)))
 }
 
 /**
@@ -138,8 +140,7 @@ export function encodeWithin(
   // The client's address is left out if it would take the room of the only peer.
   const hasIp = IP_FRAME + ip.length <= room - (values.length > 0 ? VALUES_FRAME + valueBytes(family) : 0)
   if (hasIp) room -= IP_FRAME + ip.length
-  const fitting = Math.max(0, Math.floor((room - VALUES_FRAME) / valueBytes(family)))
-  const peers = values.slice(0, fitting)
+  const peers = values.slice(0, peersIn(room, family))
   if (peers.length > 0) room -= VALUES_FRAME + peers.length * valueBytes(family)
   const own = family === 4 ? nodes : nodes6
   const count = Math.floor(Math.max(0, room - NODES_FRAME) / NODE_BYTES[family])

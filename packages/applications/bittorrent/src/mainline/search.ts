@@ -18,14 +18,14 @@ export interface SearchOptions {
   /** Known nodes to begin with. */
   readonly contacts: readonly Contact[]
   /** More nodes to begin with, whose ids are not known yet. */
-  readonly entries?: readonly Endpoint[]
+  readonly entries: readonly Endpoint[]
   /** Asks a node for nodes near the target. */
   ask(to: Endpoint, id: Buffer | undefined, answered: (response: Response | undefined) => void): void
   /** @param found number of nodes that answered */
   done(found: number): void
 }
 
-export function search({ target, family, contacts, entries = [], ask, done }: SearchOptions): void {
+export function search({ target, family, contacts, entries, ask, done }: SearchOptions): void {
   const seen = new Set<string>()
   const candidates: Candidate[] = []
   let inFlight = 0

@@ -12,23 +12,20 @@ import {
   type Family,
   familyOf,
   isLocal,
-  isUnicast,
   parseEndpoint,
   showEndpoint
 } from '../addresses.ts'
 import { BittorrentCounts } from '../counts.ts'
-import { BittorrentError } from '../errors.ts'
+import { invalidAddress } from '../errors.ts'
 import type { Items } from '../items/item.ts'
 import { privatePeers } from '../private-peers.ts'
 import type { RateOptions } from '../rates.ts'
 import type { Swarms } from '../swarms.ts'
-import { listenUdp, type UdpSocket } from '../udp.ts'
+import { listenUdp, type Sender, type UdpSocket } from '../udp.ts'
 import { Answers } from './answers.ts'
-import { ItemAnswers } from './item-answers.ts'
-import { KeptIds } from './kept-ids.ts'
+import { type IdStore, idAt, keepId } from './kept-ids.ts'
 import { Nearest } from './nearest.ts'
 import { MainlineNode } from './node.ts'
-import { ID_BYTES, isIdOf, makeNodeId } from './node-id.ts'
 import { OtherGateways } from './other-gateways.ts'
 import { Proximity, type ProximityOptions } from './proximity.ts'
 import { type Contact, RoutingTable } from './table.ts'
@@ -46,7 +43,7 @@ export interface MainlineOptions {
   /** Accepted announcements per second. Default: see limits.ts. */
   readonly rates?: RateOptions
   /** Folder in which the ids of the node are kept for the next start. Default: none. */
-  readonly folder?: string
+  readonly folder?: string | undefined
   /** Counters to increase. Default: none. */
   readonly counts?: BittorrentCounts
   /** Offers near peers to clients that ask all gateways (proximity.ts), and names only gateways to them. Default: off. */
@@ -60,6 +57,8 @@ export interface Transport {
   readonly listen: typeof listenUdp
   now(): number
 }
+
+const UDP: Transport = { listen: listenUdp, now: steadyMs }
 
 export interface Mainline {
   /** HOST:PORT of each address, with the real port. */
@@ -78,47 +77,29 @@ export interface Mainline {
 }
 
 /** @throws BittorrentError ADDRESS_INVALID, PORT_IN_USE, LISTEN_FAILED */
-export async function startMainline({
-  swarms,
-  items,
-  listen,
-  bootstrap = [],
-  rates = {},
-  folder,
-  counts = new BittorrentCounts(),
-  proximity,
-  transport = { listen: listenUdp, now: steadyMs }
-}: MainlineOptions): Promise<Mainline> {
+export async function startMainline(options: MainlineOptions): Promise<Mainline> {
+  const { listen, bootstrap = [], folder, counts = new BittorrentCounts(), transport = UDP } = options
   const places = placesOf(listen)
   const entries = bootstrap.map(entryOf)
   const now = transport.now()
-  const ids = new KeptIds(folder, () => counts.add('idFailures'))
-  const tables = new Map(places.map((place) => [familyOf(place.ip), new RoutingTable(idAt(place, ids), now)]))
+  const tables = new Map(
+    places.map(({ ip }) => [familyOf(ip), new RoutingTable(idAt(ip, { folder, counts }), now)])
+  )
   const tokens = new Tokens(now, () => randomBytes(16))
   const others = new OtherGateways()
+  const proximity = options.proximity && new Proximity(options.proximity)
   const nearest = new Nearest(tables, others, proximity !== undefined)
-  const itemAnswers = new ItemAnswers({ items, tokens, nearest, now })
   const acceptsLocal = privatePeers(places, transport.now)
-  const answers = new Answers({
-    swarms,
-    items: itemAnswers,
-    tokens,
-    nearest,
-    acceptsLocal,
-    rates,
-    now,
-    proximity: proximity && new Proximity(proximity)
+  const answers = new Answers({ ...options, tokens, nearest, acceptsLocal, proximity })
+  const listeners = places.map((place) => {
+    const table = tables.get(familyOf(place.ip))!
+    return new Listener({ place, table, others, answers, entries, counts, folder, transport })
   })
-  const listeners: Listener[] = []
+  const stop = async () => void (await Promise.all(listeners.map((listener) => listener.stop())))
   try {
-    for (const place of places) {
-      const table = tables.get(familyOf(place.ip))!
-      listeners.push(
-        await Listener.listen(place, { table, others, answers, entries, counts, ids, transport })
-      )
-    }
+    for (const listener of listeners) await listener.listen()
   } catch (error) {
-    await Promise.all(listeners.map((listener) => listener.stop()))
+    await stop()
     throw error
   }
   return {
@@ -131,7 +112,7 @@ export async function startMainline({
     otherGateways: () => others.answering(4).length + others.answering(6).length,
     nodes: () => [...tables.values()].reduce((sum, { size }) => sum + size, 0),
     joined: Promise.all(listeners.map((listener) => listener.join())).then(() => {}),
-    stop: async () => void (await Promise.all(listeners.map((listener) => listener.stop())))
+    stop
   }
 }
 
@@ -140,14 +121,14 @@ const EXPIRE_MS = 50
 /** How often the routing table is checked for questionable nodes, and the other gateways are pinged. */
 const MAINTAIN_MS = 30_000
 
-interface Parts {
+interface Parts extends IdStore {
+  /** The address to listen on. */
+  readonly place: Endpoint
   readonly table: RoutingTable
   readonly others: OtherGateways
   readonly answers: Answers
   /** The bootstrap nodes. */
   readonly entries: readonly { readonly host: string; readonly port: number }[]
-  readonly counts: BittorrentCounts
-  readonly ids: KeptIds
   readonly transport: Transport
 }
 
@@ -155,51 +136,31 @@ interface Parts {
 class Listener {
   readonly #node: MainlineNode
   readonly #family: Family
-  readonly #table: RoutingTable
-  readonly #others: OtherGateways
-  readonly #now: () => number
-  readonly #entries: Parts['entries']
-  readonly #counts: BittorrentCounts
+  readonly #parts: Parts
   readonly #maintenanceTimer: NodeJS.Timeout
   #expiryTimer: NodeJS.Timeout | undefined
   #socket: UdpSocket | undefined
   #stopped = false
 
-  static async listen(place: Endpoint, parts: Parts): Promise<Listener> {
-    const listener = new Listener(familyOf(place.ip), parts)
-    try {
-      listener.#socket = await parts.transport.listen(
-        place,
-        (packet, from) => listener.#receive(packet, from),
-        parts.counts.fault
-      )
-    } catch (error) {
-      await listener.stop()
-      throw error
-    }
-    return listener
-  }
-
-  private constructor(family: Family, { table, others, answers, entries, counts, ids, transport }: Parts) {
-    this.#family = family
-    this.#table = table
-    this.#others = others
-    this.#now = transport.now
-    this.#entries = entries
-    this.#counts = counts
+  constructor(parts: Parts) {
+    this.#parts = parts
+    this.#family = familyOf(parts.place.ip)
     this.#node = new MainlineNode({
-      family,
-      table,
-      answers,
-      counts,
+      ...parts,
+      family: this.#family,
       send: (packet, to) => {
         if (!this.#stopped) this.#socket?.send(packet, to)
       },
-      renamed: (id) => ids.keep(family, id),
+      renamed: (id) => keepId(this.#family, id, parts),
       draw: randomBytes,
-      now: transport.now
+      now: parts.transport.now
     })
     this.#maintenanceTimer = this.#every(MAINTAIN_MS, () => this.#maintain())
+  }
+
+  async listen(): Promise<void> {
+    const { place, transport, counts } = this.#parts
+    this.#socket = await transport.listen(place, (packet, from) => this.#receive(packet, from), counts.fault)
   }
 
   get local(): Endpoint {
@@ -219,7 +180,7 @@ class Listener {
   probe(contacts: readonly Contact[]): void {
     for (const contact of contacts)
       if (familyOf(contact.ip) === this.#family)
-        this.#node.probe(contact, (isThere) => this.#others.report(contact, isThere))
+        this.#node.probe(contact, (isThere) => this.#parts.others.report(contact, isThere))
     this.#startExpiryTimer()
   }
 
@@ -233,7 +194,7 @@ class Listener {
     await this.#socket?.close()
   }
 
-  #receive(packet: Buffer, { address, port }: { readonly address: string; readonly port: number }): void {
+  #receive(packet: Buffer, { address, port }: Sender): void {
     const ip = this.#family === 4 ? address : canonicalIp(address)
     this.#node.receive(packet, { ip, port, family: this.#family })
     this.#startExpiryTimer()
@@ -242,7 +203,7 @@ class Listener {
   #startExpiryTimer(): void {
     if (this.#expiryTimer !== undefined || this.#stopped || !this.#node.isWaiting) return
     this.#expiryTimer = this.#every(EXPIRE_MS, () => {
-      this.#node.expire(this.#now())
+      this.#node.expire(this.#parts.transport.now())
       if (this.#node.isWaiting) return
       clearInterval(this.#expiryTimer)
       this.#expiryTimer = undefined
@@ -255,22 +216,23 @@ class Listener {
       try {
         work()
       } catch (error) {
-        this.#counts.fault(error)
+        this.#parts.counts.fault(error)
       }
     }, ms).unref()
   }
 
   #maintain(): void {
+    const { table, others, counts } = this.#parts
     // Gateways that know only each other have not joined yet.
-    if (this.#table.size <= this.#others.answering(this.#family).length) this.join().catch(this.#counts.fault)
+    if (table.size <= others.answering(this.#family).length) this.join().catch(counts.fault)
     this.#node.maintain()
-    this.probe(this.#others.listed)
+    this.probe(others.listed)
   }
 
   /** The addresses of the bootstrap nodes. Names that cannot be resolved are omitted, and tried again until the node has joined. */
   async #resolved(): Promise<Endpoint[]> {
     const found = await Promise.allSettled(
-      this.#entries.map(async ({ host, port }) => {
+      this.#parts.entries.map(async ({ host, port }) => {
         const { address } = await lookup(host, { family: this.#family })
         return { ip: canonicalIp(address), port }
       })
@@ -284,9 +246,7 @@ class Listener {
 function entryOf(text: string): { host: string; port: number } {
   const entry = parseEndpoint(text)
   if (entry.port > 0) return entry
-  throw new BittorrentError('ADDRESS_INVALID', `a node to join cannot have port 0: ${text}`, {
-    address: text
-  })
+  throw invalidAddress(text, `a node to join cannot have port 0: ${text}`)
 }
 
 function placesOf(listen: readonly string[]): Endpoint[] {
@@ -295,23 +255,11 @@ function placesOf(listen: readonly string[]): Endpoint[] {
     return { ip: host === 'localhost' ? '127.0.0.1' : host, port }
   })
   const families = new Set(places.map(({ ip }) => familyOf(ip)))
-  for (const { ip, port } of places) {
-    if (!/^[0-9.]+$|:/.test(ip) || places.length !== families.size)
-      throw new BittorrentError(
-        'ADDRESS_INVALID',
-        `cannot listen on ${showEndpoint({ ip, port })}: one IPv4 address and one IPv6 address at most are allowed`,
-        { address: showEndpoint({ ip, port }) }
-      )
-  }
-  return places
-}
-
-/** The id of the last start, or a new one. At a public address, the id has to belong to the address. */
-function idAt({ ip }: Endpoint, ids: KeptIds): Buffer {
-  const isPublic = isUnicast(ip) && !isLocal(ip)
-  const kept = ids.read(familyOf(ip))
-  if (kept !== undefined && (!isPublic || isIdOf(kept, ip))) return kept
-  const id = isPublic ? makeNodeId(ip, randomBytes(ID_BYTES)) : randomBytes(ID_BYTES)
-  ids.keep(familyOf(ip), id)
-  return id
+  const wrong = places.find(({ ip }) => !/^[0-9.]+$|:/.test(ip) || places.length !== families.size)
+  if (wrong === undefined) return places
+  const address = showEndpoint(wrong)
+  throw invalidAddress(
+    address,
+    `cannot listen on ${address}: one IPv4 address and one IPv6 address at most are allowed`
+  )
 }

@@ -25,22 +25,19 @@ interface Bucket {
 }
 
 export class RoutingTable {
-  #self: Buffer
-  readonly #buckets: Bucket[] = []
+  /** Our own id. */
+  self: Buffer
+  #buckets: Bucket[]
   /** All nodes by id, in hex. */
   readonly #known = new Map<string, Entry>()
-  /** Number of nodes at each address. */
-  readonly #addresses = new Map<string, number>()
+  /** The public addresses that have a node. */
+  readonly #addresses = new Set<string>()
   /** Incremented whenever the result of `nearest` may change. */
   version = 0
 
   constructor(self: Buffer, now: number) {
-    this.#self = self
-    this.#buckets.push({ entries: [], changedAt: now })
-  }
-
-  get self(): Buffer {
-    return this.#self
+    this.self = self
+    this.#buckets = [{ entries: [], changedAt: now }]
   }
 
   get size(): number {
@@ -49,8 +46,8 @@ export class RoutingTable {
 
   /** Whether an unknown node would enter the table if it answered. */
   wants(id: Uint8Array, { ip }: Endpoint): boolean {
-    if (this.#self.equals(id) || this.#known.has(hexOf(id)) || !isIdOf(id, ip)) return false
-    if (!isLocal(ip) && this.#addresses.has(ip)) return false
+    if (this.self.equals(id) || this.#known.has(hexOf(id)) || !isIdOf(id, ip)) return false
+    if (this.#addresses.has(ip)) return false
     const index = this.#indexOf(id)
     const { entries } = this.#buckets[index]!
     if (entries.length < BUCKET_NODES || index === this.#buckets.length - 1) return true
@@ -81,7 +78,7 @@ export class RoutingTable {
         bucket.changedAt = now
         this.#known.set(hexOf(id), entry)
         this.version++
-        this.#addresses.set(ip, (this.#addresses.get(ip) ?? 0) + 1)
+        if (!isLocal(ip)) this.#addresses.add(ip)
         return
       }
       if (index < this.#buckets.length - 1 || index >= ID_BYTES * 8 - 1) return
@@ -106,11 +103,10 @@ export class RoutingTable {
 
   /** The nodes nearest to the target, without bad ones, nearest first. */
   nearest(target: Uint8Array, max = BUCKET_NODES): Contact[] {
-    const near: Contact[] = []
     const start = this.#indexOf(target)
     // The bucket of the target and all later ones have the nearest nodes. Earlier buckets are farther away, the first one the farthest.
     const later = this.#buckets.slice(start).flatMap(({ entries }) => entries)
-    near.push(...sortByDistance(later.filter(isAlive), target))
+    const near = sortByDistance(later.filter(isAlive), target)
     for (let index = start - 1; index >= 0 && near.length < max; index--)
       near.push(...sortByDistance(this.#buckets[index]!.entries.filter(isAlive), target))
     return near.slice(0, max)
@@ -132,30 +128,29 @@ export class RoutingTable {
     return this.#buckets.flatMap((bucket, index) => {
       if (now - bucket.changedAt < QUIET_MS) return []
       bucket.changedAt = now
-      return [withPrefix(this.#self, index, random())]
+      return [withPrefix(this.self, index, random())]
     })
   }
 
   /** Changes our own id, and sorts the nodes into new buckets. */
   rename(self: Buffer, now: number): void {
     const entries = [...this.#known.values()]
-    this.#self = self
-    this.#buckets.length = 0
-    this.#buckets.push({ entries: [], changedAt: now })
+    this.self = self
+    this.#buckets = [{ entries: [], changedAt: now }]
     this.#known.clear()
     this.#addresses.clear()
     for (const entry of entries) this.heard(entry.id, entry, entry.heardAt)
   }
 
   #indexOf(id: Uint8Array): number {
-    return Math.min(sharedBits(this.#self, id), this.#buckets.length - 1)
+    return Math.min(sharedBits(this.self, id), this.#buckets.length - 1)
   }
 
   #split(now: number): void {
     const index = this.#buckets.length - 1
     const last = this.#buckets[index]!
-    const nearer = last.entries.filter(({ id }) => sharedBits(this.#self, id) > index)
-    const farther = last.entries.filter(({ id }) => sharedBits(this.#self, id) === index)
+    const nearer = last.entries.filter(({ id }) => sharedBits(this.self, id) > index)
+    const farther = last.entries.filter(({ id }) => sharedBits(this.self, id) === index)
     this.#buckets[index] = { entries: farther, changedAt: last.changedAt }
     this.#buckets.push({ entries: nearer, changedAt: now })
   }
@@ -163,9 +158,7 @@ export class RoutingTable {
   #remove({ entries }: Bucket, at: number): void {
     const [entry] = entries.splice(at, 1)
     this.#known.delete(hexOf(entry!.id))
-    const left = this.#addresses.get(entry!.ip)! - 1
-    if (left === 0) this.#addresses.delete(entry!.ip)
-    else this.#addresses.set(entry!.ip, left)
+    this.#addresses.delete(entry!.ip)
   }
 }
 
@@ -178,7 +171,7 @@ function isAlive(entry: Entry): boolean {
   return !isBad(entry)
 }
 
-function hexOf(id: Uint8Array): string {
+export function hexOf(id: Uint8Array): string {
   return Buffer.from(id.buffer, id.byteOffset, id.byteLength).toString('hex')
 }
 

@@ -2,20 +2,15 @@
 import { randomBytes } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
 import { steadyMs } from '@halley/clock'
-import {
-  COMPACT_BYTES,
-  canonicalIp,
-  isLocal,
-  isUnicast,
-  parseEndpoint,
-  readCompact,
-  showEndpoint
-} from '../addresses.ts'
-import { encode } from '../bencode.ts'
-import { BittorrentError } from '../errors.ts'
+import type { Mutable } from '@halley/model'
+import { canonicalIp, isLocal, isUnicast, parseEndpoint, readCompact, showEndpoint } from '../addresses.ts'
+import { type Dictionary, encode } from '../bencode.ts'
+import { invalidAddress } from '../errors.ts'
 import { listenUdp } from '../udp.ts'
 import { bytesOf, dictionaryOf, isBytes } from './krpc.ts'
 import { ID_BYTES } from './node-id.ts'
+import { NODE_BYTES } from './reply.ts'
+import { hexOf } from './table.ts'
 
 export interface WalkedNode {
   /** In hexadecimal. */
@@ -60,7 +55,7 @@ interface Answer {
 export async function walkMainline(address: string): Promise<MainlineWalker> {
   const { host, port } = parseEndpoint(address)
   const found = await lookup(host, 4).catch((error: Error) => {
-    throw new BittorrentError('ADDRESS_INVALID', `cannot find ${host}: ${error.message}`, { address })
+    throw invalidAddress(address, `cannot find ${host}: ${error.message}`)
   })
   const first = { ip: canonicalIp(found.address), port }
   // Nodes may return addresses in the crawler's local network. Those are only queried if the crawl started there.
@@ -70,9 +65,12 @@ export async function walkMainline(address: string): Promise<MainlineWalker> {
   const socket = await listenUdp(
     { ip: scope === 'loopback' ? '127.0.0.1' : '0.0.0.0', port: 0 },
     (packet, from) => {
-      const transaction = transactionOf(packet)
-      const answered = waiting.get(`${transaction} ${showEndpoint({ ip: from.address, port: from.port })}`)
-      answered?.(readAnswer(packet))
+      const message = dictionaryOf(packet)
+      const transaction = message?.get('t')
+      if (message === undefined || !isBytes(transaction)) return
+      waiting.get(`${hexOf(transaction)} ${showEndpoint({ ip: from.address, port: from.port })}`)?.(
+        readAnswer(message)
+      )
     },
     (error) => process.emitWarning(error as Error)
   )
@@ -96,17 +94,13 @@ export async function walkMainline(address: string): Promise<MainlineWalker> {
     })
   // The first node's id is learned from its answer. If it is silent, any id will do.
   const hello = await ask(showEndpoint(first), own, AbortSignal.timeout(TIMEOUT_MS))
-  const id = Buffer.from(hello?.id ?? own).toString('hex')
+  const id = hexOf(hello?.id ?? own)
   return {
     start: [{ id, addresses: [showEndpoint(first)] }],
     positionOf: (id) => Buffer.from(id, 'hex'),
     visit: async ({ id, addresses: [node = ''] }, signal) => {
       const contacts = new Map<string, WalkedNode>()
-      const visit: { -readonly [K in keyof WalkedVisit]: WalkedVisit[K] } = {
-        contacts: [],
-        requests: 0,
-        timeouts: 0
-      }
+      const visit: Mutable<WalkedVisit> = { contacts: [], requests: 0, timeouts: 0 }
       const position = Buffer.from(id, 'hex')
       for (let bucket = 0, empty = 0; bucket < BUCKETS && empty < EMPTY && !signal.aborted; bucket++) {
         visit.requests++
@@ -146,18 +140,12 @@ function inBucket(position: Uint8Array, bits: number): Buffer {
   return other
 }
 
-function transactionOf(packet: Buffer): string | undefined {
-  const transaction = dictionaryOf(packet)?.get('t')
-  return isBytes(transaction) ? Buffer.from(transaction).toString('hex') : undefined
-}
-
-function readAnswer(packet: Buffer): Answer | undefined {
-  const message = dictionaryOf(packet)
-  const values = message?.get('r')
+function readAnswer(message: Dictionary): Answer | undefined {
+  const values = message.get('r')
   if (!(values instanceof Map)) return undefined
   const id = bytesOf(values, 'id', ID_BYTES)
   if (id === undefined) return undefined
-  const [nodes, version] = [values.get('nodes'), message?.get('v')]
+  const [nodes, version] = [values.get('nodes'), message.get('v')]
   const agent = isBytes(version) && version.length > 0 ? { agent: nameOf(version) } : {}
   return { id, nodes: isBytes(nodes) ? readNodes(nodes) : [], ...agent }
 }
@@ -166,15 +154,13 @@ function readAnswer(packet: Buffer): Answer | undefined {
 function nameOf(version: Uint8Array): string {
   const letters = Buffer.from(version.subarray(0, 2)).toString('latin1')
   const numbers = [...version.subarray(2, 8)].join('.')
-  return /^[!-~]{2}$/.test(letters)
-    ? `${letters} ${numbers}`.trim()
-    : Buffer.from(version.subarray(0, 8)).toString('hex')
+  return /^[!-~]{2}$/.test(letters) ? `${letters} ${numbers}`.trim() : hexOf(version.subarray(0, 8))
 }
 
 function readNodes(bytes: Uint8Array): WalkedNode[] {
-  const each = ID_BYTES + COMPACT_BYTES[4]
+  const each = NODE_BYTES[4]
   return Array.from({ length: Math.floor(bytes.length / each) }, (_, at) => {
-    const id = Buffer.from(bytes.subarray(at * each, at * each + ID_BYTES)).toString('hex')
+    const id = hexOf(bytes.subarray(at * each, at * each + ID_BYTES))
     return { id, addresses: [showEndpoint(readCompact(bytes, at * each + ID_BYTES, 4))] }
   })
 }

@@ -5,7 +5,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { steadyMs, wallMs } from '@halley/clock'
 import { Shares } from '@halley/network'
 import { HalleyError } from 'halley'
-import { canonicalIp, holderOf, showEndpoint } from '../addresses.ts'
+import { holderOf, showEndpoint } from '../addresses.ts'
 import type { BittorrentCounts } from '../counts.ts'
 import { BittorrentError } from '../errors.ts'
 import { closeHttp, createHttpServer, listenHttp, resolveEndpoint } from '../http.ts'
@@ -59,30 +59,19 @@ const TOO_OFTEN: Reply = { status: 429, headers: { 'retry-after': '1' }, body: '
 export async function startRelay(options: RelayOptions): Promise<Relay> {
   const { counts } = options
   const requests = new Requests(options)
-  const respond = (
-    request: IncomingMessage,
-    response: ServerResponse,
-    { status, headers, body }: Reply
-  ): void => {
+  const respond = (response: ServerResponse, { status, headers, body }: Reply): void => {
     if (status >= 400 && status !== 404)
       counts.add(status === 429 || status >= 500 ? 'pkarrBusy' : 'pkarrRefused')
     const type = typeof body === 'string' ? { 'content-type': 'text/plain' } : {}
     // The rest of a body that was refused is not read.
-    const closing = request.complete || request.method !== 'PUT' ? {} : { connection: 'close' }
+    const closing = response.req.complete || response.req.method !== 'PUT' ? {} : { connection: 'close' }
     response.writeHead(status, { ...CORS, ...type, ...closing, ...headers }).end(body)
   }
   const server = createHttpServer({ counts, busy: 'pkarrBusy' }, (request, response) =>
     requests.answer(request).then(
-      (reply) => respond(request, response, reply),
+      (reply) => respond(response, reply),
       (error: unknown) => {
-        if (request.socket.destroyed) return
-        if (error instanceof BittorrentError)
-          return respond(request, response, { status: 400, body: error.message })
-        if (!(error instanceof HalleyError)) counts.fault(error)
-        respond(request, response, {
-          status: 500,
-          body: error instanceof HalleyError ? error.message : 'internal error'
-        })
+        if (!request.socket.destroyed) respond(response, failureOf(error, counts))
       }
     )
   )
@@ -93,8 +82,8 @@ export async function startRelay(options: RelayOptions): Promise<Relay> {
 
 class Requests {
   readonly #options: RelayOptions
-  readonly #gets = new RateLimit(GETS, steadyMs())
-  readonly #puts = new RateLimit(PUTS, steadyMs())
+  readonly #gets = new RateLimit(GETS)
+  readonly #puts = new RateLimit(PUTS)
   readonly #inFlight = new Shares(ITEMS_IN_FLIGHT)
   readonly #proxies: Proxies
 
@@ -104,14 +93,13 @@ class Requests {
   }
 
   async answer(request: IncomingMessage): Promise<Reply> {
-    const { method, url = '', headers, socket } = request
+    const { method, url = '' } = request
     if (method === 'OPTIONS') return { status: 204 }
     if (method !== 'GET' && method !== 'HEAD' && method !== 'PUT')
       return { status: 405, headers: { allow: 'GET, HEAD, PUT, OPTIONS' } }
     const k = parsePublicKey(url.slice(1).split('?')[0] as string)
     if (k === undefined) return { status: 400, body: 'the path is a public key in z-base-32' }
-    const forwarded = String(headers['x-forwarded-for'] ?? headers['x-real-ip'] ?? '')
-    const ip = this.#proxies.clientOf(canonicalIp(socket.remoteAddress ?? '::'), forwarded)
+    const ip = this.#proxies.senderOf(request)
     if ((method === 'PUT' ? this.#puts : this.#gets).take(ip, steadyMs()) !== undefined) return TOO_OFTEN
     const release = this.#inFlight.tryTake([holderOf(ip)])
     if (release === undefined) return TOO_OFTEN
@@ -154,11 +142,8 @@ class Requests {
       return { status: 400, body: 'If-Match is a timestamp in microseconds' }
     const item = itemOf(k, payload)
     if (typeof item === 'string') return { status: 400, body: item }
-    const result = await items.put(
-      targetOf(item),
-      item,
-      match === undefined ? undefined : seqOf(BigInt(match))
-    )
+    const cas = match === undefined ? undefined : seqOf(BigInt(match))
+    const result = await items.put(targetOf(item), item, cas)
     if (result === 'sequenceOld')
       return { status: 409, body: 'the timestamp has to be later than that of the stored packet' }
     if (result === 'casMismatch')
@@ -167,6 +152,13 @@ class Requests {
     counts.add('pkarrPuts')
     return { status: 204, headers: { 'pkarr-dht-stored-nodes': String(copies) } }
   }
+}
+
+function failureOf(error: unknown, counts: BittorrentCounts): Reply {
+  if (error instanceof BittorrentError) return { status: 400, body: error.message }
+  if (error instanceof HalleyError) return { status: 500, body: error.message }
+  counts.fault(error)
+  return { status: 500, body: 'internal error' }
 }
 
 function httpDate(ms: number): string {

@@ -1,6 +1,8 @@
 // Enforces a change of the trackers' policy: runs a pass over all swarms, which removes the peers of torrents or keys that are now refused.
 // Changes that come during a pass share the next one, and a pass that fails is repeated.
 import { Serial } from '../shared-map.ts'
+import type { SwarmTable } from '../table/swarm-table.ts'
+import type { Policy } from './policy.ts'
 
 const RETRY_MS = 1_000
 
@@ -33,5 +35,21 @@ export class Enforcement {
   async stop(): Promise<void> {
     this.#isStopped = true
     await Promise.allSettled([this.#last])
+  }
+}
+
+/**
+ * Makes the pass that removes the peers of users whose keys (passkeys) have ended, that is, were revoked or have expired, so that a private
+ * tracker no longer offers them. It visits all peers, and so is skipped unless a key has ended since the last pass.
+ */
+export function endedKeysPass(policy: Policy, table: SwarmTable): () => Promise<void> {
+  // The entries of the list of keys that the last pass has enforced.
+  let enforced = new Set<string>()
+  return async () => {
+    const entries = policy.settings.private ? policy.lists.keys.ended() : [].values()
+    const ended = new Set(entries.map(({ name, at }) => `${at} ${name.toString('latin1')}`))
+    if (!ended.isSubsetOf(enforced))
+      await table.endKeys((key) => ['revoked', 'expired'].includes(policy.stateOf(key)))
+    enforced = ended
   }
 }

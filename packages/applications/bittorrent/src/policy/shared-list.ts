@@ -5,9 +5,10 @@
 // so it never applies half a list.
 import { randomBytes } from 'node:crypto'
 import { setImmediate, setTimeout } from 'node:timers/promises'
-import { ModelError, PLAIN_VALUE_BYTES, TRACKER_PREFIX } from '@halley/model'
+import { PLAIN_VALUE_BYTES, TRACKER_PREFIX } from '@halley/model'
 import { type GetResult, HalleyError, type HalleyNode } from 'halley'
 import { whileSlow } from '../busy.ts'
+import { invalid } from '../errors.ts'
 import { NEVER } from '../ledger/table.ts'
 import { inParallel, Serial, type SharedMap, valuesOf } from '../shared-map.ts'
 import { type Entry, ShardFormat } from './shard.ts'
@@ -139,10 +140,7 @@ export class SharedList {
       this.#writes[index]!.run(async () => {
         const key = this.#keyOf(edition.id, index)
         const read = await whileSlow(() => node.get(key))
-        const before = valuesOf(read).reduce<Buffer>(
-          (shard, value) => format.merge(shard, value),
-          edition.shards[index] ?? EMPTY
-        )
+        const before = this.#merged(edition.shards[index], valuesOf(read))
         const entries = names().flatMap((name) => {
           const found = format.find(before, name)
           if (found < 0 && until === 0) return []
@@ -194,12 +192,10 @@ export class SharedList {
     await inParallel(edition.shards.keys(), async (index) => {
       if (edition.shards[index] !== undefined) return
       const read = await whileSlow(() => this.#parts.node.get(this.#keyOf(edition.id, index)))
-      if (read.found || edition.id === FIRST) this.#take(edition, index, valuesOf(read))
-      else
-        throw new HalleyError(
-          'NO_REPLICA',
-          `a part of the list "${this.#name}" was not found; try again, or replace the list`
-        )
+      const advice = 'try again, or replace the list'
+      if (!read.found && edition.id !== FIRST)
+        throw new HalleyError('NO_REPLICA', `a part of the list "${this.#name}" was not found; ${advice}`)
+      this.#take(edition, index, valuesOf(read))
     })
     return edition
   }
@@ -207,7 +203,7 @@ export class SharedList {
   /** Merges stored values into a shard. Once the named edition has all its shards, it comes into force. */
   #take(edition: Edition, index: number, values: readonly unknown[]): void {
     const before = edition.shards[index]
-    const shard = values.reduce<Buffer>((merged, value) => this.#format.merge(merged, value), before ?? EMPTY)
+    const shard = this.#merged(before, values)
     if (shard === before) return
     edition.shards[index] = shard
     if (edition === this.#named && !this.isUpToDate && !edition.shards.includes(undefined)) {
@@ -215,6 +211,10 @@ export class SharedList {
       this.#current = edition
     }
     if (edition === this.#current) this.#parts.onChange()
+  }
+
+  #merged(shard: Buffer | undefined, values: readonly unknown[]): Buffer {
+    return values.reduce<Buffer>((merged, value) => this.#format.merge(merged, value), shard ?? EMPTY)
   }
 
   /** The names of each shard. They are made on demand, because a million views would take 100 MB. */
@@ -233,10 +233,7 @@ export class SharedList {
 
   #checked(shard: Buffer): Buffer {
     if (shard.length < PLAIN_VALUE_BYTES - 16) return shard
-    throw new ModelError(
-      'REQUEST_INVALID',
-      `the list "${this.#name}" is full; removed entries count until it is replaced`
-    )
+    throw invalid(`the list "${this.#name}" is full; removed entries count until it is replaced`)
   }
 
   #keyOf(edition: string, index: number): string {

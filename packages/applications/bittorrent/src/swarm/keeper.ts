@@ -5,12 +5,12 @@
 //   announcements   are collected into batches, each written with one put (writes.ts)
 //   requests        are answered from the cache (swarm.ts), which is about a second old at most; reads.ts refreshes it
 import { steadyMs, wallMs } from '@halley/clock'
-import { HalleyError, type HalleyNode } from 'halley'
-import { type Family, familyOf } from '../addresses.ts'
+import type { HalleyNode } from 'halley'
+import { type Endpoint, type Family, familyOf } from '../addresses.ts'
 import { whileBusy } from '../busy.ts'
 import { BittorrentCounts } from '../counts.ts'
-import { swarmError } from '../errors.ts'
-import type { Announcement, PeerAddress, PeerQuery, SwarmCounts, SwarmPeer, Swarms } from '../swarms.ts'
+import { hasCode, swarmError } from '../errors.ts'
+import type { Announcement, FoundPeers, PeerQuery, SwarmCounts, SwarmPeer, Swarms } from '../swarms.ts'
 import { CACHED_PEERS, COUNTS_MS, MAX_SWARMS, SILENT_MS, VIEW_MS, VIEW_STALE_MS } from './limits.ts'
 import { ObjectReads } from './reads.ts'
 import { knownPeer, mark, recordOf, type View } from './record.ts'
@@ -23,8 +23,6 @@ export interface KeeperOptions {
   readonly code: string
   /** Beginning of the objects' keys. Default: `bittorrent/`. */
   readonly prefix?: string
-  /** Signature of the code by an operator. Default: none. */
-  readonly signature?: string
   /** Milliseconds since 1970, for the records of peers. Default: the wall clock. */
   readonly now?: () => number
   /** Milliseconds for waits and ages. Default: `now` if it is given, otherwise the monotonic clock. */
@@ -37,7 +35,7 @@ type Node = Pick<HalleyNode, 'put' | 'get' | 'coordinates'>
 
 export class SwarmKeeper implements Swarms {
   readonly #node: Node
-  readonly #source: Pick<KeeperOptions, 'code' | 'signature'>
+  readonly #code: string
   readonly #prefix: string
   readonly #wall: () => number
   readonly #now: () => number
@@ -51,27 +49,19 @@ export class SwarmKeeper implements Swarms {
   #cached = 0
 
   constructor(node: Node, options: KeeperOptions) {
-    const {
-      now,
-      steady = now ?? steadyMs,
-      counts = new BittorrentCounts(),
-      prefix = 'bittorrent/',
-      ...source
-    } = options
+    const { code, prefix = 'bittorrent/', now, steady = now ?? steadyMs, counts } = options
     this.#prefix = prefix
     this.#node = node
-    this.#source = source
+    this.#code = code
     this.#wall = now ?? wallMs
     this.#now = steady
-    this.#counts = counts
+    this.#counts = counts ?? new BittorrentCounts()
     this.#writes = new Writes((object, batch) => this.#put(object, batch), steady)
-    this.#reads = new ObjectReads(node, steady, (object, view, askedAt) =>
-      this.#update(object, view, askedAt)
-    )
+    this.#reads = new ObjectReads(node, steady, (...read) => this.#update(...read))
   }
 
   /** @throws BittorrentError SWARM_BUSY, SWARM_REFUSED, SWARM_UNREACHABLE */
-  async announce(infoHash: Uint8Array, address: PeerAddress, what: Announcement): Promise<void> {
+  async announce(infoHash: Uint8Array, address: Endpoint, what: Announcement): Promise<void> {
     const { event, seed = event === 'completed', client, rttMs } = what
     const swarm = this.#swarm(infoHash, familyOf(address.ip))
     const peer = knownPeer(address, seed)
@@ -96,11 +86,7 @@ export class SwarmKeeper implements Swarms {
   }
 
   /** @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE, SWARM_REFUSED */
-  peers(
-    infoHash: Uint8Array,
-    requester: PeerAddress,
-    want: PeerQuery
-  ): readonly SwarmPeer[] | Promise<readonly SwarmPeer[]> {
+  peers(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): FoundPeers {
     const swarm = this.#swarm(infoHash, want.family)
     const age = this.#now() - swarm.root.viewedAt
     if (age > VIEW_STALE_MS)
@@ -172,17 +158,13 @@ export class SwarmKeeper implements Swarms {
   async #put(object: SwarmObject, batch: Batch): Promise<void> {
     try {
       await whileBusy(() => this.#send(object, batch))
-      batch.end()
+      batch.done.resolve()
     } catch (error) {
       const isFull =
-        error instanceof HalleyError &&
-        error.code === 'REFUSED' &&
+        hasCode(error, 'REFUSED') &&
         [...batch.peers.values()].some((record) => record !== undefined) &&
         (await this.#hasSplit(object))
-      if (!isFull) {
-        batch.fail(swarmError(object.key, error))
-        return
-      }
+      if (!isFull) return batch.done.reject(swarmError(object.key, error))
       // The object is full and has split (swarm.ts), so new peers go to its branches. Departures are sent to it again, without the new
       // peers.
       const { swarm } = object
@@ -190,10 +172,7 @@ export class SwarmKeeper implements Swarms {
         const to = record === undefined ? object : (swarm.objectsOf({ name }).at(-1) as SwarmObject)
         await this.#writes.add(to, name, record, batch.completed.has(name))
       })
-      Promise.all(moved).then(
-        () => batch.end(),
-        (why: unknown) => batch.fail(why)
-      )
+      Promise.all(moved).then(() => batch.done.resolve(), batch.done.reject)
     }
   }
 
@@ -211,10 +190,10 @@ export class SwarmKeeper implements Swarms {
     try {
       await this.#node.put(key, { value: { news }, update: true })
     } catch (error) {
-      if (!(error instanceof HalleyError && error.code === 'NOT_FOUND')) throw error
+      if (!hasCode(error, 'NOT_FOUND')) throw error
       // If another gateway has just created the object, its onUpdate applies the announcements of this put too.
       const bytes = swarm.family === 4 ? 4 : 16
-      await this.#node.put(key, { ...this.#source, value: { bytes, news } })
+      await this.#node.put(key, { code: this.#code, value: { bytes, news } })
     }
   }
 

@@ -4,8 +4,8 @@
 // A seed is a peer with the complete download, and a leecher is one without. Coordinates are Vivaldi network coordinates: a point plus a
 // height for the access link, whose distances predict round-trip times. They let the object return nearby peers.
 import { type Coordinate, isPlainObject, type Value } from '@halley/model'
-import { COMPACT_BYTES, compactOf, type Family, readCompact } from '../addresses.ts'
-import type { PeerAddress, SwarmPeer } from '../swarms.ts'
+import { COMPACT_BYTES, compactOf, type Endpoint, type Family, readCompact } from '../addresses.ts'
+import type { SwarmCounts, SwarmPeer } from '../swarms.ts'
 import { MAX_BRANCHES } from './limits.ts'
 
 export interface KnownPeer extends SwarmPeer {
@@ -20,7 +20,7 @@ export interface View {
   /** The nearest peers first, then some at random. */
   readonly seeds: readonly KnownPeer[]
   readonly leechers: readonly KnownPeer[]
-  readonly counts: { readonly seeds: number; readonly leechers: number; readonly completed: number }
+  readonly counts: SwarmCounts
   /** Number of objects into which this one has split (swarm.ts); 0 if it has not. */
   readonly branches: number
 }
@@ -45,7 +45,7 @@ const KIND = 8
 /** Distance that the object assumes for a peer without coordinates. */
 const FAR_MS = 200
 
-export function knownPeer({ ip, port }: PeerAddress, seed: boolean): KnownPeer {
+export function knownPeer({ ip, port }: Endpoint, seed: boolean): KnownPeer {
   const compact = compactOf({ ip, port })
   return { ip, port, seed, compact, name: compact.toString('latin1') }
 }

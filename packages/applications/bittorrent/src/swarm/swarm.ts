@@ -6,9 +6,9 @@
 //
 //   bittorrent/4/<info-hash>  ─►  …/0 … …/15  ─►  …/7/0 … …/7/15
 //          level 0                  level 1             level 2
-import type { Family } from '../addresses.ts'
-import type { PeerAddress, PeerQuery, SwarmCounts, SwarmPeer } from '../swarms.ts'
-import { GATHER_MS, MAX_LEVELS, OFFERED_PEERS } from './limits.ts'
+import type { Endpoint, Family } from '../addresses.ts'
+import type { PeerQuery, SwarmCounts, SwarmPeer } from '../swarms.ts'
+import { MAX_LEVELS, OFFERED_PEERS } from './limits.ts'
 import { type KnownPeer, NOTHING, type View } from './record.ts'
 import { Outbox } from './writes.ts'
 
@@ -17,7 +17,7 @@ export class SwarmObject {
   readonly key: string
   readonly swarm: Swarm
   readonly level: number
-  readonly outbox: Outbox
+  readonly outbox = new Outbox()
   view: View = NOTHING
   /** When the view, which is the object's last answer, was read. */
   viewedAt = Number.NEGATIVE_INFINITY
@@ -31,7 +31,6 @@ export class SwarmObject {
     this.key = key
     this.swarm = swarm
     this.level = level
-    this.outbox = new Outbox(GATHER_MS[level] as number)
   }
 }
 
@@ -116,7 +115,7 @@ export class Swarm {
   }
 
   /** Chooses peers for a client. Three quarters are the nearest ones. The others were announced here recently, or are random. */
-  pick(requester: PeerAddress, { max, seedsFirst }: PeerQuery): SwarmPeer[] {
+  pick(requester: Endpoint, { max, seedsFirst }: PeerQuery): SwarmPeer[] {
     const picked: SwarmPeer[] = []
     const isRequester = ({ ip, port }: KnownPeer) => port === requester.port && ip === requester.ip
     // A recent announcement overrides what the objects said of that peer.

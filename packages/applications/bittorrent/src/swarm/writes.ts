@@ -6,28 +6,16 @@
 //
 //   add ─► batch ─(enough time, or 250 announcements)─► queue ─(at most 16 at once)─► put ─► the announcements resolve
 import { BittorrentError } from '../errors.ts'
-import { BATCH_PEERS, MAX_CONCURRENT_PUTS, MAX_PENDING } from './limits.ts'
+import { BATCH_PEERS, GATHER_MS, MAX_CONCURRENT_PUTS, MAX_PENDING } from './limits.ts'
 
 /** The announcements of one put. A peer occurs once, with its latest announcement. */
-export class Batch {
+export interface Batch {
   /** The record of each peer by its name; undefined for a peer that has gone. */
-  readonly peers = new Map<string, Uint8Array | undefined>()
+  readonly peers: Map<string, Uint8Array | undefined>
   /** Names of the peers that have completed their downloads. */
-  readonly completed = new Set<string>()
-  readonly #done = Promise.withResolvers<void>()
-
-  get done(): Promise<void> {
-    return this.#done.promise
-  }
-
-  /** Resolves the announcements, once they are durable. */
-  end(): void {
-    this.#done.resolve()
-  }
-
-  fail(error: unknown): void {
-    this.#done.reject(error)
-  }
+  readonly completed: Set<string>
+  /** Resolved once the announcements are durable. */
+  readonly done: PromiseWithResolvers<void>
 }
 
 /** The batches for one object. */
@@ -37,15 +25,9 @@ export class Outbox {
   putting = false
   timer: NodeJS.Timeout | undefined
   lastPutAt = Number.NEGATIVE_INFINITY
-  readonly gatherMs: number
-
-  /** @param gatherMs time between the starts of two puts, unless a batch is full */
-  constructor(gatherMs: number) {
-    this.gatherMs = gatherMs
-  }
 }
 
-export class Writes<To extends { readonly outbox: Outbox }> {
+export class Writes<To extends { readonly outbox: Outbox; readonly level: number }> {
   readonly #put: (to: To, batch: Batch) => Promise<void>
   readonly #now: () => number
   /** Objects whose first batch is ready to be put. */
@@ -53,11 +35,10 @@ export class Writes<To extends { readonly outbox: Outbox }> {
   #putting = 0
   /** The number of pending announcements. */
   #pending = 0
-  #settled: PromiseWithResolvers<void> | undefined
+  /** The callers of `settle` that wait. */
+  readonly #settling: (() => void)[] = []
 
-  /**
-   * @param put writes a batch, and then calls its `end` or `fail`. It may also add the announcements to other batches before it resolves.
-   */
+  /** @param put writes a batch, and then settles its `done`. It may also add the announcements to other batches before it resolves. */
   constructor(put: (to: To, batch: Batch) => Promise<void>, now: () => number) {
     this.#put = put
     this.#now = now
@@ -65,9 +46,7 @@ export class Writes<To extends { readonly outbox: Outbox }> {
 
   /** Resolves when no announcement is pending. */
   async settle(): Promise<void> {
-    if (this.#pending === 0) return
-    this.#settled ??= Promise.withResolvers()
-    await this.#settled.promise
+    if (this.#pending > 0) await new Promise<void>((resolve) => this.#settling.push(resolve))
   }
 
   /** Resolves when the announcement is durable. @throws BittorrentError SWARM_BUSY */
@@ -75,9 +54,9 @@ export class Writes<To extends { readonly outbox: Outbox }> {
     const { batches } = to.outbox
     let batch = batches.at(-1)
     if (batch === undefined || batch.peers.size >= BATCH_PEERS) {
-      batch = new Batch()
+      batch = { peers: new Map(), completed: new Set(), done: Promise.withResolvers() }
       // A failure reaches everybody who waits for the batch. If nobody does, it must not end the process as an unhandled rejection.
-      batch.done.catch(() => {})
+      batch.done.promise.catch(() => {})
       batches.push(batch)
     }
     if (!batch.peers.has(name)) {
@@ -87,14 +66,14 @@ export class Writes<To extends { readonly outbox: Outbox }> {
     batch.peers.set(name, record)
     if (completed) batch.completed.add(name)
     this.#schedule(to)
-    return batch.done
+    return batch.done.promise
   }
 
   #schedule(to: To): void {
     const { outbox } = to
     const first = outbox.batches[0]
     if (first === undefined || outbox.putting) return
-    const waitMs = outbox.lastPutAt + outbox.gatherMs - this.#now()
+    const waitMs = outbox.lastPutAt + GATHER_MS[to.level]! - this.#now()
     if (waitMs <= 0 || first.peers.size >= BATCH_PEERS) this.#begin(to)
     else outbox.timer ??= setTimeout(() => this.#begin(to), waitMs)
   }
@@ -124,8 +103,7 @@ export class Writes<To extends { readonly outbox: Outbox }> {
       await this.#put(to, batch)
     } finally {
       this.#pending -= batch.peers.size
-      if (this.#pending === 0) this.#settled?.resolve()
-      if (this.#pending === 0) this.#settled = undefined
+      if (this.#pending === 0) for (const resolve of this.#settling.splice(0)) resolve()
       this.#putting--
       outbox.putting = false
       this.#schedule(to)

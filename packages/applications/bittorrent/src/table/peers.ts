@@ -22,10 +22,8 @@
 import { Rows } from '../ledger/rows.ts'
 import { localWordOf, Table } from '../ledger/table.ts'
 import { KEY_BYTES } from '../policy/keys.ts'
-import type { SwarmCounts } from '../swarms.ts'
+import { HASH_BYTES, type SwarmCounts } from '../swarms.ts'
 import type { Sessions } from './sessions.ts'
-
-export const HASH_BYTES = 20
 
 /** How a peer is reached. Peers are only offered others of their kind. */
 export const KINDS = { 4: 0, 6: 1, browser: 2 } as const
@@ -153,38 +151,27 @@ export class Peers extends Table {
     lists[list] = row
   }
 
-  protected override entered(row: number): void {
-    if (!this.#isListed(row)) return
+  protected override tally(row: number, sign: 1 | -1): void {
     const { words, bytes } = this
-    const swarms = this.#swarms
     const flags = bytes[row + PEER.flags]!
+    const kind = bytes[row + PEER.kind]!
+    if (flags & FLAGS.GONE || kind > KINDS.browser) return
+    const swarms = this.#swarms
     const swarm = swarms.open(bytes, row)
-    const list = swarms.listOf(swarm, bytes[row + PEER.kind]!, (flags & FLAGS.SEED) !== 0)
-    const next = swarms.words[list] || row
-    const previous = next === row ? row : words[(next >> 2) + PREVIOUS]!
-    this.#link(previous, row)
-    this.#link(row, next)
-    swarms.words[list] = next
-    swarms.words[list + 1]!++
-    swarms.countPeer(swarm, flags, 1)
-  }
-
-  protected override leaving(row: number): void {
-    if (!this.#isListed(row)) return
-    const { words, bytes } = this
-    const swarms = this.#swarms
-    const flags = bytes[row + PEER.flags]!
-    const swarm = swarms.find(bytes, row)
-    const list = swarms.listOf(swarm, bytes[row + PEER.kind]!, (flags & FLAGS.SEED) !== 0)
-    const next = words[(row >> 2) + NEXT]!
-    this.#link(words[(row >> 2) + PREVIOUS]!, next)
-    if (swarms.words[list] === row) swarms.words[list] = next === row ? 0 : next
-    swarms.words[list + 1]!--
-    swarms.countPeer(swarm, flags, -1)
-  }
-
-  #isListed(row: number): boolean {
-    return !(this.bytes[row + PEER.flags]! & FLAGS.GONE) && this.bytes[row + PEER.kind]! <= KINDS.browser
+    const list = swarms.listOf(swarm, kind, (flags & FLAGS.SEED) !== 0)
+    if (sign === 1) {
+      // The peer joins the end of its list, which is just before the head.
+      const head = swarms.words[list] || row
+      this.#link(head === row ? row : words[(head >> 2) + PREVIOUS]!, row)
+      this.#link(row, head)
+      swarms.words[list] = head
+    } else {
+      const next = words[(row >> 2) + NEXT]!
+      this.#link(words[(row >> 2) + PREVIOUS]!, next)
+      if (swarms.words[list] === row) swarms.words[list] = next === row ? 0 : next
+    }
+    swarms.words[list + 1]! += sign
+    swarms.countPeer(swarm, flags, sign)
   }
 
   #link(previous: number, next: number): void {
@@ -214,15 +201,7 @@ export class Completions extends Table {
       this.bytes.writeUInt32BE(now + COMPLETED_SECONDS, row + COMPLETION.expiry)
   }
 
-  protected override entered(row: number): void {
-    this.#count(row, 1)
-  }
-
-  protected override leaving(row: number): void {
-    this.#count(row, -1)
-  }
-
-  #count(row: number, sign: 1 | -1): void {
+  protected override tally(row: number, sign: 1 | -1): void {
     const count = this.bytes.readUInt32BE(row + COMPLETION.count)
     if (count > 0) this.#swarms.countCompleted(this.#swarms.open(this.bytes, row), sign * count)
   }

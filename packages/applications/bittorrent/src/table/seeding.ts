@@ -24,10 +24,9 @@ export class Seeding {
   report({ key, infoHash, peerId, event, seed, lifetimeMs }: Report): Totals {
     const torrent = Buffer.from(infoHash).toString('latin1')
     const client = Sessions.nameOf(key, torrent + Buffer.from(peerId).toString('latin1'))
-    const {
-      to: [lastMs],
-      at: flags
-    } = this.#sessions.read(client) ?? { to: NOTHING, at: 0 }
+    const last = this.#sessions.read(client)
+    const lastMs = last?.to[0] ?? 0
+    const flags = last?.at ?? 0
     const nowMs = Math.max(this.#ledger.now, lastMs + 1)
     const wasSeed = (flags & SEEDS) !== 0
     const isSeed = seed ?? (event === 'completed' || wasSeed)

@@ -17,14 +17,11 @@ import { Table } from '../ledger/table.ts'
 export type Totals = readonly [number, number]
 
 /** A step of the totals, `from` the earlier report `to` the later one. */
-export interface Increase {
+export interface Session {
   /** How often the client has restarted, and so begun its totals again. Only increases with the same number can overlap. */
   readonly start: number
   readonly from: Totals
   readonly to: Totals
-}
-
-export interface Session extends Increase {
   /** The second at which the totals last began again. Some users of this table keep another number of 32 bits here. */
   readonly at: number
 }
@@ -78,8 +75,7 @@ export class Sessions extends Table {
     this.draft.write(name, 'latin1')
     const row = this.find(this.draft)
     if (row === 0) return undefined
-    const age = this.#ageOf(this.bytes, row)
-    return { ...sessionAt(this.bytes, row), age }
+    return { ...sessionAt(this.bytes, row), age: this.#ageOf(this.bytes, row) }
   }
 
   /** Writes the session without crediting anything. Like `raise`, it may be called only within `Ledger.commit`. */
@@ -116,7 +112,7 @@ export class Sessions extends Table {
   excessOf(account: string): Totals {
     const sessions = this.hasExcess ? this.#excess.get(digestOf(account).slice(0, SESSION.client)) : undefined
     if (sessions === undefined) return NOTHING
-    return each((index) => sessions.values().reduce((sum, { twice }) => sum + Math.max(0, twice[index]), 0))
+    return each((index) => sessions.values().reduce((all, { twice }) => all + Math.max(0, twice[index]), 0))
   }
 
   override merge(source: Buffer, at: number, isOurs: boolean, now: number): void {
@@ -150,8 +146,7 @@ export class Sessions extends Table {
     if (isZero(change)) return
     const account = name.slice(0, SESSION.client)
     const sessions = this.#excess.get(account) ?? new Map()
-    const before = sessions.get(name)?.twice ?? NOTHING
-    const twice = each((index) => before[index] + change[index])
+    const twice = sum(sessions.get(name)?.twice ?? NOTHING, change)
     this.#excess.set(account, sessions.set(name, { twice, until: this.#ledger.seconds + TAKE_BACK_SECONDS }))
   }
 
@@ -188,8 +183,13 @@ export function each(of: (index: 0 | 1) => number): Totals {
   return [of(0), of(1)]
 }
 
-export function increaseOf({ from, to }: Increase): Totals {
-  return each((index) => to[index] - from[index])
+/** @param sign -1 subtracts `b` */
+export function sum(a: Totals, b: Totals, sign: 1 | -1 = 1): Totals {
+  return each((index) => a[index] + sign * b[index])
+}
+
+export function increaseOf({ from, to }: Pick<Session, 'from' | 'to'>): Totals {
+  return sum(to, from, -1)
 }
 
 export function isZero([first, second]: Totals): boolean {

@@ -6,7 +6,14 @@
 // to `Ledger.write`.
 import { hash } from 'node:crypto'
 import { setImmediate } from 'node:timers/promises'
-import { COMPACT_BYTES, type Family, familyOf, readCompact, writeCompact } from '../addresses.ts'
+import {
+  COMPACT_BYTES,
+  type Endpoint,
+  type Family,
+  familyOf,
+  readCompact,
+  writeCompact
+} from '../addresses.ts'
 import { BittorrentError } from '../errors.ts'
 import type { Ledger } from '../ledger/ledger.ts'
 import { copy } from '../ledger/rows.ts'
@@ -14,22 +21,21 @@ import { Table } from '../ledger/table.ts'
 import { keyBytes, keyText } from '../policy/keys.ts'
 import type { Policy } from '../policy/policy.ts'
 import { SILENT_MS } from '../swarm/limits.ts'
-import type {
-  Announcement,
-  Offer,
-  PeerAddress,
-  PeerQuery,
-  SwarmCounts,
-  SwarmPeer,
-  Swarms,
-  TrackerSwarms
+import {
+  type Announcement,
+  HASH_BYTES,
+  type Offer,
+  type PeerQuery,
+  type SwarmCounts,
+  type SwarmPeer,
+  type Swarms,
+  type TrackerSwarms
 } from '../swarms.ts'
 import {
   COMPLETED_SECONDS,
   COMPLETION,
   Completions,
   FLAGS,
-  HASH_BYTES,
   KINDS,
   PEER,
   PEER_KEY,
@@ -40,7 +46,7 @@ import {
 import { NOTHING, Sessions, type Totals } from './sessions.ts'
 
 /** A peer at an address, or a browser, which only has its peer id. */
-type Member = PeerAddress | { readonly browser: Uint8Array }
+type Member = Endpoint | { readonly browser: Uint8Array }
 
 /** Peers of the whole network, including those that have left and not yet expired: 92 bytes each. */
 const MAX_PEERS_HELD = 8_000_000
@@ -96,7 +102,7 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     })
   }
 
-  offer(infoHash: Uint8Array, requester: PeerAddress, want: PeerQuery): Offer {
+  offer(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): Offer {
     const swarm = this.index.find(infoHash)
     const rows = this.#pick(swarm, infoHash, requester, want)
     const width = COMPACT_BYTES[want.family]
@@ -120,7 +126,7 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     return isElsewhere ? this.#peers.bytes.readUIntBE(row + PEER.at, 6) : undefined
   }
 
-  peers(infoHash: Uint8Array, requester: PeerAddress, want: PeerQuery): SwarmPeer[] {
+  peers(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): SwarmPeer[] {
     const { bytes } = this.#peers
     return this.#pick(this.index.find(infoHash), infoHash, requester, want).map((row) => ({
       ...readCompact(bytes, row + PEER.address, want.family),
@@ -132,7 +138,7 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     return this.peers(infoHash, { ip: family === 4 ? '0.0.0.0' : '::', port: 0 }, { max, family })
   }
 
-  peerIdOf(infoHash: Uint8Array, peer: PeerAddress): Uint8Array | undefined {
+  peerIdOf(infoHash: Uint8Array, peer: Endpoint): Uint8Array | undefined {
     const row = this.#find(infoHash, peer)
     return this.#peers.bytes[row + PEER.flags]! & FLAGS.HAS_ID ? this.#idOf(row) : undefined
   }

@@ -29,6 +29,7 @@ import {
   NOTHING,
   type Session,
   Sessions,
+  sum,
   type Totals,
   totalsAt,
   writeTotals
@@ -104,10 +105,8 @@ export class Traffic {
   /** Resolves when the bytes are durable. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE */
   report(report: Report): Promise<void> {
     const client = Buffer.concat([report.infoHash, report.peerId]).toString('latin1')
-    const [name, channel] = [
-      Sessions.nameOf(report.key, client),
-      Sessions.nameOf('', client + report.channel)
-    ]
+    const name = Sessions.nameOf(report.key, client)
+    const channel = Sessions.nameOf('', client + report.channel)
     if (this.#sessions.size >= MAX_SESSIONS && this.#sessions.read(channel) === undefined)
       throw new BittorrentError('SWARM_BUSY', 'the tracker is full', { allowed: MAX_SESSIONS })
     if (this.#feed.isFull) throw new BittorrentError('SWARM_BUSY', 'the feed cannot be written')
@@ -162,7 +161,7 @@ export class Traffic {
   /** Whether the increase was credited under another info-hash. If not, it is remembered. */
   #isTwin({ key, infoHash, peerId }: Report, { from, to }: Session): boolean {
     const id = textOf(peerId)
-    if (isZero(increaseOf({ start: 0, from, to })) || HAS_NO_TWINS.test(id)) return false
+    if (isZero(increaseOf({ from, to })) || HAS_NO_TWINS.test(id)) return false
     const name = Sessions.nameOf(key, `${id} ${from} ${to}`)
     const [twin, at] = [this.#twins.read(name), crc32(infoHash)]
     if (twin !== undefined && twin.age <= TWIN_SECONDS) return twin.at !== at
@@ -175,16 +174,9 @@ export class Traffic {
     draft.set(keyBytes(key))
     draft.writeUInt32BE(this.#ledger.gateway, CREDIT.gateway)
     const row = this.#credits.find(draft)
-    const before = totalsAt(bytes, row + CREDIT.bytes)
-    draft.writeDoubleBE(
-      bytes.readDoubleBE(row + CREDIT.changes) + Math.abs(change[0] + change[1]),
-      CREDIT.changes
-    )
-    writeTotals(
-      each((index) => before[index] + change[index]),
-      draft,
-      CREDIT.bytes
-    )
+    const changes = bytes.readDoubleBE(row + CREDIT.changes) + Math.abs(change[0] + change[1])
+    draft.writeDoubleBE(changes, CREDIT.changes)
+    writeTotals(sum(totalsAt(bytes, row + CREDIT.bytes), change), draft, CREDIT.bytes)
     draft.writeUInt32BE(NEVER, CREDIT.expiry)
     this.#ledger.write(this.#credits)
   }
@@ -215,20 +207,9 @@ class Credits extends Table {
     super({ type: 4, keyBytes: CREDIT.changes, recordBytes: CREDIT.expiry + 4 })
   }
 
-  protected override entered(row: number): void {
-    this.#count(row, 1)
-  }
-
-  protected override leaving(row: number): void {
-    this.#count(row, -1)
-  }
-
-  #count(row: number, sign: 1 | -1): void {
+  protected override tally(row: number, sign: 1 | -1): void {
     const key = keyText(this.bytes.subarray(row, row + KEY_BYTES))
-    const [total, bytes] = [this.totals.get(key) ?? [0, 0], totalsAt(this.bytes, row + CREDIT.bytes)]
-    this.totals.set(
-      key,
-      each((index) => total[index] + sign * bytes[index])
-    )
+    const total = this.totals.get(key) ?? NOTHING
+    this.totals.set(key, sum(total, totalsAt(this.bytes, row + CREDIT.bytes), sign))
   }
 }

@@ -71,7 +71,7 @@ export class TrackerCore {
     this.swarms = options.swarms
     this.counts = options.counts ?? new BittorrentCounts()
     this.rules = options.rules ?? OPEN
-    this.#requestRate = new RateLimit({ ...REQUEST_RATES, ...options.rates }, options.now())
+    this.#requestRate = new RateLimit({ ...REQUEST_RATES, ...options.rates })
   }
 
   /**
@@ -219,6 +219,15 @@ export class TrackerCore {
     if (code === undefined) this.counts.fault(error)
     return REASONS[code as keyof typeof REASONS] ?? 'internal error'
   }
+}
+
+/** The counts of a scrape by info-hash, as the HTTP and WebSocket trackers send them (BEP 48). */
+export function filesOf(hashes: readonly Uint8Array[], all: readonly SwarmCounts[]) {
+  const files = all.map(({ seeds, leechers, completed }, at) => [
+    Buffer.from(hashes[at]!).toString('latin1'),
+    { complete: seeds, incomplete: leechers, downloaded: completed }
+  ])
+  return Object.fromEntries(files) as Record<string, Record<string, number>>
 }
 
 /** Whether a client that got this error should soon try again. */

@@ -4,7 +4,7 @@ import { setImmediate } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { gzip } from 'node:zlib'
 import type { Rules } from '../policy/rules.ts'
-import { HASH_BYTES } from '../table/peers.ts'
+import { HASH_BYTES } from '../swarms.ts'
 import type { SwarmTable } from '../table/swarm-table.ts'
 import { FULL_SCRAPE_REUSE, MIN_SECONDS } from './limits.ts'
 

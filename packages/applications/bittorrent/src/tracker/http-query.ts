@@ -2,7 +2,7 @@
 // info-hashes are percent-encoded bytes and not text. Clients write queries in different ways, so a query is refused only if its meaning is
 // unclear.
 import { refused } from '../errors.ts'
-import { EVENTS } from '../swarms.ts'
+import { EVENTS, HASH_BYTES } from '../swarms.ts'
 import type { AnnounceRequest } from './core.ts'
 import { MAX_SCRAPES } from './limits.ts'
 
@@ -13,8 +13,6 @@ export interface HttpAnnouncement extends AnnounceRequest {
   /** Whether the client wants the ids of peers, if they are not compact. */
   readonly ids: boolean
 }
-
-const HASH_BYTES = 20
 
 /** @param query the part after the question mark @throws BittorrentError TRACKER_REFUSED */
 export function parseAnnounce(query: string): HttpAnnouncement {

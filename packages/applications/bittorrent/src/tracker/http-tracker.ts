@@ -1,11 +1,11 @@
 // The HTTP tracker (BEP 3, 7, 23, 24, 31, 48). It answers announcements and scrapes (url.ts) in bencode. Errors are answered with status 200
 // and a failure reason, as BEP 3 requires. It hands WebSockets to web-tracker.ts.
-import type { IncomingMessage, Server, ServerResponse } from 'node:http'
-import { COMPACT_BYTES, canonicalIp, familyOf, ipBytes, readCompact } from '../addresses.ts'
+import type { Server, ServerResponse } from 'node:http'
+import { COMPACT_BYTES, familyOf, ipBytes, readCompact } from '../addresses.ts'
 import { type Encodable, encode } from '../bencode.ts'
 import { refused } from '../errors.ts'
 import { createHttpServer, releaseConnection } from '../http.ts'
-import { isTransient, type TrackerCore } from './core.ts'
+import { filesOf, isTransient, type TrackerCore } from './core.ts'
 import type { AllSwarms, FullScrape } from './full-scrape.ts'
 import { type HttpAnnouncement, parseAnnounce, parseScrape } from './http-query.ts'
 import { FULL_SCRAPE_COST, MIN_SECONDS } from './limits.ts'
@@ -21,23 +21,20 @@ export interface HttpOptions {
   readonly web?: WebTracker | undefined
 }
 
+const USAGE = encode({ 'failure reason': 'GET /announce and /scrape' })
+
 /** Creates the server, which does not listen yet. */
 export function httpTracker(core: TrackerCore, options: HttpOptions): Server {
   const { proxies, connections, fullScrape, web } = options
-  const clientOf = ({ socket, headers }: IncomingMessage) =>
-    proxies.clientOf(
-      canonicalIp(socket.remoteAddress as string),
-      [headers['x-forwarded-for'] ?? headers['x-real-ip'] ?? []].flat().join(',')
-    )
-  const serve = async (
-    request: IncomingMessage,
-    response: ServerResponse,
-    url: TrackerUrl
-  ): Promise<Buffer> => {
-    const ip = clientOf(request)
+  const serve = async (response: ServerResponse, url: TrackerUrl): Promise<Buffer> => {
+    const request = response.req
+    const ip = proxies.senderOf(request)
     if (url.action === 'announce') return encode(await announce(core, ip, url))
     const hashes = parseScrape(url.query)
-    if (hashes.length > 0) return encode(await scrape(core, ip, hashes, url.passkey))
+    if (hashes.length > 0) {
+      const files = filesOf(hashes, await core.scrape(ip, hashes, url.passkey))
+      return encode({ files, flags: { min_request_interval: MIN_SECONDS } })
+    }
     const { plain, gzipped } = await scrapeAll(core, ip, url.passkey, fullScrape)
     if (!/\bgzip\b(?!\s*;\s*q=0(?:\.0*)?(?:,|$))/i.test(request.headers['accept-encoding'] ?? ''))
       return plain
@@ -50,16 +47,10 @@ export function httpTracker(core: TrackerCore, options: HttpOptions): Server {
       request.resume()
       const { method, socket } = request
       const url = parseUrl(request.url ?? '')
-      if (method !== 'GET' || url.action === undefined) {
-        respond(
-          response,
-          method === 'GET' ? 404 : 405,
-          encode({ 'failure reason': 'GET /announce and /scrape' })
-        )
-        return
-      }
+      if (method !== 'GET') return respond(response, 405, USAGE)
+      if (url.action === undefined) return respond(response, 404, USAGE)
       if (socket.remoteAddress === undefined) return void response.destroy()
-      serve(request, response, url)
+      serve(response, url)
         .catch((error: unknown) => encode(failureOf(core, error)))
         .then((body) => respond(response, 200, body))
         .catch((error: unknown) => {
@@ -73,7 +64,7 @@ export function httpTracker(core: TrackerCore, options: HttpOptions): Server {
     releaseConnection(socket)
     if (web === undefined || request.socket.remoteAddress === undefined) return void socket.destroy()
     try {
-      web.upgrade(request, socket, head, clientOf(request), parseUrl(request.url ?? '').passkey)
+      web.upgrade(request, socket, head, proxies.senderOf(request), parseUrl(request.url ?? '').passkey)
     } catch (error) {
       core.reasonOf(error)
       socket.destroy()
@@ -138,20 +129,6 @@ async function scrapeAll(
   core.enter(ip, FULL_SCRAPE_COST)()
   core.check(passkey)
   return fullScrape.answer()
-}
-
-async function scrape(
-  core: TrackerCore,
-  ip: string,
-  hashes: readonly Uint8Array[],
-  passkey: string | undefined
-): Promise<ResponseBody> {
-  const all = await core.scrape(ip, hashes, passkey)
-  const files = all.map(({ seeds, leechers, completed }, at) => [
-    Buffer.from(hashes[at]!).toString('latin1'),
-    { complete: seeds, downloaded: completed, incomplete: leechers }
-  ])
-  return { files: Object.fromEntries(files), flags: { min_request_interval: MIN_SECONDS } }
 }
 
 function failureOf(core: TrackerCore, error: unknown): ResponseBody {

@@ -1,24 +1,13 @@
 // The trackers' store of swarms (the peers of each torrent) when the operator passes `--tracker-object`. It serves them from Halley objects
 // that run the operator's code, in place of the table in memory (../table/swarm-table.ts).
 import { LruMap } from '@halley/model'
-import { compactOf, type Family } from '../addresses.ts'
-import type {
-  Announcement,
-  Offer,
-  PeerAddress,
-  PeerQuery,
-  SwarmCounts,
-  Swarms,
-  TrackerSwarms
-} from '../swarms.ts'
+import { compactOf, type Endpoint } from '../addresses.ts'
+import type { SwarmKeeper } from '../swarm/keeper.ts'
+import type { Announcement, Offer, PeerQuery, SwarmCounts, Swarms, TrackerSwarms } from '../swarms.ts'
 import { MAX_PEER_IDS } from './limits.ts'
 
 /** A store of swarms with cached counts, since the answer to each announcement has the counts of the swarm. */
-export interface CountedSwarms extends Swarms {
-  counts(infoHash: Uint8Array, family: Family): SwarmCounts
-  /** Fresh counts. @param ip the address of the client that asks */
-  scrape(infoHash: Uint8Array, ip?: string): Promise<SwarmCounts>
-}
+export type CountedSwarms = Swarms & Pick<SwarmKeeper, 'counts' | 'scrape'>
 
 export class ObjectSwarms implements TrackerSwarms {
   readonly #swarms: CountedSwarms
@@ -29,12 +18,12 @@ export class ObjectSwarms implements TrackerSwarms {
     this.#swarms = swarms
   }
 
-  announce(infoHash: Uint8Array, peer: PeerAddress, what: Announcement): Promise<void> {
+  announce(infoHash: Uint8Array, peer: Endpoint, what: Announcement): Promise<void> {
     if (what.peerId !== undefined) this.#peerIds.set(nameOf(infoHash, peer), Uint8Array.from(what.peerId))
     return this.#swarms.announce(infoHash, peer, what)
   }
 
-  async offer(infoHash: Uint8Array, requester: PeerAddress, want: PeerQuery): Promise<Offer> {
+  async offer(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): Promise<Offer> {
     const peers = await this.#swarms.peers(infoHash, requester, want)
     const cached = this.#swarms.counts(infoHash, want.family)
     // The cached counts may lack peers that have just joined, and are offered.
@@ -56,11 +45,11 @@ export class ObjectSwarms implements TrackerSwarms {
     return all
   }
 
-  peerIdOf(infoHash: Uint8Array, peer: PeerAddress): Uint8Array | undefined {
+  peerIdOf(infoHash: Uint8Array, peer: Endpoint): Uint8Array | undefined {
     return this.#peerIds.peek(nameOf(infoHash, peer))
   }
 }
 
-function nameOf(infoHash: Uint8Array, { ip, port }: PeerAddress): string {
+function nameOf(infoHash: Uint8Array, { ip, port }: Endpoint): string {
   return `${Buffer.from(infoHash).toString('latin1')}${ip} ${port}`
 }

@@ -1,14 +1,13 @@
 // Starts the trackers. Each address has three: HTTP and WebSockets on its TCP port, and the UDP protocol of BEP 15 on the UDP port with the same number.
 import { randomBytes } from 'node:crypto'
 import type { Server } from 'node:http'
-import { steadyMs, wallMs } from '@halley/clock'
-import { canonicalIp, type Endpoint, familyOf, showEndpoint } from '../addresses.ts'
-import { BittorrentError } from '../errors.ts'
+import { steadyMs } from '@halley/clock'
+import { type Endpoint, familyOf, showEndpoint } from '../addresses.ts'
+import { BittorrentError, invalidAddress } from '../errors.ts'
 import { closeHttp, listenHttp, resolveEndpoint } from '../http.ts'
 import type { Ledger } from '../ledger/ledger.ts'
 import { privatePeers } from '../private-peers.ts'
 import type { SwarmTable } from '../table/swarm-table.ts'
-import { listenUdp, type UdpSocket } from '../udp.ts'
 import { ConnectionIds } from './connection-ids.ts'
 import { type CoreOptions, TrackerCore } from './core.ts'
 import { FullScrape } from './full-scrape.ts'
@@ -49,15 +48,11 @@ export async function startTracker(options: TrackerOptions): Promise<Tracker> {
   const { listen, proxies = [], shared } = options
   const trustedProxies = new Proxies(proxies)
   const endpoints = await Promise.all([...new Set([listen].flat())].map(resolveEndpoint))
-  if (endpoints.length === 0)
-    throw new BittorrentError('ADDRESS_INVALID', 'a tracker needs an address', { address: '' })
+  if (endpoints.length === 0) throw invalidAddress('', 'a tracker needs an address')
   const core = new TrackerCore({ ...options, acceptsLocal: privatePeers(endpoints, steadyMs), now: steadyMs })
   const random = [randomBytes(16).toString('base64url')]
-  const tracker = new UdpTracker(
-    core,
-    new ConnectionIds(options.secrets ?? (() => random)),
-    shared?.table === options.swarms ? shared.ledger : undefined
-  )
+  const ids = new ConnectionIds(options.secrets ?? (() => random))
+  const udp = new UdpTracker(core, ids, shared?.table === options.swarms ? shared.ledger : undefined)
   const web = shared && new WebTracker(core, shared.table, shared.ledger)
   const fullScrape = shared && new FullScrape(shared.table, core.rules)
   const opened: Listening[] = []
@@ -74,7 +69,7 @@ export async function startTracker(options: TrackerOptions): Promise<Tracker> {
       )
       const isDualStack = endpoint.ip === '::' && !hasIpv4Listener
       const server = httpTracker(core, { proxies: trustedProxies, web, fullScrape })
-      opened.push(await listenBoth(server, tracker, endpoint, isDualStack))
+      opened.push(await listenBoth(server, udp, endpoint, isDualStack))
     }
   } catch (error) {
     await stop()
@@ -115,7 +110,7 @@ async function listenBoth(
   for (let tries = 1; ; tries++) {
     const at = { ip, port: await listenHttp(server, { ip, port }, isDualStack) }
     try {
-      const socket = await listenTracker(tracker, at, isDualStack)
+      const socket = await tracker.listen(at, isDualStack)
       return { at, stop: () => Promise.all([closeHttp(server), socket.close()]) }
     } catch (error) {
       await new Promise((resolve) => server.close(resolve))
@@ -126,16 +121,3 @@ async function listenBoth(
 }
 
 const PORT_TRIES = 5
-
-async function listenTracker(tracker: UdpTracker, at: Endpoint, isDualStack: boolean): Promise<UdpSocket> {
-  const received = (
-    packet: Buffer,
-    { address, port }: { readonly address: string; readonly port: number }
-  ) => {
-    // An IPv6 socket shows an IPv4 client as `::ffff:192.0.2.1`, and needs that form to answer. Everything else uses the IPv4 address.
-    const send = (answer: Buffer) => socket.send(answer, { ip: address, port })
-    tracker.receive(packet, { ip: canonicalIp(address), port, send }, wallMs())
-  }
-  const socket = await listenUdp(at, received, tracker.counts.fault, isDualStack)
-  return socket
-}

@@ -1,11 +1,12 @@
 // The UDP tracker (BEP 15): it takes a packet, and sends at most one packet as the answer. Without a valid connection id, which proves
 // the client's address (connection-ids.ts), no answer is longer than its request. So an attacker gains nothing by forging the address of a
 // victim.
-import { type Endpoint, familyOf } from '../addresses.ts'
-import type { BittorrentCounts } from '../counts.ts'
+import { wallMs } from '@halley/clock'
+import { canonicalIp, type Endpoint, familyOf } from '../addresses.ts'
 import { refused } from '../errors.ts'
 import type { Ledger } from '../ledger/ledger.ts'
-import type { Offer } from '../swarms.ts'
+import { HASH_BYTES, type Offer } from '../swarms.ts'
+import { listenUdp, type Sender, type UdpSocket } from '../udp.ts'
 import type { ConnectionIds } from './connection-ids.ts'
 import type { AnnounceRequest, TrackerCore } from './core.ts'
 import { MAX_SCRAPES, MAX_UDP_PEERS_6, ROUND_TRIP_MS } from './limits.ts'
@@ -21,7 +22,6 @@ const OPTIONS = { end: 0, padding: 1, url: 2 } as const
 
 const HEAD_BYTES = 16
 const ANNOUNCE_BYTES = 98
-const HASH_BYTES = 20
 /** This error is shorter than the shortest request that it answers, which is a scrape of one swarm with 36 bytes. */
 const BAD_ID = 'bad connection id'
 const MALFORMED = refused('unknown action, or the request is too short')
@@ -52,16 +52,22 @@ export class UdpTracker {
     this.#ledger = ledger
   }
 
-  get counts(): BittorrentCounts {
-    return this.#core.counts
+  /** @throws BittorrentError PORT_IN_USE, LISTEN_FAILED */
+  async listen(at: Endpoint, isDualStack: boolean): Promise<UdpSocket> {
+    const received = (packet: Buffer, { address, port }: Sender) => {
+      // An IPv6 socket shows an IPv4 client as `::ffff:192.0.2.1`, and needs that form to answer. Everything else uses the IPv4 address.
+      const send = (answer: Buffer) => socket.send(answer, { ip: address, port })
+      this.receive(packet, { ip: canonicalIp(address), port, send }, wallMs())
+    }
+    const socket = await listenUdp(at, received, this.#core.counts.fault, isDualStack)
+    return socket
   }
 
   /** @param now milliseconds since 1970 */
   receive(packet: Buffer, from: Client, now: number): void {
     const action = from.port === 0 ? undefined : actionOf(packet)
     if (action === undefined) this.#refuse(packet, from, now)
-    else if (action === CONNECT)
-      from.send(Buffer.concat([headOf(CONNECT, transactionOf(packet)), this.#ids.make(from, now)]))
+    else if (action === CONNECT) from.send(answerTo(packet, CONNECT, this.#ids.make(from, now)))
     else this.#serve(action, packet, from, this.#ids.age(packet, from, now))
   }
 
@@ -70,12 +76,12 @@ export class UdpTracker {
     const isProven =
       from.port !== 0 && packet.length >= HEAD_BYTES && this.#ids.age(packet, from, now) !== undefined
     if (isProven) from.send(failed(packet, this.#core.reasonOf(MALFORMED)))
-    else this.counts.add('trackerDropped')
+    else this.#core.counts.add('trackerDropped')
   }
 
   #serve(action: number, packet: Buffer, from: Client, age: number | undefined): void {
     if (age === undefined) {
-      this.counts.add('trackerStrangers')
+      this.#core.counts.add('trackerStrangers')
       from.send(failed(packet, BAD_ID))
     } else if (action === ANNOUNCE && this.#ledger !== undefined && this.#core.rules.loading() === undefined)
       this.#wait(this.#ledger, packet, from)
@@ -83,7 +89,7 @@ export class UdpTracker {
       (action === ANNOUNCE ? this.#announce(packet, from, age) : this.#scrape(packet, from))
         .catch((error: unknown) => failed(packet, this.#core.reasonOf(error)))
         .then((answer) => from.send(answer))
-        .catch(this.counts.fault)
+        .catch(this.#core.counts.fault)
   }
 
   async #announce(packet: Buffer, from: Client, age: number): Promise<Buffer> {
@@ -112,10 +118,8 @@ export class UdpTracker {
       for (const one of all) {
         const { packet, from } = one
         try {
-          one.answer = this.#announced(
-            packet,
-            this.#core.announceInRound(peerOf(packet, from), requestOf(packet, from))
-          )
+          const offer = this.#core.announceInRound(peerOf(packet, from), requestOf(packet, from))
+          one.answer = this.#announced(packet, offer)
         } catch (error) {
           one.answer = failed(packet, this.#core.reasonOf(error))
         }
@@ -127,12 +131,12 @@ export class UdpTracker {
         leave()
         if (answer === undefined || error !== undefined) from.send(failed(packet, this.#core.reasonOf(error)))
         else {
-          if (answer.readUInt32BE() === ANNOUNCE) this.counts.add('trackerAnnouncements')
+          if (answer.readUInt32BE() === ANNOUNCE) this.#core.counts.add('trackerAnnouncements')
           from.send(answer)
         }
       }
     }
-    ledger.commit(serve).then(finish, finish).catch(this.counts.fault)
+    ledger.commit(serve).then(finish, finish).catch(this.#core.counts.fault)
     return all
   }
 
@@ -160,7 +164,7 @@ export class UdpTracker {
       body.writeUInt32BE(capped(completed), 12 * at + 4)
       body.writeUInt32BE(capped(leechers), 12 * at + 8)
     }
-    return Buffer.concat([headOf(SCRAPE, transactionOf(packet)), body])
+    return answerTo(packet, SCRAPE, body)
   }
 }
 
@@ -225,13 +229,13 @@ function capped(count: number): number {
   return Math.min(count, 2 ** 31 - 1)
 }
 
-function headOf(action: number, transaction: number): Buffer {
+function answerTo(request: Buffer, action: number, body: Buffer): Buffer {
   const head = Buffer.alloc(8)
   head.writeUInt32BE(action)
-  head.writeInt32BE(transaction, 4)
-  return head
+  head.writeInt32BE(transactionOf(request), 4)
+  return Buffer.concat([head, body])
 }
 
 function failed(request: Buffer, reason: string): Buffer {
-  return Buffer.concat([headOf(FAILURE, transactionOf(request)), Buffer.from(reason)])
+  return answerTo(request, FAILURE, Buffer.from(reason))
 }

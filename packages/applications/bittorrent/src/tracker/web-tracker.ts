@@ -19,7 +19,7 @@ import { BittorrentError, refused } from '../errors.ts'
 import type { Ledger } from '../ledger/ledger.ts'
 import type { Announcement } from '../swarms.ts'
 import type { SwarmTable } from '../table/swarm-table.ts'
-import { type TrackerCore, UNREGISTERED } from './core.ts'
+import { filesOf, type TrackerCore, UNREGISTERED } from './core.ts'
 import { WEB } from './limits.ts'
 import { type Json, parseJson, parseRequest, type Signal, type WebRequest } from './web-messages.ts'
 
@@ -73,13 +73,7 @@ export class WebTracker {
    * Accepts a WebSocket. A page cannot see why a handshake failed, so even a wrong key is refused only in a message.
    * @throws BittorrentError SWARM_BUSY
    */
-  upgrade(
-    request: IncomingMessage,
-    tcp: Duplex,
-    head: Buffer,
-    ip: string,
-    passkey: string | undefined
-  ): void {
+  upgrade(request: IncomingMessage, tcp: Duplex, head: Buffer, ip: string, passkey?: string): void {
     const release = this.#open.tryTake([holderOf(ip)])
     if (release === undefined) throw new BittorrentError('SWARM_BUSY', 'too many WebSockets')
     tcp.once('close', release)
@@ -121,10 +115,7 @@ export class WebTracker {
       const infoHash = place.slice(0, 20)
       if (this.#core.rules.admits(Buffer.from(infoHash, 'latin1'))) continue
       this.#leave(connection, place)
-      this.#send(
-        connection,
-        JSON.stringify({ action: 'announce', info_hash: infoHash, 'failure reason': UNREGISTERED })
-      )
+      this.#reply(connection, { action: 'announce', info_hash: infoHash, 'failure reason': UNREGISTERED })
     }
   }
 
@@ -161,10 +152,7 @@ export class WebTracker {
       // Clients close a socket that sends no action, and show a failure only with the info-hash of their torrent.
       const action = json.action === 'scrape' ? 'scrape' : 'announce'
       const infoHash = typeof json.info_hash === 'string' ? json.info_hash.slice(0, 20) : undefined
-      this.#send(
-        connection,
-        JSON.stringify({ action, info_hash: infoHash, 'failure reason': this.#core.reasonOf(error) })
-      )
+      this.#reply(connection, { action, info_hash: infoHash, 'failure reason': this.#core.reasonOf(error) })
     }
   }
 
@@ -174,10 +162,8 @@ export class WebTracker {
     const place = placeOf(infoHash, peerId)
     if (event !== 'stopped' && !places.has(place) && !claims.has(place)) {
       this.#core.check(passkey, infoHash)
-      claims.set(
-        place,
-        this.#claim(infoHash, peerId).finally(() => claims.delete(place))
-      )
+      const claim = this.#claim(infoHash, peerId).finally(() => claims.delete(place))
+      claims.set(place, claim)
     }
     // Later announcements wait too, and so keep their order.
     await claims.get(place)
@@ -199,10 +185,7 @@ export class WebTracker {
     const { ids, counts } = this.#table.browsers(infoHash, peerId, { max, seedsFirst: !isSeed })
     const interval = Math.min(this.#core.rules.settings.interval, WEB.intervalSeconds)
     const answer = { interval, complete: counts.seeds, incomplete: counts.leechers }
-    this.#send(
-      connection,
-      JSON.stringify({ action: 'announce', info_hash: infoHash.toString('latin1'), ...answer })
-    )
+    this.#reply(connection, { action: 'announce', info_hash: infoHash.toString('latin1'), ...answer })
     await Promise.all(ids.map((to, at) => this.#signal(request, to, 'offer', offers[at] as Signal)))
   }
 
@@ -247,11 +230,7 @@ export class WebTracker {
 
   async #scrape(connection: Connection, hashes: readonly Buffer[]): Promise<void> {
     const all = await this.#core.scrape(connection.ip, hashes, connection.passkey, this.#table)
-    const files = all.map(({ seeds, leechers, completed }, at) => [
-      hashes[at]?.toString('latin1'),
-      { complete: seeds, incomplete: leechers, downloaded: completed }
-    ])
-    this.#send(connection, JSON.stringify({ action: 'scrape', files: Object.fromEntries(files) }))
+    this.#reply(connection, { action: 'scrape', files: filesOf(hashes, all) })
   }
 
   /** Passes on an offer or an answer. @returns a promise if the receiver is at another gateway */
@@ -290,6 +269,10 @@ export class WebTracker {
       void this.#probe(receiver).then(
         (isAlive) => isAlive && this.#update(place, { lifetimeMs: WEB.lifetimeMs })
       )
+  }
+
+  #reply(connection: Connection, message: Json): void {
+    this.#send(connection, JSON.stringify(message))
   }
 
   #send({ socket }: Connection, text: string): void {

@@ -1,6 +1,7 @@
 // In-memory stores of swarms and items, which behave like the real ones behind a gateway.
+import type { Endpoint } from '../../src/addresses.ts'
 import type { Item, Items, PutResult } from '../../src/items/item.ts'
-import type { PeerAddress, SwarmPeer, Swarms } from '../../src/swarms.ts'
+import type { SwarmPeer, Swarms } from '../../src/swarms.ts'
 
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex')
 
@@ -10,16 +11,20 @@ export class MemorySwarms implements Swarms {
   failing: Error | undefined
   late = false
 
-  async announce(infoHash: Uint8Array, { ip, port }: PeerAddress, what: { seed?: boolean }): Promise<void> {
+  async announce(infoHash: Uint8Array, { ip, port }: Endpoint, what: { seed?: boolean }): Promise<void> {
     if (this.failing !== undefined) throw this.failing
     const swarm = this.#swarms.get(hex(infoHash)) ?? new Map<string, SwarmPeer>()
     this.#swarms.set(hex(infoHash), swarm.set(`${ip} ${port}`, { ip, port, seed: what.seed === true }))
   }
 
-  peers(infoHash: Uint8Array, _asker: PeerAddress, { max, family }: { max: number; family: 4 | 6 }) {
+  peers(infoHash: Uint8Array, _asker: Endpoint, { max, family }: { max: number; family: 4 | 6 }) {
     const all = [...(this.#swarms.get(hex(infoHash))?.values() ?? [])]
     const found = all.filter(({ ip }) => ip.includes(':') === (family === 6)).slice(0, max)
     return this.late ? Promise.resolve(found) : found
+  }
+
+  async allPeers(infoHash: Uint8Array, family: 4 | 6, max: number) {
+    return this.peers(infoHash, { ip: '0.0.0.0', port: 0 }, { max, family })
   }
 
   async scrape(infoHash: Uint8Array) {

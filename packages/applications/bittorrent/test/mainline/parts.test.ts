@@ -67,7 +67,7 @@ test('a token expires also if no other was asked for', () => {
 })
 
 test('rate limits apply to each address and to all together, and recover with time', () => {
-  const rates = new RateLimit({ address: 1, all: 2, burst: 5 }, 0)
+  const rates = new RateLimit({ address: 1, all: 2, burst: 5 })
   for (let at = 0; at < 5; at++) assert.equal(rates.take('8.8.8.8', 0), undefined)
   assert.equal(rates.take('8.8.8.8', 0), 'address')
   for (let at = 0; at < 5; at++) assert.equal(rates.take('127.0.0.1', 0), undefined)

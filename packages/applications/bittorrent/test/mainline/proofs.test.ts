@@ -14,8 +14,7 @@ function setUp() {
   const challenged: string[] = []
   const proofs = new Proofs({
     send: (packet, to) => void sent.push(`${to.ip} ${packet.length}`),
-    challenge: ({ ip }) => void challenged.push(ip),
-    now: 0
+    challenge: ({ ip }) => void challenged.push(ip)
   })
   const deliver = (ip: string, length: number, now: number, readOnly = false) =>
     proofs.deliver(

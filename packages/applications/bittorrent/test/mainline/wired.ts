@@ -4,7 +4,6 @@ import type { Endpoint } from '../../src/addresses.ts'
 import { decode, type Encodable, encode } from '../../src/bencode.ts'
 import { BittorrentCounts } from '../../src/counts.ts'
 import { Answers } from '../../src/mainline/answers.ts'
-import { ItemAnswers } from '../../src/mainline/item-answers.ts'
 import { Nearest } from '../../src/mainline/nearest.ts'
 import { MainlineNode } from '../../src/mainline/node.ts'
 import { OtherGateways } from '../../src/mainline/other-gateways.ts'
@@ -48,19 +47,17 @@ export class Wired {
     const proximity = withProximity
       ? new Proximity({ now: () => this.now, secret: () => 'secret' })
       : undefined
-    const items = new ItemAnswers({ items: this.items, tokens, nearest, now })
     this.node = new MainlineNode({
       family: 4,
       table: this.table,
       counts: this.counts,
       answers: new Answers({
         swarms,
-        items,
+        items: this.items,
         tokens,
         nearest,
         proximity,
-        acceptsLocal: () => localPeers,
-        now
+        acceptsLocal: () => localPeers
       }),
       send: (packet, to) => {
         this.sent.push({ to, bytes: packet.length, message: plain(decode(Buffer.from(packet))) })

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { createTestNetwork, type TestNetwork, type TestNode } from '@halley/testing'
+import type { Endpoint } from '../../src/addresses.ts'
 import { SwarmKeeper } from '../../src/swarm/keeper.ts'
-import type { PeerAddress } from '../../src/swarms.ts'
 
 export const code = await readFile(new URL('../../src/swarm/swarm.aso.js', import.meta.url), 'utf8')
 export const HASH = Buffer.alloc(20, 7)
@@ -14,7 +14,7 @@ export const peer = (at: number) => ({ ip: `10.${at >> 16}.${(at >> 8) & 255}.${
 export const keeperOf = (node: TestNode, network: { readonly time: number }) =>
   new SwarmKeeper(node, { code, now: () => network.time })
 export const gateways = (network: TestNetwork) => network.nodes.map((node) => keeperOf(node, network))
-export const names = (peers: readonly PeerAddress[]) => peers.map(({ ip, port }) => `${ip}:${port}`).sort()
+export const names = (peers: readonly Endpoint[]) => peers.map(({ ip, port }) => `${ip}:${port}`).sort()
 
 /** Fills a swarm until it has split into the object `below`, and checks that no peer is missing. */
 export async function checkCrowdedSwarm(family: 4 | 6, count: number, below: string): Promise<void> {

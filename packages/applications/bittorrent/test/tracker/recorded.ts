@@ -1,10 +1,11 @@
 // A fake store of swarms that records its calls.
-import type { Announcement, PeerAddress, PeerQuery } from '../../src/swarms.ts'
+import type { Endpoint } from '../../src/addresses.ts'
+import type { Announcement, PeerQuery } from '../../src/swarms.ts'
 import { type CoreOptions, TrackerCore } from '../../src/tracker/core.ts'
 import { type CountedSwarms, ObjectSwarms } from '../../src/tracker/object-swarms.ts'
 
 export function recorded() {
-  const announced: (PeerAddress & Announcement)[] = []
+  const announced: (Endpoint & Announcement)[] = []
   const wanted: PeerQuery[] = []
   const swarms: CountedSwarms = {
     announce: async (_, peer, what) => void announced.push({ ...peer, ...what }),
@@ -13,6 +14,7 @@ export function recorded() {
       return []
     },
     scrape: async () => ({ seeds: 0, leechers: 0, completed: 0 }),
+    allPeers: async () => [],
     sample: () => [],
     counts: () => ({ seeds: 0, leechers: 0, completed: 0 })
   }

@@ -325,6 +325,7 @@ test('trackers: a failure of the network is answered with a reason for clients',
     announce: () => Promise.reject(error),
     peers: () => [],
     scrape: () => Promise.reject(error),
+    allPeers: async () => [],
     sample: () => [],
     counts: () => ({ seeds: 0, leechers: 0, completed: 0 })
   })
