@@ -31,6 +31,7 @@ export class Archive {
     const [id, hash] = [randomBytes(12).toString('base64url'), createHash('sha256')]
     const writes: Promise<number>[] = []
     let size = 0
+    const uploadOf = (alternatives: number[]) => `${id}.${size}.${Math.max(0, ...alternatives)}`
     try {
       for await (const value of inPieces(chunks)) {
         hash.update(value)
@@ -42,13 +43,9 @@ export class Archive {
         // Waiting for an earlier write keeps at most CONCURRENCY pieces in memory.
         await writes[writes.length - CONCURRENCY]
       }
-      return {
-        upload: `${id}.${size}.${Math.max(0, ...(await Promise.all(writes)))}`,
-        hash: hash.digest('hex')
-      }
+      return { upload: uploadOf(await Promise.all(writes)), hash: hash.digest('hex') }
     } catch (error) {
-      const alternatives = await Promise.all(writes.map((written) => written.catch(() => 0)))
-      await this.discard(`${id}.${size}.${Math.max(0, ...alternatives)}`)
+      await this.discard(uploadOf(await Promise.all(writes.map((written) => written.catch(() => 0)))))
       throw error
     }
   }

@@ -2,9 +2,9 @@
 // restic repository, or is named by its hash. The catalog also deletes the uploads that no file needs.
 import type { HalleyError } from 'halley-dht'
 import { readObject } from 'halley-dht/object'
-import { type ClassNode, Instances } from '../common/front-end.ts'
+import { type ClassNode, Instances, oncePerKey } from '../common/front-end.ts'
 import type { Archive } from './archive.ts'
-import { type FolderNode, Folders } from './folders.ts'
+import { type FolderNode, findInFolder, moveFolders, releaseFolder } from './folders.ts'
 import type Repository from './repository.ts'
 import type SharedFile from './shared-file.ts'
 
@@ -18,22 +18,23 @@ const NOT_ADDED = /^(FILE_EXISTS|NOT_FOUND|NOT_OWNER|ROWS_FULL|STORAGE_EXCEEDED)
 export type OpenRepository = Awaited<ReturnType<Catalog['open']>>
 
 export class Catalog {
+  readonly #node: FolderNode
   readonly #archive: Archive
   readonly #repositories: Instances<Repository>
   readonly #files: Instances<SharedFile>
-  readonly #folders: Folders
+  readonly #once = oncePerKey()
 
   constructor(node: ClassNode & FolderNode, archive: Archive) {
+    this.#node = node
     this.#archive = archive
     this.#repositories = new Instances(node, 'archive-repository', REPOSITORY)
     this.#files = new Instances(node, 'archive-file', SHARED_FILE)
-    this.#folders = new Folders(node)
   }
 
   /** @param path the repository's: it ends with a slash, or is empty @param secret proves the owner (rest.ts) */
   async open(path: string, secret: string) {
     const own = this.#repositories.of(`/${path}`)
-    await this.#folders.move(path, secret, own)
+    await this.#once(`${secret} ${path}`, () => moveFolders(this.#node, path, secret, own))
     return {
       create: () => own.create(secret),
       find: (name: string) => own.find(secret, name),
@@ -57,7 +58,7 @@ export class Catalog {
 
   /** The upload of a file that is named by its hash. A file of an earlier version is still in its folder (folders.ts). */
   async find(hash: string): Promise<string | undefined> {
-    return (await this.#files.of(hash).find()) ?? this.#folders.find(hash)
+    return (await this.#files.of(hash).find()) ?? findInFolder(this.#node, hash)
   }
 
   /** @returns whether the file is new */
@@ -69,7 +70,7 @@ export class Catalog {
 
   /** @throws NOT_FOUND, NOT_OWNER */
   async release(hash: string, secret: string): Promise<void> {
-    const old = await this.#folders.release(hash, secret)
+    const old = await releaseFolder(this.#node, hash, secret)
     await this.#archive.discard(...old)
     await this.#archive.discard(...(await this.#files.of(hash).release(secret, old.length > 0)))
   }

@@ -3,7 +3,7 @@
 // A plain file, which is named by its hash, stays in its folder until its owner deletes it.
 import { createHash } from 'node:crypto'
 import { HalleyError, type HalleyNode, type Remote } from 'halley-dht'
-import { oncePerKey, retried } from '../common/front-end.ts'
+import { retried, valueAt } from '../common/front-end.ts'
 import { each } from './archive.ts'
 import type Repository from './repository.ts'
 
@@ -18,52 +18,34 @@ const SHARDS = [
   ...['index', 'keys', 'locks', 'snapshots'].flatMap((type) => DIGITS.map((digit) => [type, digit]))
 ]
 
-export class Folders {
-  readonly #node: FolderNode
-  readonly #once = oncePerKey()
-
-  constructor(node: FolderNode) {
-    this.#node = node
-  }
-
-  /** Moves a repository into rows. Any number of machines may do this at once, and any may stop halfway: the root folder stays until the rows are complete. */
-  move(path: string, secret: string, to: Remote<Repository>): Promise<void> {
-    return this.#once(`${secret} ${path}`, async () => {
-      const rootKey = `archive/config//${path}`
-      const root = await this.#read(rootKey)
-      if (root === undefined) return
-      if (!isOwner(root, secret)) throw new HalleyError('NOT_OWNER', 'this belongs to somebody else')
-      const keys = await each(SHARDS, async ([type, shard]) => {
-        const key = `archive/${type}/${shard}/${path}`
-        const folder = await this.#read(key)
-        if (folder === undefined || !isOwner(folder, secret)) return []
-        await to.adopt(secret, `${type}/`, folder.files, false)
-        return [key]
-      })
-      await to.adopt(secret, '', root.files, true)
-      await each([rootKey, ...keys.flat()], (key) => this.#delete(key, secret))
-    })
-  }
-
-  async find(hash: string): Promise<string | undefined> {
-    return (await this.#read(`archive/file/${hash}`))?.files[hash]
-  }
-
-  /** Deletes the folder of a file if it is this owner's. Returns the uploads that are no longer needed. */
-  async release(hash: string, secret: string): Promise<string[]> {
-    const folder = await this.#read(`archive/file/${hash}`)
+/** Moves a repository into rows. Any number of machines may do this at once, and any may stop halfway: the root folder stays until the rows are complete. */
+export async function moveFolders(node: FolderNode, path: string, secret: string, to: Remote<Repository>) {
+  const rootKey = `archive/config//${path}`
+  const root = await valueAt<Folder>(node, rootKey)
+  if (root === undefined) return
+  if (!isOwner(root, secret)) throw new HalleyError('NOT_OWNER', 'this belongs to somebody else')
+  const keys = await each(SHARDS, async ([type, shard]) => {
+    const key = `archive/${type}/${shard}/${path}`
+    const folder = await valueAt<Folder>(node, key)
     if (folder === undefined || !isOwner(folder, secret)) return []
-    await this.#delete(`archive/file/${hash}`, secret)
-    return Object.values(folder.files)
-  }
+    await to.adopt(secret, `${type}/`, folder.files, false)
+    return [key]
+  })
+  await to.adopt(secret, '', root.files, true)
+  await each([rootKey, ...keys.flat()], (key) => retried(() => node.delete(key, { payload: secret })))
+}
 
-  async #read(key: string): Promise<Folder | undefined> {
-    return (await retried(() => this.#node.get<Folder>(key))).value
-  }
+export async function findInFolder(node: FolderNode, hash: string): Promise<string | undefined> {
+  return (await valueAt<Folder>(node, `archive/file/${hash}`))?.files[hash]
+}
 
-  #delete(key: string, secret: string): Promise<unknown> {
-    return retried(() => this.#node.delete(key, { payload: secret }))
-  }
+/** Deletes the folder of a file if it is this owner's. Returns the uploads that are no longer needed. */
+export async function releaseFolder(node: FolderNode, hash: string, secret: string): Promise<string[]> {
+  const key = `archive/file/${hash}`
+  const folder = await valueAt<Folder>(node, key)
+  if (folder === undefined || !isOwner(folder, secret)) return []
+  await retried(() => node.delete(key, { payload: secret }))
+  return Object.values(folder.files)
 }
 
 function isOwner({ owner }: Folder, secret: string): boolean {

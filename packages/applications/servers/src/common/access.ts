@@ -32,9 +32,8 @@ export class Access {
   /** Replaces the list. @throws Error that names the wrong line, without quoting it */
   load(bytes: Uint8Array): void {
     const [users, everybody, first] = [new Map<string, User>(), [] as Grant[], new Map<string, string>()]
-    for (const [at, line] of textOf(bytes)
-      .split(/\r\n?|\n/)
-      .entries()) {
+    const lines = textOf(bytes).split(/\r\n?|\n/)
+    for (const [at, line] of lines.entries()) {
       if (/^\s*(#|$)/.test(line)) continue
       const [, right, prefix = '', name, password = ''] = LINE.exec(line.trim()) ?? []
       if (right === undefined) throw new Error(`line ${at + 1} is not like "write NAME:PASSWORD" or "read *"`)

@@ -46,11 +46,9 @@ export async function runAlone(application: Application): Promise<void> {
 }
 
 function readOptions(application: Application) {
-  const { options } = application
   try {
-    const { listen, ...others } = parseArgs({ options: { ...options, ...COMMON } }).values as Values<
-      typeof COMMON
-    >
+    const { values } = parseArgs({ options: { ...application.options, ...COMMON } })
+    const { listen, ...others } = values as Values<typeof COMMON>
     if (listen === undefined) throw new Error('--listen is missing')
     return { ...others, listen }
   } catch (error) {

@@ -50,9 +50,8 @@ export function forwardedFor(request: Proxied): string {
 /** The protocol that the client has used. */
 export function protocolOf(request: Proxied): 'http' | 'https' {
   const said = saidBy(request, 'proto')
-  return (said === undefined ? 'encrypted' in request.socket : /^(?:https|wss)$/i.test(said))
-    ? 'https'
-    : 'http'
+  const isSecure = said === undefined ? 'encrypted' in request.socket : /^(?:https|wss)$/i.test(said)
+  return isSecure ? 'https' : 'http'
 }
 
 /** The host that the client has asked for, with its port if it had one. */

@@ -45,6 +45,11 @@ export function update<T>(
   }, 'PRECONDITION_FAILED')
 }
 
+/** The value of a key, retrying transient errors. */
+export async function valueAt<T>(node: Pick<HalleyNode, 'get'>, key: string): Promise<T | undefined> {
+  return (await retried(() => node.get<T>(key))).value
+}
+
 export type ClassNode = Pick<HalleyNode, 'classes' | 'object'>
 
 /** The instances of a class, which is deployed when it is first needed. */
@@ -104,11 +109,12 @@ export async function addressOf(text: string) {
   return { ...(await lookup(host).catch((error) => fail(error))), port: Number(port) }
 }
 
-/** The address at which others reach a server. For a wildcard address, this is the machine's first address that is not loopback. */
-export function reachable(address: string): string {
-  if (address !== '::' && address !== '0.0.0.0') return address
+/** The addresses at which others reach a server, the best first. For a wildcard address, these are the machine's IPv4 addresses, with loopback last. */
+export function ownAddresses(address: string): string[] {
+  if (address !== '::' && address !== '0.0.0.0') return [address]
   const all = Object.values(networkInterfaces()).flatMap((some) => some ?? [])
-  return all.find(({ internal, family }) => !internal && family === 'IPv4')?.address ?? '127.0.0.1'
+  const outer = all.filter(({ internal, family }) => !internal && family === 'IPv4')
+  return [...outer.map((one) => one.address), '127.0.0.1']
 }
 
 /** Waits for the node to become ready, because most clients retry only a few times. @returns why it is still not ready, if so */
@@ -120,7 +126,6 @@ export async function notReadyReasons(node: HalleyNode): Promise<readonly string
   }
 }
 
-/** Whether an error is transient. */
 export function isTransient(error: HalleyError): boolean {
   return retryOf(error) !== 'no' && !FINAL_HERE.includes(error.code)
 }

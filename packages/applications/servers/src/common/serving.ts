@@ -14,17 +14,15 @@ type Parsed = NonNullable<ParseArgsConfig['options']>
 type Options = Record<string, Parsed[string] & { readonly value?: string; readonly about: string }>
 export type Values<T extends Parsed> = ReturnType<typeof parseArgs<{ options: T }>>['values']
 
-/** What an application gets besides its own options. */
-interface Setting {
-  readonly access: Access
-}
+/** What an application gets: the values of its own options, and the list of users. */
+type Given<T extends Options> = Values<T> & { readonly access: Access }
 
 /** Makes the server answer requests. The signal is aborted when the program stops. What it returns is awaited before the program says that it serves. */
 type Attach<T extends Options> = (
   node: HalleyNode,
   server: Server,
   stopping: AbortSignal,
-  given: Values<T> & Setting
+  given: Given<T>
 ) => unknown
 
 interface Own<T extends Options> {
@@ -107,10 +105,7 @@ export async function listen(
       follow([tls.cert, tls.key], () =>
         secure?.setSecureContext({ cert: readFileSync(tls.cert), key: readFileSync(tls.key) })
       )
-    const attached = application.attach(node, server, stopping.signal, {
-      ...given,
-      access
-    } as Values<Options> & Setting)
+    const attached = application.attach(node, server, stopping.signal, { ...given, access } as Given<Options>)
     await Promise.all([once(server.setTimeout(SILENCE_MS).listen(port, host), 'listening'), attached])
   } catch (error) {
     await stop()

@@ -8,7 +8,7 @@ import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto'
 import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
 import { type AddressInfo, isIP, isIPv6 } from 'node:net'
-import { networkInterfaces } from 'node:os'
+import { ownAddresses } from '../common/front-end.ts'
 import type { Offer } from './trigger.aso.ts'
 
 export interface Address {
@@ -49,10 +49,7 @@ export class Links {
 
   get reach(): Pick<Offer, 'addresses' | 'port'> {
     const { address, port } = this.#socket.address() as AddressInfo
-    if (address !== '::' && address !== '0.0.0.0') return { addresses: [address], port }
-    const all = Object.values(networkInterfaces()).flatMap((some) => some ?? [])
-    const outer = all.filter(({ internal, family }) => !internal && family === 'IPv4')
-    return { addresses: [...outer.map((one) => one.address), '127.0.0.1'].slice(0, ADDRESSES), port }
+    return { addresses: ownAddresses(address).slice(0, ADDRESSES), port }
   }
 
   receive(frame: Buffer, from: Address): void {
@@ -179,12 +176,8 @@ export class Link {
     head.write(this.#id, ID, 'hex')
     head.writeUIntBE(++counter, 2 * ID, ID)
     const cipher = createCipheriv('aes-256-gcm', this.#key, head.subarray(ID)).setAAD(head.subarray(0, ID))
-    const sealed = [
-      cipher.update(Buffer.concat([Uint8Array.of(kind), ...body])),
-      cipher.final(),
-      cipher.getAuthTag()
-    ]
-    this.#links.send(Buffer.concat([head, ...sealed]), to)
+    const sealed = cipher.update(Buffer.concat([Uint8Array.of(kind), ...body]))
+    this.#links.send(Buffer.concat([head, sealed, cipher.final(), cipher.getAuthTag()]), to)
   }
 }
 

@@ -34,19 +34,14 @@ export class Ports {
   }
 
   /** @param opener who may close it again @returns the port */
-  async open(
-    name: string,
-    opener: string,
-    { address, port }: Address,
-    closing: AbortController
-  ): Promise<number> {
+  async open(name: string, opener: string, at: Address, closing: AbortController): Promise<number> {
     const from = await this.#inbox.name()
     if (this.#open.size >= PORTS) throw new HttpError(503, `this machine opens at most ${PORTS} ports`)
     const signal = AbortSignal.any([closing.signal, this.#stopping])
-    const socket = socketFor(address, signal)
+    const socket = socketFor(at.address, signal)
     this.#open.set(closing, { name, opener })
     signal.addEventListener('abort', () => this.#open.delete(closing))
-    await once(socket.bind(port, address), 'listening').catch((error) => {
+    await once(socket.bind(at.port, at.address), 'listening').catch((error) => {
       closing.abort()
       throw new HttpError(409, error.message)
     })
@@ -90,11 +85,8 @@ export class Ports {
     const round = async () => {
       lacking = link.needsRelay(listeners) ? lacking + 1 : 0
       link.register(lacking > DIRECT_ROUNDS ? (link.offer().relay ?? (await this.#relays.next())) : undefined)
-      const sent = await this.#triggers.send(
-        name,
-        { data: new Uint8Array(), from, offer: link.offer() },
-        since
-      )
+      const packet = { data: new Uint8Array(), from, offer: link.offer() }
+      const sent = await this.#triggers.send(name, packet, since)
       if (sent === 'removed') closing.abort()
       else if (sent !== 'full') listeners = sent
     }

@@ -32,12 +32,7 @@ export class Rendezvous {
   /** The controller that stops each forwarding to a program, and the hash of the password that began it. */
   readonly #targets = new Map<string, { ended: AbortController; owner: string }>()
 
-  constructor(
-    node: Pick<HalleyNode, 'get' | 'put' | 'status'>,
-    links: Links,
-    access: Access,
-    stopping: AbortSignal
-  ) {
+  constructor(node: HalleyNode, links: Links, access: Access, stopping: AbortSignal) {
     this.#triggers = new Triggers(node)
     const inbox = new Inbox(this.#triggers, stopping)
     const relays = new Relays(this.#triggers, inbox)
@@ -93,16 +88,12 @@ export class Rendezvous {
       return void response.end(`${opened}\n`)
     }
     if (to === null) {
-      const isRemoved =
-        port === null
-          ? await this.#triggers.remove(name, password)
-          : this.#ports.close(name, { opener, port: portOf(port) })
-      if (!isRemoved)
-        throw new HttpError(
-          404,
-          `there is no such ${port === null ? 'name that can be removed' : 'port of yours'}`
-        )
-      if (port === null) this.#ports.close(name)
+      if (port === null) {
+        if (!(await this.#triggers.remove(name, password)))
+          throw new HttpError(404, 'there is no such name that can be removed')
+        this.#ports.close(name)
+      } else if (!this.#ports.close(name, { opener, port: portOf(port) }))
+        throw new HttpError(404, 'there is no such port of yours')
       return void response.end('removed\n')
     }
 

@@ -131,14 +131,10 @@ export async function packetOf(request: IncomingMessage, name: string): Promise<
   const headers = [
     // Names and values alternate, and each is kept or dropped with its pair.
     ...request.rawHeaders.filter((_, at, all) => isPassed(all[at - (at % 2)]!, all[at | 1]!)),
-    'x-forwarded-for',
-    unmapped(clientOf(request)),
-    'x-forwarded-proto',
-    protocolOf(request),
-    'x-forwarded-host',
-    hostOf(request),
-    'rendezvous-name',
-    name
+    ...['x-forwarded-for', unmapped(clientOf(request))],
+    ...['x-forwarded-proto', protocolOf(request)],
+    ...['x-forwarded-host', hostOf(request)],
+    ...['rendezvous-name', name]
   ]
   const [, query = ''] = request.url!.split(/\?(.*)/s)
   if (headers.join().length + query.length > LARGEST_HEAD)

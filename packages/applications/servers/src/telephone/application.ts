@@ -19,7 +19,7 @@ export const application = defineApplication(
     if (host !== undefined && !isIP(host) && !/^[a-z\d][-a-z\d.]*$/i.test(host))
       throw new Error('--name is a host name or an address, without a port')
     const users = new Users(node, access)
-    const telephone = new Telephone(node, users, server, stopping, { host, redirect })
+    const telephone = new Telephone(node, users, { server, stopping, host }, redirect)
     server.on('request', (request, response) => {
       answer(users, request, response).catch((error) => sendError(response, error))
     })

@@ -1,15 +1,15 @@
 // The URIs with which this SIP proxy names itself in Route headers. There are two kinds. A flow (RFC 5626) leads on to a phone that can be
 // reached only over the connection that it opened, as behind a NAT. A passage just keeps the proxy in a call whose phones use different
 // protocols. Both are signed, so that strangers cannot use the proxy as a relay.
-import { createHmac, randomBytes } from 'node:crypto'
 import { isIP } from 'node:net'
 import { type Message, type Protocol, portOf, readUri, type Uri, uriOf } from './message.ts'
 import { nameOf, type Party, partyOf, type Sockets } from './sockets.ts'
 import type { ServerTransaction } from './transactions.ts'
+import { signer } from './users.ts'
 
 export class Flows {
   readonly #sockets: Pick<Sockets, 'self' | 'isOwn'>
-  readonly #secret = randomBytes(16)
+  readonly #sign = signer()
 
   constructor(sockets: Pick<Sockets, 'self' | 'isOwn'>) {
     this.#sockets = sockets
@@ -59,10 +59,6 @@ export class Flows {
 
   #uri(user: string, protocol: Protocol): string {
     return `sip:${user}@${this.#sockets.self};lr${protocol === 'UDP' ? '' : `;transport=${protocol.toLowerCase()}`}`
-  }
-
-  #sign(text: string): string {
-    return createHmac('sha256', this.#secret).update(text).digest('hex').slice(0, 32)
   }
 }
 

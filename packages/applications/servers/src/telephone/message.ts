@@ -28,6 +28,8 @@ const PARAMETER = new RegExp(`;\\s*(${TOKEN})(?:\\s*=\\s*("(?:[^"\\\\]|\\\\.)*"|
 const CONTROL = /[\0-\x08\x0a-\x1f\x7f]/
 const HEADER = new RegExp(`^(${TOKEN})[ \\t]*:(.*)$`, 's')
 
+export type Header = readonly [name: string, value: string]
+
 export class Message {
   /** For a response: the method of the request that it answers. */
   readonly method: string
@@ -38,11 +40,11 @@ export class Message {
   readonly body: Uint8Array
   /** The status and reason if the message is malformed. Such a request can be answered, but not processed. */
   fault: readonly [status: number, reason: string] | undefined
-  #headers: readonly (readonly [name: string, value: string])[]
+  #headers: readonly Header[]
 
   constructor(
-    start: { readonly method: string; readonly status?: number; readonly uri: string },
-    headers: readonly (readonly [name: string, value: string])[],
+    start: { readonly method: string; readonly status?: number | undefined; readonly uri: string },
+    headers: readonly Header[],
     body: Uint8Array = new Uint8Array()
   ) {
     this.method = start.method
@@ -53,11 +55,7 @@ export class Message {
   }
 
   copy(): Message {
-    return new Message(
-      { method: this.method, uri: this.uri, ...(this.status === undefined ? {} : { status: this.status }) },
-      this.#headers,
-      this.body
-    )
+    return new Message(this, this.#headers, this.body)
   }
 
   /** The first value of a header, or an empty text. */
@@ -68,6 +66,11 @@ export class Message {
   all(name: string): string[] {
     const wanted = name.toLowerCase()
     return this.#headers.filter(([present]) => longName(present) === wanted).map(([, value]) => value)
+  }
+
+  /** Whether the message belongs to a call that has begun: the callee has given it a tag. */
+  get isInCall(): boolean {
+    return parametersOf(this.get('To')).has('tag')
   }
 
   /** Replaces all values of a header. The new ones come first in the message, where proxies look for them. */
@@ -86,19 +89,11 @@ export class Message {
   /** Creates a response to this request. @param tag the responder's tag, used unless the request already has one */
   answer(status: number, reason: string, tag: string): Message {
     const to = this.get('To')
-    const headers = [
-      ...this.all('Via').map((via) => ['Via', via] as const),
-      ...['From', 'Call-ID', 'CSeq', 'Timestamp'].flatMap((name) =>
-        this.all(name)
-          .slice(0, 1)
-          .map((value) => [name, value] as const)
-      )
-    ]
-    const isTagged = status === 100 || parametersOf(to).has('tag')
-    return new Message({ method: this.method, status, uri: reason }, [
-      ...headers,
-      ['To', isTagged ? to : `${to};tag=${tag}`]
-    ])
+    const headers = this.all('Via').map((via): Header => ['Via', via])
+    for (const name of ['From', 'Call-ID', 'CSeq', 'Timestamp'])
+      if (this.all(name).length > 0) headers.push([name, this.get(name)])
+    headers.push(['To', status === 100 || this.isInCall ? to : `${to};tag=${tag}`])
+    return new Message({ method: this.method, status, uri: reason }, headers)
   }
 
   /** The ACK of an error response, or the CANCEL, of this request. The same `Via` shows what it belongs to. */

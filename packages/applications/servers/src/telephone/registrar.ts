@@ -1,9 +1,9 @@
 // The SIP registrar (RFC 3261, section 10): handles a REGISTER request, with which a user's phone says where it can be called.
 import { type Flows, needsFlow } from './flows.ts'
 import type { User } from './location.aso.ts'
-import { parametersOf, readUri, uriOf } from './message.ts'
+import { type Header, parametersOf, readUri, uriOf } from './message.ts'
 import { LONGEST_LEASE } from './sockets.ts'
-import { type Header, type ServerTransaction, SipError } from './transactions.ts'
+import { type ServerTransaction, SipError } from './transactions.ts'
 import { NAME, type Users } from './users.ts'
 
 /** The default lifetime of a registration, in seconds. */

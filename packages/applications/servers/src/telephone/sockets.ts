@@ -7,7 +7,7 @@ import { type AddressInfo, connect, isIP, isIPv6, type Socket } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { connect as connectTls, Server as TlsServer } from 'node:tls'
 import { unmapped } from '../common/forwarded.ts'
-import { reachable } from '../common/front-end.ts'
+import { ownAddresses } from '../common/front-end.ts'
 import { type Message, type Protocol, readMessage } from './message.ts'
 
 /** The other end of a connection, or of an exchange of datagrams. */
@@ -17,6 +17,14 @@ export interface Party {
   readonly port: number
   /** The name that its certificate must have, if that is not the address. */
   readonly host?: string
+}
+
+export interface Binding {
+  readonly server: Server
+  /** Ends all connections. */
+  readonly stopping: AbortSignal
+  /** The name or address under which others reach this program, if it is not the one at which it listens. */
+  readonly host?: string | undefined
 }
 
 /** The longest registration, in seconds. A phone may be silent on its connection for so long, and is still called through it. */
@@ -45,17 +53,8 @@ export class Sockets {
   /** `10.0.0.1:5060`, where others reach this program. */
   self = ''
 
-  /**
-   * @param stopping ends all connections
-   * @param host the name or address under which others reach this program, if it is not the one at which it listens
-   * @param receive called with each parsed message
-   */
-  constructor(
-    server: Server,
-    stopping: AbortSignal,
-    host: string | undefined,
-    receive: (message: Message, from: Party) => void
-  ) {
+  /** @param receive called with each parsed message */
+  constructor({ server, stopping, host }: Binding, receive: (message: Message, from: Party) => void) {
     this.#server = server
     this.#receive = receive
     const isHttp = (first: Buffer) => HTTP.test(first.toString('latin1', 0, 16))
@@ -122,7 +121,7 @@ export class Sockets {
     socket.on('close', () => this.#open.delete(socket))
   }
 
-  async #bind({ address, port }: AddressInfo, host = reachable(address)): Promise<void> {
+  async #bind({ address, port }: AddressInfo, host = ownAddresses(address)[0]!): Promise<void> {
     this.self = `${inUri(host.toLowerCase())}:${port}`
     this.#datagrams = createSocket({ type: isIPv6(address) ? 'udp6' : 'udp4', recvBufferSize: RECEIVED })
     this.#datagrams.on('message', (bytes, { address, port }) => {

@@ -4,7 +4,7 @@ import { lookup } from 'node:dns/promises'
 import type { HalleyNode } from 'halley-dht'
 import { endOf, type Flows } from './flows.ts'
 import type { Contact } from './location.aso.ts'
-import { type Message, parametersOf, portOf, readUri, type Uri, uriOf } from './message.ts'
+import { type Message, portOf, readUri, type Uri, uriOf } from './message.ts'
 import { nameOf, type Party } from './sockets.ts'
 import { type ServerTransaction, SipError } from './transactions.ts'
 import type { Users } from './users.ts'
@@ -48,8 +48,8 @@ export class Targets {
       return [[{ uri: request.uri, party: end, isFlow: true }]]
 
     const [route] = request.all('Route')
-    const isInCall = parametersOf(request.get('To')).has('tag')
-    if (route === undefined && (!isInCall || this.#flows.isOwn(uri))) return this.#phonesOf(uri.user, request)
+    if (route === undefined && (!request.isInCall || this.#flows.isOwn(uri)))
+      return this.#phonesOf(uri.user, request)
     // Do not act as an open relay.
     const next = route === undefined ? uri : readUri(uriOf(route))
     if (next === undefined || !(signed.length > 0 || (await this.#isKnown(request, from, uri))))

@@ -1,12 +1,12 @@
 // The front end: a SIP proxy (RFC 3261, section 16) with a registrar. Every node runs one, and each can locate the phones of all users.
 import { createHash } from 'node:crypto'
-import type { Server } from 'node:http'
 import type { HalleyError, HalleyNode } from 'halley-dht'
 import { Flows, needsFlow } from './flows.ts'
-import { type Message, parametersOf, readUri, uriOf } from './message.ts'
+import { type Header, type Message, readUri, uriOf } from './message.ts'
 import { register } from './registrar.ts'
+import type { Binding } from './sockets.ts'
 import { type Target, Targets } from './targets.ts'
-import { type Cancel, type Header, type ServerTransaction, SipError, Transactions } from './transactions.ts'
+import { type Cancel, type ServerTransaction, SipError, Transactions } from './transactions.ts'
 import type { Users } from './users.ts'
 
 /** Registrations that are stored at once, and that may wait for their turn. More would be refused by the node, or wait until their phones give up. */
@@ -17,13 +17,6 @@ const RETRY_WITHIN = 60
 /** Phones show these as an identity that the proxy vouches for (RFC 3325), so none is taken from a phone. */
 const IDENTITIES = ['P-Asserted-Identity', 'P-Preferred-Identity', 'Remote-Party-ID']
 
-export interface Settings {
-  /** The name or address under which phones reach this machine. */
-  readonly host?: string | undefined
-  /** Whether to redirect callers to the phones instead of proxying the call. */
-  readonly redirect?: boolean | undefined
-}
-
 export class Telephone {
   readonly #id: string
   readonly #users: Users
@@ -33,16 +26,11 @@ export class Telephone {
   readonly #waiting: (() => void)[] = []
   #registering = 0
 
-  constructor(
-    node: Pick<HalleyNode, 'id' | 'peers'>,
-    users: Users,
-    server: Server,
-    stopping: AbortSignal,
-    { host, redirect = false }: Settings
-  ) {
+  /** @param redirect whether to redirect callers to the phones instead of proxying the call */
+  constructor(node: Pick<HalleyNode, 'id' | 'peers'>, users: Users, binding: Binding, redirect = false) {
     this.#id = node.id
     this.#users = users
-    this.#transactions = new Transactions(server, stopping, host, (asked) => void this.#answer(asked))
+    this.#transactions = new Transactions(binding, (asked) => void this.#answer(asked))
     this.#flows = new Flows(this.#transactions.sockets)
     this.#targets = new Targets(node, users, this.#flows, redirect)
   }
@@ -65,12 +53,8 @@ export class Telephone {
     }
   }
 
-  #respond(
-    { request, respond }: ServerTransaction,
-    status: number,
-    reason: string,
-    headers: readonly Header[] = []
-  ): void {
+  #respond(asked: ServerTransaction, status: number, reason: string, headers: readonly Header[] = []): void {
+    const { request, respond } = asked
     const response = this.#transactions.answer(request, status, reason)
     for (const [name, value] of headers) response.add(name, value)
     if (request.method !== 'ACK') respond(response)
@@ -86,7 +70,7 @@ export class Telephone {
     if (needed.length > 0) throw new SipError(420, 'Bad Extension', ['Unsupported', needed.join(', ')])
     const hops = request.get('Max-Forwards') || '70'
     if (!/^\d+$/.test(hops) || Number(hops) > 255) throw new SipError(400, 'Bad Max-Forwards')
-    const isRouted = request.all('Route').length > 0 && parametersOf(request.get('To')).has('tag')
+    const isRouted = request.all('Route').length > 0 && request.isInCall
     if (request.method === 'OPTIONS' && uri.user === '' && !isRouted) return this.#respond(asked, 200, 'OK')
     if (isRegister) return this.#register(asked)
     if (Number(hops) === 0) throw new SipError(483, 'Too Many Hops')
@@ -128,33 +112,29 @@ export class Telephone {
       isOver = true
       for (const cancel of cancels) cancel(reasons)
     }
+    /** Resolves at the target's final response. */
+    const ring = (target: Target): Promise<void> => {
+      const { promise, resolve } = Promise.withResolvers<void>()
+      const answered = (response: Message) => {
+        const status = response.status!
+        for (const name of IDENTITIES) response.set(name)
+        if (status < 200) return void (status > 100 && !isOver && respond(response))
+        if (status >= 300) refusals.push(response)
+        // If two phones answer at once, both responses are forwarded, and the caller hangs up one.
+        else if (!isAccepted || request.method === 'INVITE') respond(response)
+        isAccepted ||= status < 300
+        // Without a reason, the other phones would list the call as missed.
+        if (isAccepted) end(['SIP;cause=200;text="Call completed elsewhere"'])
+        else if (status >= 600) end([`SIP;cause=${status}`])
+        resolve()
+      }
+      cancels.push(this.#transactions.send(this.#onward(asked, target), target.party, mark, answered))
+      return promise
+    }
     asked.onCancel = end
     for (const group of groups) {
       if (isOver || asked.isCancelled) break
-      const answers = group.map((target) => {
-        const { promise, resolve } = Promise.withResolvers<void>()
-        const cancel = this.#transactions.send(
-          this.#onward(asked, target),
-          target.party,
-          mark,
-          (response) => {
-            const status = response.status!
-            for (const name of IDENTITIES) response.set(name)
-            if (status < 200) return void (status > 100 && !isOver && respond(response))
-            if (status >= 300) refusals.push(response)
-            // If two phones answer at once, both responses are forwarded, and the caller hangs up one.
-            else if (!isAccepted || request.method === 'INVITE') respond(response)
-            isAccepted ||= status < 300
-            // Without a reason, the other phones would list the call as missed.
-            if (isAccepted) end(['SIP;cause=200;text="Call completed elsewhere"'])
-            else if (status >= 600) end([`SIP;cause=${status}`])
-            resolve()
-          }
-        )
-        cancels.push(cancel)
-        return promise
-      })
-      await Promise.all(answers)
+      await Promise.all(group.map(ring))
     }
     if (isAccepted) return
     if (asked.isCancelled) throw new SipError(487, 'Request Terminated')
@@ -173,7 +153,7 @@ export class Telephone {
     // A strict router expects its own URI in the request line, and the target last.
     if (!isFlow && readUri(uriOf(next))?.isLoose === false)
       message.set('Route', ...later, `<${uri}>`).uri = uriOf(next)
-    if (parametersOf(request.get('To')).has('tag')) return message
+    if (request.isInCall) return message
     // The rest of the call passes through this node only if a phone cannot be reached otherwise, or lacks the other one's protocol.
     const isNeighbour = request.all('Via').length === 1
     const sides = [

@@ -1,9 +1,8 @@
 // The SIP transaction layer (RFC 3261, section 17): retransmits unanswered messages, and answers a duplicate request with the same
 // response.
 import { randomBytes } from 'node:crypto'
-import type { Server } from 'node:http'
-import { type Message, parametersOf, portOf, sentBy } from './message.ts'
-import { type Party, Sockets } from './sockets.ts'
+import { type Header, type Message, parametersOf, portOf, sentBy } from './message.ts'
+import { type Binding, type Party, Sockets } from './sockets.ts'
 
 const RESEND_MS = 500
 const MAX_RESEND_MS = 4_000
@@ -11,8 +10,6 @@ const MAX_RESEND_MS = 4_000
 const TIMEOUT_MS = 32_000
 /** How long a phone may ring without a further response. Timer C has to be above three minutes. */
 const RINGING_MS = 185_000
-
-export type Header = readonly [name: string, value: string]
 
 /** @param reasons the values of the CANCEL's `Reason` header (RFC 3326) */
 export type Cancel = (reasons: readonly string[]) => void
@@ -36,6 +33,8 @@ export interface ServerTransaction {
   /** Whether the sender wants responses at the port from which it sent, as those behind a router do (RFC 3581). */
   readonly isSymmetric: boolean
   readonly respond: (response: Message) => void
+  /** The last response, which a retransmitted request gets again. */
+  last?: Message
   /** Whether the caller has cancelled the request. */
   isCancelled?: boolean
   /** Called when the caller cancels. */
@@ -46,20 +45,15 @@ export class Transactions {
   readonly sockets: Sockets
   readonly #handle: (asked: ServerTransaction) => void
   /** Server transactions, by transaction key and method. */
-  readonly #serverTransactions = new Map<string, ServerTransaction & { last?: Message }>()
+  readonly #serverTransactions = new Map<string, ServerTransaction>()
   /** The receivers of responses to what we have sent, by the method and the branch in our `Via`: a CANCEL has its INVITE's branch. */
   readonly #sent = new Map<string, (response: Message) => void>()
   readonly #tag = randomBytes(6).toString('hex')
 
   /** @param handle called once for each request. An ACK has no response */
-  constructor(
-    server: Server,
-    stopping: AbortSignal,
-    host: string | undefined,
-    handle: (asked: ServerTransaction) => void
-  ) {
+  constructor(binding: Binding, handle: (asked: ServerTransaction) => void) {
     this.#handle = handle
-    this.sockets = new Sockets(server, stopping, host, (message, from) => {
+    this.sockets = new Sockets(binding, (message, from) => {
       if (message.status === undefined) this.#receive(message, from)
       else this.#sent.get(`${message.method} ${parametersOf(message.get('Via')).get('branch')}`)?.(message)
     })
@@ -94,7 +88,7 @@ export class Transactions {
       (from.protocol === 'UDP' ? isSymmetric : this.sockets.isOpen(from)) ? from : listening
     const seen = `;received=${from.address}${isSymmetric ? `;rport=${from.port}` : ''}`
     request.set('Via', via.replaceAll(/;\s*(?:rport|received)(?:\s*=[^;]*)?(?=;|$)/gi, '') + seen, ...others)
-    const asked: ServerTransaction & { last?: Message } = {
+    const asked: ServerTransaction = {
       request,
       from,
       isSymmetric,
@@ -114,9 +108,9 @@ export class Transactions {
     if (request.method === 'ACK') return this.#handle(asked)
     this.#serverTransactions.set(key(request.method), asked)
     if (request.method !== 'CANCEL') return this.#handle(asked)
-    const [status, reason] = invited ? [200, 'OK'] : [481, 'Call/Transaction Does Not Exist']
-    asked.respond(this.answer(request, status as number, reason as string))
-    if (invited === undefined) return
+    if (invited === undefined)
+      return asked.respond(this.answer(request, 481, 'Call/Transaction Does Not Exist'))
+    asked.respond(this.answer(request, 200, 'OK'))
     invited.isCancelled = true
     invited.onCancel?.(request.all('Reason'))
   }
@@ -162,10 +156,8 @@ export class Transactions {
       let isAnswered = to.protocol !== 'UDP'
       this.#sent.set(`CANCEL ${branch}`, () => (isAnswered = true))
       forget(this.#sent, `CANCEL ${branch}`)
-      repeat(
-        () => this.#send(message, to),
-        () => phase === 'over' || isAnswered
-      )
+      const isDone = () => phase === 'over' || isAnswered
+      repeat(() => this.#send(message, to), isDone)
       this.#send(message, to)
       // A phone that has died since it rang sends no 487.
       wait(TIMEOUT_MS)

@@ -1,5 +1,5 @@
 // Stores SIP users in a Halley network, with their passwords and registered phones, and authenticates their requests.
-import { createHash, createHmac, randomBytes } from 'node:crypto'
+import { createHmac, hash, randomBytes } from 'node:crypto'
 import type { HalleyError, HalleyNode } from 'halley-dht'
 import { readObject } from 'halley-dht/object'
 import { Access, type Right } from '../common/access.ts'
@@ -21,7 +21,7 @@ const code = await readObject(new URL('./location.aso.ts', import.meta.url))
 export class Users {
   readonly #node: Pick<HalleyNode, 'get' | 'put'>
   readonly #access: Access
-  readonly #secret = randomBytes(16)
+  readonly #sign = signer()
   /** The nonce count of each challenge, which detects replayed requests. */
   readonly #uses = new Map<string, number>()
 
@@ -105,10 +105,6 @@ export class Users {
     setTimeout(() => this.#uses.delete(nonce), CHALLENGE_MS).unref()
     return true
   }
-
-  #sign(text: string): string {
-    return createHmac('sha256', this.#secret).update(text).digest('hex').slice(0, 32)
-  }
 }
 
 type Fields = Partial<Record<string, string>>
@@ -118,12 +114,18 @@ function fieldsOf(credentials: string): Fields {
   return Object.fromEntries(Array.from(fields, ([, name, text]) => [name!.toLowerCase(), unquoted(text!)]))
 }
 
+/** Returns a function that signs texts with a new secret, which only this process has. */
+export function signer(): (text: string) => string {
+  const secret = randomBytes(16)
+  return (text) => createHmac('sha256', secret).update(text).digest('hex').slice(0, 32)
+}
+
 export function digestOf(name: string, password: string): string {
   return md5(`${name}:${REALM}:${password}`)
 }
 
 function md5(text: string): string {
-  return createHash('md5').update(text).digest('hex')
+  return hash('md5', text)
 }
 
 function keyOf(name: string): string {

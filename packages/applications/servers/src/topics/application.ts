@@ -1,9 +1,5 @@
-// The entry point of `halley serve topics`, a notification server with ntfy's API: its node's defaults, and its HTTP and WebSocket handlers.
-import { notReadyReasons } from '../common/front-end.ts'
 import { defineApplication } from '../common/serving.ts'
-import { Attachments } from './attachments.ts'
 import { Ntfy } from './ntfy.ts'
-import { Topics } from './topics.ts'
 
 /** Milliseconds of CPU a minute for all topics, and for one: some thousand messages. */
 const CPU_MS = 20_000
@@ -15,10 +11,8 @@ export const application = defineApplication(
   { ownerCpuMs: CPU_MS, objectCpuMs: CPU_MS / 2 },
   (node, server, stopping, { access }) => {
     server.requestTimeout = REQUEST_MS
-    const ntfy = new Ntfy(new Topics(node), new Attachments(node), access, stopping)
-    server.on('request', (request, response) => void ntfy.answer(request, response, notReadyReasons(node)))
-    server.on('upgrade', (request, socket, head) => {
-      void ntfy.upgrade(request, socket, head, notReadyReasons(node))
-    })
+    const ntfy = new Ntfy(node, access, stopping)
+    server.on('request', (request, response) => void ntfy.answer(request, response))
+    server.on('upgrade', (request, socket, head) => void ntfy.upgrade(request, socket, head))
   }
 )

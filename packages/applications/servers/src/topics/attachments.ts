@@ -5,7 +5,7 @@ import { buffer } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import type { HalleyNode } from 'halley-dht'
 import { Archive, sizeOf } from '../archive/archive.ts'
-import { retried } from '../common/front-end.ts'
+import { retried, valueAt } from '../common/front-end.ts'
 import { notFound } from './errors.ts'
 import { fileTypeOf, SNIFFED_BYTES } from './file-types.ts'
 import type { Attachment } from './messages.ts'
@@ -47,7 +47,7 @@ export class Attachments {
   async send(response: ServerResponse, upload: string): Promise<void> {
     if (!(await this.#archive.exists(upload))) throw notFound()
     // Earlier versions kept no name.
-    const { value: name = 'attachment' } = await retried(() => this.#node.get<string>(keyOf(upload)))
+    const name = (await valueAt<string>(this.#node, keyOf(upload))) ?? 'attachment'
     const size = sizeOf(upload)
     const start = await buffer(await this.#archive.read(upload, 0, Math.min(size, SNIFFED_BYTES)))
     const body = response.req.method === 'HEAD' ? [] : await this.#archive.read(upload)

@@ -5,16 +5,17 @@ import { readFile } from 'node:fs/promises'
 import { type IncomingMessage, ServerResponse } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { text as readText } from 'node:stream/consumers'
-import { parseDuration } from 'halley-dht'
+import { type HalleyNode, parseDuration } from 'halley-dht'
 import { type WebSocket, WebSocketServer } from 'ws'
 import type { Access, Right } from '../common/access.ts'
 import { originOf } from '../common/forwarded.ts'
+import { notReadyReasons } from '../common/front-end.ts'
 import { bodyOf, HttpError, headersFor, UNBUFFERED } from '../common/http.ts'
-import { type Attachments, FILE, FILE_MS } from './attachments.ts'
+import { Attachments, FILE, FILE_MS } from './attachments.ts'
 import { NtfyError, notFound, toNtfyError } from './errors.ts'
 import { ATTACH, type Body, FILENAME, type Message, messageOf, Parameters, timeFor } from './messages.ts'
 import type { Entry } from './topic.ts'
-import { idAt, KEPT_MS, type Since, type Topics, timeOf } from './topics.ts'
+import { idAt, KEPT_MS, type Since, Topics, timeOf } from './topics.ts'
 
 const TOPIC = '[-_A-Za-z0-9]{1,64}'
 /** `/TOPIC,TOPIC/ACTION`, such as `/a,b/json`. To publish, delete or clear (`/clear`, `/read`), the second part may name a message instead. */
@@ -25,6 +26,8 @@ const ENDPOINT = /^\/up[A-Za-z0-9]{12}$/
 const ID = /^[0-9a-z]{16}$/
 /** Message ids from a real ntfy server. ntfy sends all messages to a client that names an unknown id. */
 const FOREIGN_ID = /^[-_A-Za-z0-9]{12}$/
+/** The names of the parameter with which a subscriber asks only for the messages so far. */
+const POLL = ['x-poll', 'poll', 'po']
 const MAX_TOPICS = 100
 /** The longest message, in bytes. */
 const LARGEST = 4_096
@@ -34,14 +37,13 @@ const LARGEST_FILE = 15_000_000
 const LARGEST_JSON = 16_384
 const KEEPALIVE_MS = 45_000
 
-interface Event {
+interface StreamEvent extends Partial<Message> {
   readonly id: string
   readonly time: number
   readonly event: string
   readonly topic: string
   readonly expires?: number
 }
-type StreamEvent = Event & Partial<Message>
 
 /** How each kind of stream writes an event. `latest`: the id that a browser sends when it reconnects. */
 const FORMATS: Record<
@@ -58,29 +60,26 @@ const FORMATS: Record<
 }
 
 export class Ntfy {
+  readonly #node: HalleyNode
   readonly #topics: Topics
   readonly #files: Attachments
   readonly #access: Access
   readonly #stopping: AbortSignal
   readonly #sockets = new WebSocketServer({ noServer: true, clientTracking: false, maxPayload: LARGEST })
 
-  constructor(topics: Topics, files: Attachments, access: Access, stopping: AbortSignal) {
+  constructor(node: HalleyNode, access: Access, stopping: AbortSignal) {
+    this.#node = node
+    this.#topics = new Topics(node)
+    this.#files = new Attachments(node)
     this.#access = access
-    this.#topics = topics
-    this.#files = files
     this.#stopping = stopping
   }
 
-  /** Answers a request. Never rejects. @param startupProblems why the node is not ready, if it is not @param head given only by `upgrade` */
-  async answer(
-    request: IncomingMessage,
-    response: ServerResponse,
-    startupProblems: Promise<readonly string[]>,
-    head?: Buffer
-  ): Promise<void> {
+  /** Answers a request. Never rejects. @param head given only by `upgrade` */
+  async answer(request: IncomingMessage, response: ServerResponse, head?: Buffer): Promise<void> {
     try {
       response.setHeader('access-control-allow-origin', '*')
-      const notReady = await startupProblems
+      const notReady = await notReadyReasons(this.#node)
       // The socket has already closed, so no close event would end the request.
       if (request.socket.destroyed) return
       if (notReady.length > 0) throw new NtfyError(503, 50301, notReady.join('; '))
@@ -96,19 +95,14 @@ export class Ntfy {
   }
 
   /** Answers a request for a WebSocket. */
-  async upgrade(
-    request: IncomingMessage,
-    socket: Duplex,
-    head: Buffer,
-    startupProblems: Promise<readonly string[]>
-  ) {
+  async upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): Promise<void> {
     // Used to send an HTTP error if this path has no WebSocket.
     const response = new ServerResponse(request)
     response.shouldKeepAlive = false
     response.assignSocket(request.socket)
     response.on('finish', () => socket.end())
     socket.on('error', () => socket.destroy())
-    await this.answer(request, response, startupProblems, head)
+    await this.answer(request, response, head)
   }
 
   async #answer(request: IncomingMessage, response: ServerResponse, head?: Buffer): Promise<void> {
@@ -165,7 +159,7 @@ export class Ntfy {
     const gone = new AbortController()
     response.on('close', () => gone.abort())
     this.#access.abortUnless(() => check('read', ...topics), gone)
-    if (action === 'ws') return this.#socket(request, response, topics, parameters, gone, head)
+    if (action === 'ws') return this.#socket(response, topics, parameters, gone, head)
     if (!Object.hasOwn(FORMATS, action)) throw notFound()
     const [type, write] = FORMATS[action]!
     response.setHeader('content-type', `${type}; charset=utf-8`)
@@ -195,7 +189,8 @@ export class Ntfy {
     message: Partial<Message>,
     at?: number
   ): Promise<void> {
-    const text = textOf(message)
+    const text = JSON.stringify(message)
+    if (text.length > LARGEST * 2) throw new NtfyError(413, 41301, 'the message is too large')
     const id = await this.#topics.publish(topic, text, { at, name: message.sequence_id })
     send(response, toEvent(topic, { id, text }))
   }
@@ -225,7 +220,6 @@ export class Ntfy {
   }
 
   async #socket(
-    request: IncomingMessage,
     response: ServerResponse,
     topics: readonly string[],
     parameters: Parameters,
@@ -235,12 +229,12 @@ export class Ntfy {
     if (head === undefined) throw new NtfyError(400, 40016, 'client not using the websocket protocol')
     // Throws for an invalid `since` while an HTTP error can still be sent.
     sinceOf(parameters)
-    const { socket: connection } = request
+    const { socket: connection } = response.req
     // The event also comes if the handshake fails.
     connection.on('close', () => gone.abort())
     response.detachSocket(connection)
     const socket = await new Promise<WebSocket>((resolve) =>
-      this.#sockets.handleUpgrade(request, connection, head, resolve)
+      this.#sockets.handleUpgrade(response.req, connection, head, resolve)
     )
     socket.on('error', () => socket.terminate())
     try {
@@ -296,14 +290,14 @@ export class Ntfy {
         })
       )
       // The subscriber gets everything that is published after this event.
-      if (!parameters.isYes('x-poll', 'poll', 'po')) await sendNotice('open')
+      if (!parameters.isYes(...POLL)) await sendNotice('open')
       const oldest = Date.now() - KEPT_MS
       for (const [reader, entry] of missed.flat().sort(([, a], [, b]) => (a.id < b.id ? -1 : 1)))
         if (timeOf(entry.id) > oldest) await deliver(reader, entry, true)
       if (parameters.isYes('x-scheduled', 'scheduled', 'sched'))
         for (const topic of topics)
           for (const entry of await this.#topics.later(topic)) await sendEntry(topic, entry)
-      if (parameters.isYes('x-poll', 'poll', 'po')) return
+      if (parameters.isYes(...POLL)) return
       await Promise.all(
         readers.map(async (reader) => {
           for await (const { entries } of reader.news)
@@ -320,7 +314,7 @@ export class Ntfy {
   }
 }
 
-function toEvent(topic: string, { id, text }: Entry): Event & Message {
+function toEvent(topic: string, { id, text }: Entry): StreamEvent {
   const time = Math.floor(timeOf(id) / 1_000)
   const expires = time + KEPT_MS / 1_000
   const { cache, ...message } = JSON.parse(text) as Message
@@ -336,7 +330,7 @@ function send(response: ServerResponse, body: object): void {
 function sinceOf(parameters: Parameters): Since {
   // A reconnecting browser adds Last-Event-ID to its original query, so the header takes precedence.
   const since = parameters.get('last-event-id', 'x-since', 'since', 'si')
-  if (since === '') return parameters.isYes('x-poll', 'poll', 'po') ? 'all' : 'none'
+  if (since === '') return parameters.isYes(...POLL) ? 'all' : 'none'
   if (since === 'all' || since === 'none' || since === 'latest') return since
   const ids = since.split(',')
   if (ids.length <= MAX_TOPICS && ids.every((id) => ID.test(id))) return ids
@@ -355,10 +349,4 @@ async function jsonOf(request: IncomingMessage): Promise<string> {
   } catch (error) {
     throw error instanceof HttpError ? new NtfyError(413, 41303, error.message) : error
   }
-}
-
-function textOf(message: Partial<Message>): string {
-  const text = JSON.stringify(message)
-  if (text.length > LARGEST * 2) throw new NtfyError(413, 41301, 'the message is too large')
-  return text
 }

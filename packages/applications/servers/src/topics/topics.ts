@@ -2,8 +2,8 @@
 import { randomBytes } from 'node:crypto'
 import type { Remote } from 'halley-dht'
 import { readObject } from 'halley-dht/object'
-import { type ClassNode, Instances } from '../common/front-end.ts'
-import { type ShelfNode, Shelves } from './shelves.ts'
+import { type ClassNode, Instances, oncePerKey } from '../common/front-end.ts'
+import { moveShelves, type ShelfNode } from './shelves.ts'
 import type Topic from './topic.ts'
 import type { Entry } from './topic.ts'
 
@@ -24,11 +24,12 @@ export interface News {
 
 export class Topics {
   readonly #topics: Instances<Topic>
-  readonly #shelves: Shelves
+  readonly #node: ShelfNode
+  readonly #once = oncePerKey()
 
   constructor(node: ClassNode & ShelfNode) {
     this.#topics = new Instances(node, 'ntfy-topic', code)
-    this.#shelves = new Shelves(node)
+    this.#node = node
   }
 
   /**
@@ -70,7 +71,7 @@ export class Topics {
 
   async #open(name: string): Promise<Remote<Topic>> {
     const topic = this.#topics.of(name)
-    await this.#shelves.move(name, topic)
+    await this.#once(name, () => moveShelves(this.#node, name, topic))
     return topic
   }
 }
@@ -82,9 +83,8 @@ export function timeOf(id: string): number {
 
 /** An id for a reader that has all messages up to this time. An id is the time as 8 digits of base 36, and a random suffix. */
 export function idAt(time: number): string {
-  return `${Math.min(Math.max(time, 0), 36 ** 8 - 1)
-    .toString(36)
-    .padStart(8, '0')}zzzzzzzz`
+  const bounded = Math.min(Math.max(time, 0), 36 ** 8 - 1)
+  return `${bounded.toString(36).padStart(8, '0')}zzzzzzzz`
 }
 
 /** The id after which a reader's messages begin. */

@@ -4,7 +4,7 @@ import type { IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { hostOf } from '../common/forwarded.ts'
-import { addressOf, fail, reachable } from '../common/front-end.ts'
+import { addressOf, fail } from '../common/front-end.ts'
 import { defineApplication } from '../common/serving.ts'
 import { Directory } from './directory.ts'
 import { serveDns } from './dns.ts'
@@ -29,14 +29,11 @@ export const application = defineApplication(
     const purgeMs = millisecondsOf('purge-seconds', given['purge-seconds'], PURGE_MS)
     const timeoutMs = millisecondsOf('timeout-seconds', given['timeout-seconds'], TIMEOUT_MS)
     const shelves = new Shelves(node, bytes)
-    const sites = new Map(
-      site
-        .map((text) => siteOf(text, timeoutMs))
-        .map((site) => {
-          const cache = new WebCache(site, new Pages(site.name, node, shelves, stopping, purgeMs))
-          return [site.name, { site, cache }]
-        })
-    )
+    const sites = new Map<string, { site: Site; cache: WebCache }>()
+    for (const one of site.map((text) => siteOf(text, timeoutMs))) {
+      const pages = new Pages(one.name, node, shelves, stopping, purgeMs)
+      sites.set(one.name, { site: one, cache: new WebCache(one, pages) })
+    }
     const named = (host = '') => sites.get(host.replace(/\.?(?::\d*)?$/, '').toLowerCase())
     // A proxy in front of this one may have put its own name for it into `Host`.
     const find = (request: IncomingMessage) => named(request.headers.host) ?? named(hostOf(request))
@@ -57,15 +54,11 @@ export const application = defineApplication(
       for (const socket of tunnels) socket.destroy()
     })
     await once(server, 'listening')
-    const proxies = new Directory(
-      node,
-      'web-cache/proxies',
-      reachable((server.address() as AddressInfo).address),
-      stopping
-    )
+    const { address } = server.address() as AddressInfo
+    const proxies = new Directory(node, 'web-cache/proxies', address, stopping)
     if (dns === undefined) return
     const listen = await addressOf(dns)
-    const servers = new Directory(node, 'web-cache/name-servers', reachable(listen.address), stopping)
+    const servers = new Directory(node, 'web-cache/name-servers', listen.address, stopping)
     await serveDns(listen, { names: [...sites.keys()], proxies, servers }, stopping).catch(fail)
   },
   {

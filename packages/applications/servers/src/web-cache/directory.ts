@@ -1,7 +1,7 @@
 // The web cache's machines that are up, for its DNS server (dns.ts). Each writes its address and network coordinates into a shared list (proxies.aso.ts).
 import { type Coordinate, distance, type HalleyNode } from 'halley-dht'
 import { readObject } from 'halley-dht/object'
-import { update } from '../common/front-end.ts'
+import { ownAddresses, update } from '../common/front-end.ts'
 import type { Proxies } from './proxies.aso.ts'
 
 const RENEW_MS = 20_000
@@ -17,10 +17,11 @@ export class Directory {
   readonly #address: string
   #proxies: Proxies['proxies'] = {}
 
+  /** @param address at which this machine listens */
   constructor(node: HalleyNode, key: string, address: string, stopping: AbortSignal) {
     this.#node = node
     this.#key = key
-    this.#address = address
+    this.#address = ownAddresses(address)[0]!
     const renewing = setInterval(() => void this.#renew(), RENEW_MS)
     stopping.addEventListener('abort', () => clearInterval(renewing))
     void this.#renew()

@@ -133,15 +133,10 @@ function lookUp({ name, type, class: kind }: Question, { names, proxies, servers
   if (wanted !== zone && wanted !== server)
     return { rcode: RCODES.noSuchName, answers: [], authorities: [soa] }
   const addresses = wanted === zone ? proxies.nearest() : servers.nearest([Number.POSITIVE_INFINITY])
-  const all: Answer[] = [
-    ...addresses.map((data): Answer => ({ name, type: isIPv4(data) ? 'A' : 'AAAA', ttl: SECONDS, data })),
-    ...(wanted === zone
-      ? [
-          { ...soa, name },
-          { name, type: 'NS' as const, ttl: NS_SECONDS, data: server }
-        ]
-      : [])
-  ]
+  const all = addresses.map(
+    (data): Answer => ({ name, type: isIPv4(data) ? 'A' : 'AAAA', ttl: SECONDS, data })
+  )
+  if (wanted === zone) all.push({ ...soa, name }, { name, type: 'NS', ttl: NS_SECONDS, data: server })
   // RFC 8482: one type is a sufficient answer to ANY.
   const answers = all.filter((record) => record.type === ((type as string) === 'ANY' ? all[0]?.type : type))
   return { rcode: RCODES.ok, answers, authorities: answers.length === 0 ? [soa] : [] }

@@ -78,12 +78,8 @@ const DATES = [
 
 /** The time of an HTTP-date, or undefined. `Date.parse` is not used, because it finds a date in "0" and in almost any other text. */
 export function dateOf(text = ''): number | undefined {
-  const {
-    day,
-    month = '',
-    year = '',
-    time = ''
-  } = DATES.find((form) => form.test(text))?.exec(text)?.groups ?? {}
+  const form = DATES.find((one) => one.test(text))
+  const { day, month = '', year = '', time = '' } = form?.exec(text)?.groups ?? {}
   const monthIndex = MONTHS.indexOf(month.toLowerCase())
   if (monthIndex < 0) return undefined
   return Date.UTC(fullYear(year), monthIndex, Number(day), ...time.split(':').map(Number))

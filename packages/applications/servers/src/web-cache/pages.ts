@@ -256,7 +256,7 @@ export class Pages {
   }
 }
 
-async function inTime<T>(patienceMs: number, act: () => Promise<T>): Promise<T> {
+export async function inTime<T>(patienceMs: number, act: () => Promise<T>): Promise<T> {
   const { promise, reject } = Promise.withResolvers<never>()
   const timer = setTimeout(() => reject(new Error(`no answer within ${patienceMs} ms`)), patienceMs)
   try {

@@ -23,26 +23,22 @@ export class Site {
   readonly name: string
   /** The origin's host name or address. */
   readonly host: string
-  readonly #target: { protocol: string; hostname: string; port: string; agent: Agent }
-  readonly #timeoutMs: number
+  readonly #target: { protocol: string; hostname: string; port: string; agent: Agent; timeout: number }
 
   /** @param timeoutMs how long the site may be silent before its response */
   constructor(name: string, origin: URL, timeoutMs: number) {
-    this.#timeoutMs = timeoutMs
     this.name = name
     const { protocol, hostname, port } = origin
     this.host = hostname.replaceAll(/^\[|\]$/g, '')
     const options = { keepAlive: true, timeout: IDLE_MS }
     const agent = protocol === 'https:' ? new TlsAgent({ ...options, servername: name }) : new Agent(options)
-    this.#target = { protocol, hostname: this.host, port, agent }
+    this.#target = { protocol, hostname: this.host, port, agent, timeout: timeoutMs }
   }
 
   /** The fields with which a client's request goes to the site. `Host` loses its port, which is not part of a page's name here. */
   fieldsOf(incoming: IncomingMessage): string[] {
-    const own = without(
-      withProtocol(incoming, endToEnd(incoming.rawHeaders)),
-      /^(?:host|expect|x-forwarded-for)$/
-    )
+    const passed = withProtocol(incoming, endToEnd(incoming.rawHeaders))
+    const own = without(passed, /^(?:host|expect|x-forwarded-for)$/)
     return ['Host', this.name, ...own, 'X-Forwarded-For', forwardedFor(incoming)]
   }
 
@@ -62,11 +58,11 @@ export class Site {
     const headers = coding === undefined ? fields : [...fields, 'Transfer-Encoding', coding]
     return new Promise((resolve, reject) => {
       const askedAt = Date.now()
-      const asking = request({ ...this.#target, method, path, headers, timeout: this.#timeoutMs })
+      const asking = request({ ...this.#target, method, path, headers })
       let isAnswered = false
       asking.on('response', (body) => {
         isAnswered = true
-        body.socket.setTimeout(Math.max(BODY_MS, this.#timeoutMs))
+        body.socket.setTimeout(Math.max(BODY_MS, this.#target.timeout))
         const [fields, answeredAt] = [endToEnd(body.rawHeaders), Date.now()]
         if (field(fields, 'date') === undefined) fields.push('Date', new Date(answeredAt).toUTCString())
         resolve({ head: { status: body.statusCode!, fields, askedAt, answeredAt }, body })
@@ -91,20 +87,9 @@ export class Site {
 
   /** Passes on a request to open a WebSocket, and then the bytes in both directions. */
   tunnel(incoming: IncomingMessage, client: Duplex, early: Buffer): void {
-    const headers = [
-      ...without(this.fieldsOf(incoming), /^content-length$/),
-      'Connection',
-      'Upgrade',
-      'Upgrade',
-      'websocket'
-    ]
-    const asking = request({
-      ...this.#target,
-      method: 'GET',
-      path: incoming.url,
-      headers,
-      timeout: this.#timeoutMs
-    }).end()
+    const fields = without(this.fieldsOf(incoming), /^content-length$/)
+    const headers = [...fields, 'Connection', 'Upgrade', 'Upgrade', 'websocket']
+    const asking = request({ ...this.#target, method: 'GET', path: incoming.url, headers }).end()
     // Either side may end the connection at any time, and then the other one ends too.
     const end = (): void => void client.destroy()
     let isAnswered = false

@@ -12,7 +12,7 @@ import { LRUCache } from 'lru-cache'
 import { clientOf, isFromUnlistedProxy, unmapped } from '../common/forwarded.ts'
 import { Copy } from './copy.ts'
 import { directives, type Fields, field, only, without } from './fields.ts'
-import { FETCH_MS, type Moment, type Pages, withoutQuery } from './pages.ts'
+import { FETCH_MS, inTime, type Moment, type Pages, withoutQuery } from './pages.ts'
 import { Policy } from './policy.ts'
 import { LARGEST } from './shelves.ts'
 import { type Answer, hasBody, relayBody, relayHead, type Site, withProtocol } from './site.ts'
@@ -109,7 +109,8 @@ export class WebCache {
       if (other === undefined) return this.#inTurn(path, fields, (copy) => this.#serves(copy, client), fetch)
       // The first wait may have been for another variant.
       if (waits === 2 || performance.now() >= until) return this.#fetch(fetch(known))
-      await within(until - performance.now(), other)
+      // If the wait times out, the next round fetches the page.
+      await inTime(until - performance.now(), () => other).catch(() => {})
     }
   }
 
@@ -166,13 +167,8 @@ export class WebCache {
     const servesStale = (): boolean => stale?.policy.servesOnError(Date.now()) === true
     let answer: Answer
     try {
-      answer = await this.#site.ask(
-        isVerbatim ? client!.req.method! : 'GET',
-        path,
-        fields,
-        client,
-        isVerbatim
-      )
+      const method = isVerbatim ? client!.req.method! : 'GET'
+      answer = await this.#site.ask(method, path, fields, client, isVerbatim)
     } catch (error) {
       if (client === undefined || !servesStale()) throw error
       this.#report(path, error as Error)
@@ -322,14 +318,6 @@ function isFresh(copy: Copy | undefined): boolean {
 
 /** The length of the whole page, or 0 if the site does not say. */
 function lengthOf({ head: { fields } }: Answer): number {
-  return Number(
-    /\/(\d+)$/.exec(field(fields, 'content-range') ?? '')?.[1] ?? field(fields, 'content-length') ?? 0
-  )
-}
-
-async function within(ms: number, promise: Promise<unknown> | undefined): Promise<void> {
-  const { promise: late, resolve } = Promise.withResolvers<void>()
-  const timer = setTimeout(resolve, ms)
-  await Promise.race([promise, late])
-  clearTimeout(timer)
+  const [, ofWhole] = /\/(\d+)$/.exec(field(fields, 'content-range') ?? '') ?? []
+  return Number(ofWhole ?? field(fields, 'content-length') ?? 0)
 }

@@ -495,7 +495,10 @@ test('beyond 5,000 waiting registrations, phones are told when to come back, and
   const ask = () => stored.then(() => ({}))
   const users = new Users({ get: ask, put: ask } as unknown as HalleyNode)
   const [server, stopping] = [createServer(), new AbortController()]
-  const telephone = new Telephone({ id: 'node', peers: () => [] }, users, server, stopping.signal, {})
+  const telephone = new Telephone({ id: 'node', peers: () => [] }, users, {
+    server,
+    stopping: stopping.signal
+  })
   server.listen({ port: await freePort(), host: '127.0.0.1', signal: stopping.signal })
   t.after(() => stopping.abort())
   await telephone.listening
