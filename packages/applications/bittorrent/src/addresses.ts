@@ -69,7 +69,7 @@ export function compactOf(endpoint: Endpoint): Buffer {
 }
 
 /** The canonical text (RFC 5952) of an address of 4 or 16 bytes. */
-export function ipText(bytes: Uint8Array): string {
+function ipText(bytes: Uint8Array): string {
   if (bytes.length === 4) return `${bytes[0]}.${bytes[1]}.${bytes[2]}.${bytes[3]}`
   let groups = ''
   for (let at = 0; at < 16; at += 2) groups += `:${((bytes[at]! << 8) | bytes[at + 1]!).toString(16)}`
