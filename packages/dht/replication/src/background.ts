@@ -29,6 +29,7 @@ import { Leases } from './leases/leases.ts'
 import type { ReplicationOptions } from './options.ts'
 import type { PreferenceLists, Standings } from './preference-lists.ts'
 import { collect } from './repair/collect.ts'
+import { Contacts } from './repair/contacts.ts'
 import type { CopyCount } from './repair/copy-count.ts'
 import { countCopies } from './repair/count-copies.ts'
 import { Exchanges } from './repair/exchanges.ts'
@@ -125,6 +126,7 @@ export class Background {
   readonly #leftovers: Leftovers
   readonly #recordCheck: RecordCheck
   readonly #absence: Absence
+  readonly #contacts: Contacts
   readonly #quarantine: Quarantine
   readonly #homeRanges: HomeRanges
   readonly #tenures: Tenures
@@ -174,7 +176,14 @@ export class Background {
     )
     this.#vigil = new Vigil({ ...parts, homeRanges: this.#homeRanges })
 
-    const keepsFor = (home: NodeId, key: Key): boolean => this.handoff.keepsFor(home, key)
+    this.#contacts = new Contacts({
+      graceMs,
+      stored: init.uptime?.contacts,
+      wall: init.wall,
+      changed: () => this.#remember(this.#uptime)
+    })
+    const mayHaveMissed = (home: NodeId, key: Key, writtenAt: Millis): boolean =>
+      this.handoff.keepsFor(home, key) || this.#contacts.wasApart(home, writtenAt)
     this.#absence = new Absence({
       graceMs,
       writeMs: options.requestTimeoutMs,
@@ -192,7 +201,7 @@ export class Background {
       ...parts,
       quorum: options.quorum,
       graceMs,
-      keepsFor,
+      mayHaveMissed,
       absence: this.#absence,
       mayBeOnlyCopy: (record) => this.#mayBeOnlyCopy(record)
     })
@@ -220,7 +229,7 @@ export class Background {
     })
     const vouching = new Vouching({
       ...parts,
-      keepsFor,
+      mayHaveMissed,
       isOld: (record) =>
         this.#isOld(record) && !this.#absence.wasHomeOfAllLately(init.wall()) && !this.#mayBeOnlyCopy(record)
     })
@@ -309,6 +318,7 @@ export class Background {
   /** A message arrived. Returns false if it is not an RPC about this node's copies. */
   receive(from: NodeId, message: Message, now: Millis): boolean {
     this.#absence.heard(now, this.#init.wall())
+    this.#contacts.heard(from, message)
     this.#vigil.heard(from, now)
     return this.outages.receive(from, message) || this.#serving.receive(from, message)
   }
@@ -337,6 +347,7 @@ export class Background {
 
   down(node: NodeId, now: Millis): void {
     this.senders.down(node)
+    this.#contacts.down(node)
     this.#homeRanges.down(node, now, this.#init.standings.mayVanish(node))
   }
 
@@ -408,13 +419,16 @@ export class Background {
     emit({ type: 'operator.repaired', id, report: { exchanges: this.#exchanges.compareAll() } })
   }
 
-  /** Stores the uptime record, together with what `outages` and `tenures` need after a restart. */
+  /** Stores the uptime record, together with what `outages`, `tenures` and `contacts` need after a restart. */
   #remember(uptime: UptimeRecord | undefined): void {
     if (uptime === undefined) return
     this.#uptime = uptime
     const outages = this.outages.stored
     const homes = outages && { outages, arrivals: this.#tenures.arrivals(outages.homes) }
-    this.#init.emit({ type: 'storage.remember', uptime: { ...uptime, ...homes } })
+    this.#init.emit({
+      type: 'storage.remember',
+      uptime: { ...uptime, ...homes, contacts: this.#contacts.stored }
+    })
   }
 
   #isOld(record: ObjectRecord): boolean {

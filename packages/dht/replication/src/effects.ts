@@ -16,6 +16,7 @@ import type {
   Timer,
   TimerEntry
 } from '@halley/model'
+import type { StoredContacts } from './repair/contacts.ts'
 import type { CopyCount } from './repair/copy-count.ts'
 import type { StoredOutages } from './repair/outages.ts'
 import type { Copy, Store } from './replica/copy.ts'
@@ -144,6 +145,8 @@ export interface UptimeRecord {
   readonly outages?: StoredOutages | undefined
   /** Those of these homes that have come up lately, each with the time at which it did (replica/tenures.ts). */
   readonly arrivals?: readonly (readonly [word: number, at: Millis])[] | undefined
+  /** When the node was out of touch with each of the nodes near it. */
+  readonly contacts?: StoredContacts | undefined
 }
 
 /** A node was away for longer than the grace time, and has not yet compared all its copies with the other homes. */

@@ -130,6 +130,29 @@ for (const placement of ['xor', 'ring'] as const)
         )
       })
 
+    for (const waitMs of [0, 20_000, 100_000])
+      it(`the writes of a side survive if it is switched off for long, ${waitMs} ms into a partition`, () => {
+        const simulation = begin({ n: 3, r: 2, w: 2 }, 7)
+        const side = ['n0', 'n1']
+        simulation.partition(side)
+        simulation.advance(waitMs)
+        const acknowledged = KEYS.filter(
+          (key) => simulation.answer(simulation.put('n0', { key, value: encodeValue(key) })).ok
+        )
+        assert.ok(acknowledged.length > KEYS.length / 2)
+        for (const node of side) simulation.crash(node)
+        simulation.advance(2 * GRACE_MS)
+        simulation.heal()
+        for (const node of side) {
+          simulation.restart(node)
+          simulation.advance(GRACE_MS / 2)
+        }
+        assert.deepEqual(
+          acknowledged.filter((key) => copies(simulation, key) < 3),
+          []
+        )
+      })
+
     it('homes that were away themselves do not testify that an object was deleted', () => {
       const simulation = begin({ n: 3, r: 1, w: 1 })
       simulation.crash('n2')

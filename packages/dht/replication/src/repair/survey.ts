@@ -5,7 +5,8 @@
 // A home that knows none of the copy's versions is a witness that the object was deleted, but only under two conditions:
 //   - The home was already present when the copy was written, or when this node went away if that was later. A home that came after that
 //     may simply never have received the object. So may one that was away itself, or has refused a copy for lack of room since.
-//   - Some home has received the copy. If this node still has a hint for each of them, none ever did, as far as is known here.
+//   - At least one such home has received the copy, as far as this node can tell. A home has not if this node still has a hint for it, or has
+//     been out of touch with it since before the write (contacts.ts).
 // A home may know the key but none of the copy's versions, because the object was created again since. Then it is a witness, too.
 import {
   covers,
@@ -36,8 +37,8 @@ export interface SurveyInit {
   readonly rpcs: Rpcs
   /** The deadline for an RPC that is sent now. */
   readonly rpcDeadline: () => Millis
-  /** Whether a copy of the key is still kept here for that home. */
-  readonly keepsFor: (home: NodeId, key: Key) => boolean
+  /** Whether the home may never have received this node's copy of the key, which was written at that time. */
+  readonly mayHaveMissed: (home: NodeId, key: Key, writtenAt: Millis) => boolean
 }
 
 export interface SurveySubject {
@@ -52,21 +53,25 @@ export interface SurveySubject {
 
 /** Calls `done` when all of the homes have answered, or their time is up. */
 export function surveyHomes(
-  { rpcs, rpcDeadline, keepsFor }: SurveyInit,
+  { rpcs, rpcDeadline, mayHaveMissed }: SurveyInit,
   { homes, n, key, record, awaySince = () => 0 }: SurveySubject,
   done: (survey: Survey) => void
 ): void {
   let pending = homes.length
   let isKnown = false
   let isSuperseded = false
-  let witnesses = 0
+  const witnesses: NodeId[] = []
   let silent = 0
   const writtenAt = Math.max(0, ...record.siblings.map(({ writtenAt }) => writtenAt))
-  const wasDelivered = homes.some((home) => !keepsFor(home, key))
-  const onAnswer = (): void => {
-    if (--pending === 0) done({ isKnown, isSuperseded, witnesses: wasDelivered ? witnesses : 0, silent })
+  const reached = homes.filter((home) => !mayHaveMissed(home, key, writtenAt))
+  const end = (): void => {
+    const wasDelivered = witnesses.some((home) => reached.includes(home))
+    done({ isKnown, isSuperseded, witnesses: wasDelivered ? witnesses.length : 0, silent })
   }
-  if (pending === 0) done({ isKnown, isSuperseded, witnesses, silent })
+  const onAnswer = (): void => {
+    if (--pending === 0) end()
+  }
+  if (pending === 0) end()
   for (const home of homes) {
     rpcs.ask(home, rpcDeadline(), (id) => ({ type: 'versions', id, n, key }), {
       background: true,
@@ -75,7 +80,7 @@ export function surveyHomes(
         else if (knowsVersionOf(answer.context, record)) {
           isKnown = true
           isSuperseded ||= record.siblings.some(({ dot }) => wasSuperseded(answer, dot))
-        } else if (answer.since < Math.max(writtenAt, awaySince())) witnesses++
+        } else if (answer.since < Math.max(writtenAt, awaySince())) witnesses.push(home)
         onAnswer()
       },
       unanswered: () => {

@@ -1,0 +1,101 @@
+// Remembers when this node was out of touch with each node that it exchanges copies with. A home that lacks an old copy may have deleted the object, or
+// may never have received it, and survey.ts needs to tell which.
+//
+// Example: A and B acknowledge a write during a partition, and are switched off for longer than the grace time. The homes on the other side have
+// been up all along, and know nothing of the write. But A and B have not heard from them since before the write, so they keep their copies.
+import { LruMap, type Message, type Millis, type NodeId } from '@halley/model'
+
+/** A time without any message from a node, by the wall clock. */
+type Silence = readonly [from: Millis, until: Millis]
+
+interface Contact {
+  readonly node: NodeId
+  /** Undefined if the node was up when this one stopped, and has not been heard since the restart. */
+  heardAt: Millis | undefined
+  isDown: boolean
+  /** The latest long silence that has ended. */
+  silence: Silence | undefined
+}
+
+export interface StoredContacts {
+  /** When this node began to record its contacts. */
+  readonly since: Millis
+  readonly nodes: readonly Readonly<Contact>[]
+}
+
+export interface ContactsInit {
+  readonly graceMs: Millis
+  readonly stored: StoredContacts | undefined
+  readonly wall: () => Millis
+  /** `stored` has changed in a way that a crash must not undo. */
+  readonly changed: () => void
+}
+
+/** Only nodes near this one send these. Reads come from everywhere, and would push those nodes out of the table. */
+const ABOUT_COPIES: ReadonlySet<Message['type']> = new Set(['write', 'stored', 'compare', 'sums'])
+
+const CONTACTS = 256
+
+/** A silence is long if it lasts for this share of the grace time. After a shorter one, hints and anti-entropy deliver the copies in time. */
+const LONG_SHARE = 1 / 4
+
+export class Contacts {
+  readonly #init: ContactsInit
+  #firstUsedAt: Millis | undefined
+  readonly #contacts = new LruMap<NodeId, Contact>(CONTACTS)
+
+  constructor(init: ContactsInit) {
+    this.#init = init
+    for (const contact of init.stored?.nodes ?? [])
+      this.#contacts.set(contact.node, { ...contact, heardAt: contact.isDown ? contact.heardAt : undefined })
+  }
+
+  /** The time is not known before the first input. */
+  get #startedAt(): Millis {
+    this.#firstUsedAt ??= this.#init.wall()
+    return this.#firstUsedAt
+  }
+
+  get #since(): Millis {
+    return this.#init.stored?.since ?? this.#startedAt
+  }
+
+  get stored(): StoredContacts {
+    return { since: this.#since, nodes: Array.from(this.#contacts.values(), (contact) => ({ ...contact })) }
+  }
+
+  heard(node: NodeId, message: Message): void {
+    if (!ABOUT_COPIES.has(message.type)) return
+    const before = this.#contacts.peek(node)
+    let heardAt = Math.max(this.#init.wall(), before?.heardAt ?? 0)
+    // The writer's clock may be ahead. A version that the node has sent must not seem to be from a later silence.
+    if (message.type === 'write')
+      for (const { writtenAt } of message.record.siblings) heardAt = Math.max(heardAt, writtenAt)
+    this.#contacts.set(node, { node, heardAt, isDown: false, silence: this.#silenceOf(node) })
+    if (before?.isDown !== false) this.#init.changed()
+  }
+
+  down(node: NodeId): void {
+    const contact = this.#contacts.peek(node)
+    if (contact === undefined || contact.isDown) return
+    contact.isDown = true
+    contact.heardAt ??= this.#startedAt
+    this.#init.changed()
+  }
+
+  /** Whether this node was out of touch with the other from before `time` until less than the grace time ago. */
+  wasApart(node: NodeId, time: Millis): boolean {
+    const silence = this.#silenceOf(node)
+    if (silence === undefined) return false
+    const [from, until] = silence
+    return from < time && time <= until && this.#init.wall() - until < this.#init.graceMs
+  }
+
+  /** The latest long silence, which may still last. A node that this one has never heard has been silent all along. */
+  #silenceOf(node: NodeId): Silence | undefined {
+    const now = this.#init.wall()
+    const contact = this.#contacts.peek(node)
+    const heardAt = contact === undefined ? this.#since : (contact.heardAt ?? this.#startedAt)
+    return now - heardAt > LONG_SHARE * this.#init.graceMs ? [heardAt, now] : contact?.silence
+  }
+}
