@@ -324,7 +324,7 @@ export const FAILURES = {
     advice: 'Start the node with [`--jwt-keys`](../build/sign-in.md).'
   },
   CALLER_UNPROVEN: {
-    means: 'a node passed on a request in the name of another node',
+    means: 'a node passed on a request in the name of another node, or of an object that it does not run',
     advice: 'No client causes this. Find the node that the message names.'
   },
   TIMER_INVALID: {

@@ -304,6 +304,7 @@ export class Node {
     })
     this.#coordinator = new Coordinator({
       ...parts,
+      standings,
       answer: (id, response) => origin.answered(id, self, response)
     })
     this.#backgroundEvents = new BackgroundEvents(parts)

@@ -20,6 +20,7 @@ import {
   type Message,
   type MessageId,
   type Millis,
+  mayExport,
   mayTakeEffect,
   type NodeId,
   OUT_OF_TURN,
@@ -31,7 +32,7 @@ import {
   withUnknownOutcome
 } from '@halley/model'
 import type { Objects, ObjectsEffect, ObjectsOptions } from '@halley/objects'
-import type { Replication, ReplicationOptions } from '@halley/replication'
+import type { Replication, ReplicationOptions, Standings } from '@halley/replication'
 import { ADMISSION_COUNTS } from '../counts.ts'
 import { Admission, type AdmissionOptions, isBusy } from './admission.ts'
 import { declined, isLimit, isNodesOwn, TROUBLE, unmarked } from './declining.ts'
@@ -47,6 +48,7 @@ export interface CoordinatorInit extends PermissionLink, LocksInit {
   readonly options: AdmissionOptions & ReplicationOptions & Pick<ObjectsOptions, 'replicasAtMost'>
   readonly objects: Objects
   readonly replication: Replication
+  readonly standings: Pick<Standings, 'leaving'>
   readonly hints: KeyHints
   readonly proofs: Proofs
   readonly wall: () => Millis
@@ -83,6 +85,11 @@ interface OpenTurn {
 const SAME_LIMITS: Failure = {
   code: HEDGE_DECLINED,
   message: 'this node has the same limits as the one that has refused the request'
+}
+
+const NOT_ITS_NODE: Failure = {
+  code: 'CALLER_UNPROVEN',
+  message: 'the request names a calling object, but came from a node that is far from the key of that object'
 }
 
 export class Coordinator {
@@ -154,12 +161,26 @@ export class Coordinator {
       receivedAt: now(),
       effect: 'none'
     })
-    if (mayWrite) {
-      if ('alone' in request) took('one-replica')
-      return this.#beginForPeer(turn, request, caller)
-    }
-    this.#checked.set(turn, { request, caller })
-    objects.arrive(turn, { ...request, alone: true, restriction: 'no-side-effects' }, caller, now())
+    this.#checkCallingObject(turn, caller, () => {
+      if (mayWrite) {
+        if ('alone' in request) took('one-replica')
+        return this.#beginForPeer(turn, request, caller)
+      }
+      this.#checked.set(turn, { request, caller })
+      objects.arrive(turn, { ...request, alone: true, restriction: 'no-side-effects' }, caller, now())
+    })
+  }
+
+  /** Handlers trust `caller.object`. So on an open network, only a node that could have run that object may name it: one on its preference list. */
+  #checkCallingObject(turn: number, { id, object }: Caller, proceed: () => void): void {
+    const { options, replication, standings, now } = this.#init
+    if (object === undefined || mayExport(options, id)) return proceed()
+    replication.nodesOf(object, now(), (cached) => {
+      if (cached.includes(id) || standings.leaving.includes(id)) return proceed()
+      replication.relocate(object, (list) =>
+        list.includes(id) ? proceed() : this.respond(turn, { ok: false, failure: NOT_ITS_NODE })
+      )
+    })
   }
 
   /** The quorum of the caller's node, with N capped as it is for an object. */
