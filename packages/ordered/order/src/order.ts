@@ -112,6 +112,9 @@ const REOPEN_MS = 1_000
 /** On an open network, any node may recover a group that has had no leader for this long. */
 const ABANDONED_MS = 24 * 3_600_000
 
+/** New groups have found their members within this time. */
+const FORMING_MS = 600_000
+
 export class Order {
   readonly counts = new Counts(ORDER_COUNTS)
   readonly watches: Watches
@@ -131,6 +134,8 @@ export class Order {
   #members: LocalGroups | undefined
   #reopenAt: Millis = Number.POSITIVE_INFINITY
   #groupSet: GroupSet | undefined
+  /** When another node told this one of the group set. */
+  #learnedAt: Millis = Number.NEGATIVE_INFINITY
   /** The id of the group set that this node has given up. Packets of that set may still arrive. */
   #abandoned: string | undefined
   #creationFacts: CreationFacts = { isAlone: false }
@@ -187,6 +192,8 @@ export class Order {
     return new Witnesses({
       ...this.#init,
       memberOf: (group) => this.#members?.groupOf(group)?.raft,
+      mayBeCreator: (node) =>
+        node === this.#creationFacts.creator || this.#init.now() < this.#learnedAt + FORMING_MS,
       ask: (node, group) => this.#send(node, { type: 'find', group, epoch: 0, creates: false })
     })
   }
@@ -298,6 +305,7 @@ export class Order {
     if (packet === undefined) return this.counts.add('malformedNotes')
     const { groupSet, messages } = packet
     if (groupSet !== undefined && groupSet.id === this.#abandoned) return
+    if (groupSet !== undefined && this.#groupSet === undefined) this.#learnedAt = this.#init.now()
     if (groupSet !== undefined) this.#members?.adopt(groupSet)
     this.#noticeGroupSet()
     if (groupSet !== undefined && this.#groupSet !== undefined && groupSet.id !== this.#groupSet.id)
@@ -551,6 +559,8 @@ export class Order {
     const isVouched =
       query.caller.id === origin &&
       sender === origin &&
+      // Only the leader itself ends a connection (rooms/rooms.ts).
+      query.caller.connection?.event !== 'leave' &&
       (query.caller.object === undefined || mayExport(origin))
     const caller = isVouched ? prove(query.request, query.caller) : UNPROVEN
     if (caller === UNPROVEN && from !== origin) reply({ kind: 'elsewhere', mayHaveRun: false })

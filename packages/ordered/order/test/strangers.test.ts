@@ -138,7 +138,7 @@ test('a stranger can neither pause a group, nor end the pause of a member', (t) 
   assert.ok(step('x', 'paused', 0, '0000010000000000') >= 2 ** 40, 'an import still raises the revisions')
 })
 
-test('a stranger cannot make a request in the name of an object', () => {
+test('a stranger cannot make a request in the name of an object, nor end a connection', () => {
   const cluster = started()
   const callers: unknown[] = []
   cluster.run = (event) => {
@@ -156,6 +156,8 @@ test('a stranger cannot make a request in the name of an object', () => {
   const query = { kind: 'request', request, caller: { id: 'x', object: 'bank/1' } } as const
   for (const [id, node] of [...'abc'].entries())
     cluster.inject('x', node, { type: 'ask', group: 0, epoch: 0, origin: 'x', id, query })
+  const leave = { id: 'x', connection: { id: BORN, event: 'leave' } } as const
+  cluster.answer('x', (core, done) => core.request(request, leave, done))
   assert.deepEqual(callers, [])
   cluster.isOpen = false
   assert.ok(send().ok)

@@ -118,6 +118,36 @@ test('it cannot recover a group in a partition, as a member can', () => {
   assert.equal(answerIn(cluster.request('d', GET)), 'v')
 })
 
+test('while all members are down, only a node near the group can begin it again', () => {
+  const outcomes = ['abcde', 'abcdex'].map((list) => {
+    const cluster = new Cluster({}, [...'abcdex'])
+    cluster.isOpen = true
+    cluster.listOf = () => [...list]
+    assert.ok(cluster.request('a', PUT).ok)
+    cluster.pass(601_000)
+    for (const node of NODES) cluster.stop(node)
+    cluster.at('x', (core) => core.recover(() => {}))
+    cluster.pass(30_000)
+    const meanwhile = answerIn(cluster.request('d', GET))
+    for (const node of NODES) cluster.start(node)
+    cluster.pass(30_000)
+    return [meanwhile, answerIn(cluster.request('d', GET))]
+  })
+  assert.deepEqual(outcomes, [
+    ['NO_MAJORITY', 'v'],
+    ['not found', 'not found']
+  ])
+})
+
+test('a node far from a group can create it', () => {
+  const cluster = new Cluster({}, [...'abcdx'])
+  cluster.isOpen = true
+  cluster.listOf = () => [...'bcd']
+  cluster.stop('a')
+  assert.ok(cluster.request('x', PUT).ok)
+  assert.equal(answerIn(cluster.request('d', GET)), 'v')
+})
+
 test('it cannot answer a query that was sent to another node', () => {
   const cluster = started(true)
   const answered = cluster.request('d', GET)

@@ -6,6 +6,8 @@
 //
 // A witness without a leader may be a former member, so it objects only for as long as an election takes. But while any node has a member, some witness
 // has to name the sender, since a real leader has followers. A message that arrives before the verdict is dropped, and its sender retries.
+//
+// If no witness has a member, the group is new, or all its members are down. Then only its creator is believed, or a node on its preference list.
 import { LruMap, type Millis, type NodeId } from '@halley/model'
 import type { GroupStatus } from '../group-messages.ts'
 import type { OrderOptions } from '../options.ts'
@@ -20,6 +22,8 @@ export interface WitnessesInit {
   readonly now: () => Millis
   /** This node's member of the group, if it has one. */
   readonly memberOf: (group: number) => Raft | undefined
+  /** Whether the node may have created the groups, and so be their only member, however far it is from them. */
+  readonly mayBeCreator: (node: NodeId) => boolean
   /** Asks the node for its status in the group. */
   readonly ask: (node: NodeId, group: number) => void
 }
@@ -111,7 +115,7 @@ export class Witnesses {
 
   /** The witnesses' verdict, by the rule in the header. It is false while answers are awaited, unless enough witnesses for a majority name the node. */
   #isNamed(group: number, node: NodeId): boolean {
-    const { self, options, now, memberOf } = this.#init
+    const { self, options, now, memberOf, mayBeCreator } = this.#init
     const inquiry = this.#inquiryInto(group)
     if (inquiry.list === undefined) return false
     const others = inquiry.list.filter((other) => other !== self && other !== node)
@@ -120,9 +124,12 @@ export class Witnesses {
     const contra = witnesses.filter(({ word }) => word?.objects && !word.named.includes(node)).length
     const isAwaited = ({ word, firstAskedAt }: Witness): boolean =>
       word === undefined && now() - firstAskedAt < 2 * options.heartbeatMs
-    const hasVoters = (memberOf(group)?.log.configuration.members.voters.length ?? 0) > 0
-    if (pro === 0 && options.quorum.n > 1 && (hasVoters || witnesses.some(({ word }) => word?.isMember)))
-      return false
+    // With N = 1, a leader has no followers that could name it.
+    if (pro === 0 && options.quorum.n > 1) {
+      const hasVoters = (memberOf(group)?.log.configuration.members.voters.length ?? 0) > 0
+      if (hasVoters || witnesses.some(({ word }) => word?.isMember)) return false
+      if (!inquiry.list.includes(node) && !mayBeCreator(node)) return false
+    }
     return pro >= contra && (pro > failuresSurvived(options.quorum.n) || !witnesses.some(isAwaited))
   }
 
