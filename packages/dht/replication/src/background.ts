@@ -215,7 +215,7 @@ export class Background {
       roles,
       senders,
       doubted: (key) => this.#quarantine.doubted(key),
-      doubtsAbsence: (key) => this.outages.doubts(key),
+      doubtsAbsence: (key) => init.standings.isStranded === true || this.outages.doubts(key),
       since: () => this.#absence.since
     })
     this.#exchanges = new Exchanges({

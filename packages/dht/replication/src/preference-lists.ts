@@ -22,6 +22,8 @@ export interface Standings {
   isEarly(reader: NodeId): boolean
   /** Whether this node has yet to reach neighbours that may have the only copies of a key. */
   readonly isJoining?: boolean
+  /** Whether it is joining, and has met only empty nodes. */
+  readonly isStranded?: boolean
   /** Former homes that are handing over their copies. They are on no list. */
   readonly leaving: readonly NodeId[]
   /** The network's quorum, if its N is larger than this node's. That N then decides which nodes are the replicas of a key. */

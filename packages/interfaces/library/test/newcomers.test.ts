@@ -1,5 +1,7 @@
 // Real newcomers to an open network. Nodes that listen on `localhost` by its name count as reachable by strangers.
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { createServer } from 'node:net'
 import { type TestContext, test } from 'node:test'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { freePort } from '../../../../test/support/program.ts'
@@ -39,4 +41,15 @@ test('a bootstrap node without its folder rejoins its network, with what a newco
   const old = await start(t, { bootstrap: address, data })
   await eventually(async () => assert.equal((await newcomer.get('old')).value, 1))
   await eventually(async () => assert.equal((await old.get('new')).value, 2))
+})
+
+test('a joiner does not say "not found" if its only contact has yet to reach the network', async (t) => {
+  const port = await freePort()
+  const silent = createServer((socket) => void socket.resume().on('error', () => socket.destroy()))
+  t.after(() => void silent.close())
+  await once(silent.listen(port, '127.0.0.1'), 'listening')
+  const stranded = await start(t, { bootstrap: [`/ip4/127.0.0.1/tcp/${port}`] })
+  const joiner = await start(t, { bootstrap: stranded.addresses() })
+  await until(() => joiner.status().peers === 1)
+  await assert.rejects(joiner.get('key'), { code: 'READ_QUORUM_UNMET' })
 })

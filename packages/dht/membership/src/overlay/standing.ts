@@ -202,6 +202,11 @@ export class Standing {
     return this.#missesQuorum && (this.#isOpen || this.#metHomesAt === undefined)
   }
 
+  /** Whether this node is joining, and has met only empty nodes. These may know no other node, and have to learn from it that the network is out of reach. */
+  get isStranded(): boolean {
+    return this.isJoining && !this.isLate
+  }
+
   get #hasJustArrived(): boolean {
     const now = this.#init.now()
     return now < (this.#metHomesAt ?? now) + JOINING_MS
