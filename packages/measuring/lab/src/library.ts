@@ -1,7 +1,7 @@
 // `halley-dht/lab`: the interface for protocols (protocols/api.ts), and what a program needs to run experiments and read their results.
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
-import { basename, extname, join, resolve } from 'node:path'
+import { basename, extname, resolve } from 'node:path'
 import { decodeText } from '@halley/model'
 import { stringify } from 'yaml'
 import { LabError } from './errors.ts'
@@ -11,7 +11,7 @@ import { listExperiments } from './results/catalogue.ts'
 import { runExperiment as runInFolder } from './results/folder.ts'
 import { readManifest } from './results/manifest.ts'
 import { metricFault } from './results/metrics.ts'
-import { readRows } from './results/runs.ts'
+import { readResultRows } from './results/runs.ts'
 import type { Estimate } from './results/statistics.ts'
 import { estimateOf, type Verdict, verdictsOf } from './results/summary.ts'
 import type { Warning } from './results/warnings.ts'
@@ -133,10 +133,6 @@ async function load(name: string): Promise<{ readonly file: string; readonly tex
 export async function readResults(path: string): Promise<Results> {
   const folder = resolve(path)
   const { title, variants, warnings = [] } = await readManifest(path)
-  const rows = <Row>(name: string) => {
-    const plain = join(folder, `${name}.jsonl`)
-    return readRows<Row & OfRun>([existsSync(plain) ? plain : `${plain}.gz`])
-  }
   return {
     folder,
     title,
@@ -150,7 +146,7 @@ export async function readResults(path: string): Promise<Results> {
       }
     })),
     warnings,
-    lookups: () => rows<LookupRow>('lookups'),
-    nodes: () => rows<NodeRow>('nodes')
+    lookups: () => readResultRows(folder, 'lookups'),
+    nodes: () => readResultRows(folder, 'nodes')
   }
 }

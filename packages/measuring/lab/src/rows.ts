@@ -131,3 +131,28 @@ export type Runner = (
   recorder: Recorder,
   signal: AbortSignal
 ) => Promise<void>
+
+/** The columns of a NodeRow that describe a routing table. */
+export function countByBucket<Contact>(
+  contacts: Iterable<Contact>,
+  bucketOf: (contact: Contact) => number,
+  isStale: (contact: Contact) => boolean
+): Pick<NodeRow, 'entries' | 'stale'> {
+  const entries: number[] = []
+  const stale: number[] = []
+  for (const contact of contacts) {
+    const bucket = bucketOf(contact)
+    while (entries.length <= bucket) {
+      entries.push(0)
+      stale.push(0)
+    }
+    entries[bucket] = (entries[bucket] as number) + 1
+    if (isStale(contact)) stale[bucket] = (stale[bucket] as number) + 1
+  }
+  return { entries, stale }
+}
+
+/** Rows have three decimals, which are enough, and keep the lines short. */
+export function rounded(value: number): number {
+  return Math.round(value * 1_000) / 1_000
+}

@@ -2,11 +2,10 @@
 // real nodes (local/) follow the same script, so a file and a seed mean the same for both. The overlay model generates its own events,
 // because it has millions.
 import { createPrng, type Prng } from '@halley/model'
-import { nextArrival } from './arrivals.ts'
+import { createDemand, type Demand } from './demand.ts'
 import { MAX_BYTES, MAX_STATE_BYTES, type Phase, type Settings } from './experiment/settings.ts'
-import { createDraw, createSessions, type Draw, drawFirst, readTrace, type Session } from './overlay/churn.ts'
+import { type Churn, createChurn, createDraw, type Draw, readTrace, type Session } from './overlay/churn.ts'
 import { Queue } from './overlay/queue.ts'
-import { createPopularity } from './popularity.ts'
 
 /** Times are milliseconds since the start of the run. */
 export type ScriptStep = { readonly at: number } & (
@@ -17,7 +16,7 @@ export type ScriptStep = { readonly at: number } & (
   | { readonly type: 'phase'; readonly phase: Phase }
 )
 
-export type ClientOperation =
+type ClientOperation =
   /** `draw` determines the key. If `node` is set, the key is that node's id. */
   | { readonly kind: 'lookup'; readonly draw: number; readonly node?: number }
   | { readonly kind: 'get' | 'put'; readonly object: number }
@@ -29,7 +28,7 @@ export const HANDOVER_MS = 60_000
 const PHASE = 0 // the phase
 const ARRIVE = 1 // the node
 const LEAVE = 2 // the node
-const WORK = 3 // the phase
+const WORK = 3 // none
 
 export class Script {
   /** The nodes with which the run begins. */
@@ -47,12 +46,10 @@ export class Script {
   readonly #leavesAt: number[] = []
   readonly #isHidden: boolean[] = []
   #trace: Session[][] | undefined
-  #session: Draw | undefined
-  #absence: Draw | undefined
+  #churn: Churn
   #phase: Phase
-  #objectFor: (draw: number) => number = () => 0
-  #phaseBeganAt = 0
-  #issued = 0
+  /** Set when a phase begins, which is the first event. */
+  #demand!: Demand
 
   constructor(settings: Settings, seed: number) {
     const prng = createPrng(`lab ${seed}`)
@@ -66,6 +63,7 @@ export class Script {
       graceful: prng.fork('graceful')
     }
     this.#phase = settings.phases[0] as Phase
+    this.#churn = createChurn(this.#phase.churn, settings.nodes, this.#random.churn)
     this.lasts = settings.phases.reduce((sum, { duration }) => sum + duration, 0)
     this.objects = Math.max(...settings.phases.map(({ workload }) => workload.objects))
     let at = 0
@@ -90,6 +88,11 @@ export class Script {
     return this.#isHidden[node] === true
   }
 
+  /** The first nodes in the order in which they join. Those behind NAT come last, because they need a reachable node to dial. */
+  get joinOrder(): number[] {
+    return this.first.toSorted((a, b) => Number(this.isHidden(a)) - Number(this.isHidden(b)))
+  }
+
   /** All events, in order. */
   *acts(): Generator<ScriptStep> {
     const queue = this.#queue
@@ -99,7 +102,7 @@ export class Script {
       else if (queue.kind === ARRIVE) {
         this.#enter(argument, this.#trace?.[argument]?.shift()?.to)
         yield { at, type: 'come', node: argument }
-      } else if (queue.kind === WORK) yield* this.#work(argument)
+      } else if (queue.kind === WORK) yield* this.#work()
       // A LEAVE is stale if the node has failed since, or a phase has given it a new session.
       else if (this.#leavesAt[argument] === at) yield this.#leave(argument, false)
     }
@@ -111,10 +114,7 @@ export class Script {
   }
 
   #populate(): void {
-    const { nodes } = this.#settings
     const { churn } = this.#phase
-    this.#session = createSessions(churn, nodes)
-    this.#absence = createDraw(churn.absences)
     if (churn.trace !== undefined) {
       this.#trace = readTrace(churn.trace)
       for (const sessions of this.#trace) {
@@ -124,15 +124,14 @@ export class Script {
       }
       return
     }
-    const drawn = drawFirst(nodes, churn.start, this.#session, this.#absence, this.#random.churn)
-    for (const { isOnline, left } of drawn) {
+    for (const { isOnline, left } of this.#churn.firstNodes()) {
       const node = this.#create()
       if (isOnline) this.#enter(node, left)
       else this.#queue.add(left, ARRIVE, node)
     }
   }
 
-  #enter(node: number, leavesAt = this.#queue.now + (this.#session?.(this.#random.churn) ?? Infinity)): void {
+  #enter(node: number, leavesAt = this.#queue.now + this.#churn.session()): void {
     this.#online.push(node)
     this.#leavesAt[node] = leavesAt
     if (leavesAt < this.lasts) this.#queue.add(leavesAt, LEAVE, node)
@@ -146,8 +145,7 @@ export class Script {
     const isSame = this.#phase.churn.identity === 'same' && !isPermanent
     if (!isPermanent) {
       const next = isSame ? node : this.#create()
-      if (this.#trace === undefined)
-        this.#queue.add(at + (this.#absence?.(this.#random.churn) ?? 0), ARRIVE, next)
+      if (this.#trace === undefined) this.#queue.add(at + this.#churn.absence(), ARRIVE, next)
       else {
         this.#trace[next] = this.#trace[node] as Session[]
         this.#rejoin(next)
@@ -167,33 +165,28 @@ export class Script {
     const before = this.#phase
     const phase = this.#settings.phases[number] as Phase
     this.#phase = phase
-    this.#objectFor = createPopularity(phase.workload.objects, phase.workload.popularity)
-    this.#phaseBeganAt = this.#queue.now
-    this.#issued = 0
+    this.#demand = createDemand(phase, this.#queue.now, phase.workload.objects, this.#random.work)
     yield { at: this.#queue.now, type: 'phase', phase }
     if (JSON.stringify(phase.churn) !== JSON.stringify(before.churn)) {
-      this.#session = createSessions(phase.churn, this.#settings.nodes)
-      this.#absence = createDraw(phase.churn.absences)
+      this.#churn = createChurn(phase.churn, this.#settings.nodes, this.#random.churn)
       // Online nodes start a new session now.
       for (const node of this.#online.splice(0)) this.#enter(node)
     }
     const failing = Math.round(phase.failures * this.#online.length)
     for (let count = 0; count < failing; count++)
       yield this.#leave(this.#random.churn.pick(this.#online), true)
-    this.#scheduleRequest(number)
+    this.#scheduleRequest()
   }
 
-  #scheduleRequest(number: number): void {
-    const progress = { beganAt: this.#phaseBeganAt, now: this.#queue.now, issued: this.#issued }
-    const at = nextArrival(this.#phase, progress, this.#online.length, this.#random.work)
-    if (at !== undefined) this.#queue.add(at, WORK, number)
+  #scheduleRequest(): void {
+    const at = this.#demand.nextAt(this.#queue.now, this.#online.length)
+    if (at !== undefined) this.#queue.add(at, WORK)
   }
 
-  *#work(number: number): Generator<ScriptStep> {
+  *#work(): Generator<ScriptStep> {
     const { work } = this.#random
     const { workload, measured: isMeasured } = this.#phase
-    this.#issued++
-    this.#scheduleRequest(number)
+    this.#scheduleRequest()
     // Always draw the same random numbers, regardless of who is online, so that all variants get the same keys.
     const [who, draw, how] = [work.next(), work.next(), work.next()]
     const from = this.#online[Math.floor(who * this.#online.length)]
@@ -201,7 +194,7 @@ export class Script {
     const act = { at: this.#queue.now, type: 'ask', from, isMeasured } as const
     if (workload.objects > 0) {
       const kind = how < workload.puts ? 'put' : 'get'
-      yield { ...act, kind, object: this.#objectFor(draw) }
+      yield { ...act, kind, object: this.#demand.objectFor(draw) }
     } else if (workload.targets === 'keys') yield { ...act, kind: 'lookup', draw }
     else {
       const node = this.#online[Math.floor(draw * this.#online.length)] as number

@@ -30,8 +30,10 @@ test('a paired difference knows how likely chance would make it', () => {
 })
 
 test('of many differences, those that one expects by chance do not count', () => {
-  const judged = (...chances: (number | undefined)[]) =>
-    significant(chances.map((chance) => (chance === undefined ? { mean: 1 } : { mean: 1, chance })))
+  const judged = (...chances: (number | undefined)[]) => {
+    const differences = chances.map((chance) => (chance === undefined ? { mean: 1 } : { mean: 1, chance }))
+    return differences.map((one) => significant(differences).has(one))
+  }
   assert.deepEqual(judged(0.04), [true])
   assert.deepEqual(judged(0.04, 0.5, 0.6), [false, false, false])
   assert.deepEqual(judged(0.03, undefined, 0.001), [true, false, true])

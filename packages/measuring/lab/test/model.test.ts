@@ -6,7 +6,7 @@ import { readExperiment } from '../src/experiment/read.ts'
 import { identityOf, keyOf, positionOf } from '../src/local/identities.ts'
 import { startKadDht } from '../src/local/kad-dht.ts'
 import type { RealNode } from '../src/local/node.ts'
-import { type RecordedLookup, Simulation } from '../src/overlay/simulation.ts'
+import { Simulation } from '../src/overlay/simulation.ts'
 import { KadDht } from '../src/protocols/kademlia.ts'
 import type { LookupRow } from '../src/rows.ts'
 
@@ -52,7 +52,7 @@ it('the model of the overlay looks up keys as kad-dht does', async (t) => {
   for (let at = 0; at < LOOKUPS; at++) {
     const from = at % NODES
     const key = Buffer.from(`key ${at}`)
-    const tables = real.map(({ node }) => Int32Array.from(node.contacts(), (id) => place(keyOf(id))).sort())
+    const tables = real.map(({ node }) => node.contacts().map((id) => place(keyOf(id))))
     const asker = real[from] as Real
     const { steps = [], error } = await asker.node.ask({ kind: 'lookup', key, until: [] }, PATIENT_MS)
     assert.equal(error, undefined)
@@ -63,12 +63,7 @@ it('the model of the overlay looks up keys as kad-dht does', async (t) => {
     const isThere = nearest.includes(asker)
     const hopsOf = isThere || reached.length === 0 ? 0 : Math.min(...reached)
     asReal.add(hopsOf, steps.length, reached.length + (isThere ? 1 : 0))
-    const { hops, requests, found } = model({
-      positions: real.map(({ position }) => position),
-      tables,
-      from,
-      key: target
-    })
+    const { hops, requests, found } = model(tables, from, target)
     asModelled.add(hops, requests, found)
   }
   t.diagnostic(`kad-dht: ${asReal}; model: ${asModelled}`)
@@ -106,10 +101,36 @@ class Figures {
   }
 }
 
-function model(seen: RecordedLookup): LookupRow {
+/** The node and the key that the seed gives to the workload's only lookup. */
+const drawn = simulate(KadDht)
+
+/**
+ * Simulates the lookup of a real node. The model chooses node and key itself, so the real network is mapped onto its choice: the nodes are
+ * renumbered, and all ids are XORed with one mask, which preserves distances and buckets.
+ */
+function model(tables: readonly (readonly number[])[], from: number, key: number): LookupRow {
+  const mask = key ^ (Number.parseInt(drawn.key, 16) >>> 2)
+  const ids = real.map(({ position }) => position ^ mask)
+  let created = 0
+  const row = simulate(
+    class extends KadDht {
+      static override chooseId(): number {
+        return ids[(created++ + from - drawn.from + NODES) % NODES] as number
+      }
+
+      override fill(): void {
+        this.contacts.replace(tables[ids.indexOf(this.id)]!.map((id) => id ^ mask))
+      }
+    }
+  )
+  assert.deepEqual([row.from, row.key], [drawn.from, drawn.key])
+  return row
+}
+
+function simulate(protocol: typeof KadDht): LookupRow {
   const rows: LookupRow[] = []
   const recorder = { lookup: (row: LookupRow) => void rows.push(row), node: () => {}, progress: () => {} }
-  const simulation = new Simulation(KadDht, settings, 1, recorder, seen)
+  const simulation = new Simulation(protocol, settings, 1, recorder)
   while (simulation.advance(1_000) < 1);
   assert.equal(rows.length, 1)
   return rows[0] as LookupRow

@@ -3,7 +3,7 @@
 // identifies itself.
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
-import type { Runner } from '../rows.ts'
+import { countByBucket, type Runner } from '../rows.ts'
 
 /** A node that the crawler has heard of. */
 export interface Contact {
@@ -59,6 +59,7 @@ interface CrawledNode {
 export function crawlBy(walker: Walker, { rate, limit, stopEarly }: CrawlOptions): Runner {
   return async (_settings, _seed, recorder, signal) => {
     const found = new Map<string, CrawledNode>()
+    const order: CrawledNode[] = []
     let isLimited = false
     const discover = (contact: Contact, depth: number): void => {
       if (found.has(contact.id)) return
@@ -69,7 +70,6 @@ export function crawlBy(walker: Walker, { rate, limit, stopEarly }: CrawlOptions
         order.push(one)
       }
     }
-    const order: CrawledNode[] = []
     for (const contact of walker.start) discover(contact, 0)
     const stopped = AbortSignal.any([signal, stopEarly])
     const running = new Set<Promise<void>>()
@@ -110,25 +110,23 @@ export function crawlBy(walker: Walker, { rate, limit, stopEarly }: CrawlOptions
     if (isLimited) recorder.warn?.(`the crawl ended at its limit of ${limit} nodes; the network has more`)
     if (visited < order.length)
       recorder.warn?.(`the crawl was stopped after ${visited} of the ${order.length} nodes known by then`)
+    const isUnreachable = ({ id }: Contact): boolean => {
+      const visit = found.get(id)?.visit
+      return visit !== undefined && visit.ms === undefined
+    }
     for (const { number, contact, visit } of order) {
       if (visit?.ms === undefined) continue
-      const [entries, stale]: [number[], number[]] = [[], []]
       const own = walker.positionOf(contact.id)
-      for (const { id } of visit.contacts) {
-        const bucket = sharedBits(own, walker.positionOf(id))
-        while (entries.length <= bucket) {
-          entries.push(0)
-          stale.push(0)
-        }
-        entries[bucket] = (entries[bucket] as number) + 1
-        const other = found.get(id)?.visit
-        if (other !== undefined && other.ms === undefined) stale[bucket] = (stale[bucket] as number) + 1
-      }
+      const table = countByBucket(
+        visit.contacts,
+        ({ id }) => sharedBits(own, walker.positionOf(id)),
+        isUnreachable
+      )
       // Only the node itself knows its traffic.
       const unknown = { served: Number.NaN, sentBytes: Number.NaN, receivedBytes: Number.NaN }
       const { addresses } = contact
       const agent = visit.agent === undefined ? {} : { agent: visit.agent }
-      recorder.node({ node: number, id: contact.id, ...unknown, entries, stale, addresses, ...agent })
+      recorder.node({ node: number, id: contact.id, ...unknown, ...table, addresses, ...agent })
     }
   }
 }

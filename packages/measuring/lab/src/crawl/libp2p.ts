@@ -1,8 +1,8 @@
 // The crawler's protocol (crawl.ts) for libp2p networks. Queries the nodes of a libp2p kad-dht without joining it, so that no node adds the
 // crawler to its routing table. The library's own kad-dht is not used here, because it dials every peer that it learns of.
-import { createHash } from 'node:crypto'
 import { noise } from '@chainsafe/libp2p-noise'
 import { steadyMs } from '@halley/clock'
+import type { Mutable } from '@halley/model'
 import { identify } from '@libp2p/identify'
 import type { Connection } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
@@ -12,6 +12,7 @@ import { yamux } from '@libp2p/yamux'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { HalleyError } from 'halley'
 import { createLibp2p } from 'libp2p'
+import { keyOf, positionOf } from '../local/identities.ts'
 import { type Contact, sharedBits, type Visit, type Walker } from './crawl.ts'
 
 export interface KadDhtOptions {
@@ -62,11 +63,11 @@ export async function walk({ bootstrap, agent, protocol }: KadDhtOptions): Promi
   return {
     start,
     protocol: () => spoken,
-    positionOf: positionOfId,
+    positionOf: (id) => positionOf(keyOf(id)),
     visit: async ({ id, addresses }, stop) => {
       const near = addresses.map((address) => multiaddr(address)).filter((one) => scopes.has(scopeOf(one)))
       const contacts = new Map<string, Contact>()
-      const visit: { -readonly [K in keyof Visit]: Visit[K] } = { contacts: [], requests: 0, timeouts: 0 }
+      const visit: Mutable<Visit> = { contacts: [], requests: 0, timeouts: 0 }
       if (near.length === 0) return visit
       const timeout = () => AbortSignal.any([stop, AbortSignal.timeout(TIMEOUT_MS)])
       let connection: Connection | undefined
@@ -84,7 +85,7 @@ export async function walk({ bootstrap, agent, protocol }: KadDhtOptions): Promi
         for (let bucket = 0, empty = 0; bucket < BUCKETS && empty < EMPTY; bucket++) {
           visit.requests++
           const before = contacts.size
-          for (const contact of await ask(connection, keyIn(positionOfId(id), bucket), timeout()))
+          for (const contact of await ask(connection, keyIn(positionOf(keyOf(id)), bucket), timeout()))
             if (contact.id !== id && contact.id !== libp2p.peerId.toString())
               contacts.set(contact.id, contact)
           empty = contacts.size === before ? empty + 1 : 0
@@ -120,14 +121,6 @@ function scopeOf(address: Multiaddr): string {
   return isLoopback(address) ? 'loopback' : isPrivate(address) ? 'private' : 'public'
 }
 
-function positionOfId(id: string): Uint8Array {
-  return sha256(peerIdFromString(id).toMultihash().bytes)
-}
-
-function sha256(bytes: Uint8Array): Buffer {
-  return createHash('sha256').update(bytes).digest()
-}
-
 /**
  * Finds a key in the given bucket of a node: one whose position shares exactly `bucket` leading bits with the node's. Takes about 2^bucket
  * tries.
@@ -136,7 +129,7 @@ function keyIn(position: Uint8Array, bucket: number): Uint8Array {
   const key = Buffer.alloc(4)
   for (let tries = 0; ; tries++) {
     key.writeUInt32BE(tries)
-    if (sharedBits(sha256(key), position) === bucket) return key
+    if (sharedBits(positionOf(key), position) === bucket) return key
   }
 }
 
@@ -162,7 +155,7 @@ function contactsIn(message: Uint8Array): Contact[] {
       .slice('/p2p/'.length)
     const addresses = fields.flatMap(([inner, bytes]) => (inner === 2 ? readAddress(bytes) : []))
     // Throws for an invalid id. That ends the visit to this node, not the crawl.
-    positionOfId(id)
+    peerIdFromString(id)
     return [{ id, addresses }]
   })
 }

@@ -122,8 +122,8 @@ function boundsOf(text: string): Outcome<Pick<Expectation, 'value' | 'low' | 'hi
   const parts = word === 'between' ? rest.split(/\s+(?:and|to)\s+/) : [rest]
   const read = [...(word === 'within' ? [value] : []), ...parts].map(readAny)
   const wrong = read.find((one) => 'wrong' in one)
-  if (wrong !== undefined && 'wrong' in wrong) return { wrong: wrong.wrong }
-  const [first = 0, second = 0] = read.map((one) => ('value' in one ? one.value : 0))
+  if (wrong !== undefined) return wrong
+  const [first = 0, second = 0] = read.filter((one) => 'value' in one).map((one) => one.value)
   if (word !== 'within' && value !== '') return { wrong: `'${value}' has no meaning before '${word}'` }
   if (word === 'above') return { value: { low: first, high: Number.POSITIVE_INFINITY } }
   if (word === 'below') return { value: { low: Number.NEGATIVE_INFINITY, high: first } }

@@ -15,8 +15,10 @@ export interface Unsupported {
 interface RunnerSupport {
   /** Why it supports no other fields. */
   readonly why: string
-  /** The supported fields, or groups of fields, with their possible values. An empty list allows any value. */
-  readonly supports: Readonly<Record<string, readonly string[]>>
+  /** The fields, or groups of fields, that can have any value. */
+  readonly free: readonly string[]
+  /** The fields that can have only these values. */
+  readonly restricted: Readonly<Record<string, readonly string[]>>
 }
 
 /** Hints for some fields that whole nodes do not support. */
@@ -33,66 +35,47 @@ const MAX_TABLES = 100_000
 const DEFAULT_COPIES = 3
 const MAX_NODES = { sim: 1_000, local: 300 } as const
 
-const ALWAYS = Object.fromEntries(
-  [
-    'depth',
-    'nodes',
-    'warmup',
-    'duration',
-    'measured',
-    'failures',
-    'latency',
-    'loss',
-    'churn',
-    // Real nodes make their own handshake, which this field describes.
-    'overlay.handshake',
-    'nat.share'
-  ].map((path) => [path, []])
-)
-const WORK = Object.fromEntries(
-  ['every', 'rate', 'lookups', 'timeout', 'failed'].map((name) => [`workload.${name}`, []])
-)
+const inGroup = (group: string, names: readonly string[]) => names.map((name) => `${group}.${name}`)
 
-const HALLEY: RunnerSupport = {
-  why: 'whole nodes run Halley, which decides this itself',
-  supports: {
-    ...ALWAYS,
-    ...WORK,
-    ...{ bandwidth: [], odd: [], program: [], quorum: [] },
-    ...Object.fromEntries(
-      ['objects', 'puts', 'popularity', 'payload', 'size', 'sizes'].map((name) => [`workload.${name}`, []])
-    ),
-    ...{ 'overlay.k': [], 'overlay.alpha': [], 'overlay.timeout': [] },
-    'overlay.protocol': ['kademlia', 'kad-dht', 'ring']
-  }
-}
-
-const ONLY_SIMULATED = ['bandwidth', 'odd', 'overlay.k', 'overlay.alpha', 'overlay.timeout']
+const ALWAYS = [
+  'depth',
+  'nodes',
+  'warmup',
+  'duration',
+  'measured',
+  'failures',
+  'latency',
+  'loss',
+  'churn',
+  'nat.share',
+  ...inGroup('workload', ['every', 'rate', 'lookups', 'timeout', 'failed', 'objects', 'popularity']),
+  // Real nodes make their own handshake, which this field describes.
+  'overlay.handshake'
+]
 
 const REAL_HALLEY: RunnerSupport = {
   why: 'real nodes run Halley, which decides this itself',
-  supports: Object.fromEntries(
-    Object.entries(HALLEY.supports).filter(([path]) => !ONLY_SIMULATED.includes(path))
-  )
+  free: [...ALWAYS, 'program', 'quorum', ...inGroup('workload', ['puts', 'payload', 'size', 'sizes'])],
+  restricted: { 'overlay.protocol': ['kademlia', 'kad-dht', 'ring'] }
+}
+
+const HALLEY: RunnerSupport = {
+  why: 'whole nodes run Halley, which decides this itself',
+  free: [...REAL_HALLEY.free, 'bandwidth', 'odd', ...inGroup('overlay', ['k', 'alpha', 'timeout'])],
+  restricted: REAL_HALLEY.restricted
 }
 
 const REAL_KAD_DHT: RunnerSupport = {
   why: 'the real nodes run the kad-dht of js-libp2p',
-  supports: {
+  free: [
     ...ALWAYS,
-    ...WORK,
-    ...{ nat: [], 'workload.targets': [], 'workload.success': [] },
-    ...{ 'workload.objects': [], 'workload.popularity': [] },
-    ...{
-      'overlay.k': [],
-      'overlay.replicas': [],
-      'overlay.alpha': [],
-      'overlay.paths': [],
-      'overlay.prefix': [],
-      'overlay.end': ['settled', 'reached']
-    },
-    ...{ 'overlay.timeout': [], 'overlay.refresh': [] },
+    'nat',
+    ...inGroup('workload', ['targets', 'success']),
+    ...inGroup('overlay', ['k', 'replicas', 'alpha', 'paths', 'prefix', 'timeout', 'refresh'])
+  ],
+  restricted: {
     'overlay.protocol': ['kademlia', 'kad-dht'],
+    'overlay.end': ['settled', 'reached'],
     'overlay.routing': ['iterative'],
     'overlay.parallel': ['bounded'],
     'overlay.tables': ['joined'],
@@ -114,13 +97,12 @@ export function findUnsupported(settings: Settings, on: Place, written: Readonly
   }
   if (isModel)
     return idle.map((path) => ({ path, text: `${path} is about objects: write workload.objects as well` }))
-  const { why, supports } = on === 'sim' ? HALLEY : depth === 'nodes' ? REAL_HALLEY : REAL_KAD_DHT
+  const { why, free, restricted } = on === 'sim' ? HALLEY : depth === 'nodes' ? REAL_HALLEY : REAL_KAD_DHT
   const where = on === 'sim' ? `depth: ${depth}` : `--on ${on}`
   const found = [...written].flatMap((path): Unsupported[] => {
-    const group = Object.keys(supports).find((one) => path === one || path.startsWith(`${one}.`))
-    const value = valueAt(settings, path)
-    const possible = group === undefined ? undefined : supports[group]
-    if (possible?.length === 0 || possible?.includes(String(value))) return []
+    if (free.some((one) => path === one || path.startsWith(`${one}.`))) return []
+    const [value, possible] = [valueAt(settings, path), restricted[path]]
+    if (possible?.includes(String(value))) return []
     const instead = possible === undefined ? '' : `; possible: ${possible.join(', ')}`
     const what = possible === undefined ? path : `${path}: ${value}`
     const reason =

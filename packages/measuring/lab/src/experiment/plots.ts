@@ -15,6 +15,7 @@ export const NAMED_PLOTS = [
   'load',
   'stale-by-bucket'
 ] as const
+export type NamedPlot = (typeof NAMED_PLOTS)[number]
 
 /** The texts that replace the names of metrics, swept fields and variants. */
 export type Labels = ReadonlyMap<string, string>
@@ -37,7 +38,7 @@ export interface Plot {
 
 const OPTIONS = ['plot', 'x', 'series', 'name', 'title', 'xLabel', 'yLabel', 'xScale', 'yScale']
 
-export function isNamedPlot(name: string): name is (typeof NAMED_PLOTS)[number] {
+export function isNamedPlot(name: string): name is NamedPlot {
   return NAMED_PLOTS.some((one) => one === name)
 }
 

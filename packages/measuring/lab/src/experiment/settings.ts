@@ -84,8 +84,7 @@ const real = quantity(readNumber, 'a number')
 
 function count<T extends number | undefined>(
   value: T,
-  low: number,
-  high: number,
+  [low, high]: readonly [low: number, high: number],
   text: string,
   more?: More<number | T>
 ): Field<number | T> {
@@ -211,7 +210,12 @@ const NODES = ['depth', 'nodes'] as const
 const XOR = ['overlay.protocol', 'kademlia', 'kad-dht', 'pastry'] as const
 const TABLES = [...XOR, 'chord'] as const
 const OBSERVED = ['observe.from', 'inside', 'outside'] as const
+const OUTSIDE = ['observe.from', 'outside'] as const
 const CHORD = ['overlay.protocol', 'chord'] as const
+const ITERATIVE = ['overlay.routing', 'iterative'] as const
+
+/** Defaults of the protocols that deal with one node where Kademlia deals with several. */
+const SINGLE = { chord: 1, pastry: 1, ring: 1, Peer: 1 }
 
 export const FIELDS = {
   depth: choice(
@@ -219,7 +223,7 @@ export const FIELDS = {
     'overlay',
     '`overlay`: a model of routing alone, for up to 100,000 nodes. `nodes`: whole nodes with their objects, up to 1,000.'
   ),
-  nodes: count(1_000, 2, 1_000_000, 'Nodes online, on average. More than 100,000 need `overlay.halley`.'),
+  nodes: count(1_000, [2, 1_000_000], 'Nodes online, on average. More than 100,000 need `overlay.halley`.'),
   warmup: time(0, [0, 365 * DAYS], 'Time before the measurement.'),
   duration: time(3_600_000, [1, 365 * DAYS], 'How long it is measured.'),
   failures: share(0, [0, 0.99], 'Share of the nodes that fail together when the measurement begins.'),
@@ -261,11 +265,14 @@ export const FIELDS = {
     share: share(0, [0, 0.95, 'up to 95 %'], 'Share of the nodes that mislead lookups.'),
     beside: count(
       0,
-      0,
-      1_000,
+      [0, 1_000],
       'This many extra adversaries right beside the key of each object, before it is stored: a Sybil or eclipse attack.'
     ),
-    ranges: count(1, 1, 100_000, 'Address ranges that the adversaries share. Each honest node has its own.'),
+    ranges: count(
+      1,
+      [1, 100_000],
+      'Address ranges that the adversaries share. Each honest node has its own.'
+    ),
     answer: choice(
       ['adversaries', 'forged', 'nothing'],
       'adversaries',
@@ -299,11 +306,11 @@ export const FIELDS = {
     only: NODES
   }),
   quorum: {
-    n: count(undefined, 1, 20, 'Copies of an object. Without it: 3.', { only: NODES }),
-    r: count(undefined, 1, 20, 'Copies that a get waits for. Without it: 2, or `n` if that is less.', {
+    n: count(undefined, [1, 20], 'Copies of an object. Without it: 3.', { only: NODES }),
+    r: count(undefined, [1, 20], 'Copies that a get waits for. Without it: 2, or `n` if that is less.', {
       only: NODES
     }),
-    w: count(undefined, 1, 20, 'Copies that a put waits for. Without it: 2, or `n` if that is less.', {
+    w: count(undefined, [1, 20], 'Copies that a put waits for. Without it: 2, or `n` if that is less.', {
       only: NODES
     })
   },
@@ -315,15 +322,14 @@ export const FIELDS = {
         '`kad-dht`: with the tables and paths of js-libp2p. `pastry`: prefixes of b bits and a leaf set. `ring`: all nodes know each other. A file has [your own protocol](../more/lab-protocols.md), with the defaults of the class that it extends.'
       )
     ),
-    k: count(20, 1, 1_000, 'Contacts in a bucket.', { per: { pastry: 1 }, only: XOR }),
+    k: count(20, [1, 1_000], 'Contacts in a bucket.', { per: { pastry: 1 }, only: XOR }),
     firstBuckets: counts(
       'Contacts in the first buckets, which cover half of the nodes, a quarter, and so on, if they hold more than the others: `128/64/32/16`.',
       { only: ['overlay.protocol', 'kademlia'] }
     ),
     b: count(
       1,
-      1,
-      8,
+      [1, 8],
       'Bits that a step of the routing table resolves: 2^b - 1 buckets for each digit of b bits.',
       {
         per: { pastry: 4 },
@@ -332,25 +338,19 @@ export const FIELDS = {
     ),
     prefix: count(
       6,
-      1,
-      20,
+      [1, 20],
       'Bits of their ids that the nodes in a bucket of kad-dht have in common: its `prefixLength`.',
       { only: ['overlay.protocol', 'kad-dht'] }
     ),
     replicas: count(
       20,
-      1,
-      1_000,
+      [1, 1_000],
       'Nodes responsible for a key: those nearest to it. Hops are counted to the first of them.',
-      {
-        like: 'overlay.k',
-        per: { chord: 1, pastry: 1, ring: 1, Peer: 1 }
-      }
+      { like: 'overlay.k', per: SINGLE }
     ),
     siblings: count(
       0,
-      0,
-      1_000,
+      [0, 1_000],
       'The nearest nodes that each node knows besides its buckets: S/Kademlia’s siblings, Pastry’s leaf set.',
       {
         per: { pastry: 16 },
@@ -366,17 +366,17 @@ export const FIELDS = {
     detours: yesNo(true, 'Whether a node tries other contacts if the best one is silent.', {
       only: ['overlay.routing', 'recursive']
     }),
-    alpha: count(3, 1, 100, 'Requests of a lookup in flight (α).', {
-      per: { 'kad-dht': 10, chord: 1, pastry: 1, ring: 1, Peer: 1 },
-      only: ['overlay.routing', 'iterative']
+    alpha: count(3, [1, 100], 'Requests of a lookup in flight (α).', {
+      per: { 'kad-dht': 10, ...SINGLE },
+      only: ITERATIVE
     }),
     parallel: choice(
       ['bounded', 'loose', 'rounds', 'first'],
       'bounded',
       '`bounded`: a new request when one ends. `loose`: α new ones when an answer names nearer nodes, however many are in flight. `rounds`: α new ones when all have ended. `first`: α new ones when the first has answered, and what the others name is ignored (OverSim).',
-      { only: ['overlay.routing', 'iterative'] }
+      { only: ITERATIVE }
     ),
-    paths: count(1, 1, 32, 'Disjoint paths of a lookup, each with α requests.', {
+    paths: count(1, [1, 32], 'Disjoint paths of a lookup, each with α requests.', {
       per: { 'kad-dht': 10 },
       only: ['overlay.protocol', 'kademlia', 'kad-dht']
     }),
@@ -387,8 +387,7 @@ export const FIELDS = {
     ),
     perRange: count(
       0,
-      0,
-      1_000,
+      [0, 1_000],
       'Contacts from one address range among those that share equally many bits with the node. 0: any number.',
       { only: XOR }
     ),
@@ -400,17 +399,16 @@ export const FIELDS = {
     ),
     answers: count(
       20,
-      1,
-      1_000,
+      [1, 1_000],
       'For `settled`: how many of the nearest nodes have to answer. A lookup asks no others, or α nodes if that is more.',
-      { like: 'overlay.k', per: { chord: 1, pastry: 1, ring: 1, Peer: 1 } }
+      { like: 'overlay.k', per: SINGLE }
     ),
-    returned: count(20, 1, 1_000, 'Contacts in an answer.', {
+    returned: count(20, [1, 1_000], 'Contacts in an answer.', {
       like: 'overlay.k',
       per: { pastry: 16 },
       only: XOR
     }),
-    returnedToPuts: count(20, 1, 1_000, 'Contacts in an answer to a node that stores an object.', {
+    returnedToPuts: count(20, [1, 1_000], 'Contacts in an answer to a node that stores an object.', {
       like: 'overlay.returned',
       only: XOR
     }),
@@ -420,11 +418,10 @@ export const FIELDS = {
     ),
     handshake: count(
       0,
-      0,
-      10,
+      [0, 10],
       'Extra round trips to connect to a node that is not a contact: 3 for TCP with encryption.'
     ),
-    attempts: count(1, 1, 100, 'Unanswered requests after which a contact leaves the table.'),
+    attempts: count(1, [1, 100], 'Unanswered requests after which a contact leaves the table.'),
     replacement: choice(
       ['keep', 'ping', 'newest'],
       'keep',
@@ -464,8 +461,8 @@ export const FIELDS = {
       false,
       'Whether nodes learn network coordinates (Vivaldi), which `overlay.proximity` then uses instead of true round trips.'
     ),
-    successors: count(16, 1, 1_000, 'Length of a node’s successor list.', { only: CHORD }),
-    base: count(2, 2, 256, 'Fingers divide the circle by this number: 2 for the fingers of the paper.', {
+    successors: count(16, [1, 1_000], 'Length of a node’s successor list.', { only: CHORD }),
+    base: count(2, [2, 256], 'Fingers divide the circle by this number: 2 for the fingers of the paper.', {
       only: CHORD
     }),
     stabilize: interval(0, 'How often a node asks its successor (Chord), or a sibling, for its neighbours.', {
@@ -507,7 +504,11 @@ export const FIELDS = {
   workload: {
     every: time(60_000, [1, 365 * DAYS], 'Mean time between two requests of a node (exponential).'),
     rate: rate(undefined, [1e-6, 1e6], 'Requests of all nodes together, in place of `every`.'),
-    lookups: count(undefined, 1, 100_000_000, 'Requests in each phase, evenly spaced, in place of `every`.'),
+    lookups: count(
+      undefined,
+      [1, 100_000_000],
+      'Requests in each phase, evenly spaced, in place of `every`.'
+    ),
     targets: choice(['keys', 'nodes'], 'keys', 'Look up random keys, or the ids of nodes that are online.'),
     success: choice(
       ['any', 'nearest', 'all'],
@@ -527,8 +528,7 @@ export const FIELDS = {
     ),
     objects: count(
       0,
-      0,
-      1_000_000,
+      [0, 1_000_000],
       'Objects stored before the run, at the nodes that a lookup finds. Requests are then gets, which succeed if they reach a holder.'
     ),
     popularity: real(0, [0, 5, 'from 0 to 5'], 'The Zipf exponent of the objects’ popularity; 0: uniform.'),
@@ -574,17 +574,13 @@ export const FIELDS = {
       0.02,
       [0, 0.99, 'below 100 %'],
       'Share of the dials from outside that fail although the node is there.',
-      {
-        only: ['observe.from', 'outside']
-      }
+      { only: OUTSIDE }
     ),
     contact: time(
       7_200_000,
       [1_000, 365 * DAYS],
       'Mean time between two contacts of a node behind NAT with the program outside.',
-      {
-        only: ['observe.from', 'outside']
-      }
+      { only: OUTSIDE }
     )
   },
   messages: {

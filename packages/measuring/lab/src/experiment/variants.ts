@@ -16,13 +16,6 @@ export interface Variant {
   readonly swept: Readonly<Record<string, string>>
 }
 
-/** One of the values of a swept field, or of a group of fields. */
-interface SweptValue {
-  readonly name: string
-  readonly layer: Layer
-  readonly swept: Readonly<Record<string, string>>
-}
-
 export interface PhaseLayer {
   readonly name: string
   readonly layer: Layer
@@ -58,9 +51,9 @@ export function readVariants(
   if (sweep !== undefined)
     for (const values of sweptValues(reader, sweep))
       variants = variants.flatMap((before) =>
-        values.map(({ name, layer, swept }) => ({
+        values.map(({ name, layers, swept }) => ({
           name: `${before.name} ${name}`.trim(),
-          layers: [...before.layers, layer],
+          layers: [...before.layers, ...layers],
           swept: { ...before.swept, ...swept }
         }))
       )
@@ -72,10 +65,10 @@ export function readVariants(
   return variants.map((one) => ({ ...one, name: one.name || 'all' }))
 }
 
-/** The values of each swept field. The fields of a group are swept together, as in `quorum: [3/2/2, 3/1/1]`. */
-function sweptValues(reader: LayerReader, sweep: Entry): SweptValue[][] {
+/** For each swept field, a variant for each of its values. The fields of a group are swept together, as in `quorum: [3/2/2, 3/1/1]`. */
+function sweptValues(reader: LayerReader, sweep: Entry): Variant[][] {
   const { document } = reader
-  const visit = (entry: Entry, prefix: string): SweptValue[][] => {
+  const visit = (entry: Entry, prefix: string): Variant[][] => {
     const path = prefix + entry.name
     const items = () => document.items(entry, `a list of values for ${path}`)
     const field = fieldAt(ALL_FIELDS, path)
@@ -84,7 +77,7 @@ function sweptValues(reader: LayerReader, sweep: Entry): SweptValue[][] {
       return [
         values.map((given) => ({
           name: nameOf(path, given),
-          layer: new Map([[path, given]]),
+          layers: [new Map([[path, given]])],
           swept: { [path]: given.written }
         }))
       ]
@@ -97,12 +90,10 @@ function sweptValues(reader: LayerReader, sweep: Entry): SweptValue[][] {
         visit(child, `${path}.`)
       )
     const groups = items().map((value) => {
-      const layer = reader.layer(
-        [{ name: path, line: document.lineOf(value) || entry.line, value }],
-        ALL_FIELDS
-      )
+      const line = document.lineOf(value) || entry.line
+      const layer = reader.layer([{ name: path, line, value }], ALL_FIELDS)
       const name = [...layer].map(([child, given]) => nameOf(child, given)).join(',')
-      return { name, layer, swept: { [path]: name } }
+      return { name, layers: [layer], swept: { [path]: name } }
     })
     return [groups]
   }

@@ -82,15 +82,15 @@ function delay(socket: Socket, self: string, peer: () => string | undefined, dis
   const between = (from: string | undefined, to: string | undefined): number =>
     from === undefined || to === undefined ? 0 : distances.delayMs(from, to)
   const ways = { there: () => between(self, peer()), back: () => between(peer(), self) }
-  const there = new DelayLine(ways.there, isSilent, distances.delivered)
-  const back = new DelayLine(ways.back, isSilent, distances.delivered)
+  const carryThere = delayLine(ways.there, isSilent, distances)
+  const carryBack = delayLine(ways.back, isSilent, distances)
   const count = (from: string | undefined, to: string | undefined, bytes: number): void => {
     if (from !== undefined && to !== undefined) distances.count(from, to, bytes)
   }
   const { push, write, destroySoon, resetAndDestroy } = socket
   socket.push = (chunk: Buffer | null) => {
     count(peer(), self, chunk?.length ?? 0)
-    back.carry(() => {
+    carryBack(() => {
       if (socket.destroyed) return
       push.call(socket, chunk)
       // Otherwise an idle stream would not notice that it has ended.
@@ -100,54 +100,40 @@ function delay(socket: Socket, self: string, peer: () => string | undefined, dis
   }
   socket.write = (chunk: Uint8Array | string) => {
     count(self, peer(), chunk.length)
-    there.carry(() => socket.writable && write.call(socket, chunk))
+    carryThere(() => socket.writable && write.call(socket, chunk))
     return true
   }
-  socket.destroySoon = () => there.carry(() => destroySoon.call(socket))
+  socket.destroySoon = () => carryThere(() => destroySoon.call(socket))
   socket.resetAndDestroy = () => {
-    there.carry(() => resetAndDestroy.call(socket))
+    carryThere(() => resetAndDestroy.call(socket))
     return socket
   }
   return ways
 }
 
-/** One direction of a connection: a delay line that preserves order. */
-class DelayLine {
-  readonly #delayMs: () => number
-  readonly #isSilent: () => boolean
-  readonly #delivered: Distances['delivered']
+/** One direction of a connection. Returns a function that carries a packet: it calls `arrive` after the delay, and preserves order. */
+function delayLine(nextDelayMs: () => number, isSilent: () => boolean, distances: Distances) {
   /** Oldest first. */
-  readonly #inFlight: { readonly at: number; readonly delayMs: number; readonly arrive: () => void }[] = []
-  #last = 0
-
-  constructor(delayMs: () => number, isSilent: () => boolean, delivered: Distances['delivered']) {
-    this.#delivered = delivered
-    this.#delayMs = delayMs
-    this.#isSilent = isSilent
+  const inFlight: { readonly at: number; readonly delayMs: number; readonly arrive: () => void }[] = []
+  let lastAt = 0
+  const wait = (): void => {
+    const [next] = inFlight
+    if (next !== undefined) globalThis.setTimeout(deliver, Math.max(0, next.at - steadyMs()))
   }
-
-  carry(arrive: () => void): void {
-    const delayMs = this.#delayMs()
-    this.#last = Math.max(this.#last, steadyMs() + delayMs)
-    this.#inFlight.push({ at: this.#last, delayMs, arrive })
-    if (this.#inFlight.length === 1) this.#wait()
+  const deliver = (): void => {
+    // Timers have a resolution of one millisecond.
+    const now = steadyMs() + 0.5
+    for (let due = inFlight[0]; due !== undefined && due.at <= now; due = inFlight[0]) {
+      inFlight.shift()
+      distances.delivered(due.delayMs, steadyMs() - due.at)
+      if (!isSilent()) due.arrive()
+    }
+    wait()
   }
-
-  #wait(): void {
-    const [next] = this.#inFlight
-    if (next === undefined) return
-    globalThis.setTimeout(
-      () => {
-        // Timers have a resolution of one millisecond.
-        const now = steadyMs() + 0.5
-        for (let due = this.#inFlight[0]; due !== undefined && due.at <= now; due = this.#inFlight[0]) {
-          this.#inFlight.shift()
-          this.#delivered(due.delayMs, steadyMs() - due.at)
-          if (!this.#isSilent()) due.arrive()
-        }
-        this.#wait()
-      },
-      Math.max(0, next.at - steadyMs())
-    )
+  return (arrive: () => void): void => {
+    const delayMs = nextDelayMs()
+    lastAt = Math.max(lastAt, steadyMs() + delayMs)
+    inFlight.push({ at: lastAt, delayMs, arrive })
+    if (inFlight.length === 1) wait()
   }
 }

@@ -1,6 +1,6 @@
 // Starts a real Halley node for an experiment on this machine, with its database in the run's folder, and adapts it to the lab's interface
 // (node.ts).
-import { mkdir, writeFile } from 'node:fs/promises'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { steadyMs } from '@halley/clock'
 import { privateKeyToProtobuf } from '@libp2p/crypto/keys'
@@ -13,19 +13,16 @@ import type { Outcome, RealNode, Request } from './node.ts'
 
 const PEER_ID = /^12D3KooW\w{44}$/
 
-/**
- * @param isHidden whether the node is behind NAT: it listens nowhere, so others reach it through relays
- * @param code the program of the objects, if they have one
- */
+/** @param isHidden whether the node is behind NAT: it listens nowhere, so others reach it through relays */
 export async function startHalley(
   privateKey: PrivateKey,
-  { quorum, overlay }: Settings,
+  { quorum, overlay, program }: Settings,
   folder: string,
   contacts: readonly string[],
   isHidden: boolean,
-  code: string | undefined,
   transport: Tcp
 ): Promise<RealNode> {
+  const code = program === undefined ? undefined : await readFile(program, 'utf8')
   await mkdir(folder, { recursive: true })
   // A node that rejoins finds its identity and its objects there.
   await writeFile(join(folder, 'identity.key'), privateKeyToProtobuf(privateKey), { mode: 0o600 })

@@ -1,6 +1,6 @@
 // In an experiment with real nodes (run.ts), derives each node's peer id from the seed and the node's number, so that every process of a
 // run knows all of them.
-import { createHash } from 'node:crypto'
+import { hash } from 'node:crypto'
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import type { PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id'
@@ -11,7 +11,8 @@ export interface Identity {
 }
 
 export async function identityOf(seed: number, node: number): Promise<Identity> {
-  const privateKey = await generateKeyPairFromSeed('Ed25519', sha256(`lab ${seed} node ${node}`))
+  const secret = hash('sha256', `lab ${seed} node ${node}`, 'buffer')
+  const privateKey = await generateKeyPairFromSeed('Ed25519', secret)
   return { id: peerIdFromPrivateKey(privateKey).toString(), privateKey }
 }
 
@@ -22,9 +23,5 @@ export function keyOf(id: string): Uint8Array {
 
 /** A key's position in the overlay. */
 export function positionOf(key: Uint8Array | string): Buffer {
-  return sha256(key)
-}
-
-function sha256(bytes: Uint8Array | string): Buffer {
-  return createHash('sha256').update(bytes).digest()
+  return hash('sha256', key, 'buffer')
 }

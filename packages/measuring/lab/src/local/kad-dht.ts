@@ -127,13 +127,8 @@ export async function startKadDht(
       const key = Buffer.from(request.key)
       if (request.kind === 'put') return store(dht, key, new Uint8Array(request.bytes), signal)
       const isEnough = ({ name }: QueryEvent): boolean => request.isForOne === true && name === 'VALUE'
-      return follow(
-        dht,
-        key,
-        contentFetching.getMany(key, { ...START_IMMEDIATELY, signal }),
-        isEnough,
-        signal
-      )
+      const events = contentFetching.getMany(key, { ...START_IMMEDIATELY, signal })
+      return follow(dht, key, events, isEnough, signal)
     },
     refreshTable,
     contacts: () => [...routingTable.kb.toIterable()].map(({ peerId }) => peerId.toString()),

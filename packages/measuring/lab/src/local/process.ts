@@ -1,9 +1,9 @@
 // A child process that hosts some of the real nodes of an experiment. The runner calls the functions below over IPC (processes.ts). The
 // process exits when the runner disconnects.
-import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { createPrng } from '@halley/model'
+import type { PrivateKey } from '@libp2p/interface'
 import type { Settings } from '../experiment/settings.ts'
 import { createLatency, type Latency, retransmitDelay } from '../overlay/latency.ts'
 import { HANDOVER_MS } from '../script.ts'
@@ -57,8 +57,6 @@ let folder = ''
 let seed = 0
 let latency: Latency
 let transport: Tcp
-/** The number of nodes added to the latency model so far. */
-let placed = 0
 let isLatencyOn = false
 let jitter = createPrng('jitter')
 
@@ -87,7 +85,7 @@ const functions = {
   },
   /** Registers a node. Called in all processes before the node starts. */
   know: async (id: string, number: number, incarnation: number, isOpen: boolean): Promise<void> => {
-    for (; placed <= number; placed++) latency.add()
+    latency.place(number)
     known.set(id, { number, incarnation, isOpen })
   },
   /** Registers the port on which a node listens. Called in all processes. */
@@ -112,24 +110,7 @@ const functions = {
     // After a short absence, the node's database may still be open.
     await stopping.get(number)
     try {
-      const node =
-        settings.depth === 'nodes'
-          ? await (await import('./halley.ts')).startHalley(
-              privateKey,
-              settings,
-              join(folder, String(number)),
-              contacts,
-              isHidden,
-              settings.program === undefined ? undefined : readFileSync(settings.program, 'utf8'),
-              transport
-            )
-          : await (await import('./kad-dht.ts')).startKadDht(
-              privateKey,
-              settings.overlay,
-              contacts,
-              isHidden,
-              transport
-            )
+      const node = await startNode(privateKey, join(folder, String(number)), contacts, isHidden)
       nodes.set(number, node)
       return node.addresses
     } catch (error) {
@@ -142,10 +123,8 @@ const functions = {
   stop: async (number: number): Promise<void> => {
     const node = nodeOf(number)
     nodes.delete(number)
-    stopping.set(
-      number,
-      node.stop().catch(() => {})
-    )
+    const stopped = node.stop().catch(() => {})
+    stopping.set(number, stopped)
   },
   /** Shuts a node down while its peers still hear it. @param isLost whether it does not come back */
   stopGracefully: async (number: number, isLost: boolean): Promise<void> => {
@@ -179,6 +158,13 @@ const functions = {
   traffic: async (): Promise<ReadonlyMap<string, Traffic>> => traffic
 }
 
+/** Loads only the implementation that the experiment needs. */
+async function startNode(key: PrivateKey, data: string, contacts: readonly string[], isHidden: boolean) {
+  return settings.depth === 'nodes'
+    ? (await import('./halley.ts')).startHalley(key, settings, data, contacts, isHidden, transport)
+    : (await import('./kad-dht.ts')).startKadDht(key, settings.overlay, contacts, isHidden, transport)
+}
+
 function nodeOf(number: number): RealNode {
   const node = nodes.get(number)
   if (node === undefined) throw new Error(`there is no node ${number}`)
@@ -200,13 +186,11 @@ function trafficOf(id: string) {
 }
 
 process.on('message', async ({ id, name, args }: Call) => {
-  const answer = (outcome: { result: unknown } | { error: string }): void => {
-    process.send?.({ id, ...outcome } satisfies Answer)
-  }
   try {
-    answer({ result: await (functions[name] as (...args: readonly unknown[]) => unknown)(...args) })
+    const result = await (functions[name] as (...args: readonly unknown[]) => unknown)(...args)
+    process.send?.({ id, result } satisfies Answer)
   } catch (error) {
-    answer({ error: (error as Error).stack ?? String(error) })
+    process.send?.({ id, error: (error as Error).stack ?? String(error) } satisfies Answer)
   }
 })
 // Ctrl-C reaches all processes of a terminal. Ignore it, because the runner decides when this process exits.

@@ -7,15 +7,10 @@ type Name = keyof Functions
 type Args<N extends Name> = Parameters<Functions[N]>
 type Result<N extends Name> = Awaited<ReturnType<Functions[N]>>
 
-interface Waiting {
-  readonly resolve: (result: never) => void
-  readonly reject: (error: Error) => void
-}
-
 export class Processes {
   readonly count: number
   readonly #children: readonly ChildProcess[]
-  readonly #waiting = new Map<number, Waiting>()
+  readonly #waiting = new Map<number, PromiseWithResolvers<unknown>>()
   #calls = 0
   #isClosing = false
 
@@ -31,7 +26,7 @@ export class Processes {
         const waiting = this.#waiting.get(answer.id)
         this.#waiting.delete(answer.id)
         if ('error' in answer) waiting?.reject(new Error(`a real node failed: ${answer.error}`))
-        else waiting?.resolve(answer.result as never)
+        else waiting?.resolve(answer.result)
       })
       child.on('exit', (code, signal) => {
         if (this.#isClosing) return
@@ -64,10 +59,10 @@ export class Processes {
   }
 
   #call<N extends Name>(child: ChildProcess, name: N, args: Args<N>): Promise<Result<N>> {
-    const { promise, resolve, reject } = Promise.withResolvers<Result<N>>()
+    const answer = Promise.withResolvers<unknown>()
     const id = this.#calls++
-    this.#waiting.set(id, { resolve, reject })
-    child.send({ id, name, args } satisfies Call, (error) => error && reject(error))
-    return promise
+    this.#waiting.set(id, answer)
+    child.send({ id, name, args } satisfies Call, (error) => error && answer.reject(error))
+    return answer.promise as Promise<Result<N>>
   }
 }

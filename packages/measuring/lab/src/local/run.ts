@@ -8,7 +8,7 @@ import { steadyMs } from '@halley/clock'
 import { createPrng, DEFAULT_QUORUM, decodeContext, encodeContext, type Prng } from '@halley/model'
 import type { Phase, Settings } from '../experiment/settings.ts'
 import { createLatency, type Latency } from '../overlay/latency.ts'
-import type { LookupRow, Recorder, Runner } from '../rows.ts'
+import { countByBucket, type LookupRow, type Recorder, type Runner } from '../rows.ts'
 import { Script, type ScriptStep } from '../script.ts'
 import { Users } from '../users.ts'
 import { busyWarning, sumOf } from './delays.ts'
@@ -64,8 +64,6 @@ class Run {
   /** In a kad-dht: the nodes that have each object. */
   readonly #holders = new Map<string, ReadonlySet<string>>()
   readonly #latency: Latency
-  /** The number of nodes added to the latency model so far. */
-  #placed = 0
   /** When each node came online, or when measuring began if that is later. */
   readonly #since = new Map<number, number>()
   /** Each node's pending join or leave. A node does one at a time. */
@@ -125,10 +123,7 @@ class Run {
    * A join keeps a core busy, so only one node for each process joins at a time. More would exceed each other's timeouts, and the redials would add to the load.
    */
   async #begin(): Promise<void> {
-    const isHidden = (node: number): boolean => this.#script.isHidden(node)
-    const { first } = this.#script
-    const inOrder = [...first.filter((one) => !isHidden(one)), ...first.filter(isHidden)]
-    const [founder, ...others] = inOrder
+    const [founder, ...others] = this.#script.joinOrder
     if (founder === undefined) return
     await this.#join(founder)
     const { count } = this.#processes
@@ -181,12 +176,9 @@ class Run {
 
   /** Runs work in the background. A failure ends the run. */
   #inBackground(work: Promise<void>): void {
-    const open = work
-      .catch((error) => this.#failed.abort(error))
-      .finally(() => {
-        this.#inFlight.delete(open)
-      })
+    const open = work.catch((error) => this.#failed.abort(error))
     this.#inFlight.add(open)
+    open.then(() => this.#inFlight.delete(open))
   }
 
   async #execute(act: ScriptStep): Promise<void> {
@@ -221,7 +213,7 @@ class Run {
     const incarnation = (this.#incarnations.get(node) ?? 0) + 1
     const isOpen = !this.#script.isHidden(node)
     this.#incarnations.set(node, incarnation)
-    for (; this.#placed <= node; this.#placed++) this.#latency.add()
+    this.#latency.place(node)
     await this.#processes.all('know', id, node, incarnation, isOpen)
     const isClient = !isOpen && !this.#settings.nat.listed
     for (;;) {
@@ -264,22 +256,25 @@ class Run {
   async #issue(act: ScriptStep & { type: 'ask' }): Promise<void> {
     const requester = this.#online.get(act.from)
     if (requester === undefined) return
-    const lookup = this.#nextLookupNumber
-    if (act.isMeasured) this.#nextLookupNumber++
+    const lookup = act.isMeasured ? this.#nextLookupNumber++ : undefined
     const at = steadyMs() - this.#beganAt
     const result =
       this.#settings.depth === 'nodes' && act.kind !== 'lookup'
         ? await this.#request(requester, act)
         : await this.#lookUp(requester, act)
     // A request is not recorded if its node left in the meantime.
-    if (result === undefined || !act.isMeasured || this.#online.get(act.from) !== requester) return
+    if (result === undefined || lookup === undefined || this.#online.get(act.from) !== requester) return
     const { error, ms, ...rest } = result
     const ok = error === undefined
-    const { failed } = this.#phase.workload
+    const { failed = ms } = this.#phase.workload
     const { from, kind } = act
     this.#recorder.lookup({
-      ...{ lookup, at, kind, from, ok },
-      ms: ok ? ms : (failed ?? ms),
+      lookup,
+      at,
+      kind,
+      from,
+      ok,
+      ms: ok ? ms : failed,
       ...rest,
       ...(!ok && { error })
     })
@@ -397,18 +392,9 @@ class Run {
     const { id, position } = this.#online.get(node) as Online
     const { served, instructions, contacts } = await this.#processes.of('accountOf', node)
     const [before, after] = [this.#trafficBefore.get(id) ?? NOTHING, traffic.get(id) ?? NOTHING]
-    const entries: number[] = []
-    const stale: number[] = []
     const living = new Set([...this.#online.values()].map((one) => one.id))
-    for (const contact of contacts) {
-      const bucket = sharedBits(position, positionOf(keyOf(contact)))
-      while (entries.length <= bucket) {
-        entries.push(0)
-        stale.push(0)
-      }
-      entries[bucket] = (entries[bucket] as number) + 1
-      if (!living.has(contact)) stale[bucket] = (stale[bucket] as number) + 1
-    }
+    const bucketOf = (contact: string): number =>
+      Math.clz32(position.readUInt32BE() ^ positionOf(keyOf(contact)).readUInt32BE())
     this.#recorder.node({
       node,
       id: hex(position),
@@ -416,8 +402,7 @@ class Run {
       served: (served ?? Number.NaN) - (this.#before.get(node)?.served ?? 0),
       sentBytes: after.sent - before.sent,
       receivedBytes: after.received - before.received,
-      entries,
-      stale,
+      ...countByBucket(contacts, bucketOf, (contact) => !living.has(contact)),
       ...(instructions !== undefined && {
         instructions: instructions - (this.#before.get(node)?.instructions ?? 0)
       })
@@ -428,8 +413,4 @@ class Run {
 /** The prefix of a position that results show. */
 function hex(position: Buffer): string {
   return position.toString('hex', 0, 4)
-}
-
-function sharedBits(a: Buffer, b: Buffer): number {
-  return Math.clz32(a.readUInt32BE() ^ b.readUInt32BE())
 }

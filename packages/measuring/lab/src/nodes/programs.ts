@@ -1,5 +1,5 @@
 // Runs handlers for experiments with whole simulated nodes (run.ts). An experiment may give its objects code, called its program. That code
-// runs in the real sandbox, while virtual time is paused. This file is loaded only if there is a program.
+// runs in the real sandbox, while virtual time is paused. The sandbox is loaded only if there is a program.
 import { readFileSync } from 'node:fs'
 import type { NodeId } from '@halley/model'
 import type { Handle } from '@halley/simulator'
@@ -36,18 +36,12 @@ export async function startPrograms(path: string): Promise<Programs> {
       return asked.length > 0
     },
     run: async () => {
-      const calls = asked.splice(0)
-      const outcomes = await Promise.all(
-        calls.map(async ([node, invocation]) => {
-          // Drop the measured CPU time, which would make runs differ.
-          const { micros: _, ...outcome } = await evaluate(sandbox, invocation, {
-            id: node,
-            address: addressOf(node)
-          })
-          return outcome
-        })
-      )
-      for (const [at, [, , yielded]] of calls.entries()) yielded(outcomes[at] as (typeof outcomes)[number])
+      const running = asked.splice(0).map(async ([id, invocation, yielded]) => {
+        // Drop the measured CPU time, which would make runs differ.
+        const { micros: _, ...outcome } = await evaluate(sandbox, invocation, { id, address: addressOf(id) })
+        return { yielded, outcome }
+      })
+      for (const { yielded, outcome } of await Promise.all(running)) yielded(outcome)
     },
     close: () => sandbox.close()
   }

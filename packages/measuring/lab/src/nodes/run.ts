@@ -12,22 +12,23 @@ import {
   encodeMessage,
   encodeValue,
   type GetResponse,
+  hashBits,
   join,
   type Message,
+  memoize,
   type NodeId,
   PLAIN_VALUE_BYTES,
   type Prng,
   parseQuorum,
   type Quorum,
-  sha256,
-  type Value
+  sha256
 } from '@halley/model'
 import { addParticipant, emptyWorld, type TraceEvent, type World } from '@halley/simulator'
 import type { Phase, Settings } from '../experiment/settings.ts'
 import { createLatency, type Latency, retransmitDelay } from '../overlay/latency.ts'
 import { sharesByXor } from '../overlay/shares.ts'
 import { BITS } from '../overlay/space.ts'
-import type { LookupRow, Recorder, Runner } from '../rows.ts'
+import { countByBucket, type LookupRow, type Recorder, type Runner, rounded } from '../rows.ts'
 import { HANDOVER_MS, Script, type ScriptStep } from '../script.ts'
 import { contentOf, payloadOf, Users } from '../users.ts'
 import { addressOf, type Programs, startPrograms } from './programs.ts'
@@ -106,8 +107,6 @@ class Run {
   readonly #quorum: Quorum
   readonly #latency: Latency
   readonly #contacts: Prng
-  /** The number of nodes added to the latency model so far. */
-  #placed = 0
   readonly #online = new Set<number>()
   readonly #work = new Map<number, Work>()
   /** The nodes that hold an object, by its key. */
@@ -122,7 +121,6 @@ class Run {
   readonly #dialled = new Map<NodeId, Map<NodeId, number>>()
   #phase: Phase
   #beganAt = 0
-  #isMeasuring = false
   #hasMeasured = false
   #nextLookupNumber = 0
   #measuredInFlight = 0
@@ -197,12 +195,10 @@ class Run {
   /** Joins the initial nodes, and stores the objects. */
   async #begin(): Promise<void> {
     const { agenda } = this.#world
-    const { first, objects } = this.#script
+    const { first, joinOrder, objects } = this.#script
     if (first.length === 0)
       throw new Error('no node is online when the run begins, so nobody stores the objects')
-    // Nodes behind NAT join last, because they need a reachable node to dial.
-    const isHidden = (node: number): boolean => this.#script.isHidden(node)
-    for (const node of [...first.filter((one) => !isHidden(one)), ...first.filter(isHidden)]) {
+    for (const node of joinOrder) {
       this.#join(node)
       await this.#advanceTime(agenda.now + JOIN_EVERY_MS)
     }
@@ -238,7 +234,6 @@ class Run {
     switch (act.type) {
       case 'phase':
         this.#phase = act.phase
-        this.#isMeasuring = act.phase.measured
         if (!act.phase.measured || this.#hasMeasured) return
         this.#hasMeasured = true
         this.#work.clear()
@@ -247,7 +242,7 @@ class Run {
       case 'come':
         return this.#join(act.node)
       case 'leave':
-        if (this.#isMeasuring) {
+        if (this.#phase.measured) {
           this.#report(act.node)
           // If the node rejoins, its next row starts from that time.
           this.#work.delete(act.node)
@@ -297,7 +292,7 @@ class Run {
   }
 
   #join(node: number): void {
-    for (; this.#placed <= node; this.#placed++) this.#latency.add()
+    this.#latency.place(node)
     const world = this.#world
     const others = [...this.#online].filter((other) => !this.#script.isHidden(other))
     this.#online.add(node)
@@ -305,13 +300,8 @@ class Run {
     if (world.hosts.has(nameOf(node))) return world.start(nameOf(node))
     const contacts = others.length === 0 ? [] : [nameOf(this.#contacts.pick(others))]
     const oddity = this.#isOdd(node) ? this.#settings.odd?.kind : undefined
-    addParticipant(
-      world,
-      nameOf(node),
-      contacts,
-      { offsetMs: 0, drift: 0 },
-      { oddity, behindNat: this.#script.isHidden(node) }
-    )
+    const behindNat = this.#script.isHidden(node)
+    addParticipant(world, nameOf(node), contacts, { offsetMs: 0, drift: 0 }, { oddity, behindNat })
   }
 
   #issue(kind: 'get' | 'put', from: number, object: number, isMeasured: boolean): void {
@@ -452,14 +442,10 @@ class Run {
     const right = kind === 'get' || isRing ? holders : this.#nearest(key, n)
     const wanted = Math.min(right.length, kind === 'get' ? r : n)
     const found = right.filter((node) => reached.has(node))
-    for (const node of right)
-      this.#recorder.wanted?.({
-        lookup,
-        node: numberOf(node),
-        id: hex(node),
-        found: reached.has(node),
-        named: reached.has(node)
-      })
+    for (const node of right) {
+      const isFound = reached.has(node)
+      this.#recorder.wanted?.({ lookup, node: numberOf(node), id: hex(node), found: isFound, named: isFound })
+    }
     const isEmpty = response?.ok === true && response.op === 'get' && response.replies.length === 0
     const error = response === undefined ? 'TIMEOUT' : response.ok ? 'NOT_FOUND' : response.failure.code
     const ok = response?.ok === true && !isEmpty
@@ -498,10 +484,8 @@ class Run {
     const known = { missed: this.#users.missedBy(context, key, puts), versions: replies.length }
     if (this.#programs === undefined) return known
     const isNode = (text: string): boolean => /^n\d+$/.test(text) && this.#online.has(numberOf(text))
-    const { numbers, nodes } = contentOf(
-      replies.map(({ value }): Value => decodeValue(value)).at(-1) ?? null,
-      isNode
-    )
+    const values = replies.map(({ value }) => decodeValue(value))
+    const { numbers, nodes } = contentOf(values.at(-1) ?? null, isNode)
     const named = nodes.map((node) => rounded(this.#latency.roundTrip(from, numberOf(node))))
     return { ...known, ...(numbers.length > 0 && { numbers }), ...(named.length > 0 && { named }) }
   }
@@ -539,30 +523,22 @@ class Run {
   #report(node: number, keys?: number): void {
     const { overlay, hosts } = this.#world
     const name = nameOf(node)
-    const entries: number[] = []
-    const stale: number[] = []
-    for (const contact of overlay.contacts(name)) {
-      const bucket = Math.clz32(positionOf(name) ^ positionOf(contact))
-      while (entries.length <= bucket) {
-        entries.push(0)
-        stale.push(0)
-      }
-      entries[bucket] = (entries[bucket] as number) + 1
-      if (hosts.get(contact)?.isUp !== true) stale[bucket] = (stale[bucket] as number) + 1
-    }
+    const table = countByBucket(
+      overlay.contacts(name),
+      (contact) => Math.clz32(positionOf(name) ^ positionOf(contact)),
+      (contact) => hosts.get(contact)?.isUp !== true
+    )
     const { instructions, ...work } = this.#workOf(name)
-    const used = this.#programs === undefined ? {} : { instructions }
     const ms = rounded(this.#world.agenda.now - (this.#since.get(node) as number))
     this.#recorder.node({
       node,
       id: hex(name),
       ms,
       ...work,
-      entries,
-      stale,
+      ...table,
       stored: this.#stored.get(name) ?? 0,
       ...(keys !== undefined && { keys: Number(keys.toFixed(3)) }),
-      ...used
+      ...(this.#programs && { instructions })
     })
   }
 }
@@ -578,10 +554,6 @@ function keyOf(object: number): string {
   return `object ${object}`
 }
 
-function rounded(ms: number): number {
-  return Math.round(1_000 * ms) / 1_000
-}
-
 function nameOf(node: number): NodeId {
   return `n${node}`
 }
@@ -595,10 +567,5 @@ function hex(name: string): string {
   return sha256(name).slice(0, 8)
 }
 
-const positions = new Map<string, number>()
-
-function positionOf(name: string): number {
-  const known = positions.get(name) ?? Number.parseInt(hex(name), 16)
-  positions.set(name, known)
-  return known
-}
+/** The first 32 bits of a position. Each put needs those of all nodes. */
+const positionOf = memoize(100_000, (name: string) => hashBits(name).high)

@@ -15,12 +15,7 @@ const SAMPLED_LINES = 20
 /** A comma comes last, because it may be a decimal comma. */
 const SEPARATORS = ['\t', ';', '|', ',']
 
-/** The lines of a file's table, without comments (#), titles, empty rows and empty margins. @throws RangeError */
-export function readCells(path: string): Line[] {
-  return readTable(path).lines
-}
-
-/** Like `readCells`, but also returns the titles and comments above the table. */
+/** The lines of a file's table, without comments (#), empty rows and empty margins; and the titles and comments above it. @throws RangeError */
 export function readTable(path: string): { readonly lines: Line[]; readonly titles: string[] } {
   const bytes = readFileSync(path)
   const text = decodeText(bytes) ?? decodeText(bytes, 'windows-1252') ?? '\0'

@@ -2,7 +2,7 @@
 // distribution or read from a trace.
 import type { Prng } from '@halley/model'
 import type { Settings } from '../experiment/settings.ts'
-import { readCells } from './cells.ts'
+import { readTable } from './cells.ts'
 import { normal } from './latency.ts'
 
 /** A distribution of times. Workloads use the same ones for the sizes of values. */
@@ -15,15 +15,38 @@ export interface Draw {
   readonly mean: number
 }
 
-/** The distribution of session lengths. Undefined if there is no churn. */
-export function createSessions({ rate, sessions }: Settings['churn'], nodes: number): Draw | undefined {
-  if (rate === undefined) return createDraw(sessions)
-  return createDraw({
-    ...sessions,
-    distribution: 'exponential',
-    mean: (1_000 * nodes) / rate,
-    scale: undefined
-  })
+/** Draws the times of one setting of `churn`, in milliseconds. */
+export interface Churn {
+  /** Infinity if nobody leaves. */
+  session(): number
+  absence(): number
+  /** The initial nodes, online and offline. On average, as many are online as the settings specify. */
+  firstNodes(): FirstNode[]
+}
+
+export function createChurn(churn: Settings['churn'], nodes: number, prng: Prng): Churn {
+  const { rate, sessions, absences, start } = churn
+  const session = createDraw(
+    rate === undefined
+      ? sessions
+      : { ...sessions, distribution: 'exponential', mean: (1_000 * nodes) / rate, scale: undefined }
+  )
+  const absence = createDraw(absences)
+  return {
+    session: () => session?.(prng) ?? Number.POSITIVE_INFINITY,
+    absence: () => absence?.(prng) ?? 0,
+    firstNodes: () => {
+      if (session === undefined)
+        return Array.from({ length: nodes }, () => ({ isOnline: true, left: Number.POSITIVE_INFINITY }))
+      const stay = meanOf(session, prng)
+      const away = absence === undefined ? 0 : meanOf(absence, prng)
+      return Array.from({ length: Math.round(nodes * (1 + away / stay)) }, (_, node) => {
+        if (start === 'steady') return drawSteady(session, absence, stay + away, prng)
+        const isOnline = node < nodes
+        return { isOnline, left: (isOnline ? session : (absence ?? session))(prng) }
+      })
+    }
+  }
 }
 
 /** Undefined if the distribution is `none`. */
@@ -80,29 +103,10 @@ function gamma(value: number): number {
 /** To reach a steady state, this many mean sessions of history are simulated. */
 const PAST = 30
 
-export interface FirstNode {
+interface FirstNode {
   readonly isOnline: boolean
   /** The remaining time of its session or absence. */
   readonly left: number
-}
-
-/** Draws the initial nodes, online and offline. On average, as many are online as the settings specify. */
-export function drawFirst(
-  nodes: number,
-  start: Settings['churn']['start'],
-  session: Draw | undefined,
-  absence: Draw | undefined,
-  prng: Prng
-): FirstNode[] {
-  if (session === undefined)
-    return Array.from({ length: nodes }, () => ({ isOnline: true, left: Number.POSITIVE_INFINITY }))
-  const stay = meanOf(session, prng)
-  const away = absence === undefined ? 0 : meanOf(absence, prng)
-  return Array.from({ length: Math.round(nodes * (1 + away / stay)) }, (_, node) => {
-    if (start === 'steady') return drawSteady(session, absence, stay + away, prng)
-    const isOnline = node < nodes
-    return { isOnline, left: (isOnline ? session : (absence ?? session))(prng) }
-  })
 }
 
 /** Draws a node's state, and the time remaining in it, for a network in steady state. */
@@ -138,7 +142,7 @@ export interface Session {
  */
 export function readTrace(path: string): Session[][] {
   const nodes = new Map<string, Session[]>()
-  for (const [at, { number, cells }] of readCells(path).entries()) {
+  for (const [at, { number, cells }] of readTable(path).lines.entries()) {
     const [name = '', ...times] = cells
     const [from = Number.NaN, to = Number.NaN] = times.map((cell) =>
       cell === '' ? Number.NaN : Number(cell.replace(/^inf(inity)?$/i, 'Infinity'))

@@ -2,16 +2,15 @@
 // implement `Network` and `Seat` of ../protocols/peer.ts. Arguments come from users' code, so they are checked here.
 import type { Settings } from '../experiment/settings.ts'
 import type { LookupOptions, Message, Network, Peer, Seat } from '../protocols/peer.ts'
+import type { Host } from './host.ts'
 import { brief, checked, readOnly, SortedIds } from './ids.ts'
 import { LookupState } from './lookup.ts'
 import type { Membership } from './membership.ts'
-import type { Objects } from './objects.ts'
 import type { Routing } from './routing.ts'
-import type { Host, World } from './world.ts'
+import type { World } from './world.ts'
 
 export interface Parts {
   readonly world: World
-  readonly objects: Objects
   readonly routing: Routing
   readonly membership: Membership
 }
@@ -22,11 +21,11 @@ export class GlobalView implements Network {
   readonly keys: readonly number[]
   readonly #world: World
 
-  constructor(world: World, objects: Objects) {
+  constructor(world: World) {
     this.#world = world
     this.members = readOnly(world.members)
     this.adversaries = readOnly(world.adversaries)
-    this.keys = Object.freeze(objects.all.map(({ key }) => key))
+    this.keys = Object.freeze(world.objects.all.map(({ key }) => key))
   }
 
   get isStatic(): boolean {
@@ -127,9 +126,9 @@ export class NodeHandle implements Seat {
   lookUp(key: number, options: LookupOptions): void {
     checkOptions(options, LOOKUP, 'a lookup')
     checkLookup(options.partOf)
-    const { routing, objects } = this.#parts
+    const { objects } = this.#world
     const object = options.purpose === 'get' || options.purpose === 'put' ? objects.withKey(key) : undefined
-    if (this.#isActive()) routing.start(this.#host, checked(key, 'a key'), options, object)
+    if (this.#isActive()) this.#parts.routing.start(this.#host, checked(key, 'a key'), options, object)
   }
 
   schedule(at: number, every: number, run: () => void): () => void {
@@ -175,19 +174,19 @@ export class NodeHandle implements Seat {
   }
 
   store(key: number, lifetime: number | undefined): void {
-    const { objects } = this.#parts
+    const { objects } = this.#world
     if (lifetime === undefined) objects.store(objects.withKey(key), [this.#host])
     else objects.cache(objects.withKey(key), this.#host, amount(lifetime, 'milliseconds'))
   }
 
   holds(key: number): boolean {
-    const { objects } = this.#parts
+    const { objects } = this.#world
     const object = objects.find(key)
     return object !== undefined && objects.has(object, this.#host)
   }
 
   heldKeys(): number[] {
-    return this.#parts.objects.heldBy(this.#host).map(({ key }) => key)
+    return this.#world.objects.heldBy(this.#host).map(({ key }) => key)
   }
 }
 

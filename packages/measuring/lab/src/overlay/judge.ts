@@ -1,25 +1,21 @@
 // Judges the lookups of the overlay simulation with global knowledge: which nodes are responsible for a key, whether a lookup has reached
 // them, and its row in the results. A protocol cannot declare its own success.
-import type { LookupRow, Recorder, WantedRow } from '../rows.ts'
+import { type LookupRow, rounded, type WantedRow } from '../rows.ts'
+import type { Host } from './host.ts'
 import type { LookupState } from './lookup.ts'
 import { measure } from './measure.ts'
-import type { Objects } from './objects.ts'
 import { hex, isPosition } from './space.ts'
-import { type Host, rounded, type World } from './world.ts'
+import type { World } from './world.ts'
 
 const NOBODY: readonly Host[] = []
 
 export class Judge {
   readonly #world: World
-  readonly #objects: Objects
-  readonly #recorder: Recorder
   /** Whether a lookup ends at the node before the key, as in Chord. The key's owner is that node's successor. */
   readonly #endsBefore: boolean
 
-  constructor(world: World, objects: Objects, recorder: Recorder) {
+  constructor(world: World) {
     this.#world = world
-    this.#objects = objects
-    this.#recorder = recorder
     this.#endsBefore = world.protocol.space === 'predecessor'
   }
 
@@ -52,10 +48,8 @@ export class Judge {
     if (owner !== undefined) return this.#successorsOf(host)[0] === owner
     if (object === undefined) return lookup.distanceOf(host.id) <= lookup.farthest && host.answersForKeys
     if (lookup.purpose === 'put') return false
-    return (
-      this.#objects.has(object, host) ||
-      this.#successorsOf(host).some((next) => this.#objects.has(object, next))
-    )
+    const { objects } = this.#world
+    return objects.has(object, host) || this.#successorsOf(host).some((next) => objects.has(object, next))
   }
 
   /** In Chord's space: the first live successors, one for each replica. The requester tries them in order. */
@@ -116,8 +110,8 @@ export class Judge {
     nearer = 0
   ): void {
     const lookup = whole?.number ?? number
-    if (this.#recorder.step === undefined || lookup < 0) return
-    this.#recorder.step({
+    if (this.#world.recorder.step === undefined || lookup < 0) return
+    this.#world.recorder.step({
       at: rounded(this.#world.now),
       lookup,
       ...(passer !== undefined && { passedBy: passer.node }),
@@ -132,7 +126,7 @@ export class Judge {
 
   /** Records a step for the reply to a protocol's own request, which may be a list of nodes. */
   recordReply(lookup: LookupState, to: Host, ms: number, reply: unknown): void {
-    if (this.#recorder.step === undefined) return
+    if (this.#world.recorder.step === undefined) return
     const named = Array.isArray(reply) ? reply.filter((id) => isPosition(id) && this.#world.isTaken(id)) : []
     const best = Math.min(...lookup.visited.map((id) => lookup.distanceOf(id)))
     const nearer = named.filter((id) => lookup.distanceOf(id) < best)
@@ -141,7 +135,8 @@ export class Judge {
 
   /** Decides whether a lookup that has ended was a success, and reports its row. `isForOne` means that one responsible node is enough. */
   record(lookup: LookupState): void {
-    const { workload } = this.#world.phase
+    const { recorder, phase, protocol } = this.#world
+    const { workload } = phase
     const isForOne = lookup.found === undefined && (lookup.mode !== 'iterative' || lookup.endsWhenReached)
     const holders = lookup.object?.holders.filter((host) => host.isOnline).length
     let found = lookup.hops >= 0 ? 1 : 0
@@ -149,7 +144,7 @@ export class Judge {
     let wanted = holders === 0 ? found : 1
     let hasNearest = found === 1
     // If one node is enough, the counts above stand, and only `halley lab why` needs the list of wanted nodes.
-    if (!isForOne || this.#recorder.wanted !== undefined) {
+    if (!isForOne || recorder.wanted !== undefined) {
       const all = this.#findWanted(lookup, isForOne)
       if (!isForOne) {
         wanted = all.length
@@ -158,8 +153,8 @@ export class Judge {
       }
       // Chord's lookup seeks the owner of the key, although it ends at the node before it.
       const sought = isForOne && lookup.owner ? [{ id: lookup.owner.id, isFound: hasNearest }] : all
-      for (const { id, isFound } of this.#recorder.wanted === undefined ? [] : sought)
-        this.#recorder.wanted?.({
+      for (const { id, isFound } of sought)
+        recorder.wanted?.({
           lookup: lookup.number,
           node: this.#world.host(id).node,
           id: hex(id),
@@ -189,8 +184,8 @@ export class Judge {
       ...(holders !== undefined && holders !== wanted && { holders }),
       ...(!ok && { error })
     }
-    const own = measure(this.#world.protocol.lookupMetrics, lookup, lookup.from.peer, row)
-    this.#recorder.lookup(own === undefined ? row : { ...row, own })
+    const own = measure(protocol.lookupMetrics, lookup, lookup.from.peer, row)
+    recorder.lookup(own === undefined ? row : { ...row, own })
   }
 
   /** Why a lookup has missed a node, if its steps do not show that. */

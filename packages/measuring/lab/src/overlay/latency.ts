@@ -8,8 +8,8 @@ import type { Settings } from '../experiment/settings.ts'
 import { type Matrix, readMatrix } from './matrix.ts'
 
 export interface Latency {
-  /** Places the next node. */
-  add(): void
+  /** Places the nodes up to this number that have no place yet. */
+  place(node: number): void
   /** Milliseconds to a node and back, without jitter. */
   roundTrip(from: number, to: number): number
 }
@@ -24,18 +24,15 @@ export function createLatency(
 ): Latency {
   switch (model) {
     case 'constant':
-      return { add: () => undefined, roundTrip: () => roundTrip ?? USUAL_MS }
+      return { place: () => {}, roundTrip: () => roundTrip ?? USUAL_MS }
     case 'uniform':
-      return {
-        add: () => undefined,
-        roundTrip: (from, to) => 2 * (roundTrip ?? USUAL_MS) * pairShare(from, to)
-      }
+      return { place: () => {}, roundTrip: (from, to) => 2 * (roundTrip ?? USUAL_MS) * pairShare(from, to) }
     case 'plane':
-      return new Plane(roundTrip ?? USUAL_MS, prng)
+      return onPlane(roundTrip ?? USUAL_MS, prng)
     case 'world':
-      return new Sites(generateSites(Math.min(nodes, 1_000), prng), 3, roundTrip ?? USUAL_MS, prng)
+      return atSites(generateSites(Math.min(nodes, 1_000), prng), 3, roundTrip ?? USUAL_MS, prng)
     case 'matrix':
-      return new Sites(readMatrix(file as string), 0, roundTrip, prng)
+      return atSites(readMatrix(file as string), 0, roundTrip, prng)
   }
 }
 
@@ -47,56 +44,43 @@ function pairShare(a: number, b: number): number {
   return ((mixed ^ (mixed >>> 15)) >>> 0) / 2 ** 32
 }
 
-class Plane implements Latency {
-  readonly #x: number[] = []
-  readonly #y: number[] = []
-  readonly #side: number
-  readonly #prng: Prng
-
-  constructor(mean: number, prng: Prng) {
-    // The mean distance of two points in a square.
-    this.#side = mean / 0.521405433
-    this.#prng = prng
-  }
-
-  add(): void {
-    this.#x.push(this.#side * this.#prng.next())
-    this.#y.push(this.#side * this.#prng.next())
-  }
-
-  roundTrip(from: number, to: number): number {
-    const x = (this.#x[from] as number) - (this.#x[to] as number)
-    const y = (this.#y[from] as number) - (this.#y[to] as number)
-    return Math.sqrt(x * x + y * y)
+function onPlane(mean: number, prng: Prng): Latency {
+  // The divisor is the mean distance of two points in a unit square.
+  const side = mean / 0.521405433
+  const xs: number[] = []
+  const ys: number[] = []
+  return {
+    place: (node) => {
+      while (xs.length <= node) {
+        xs.push(side * prng.next())
+        ys.push(side * prng.next())
+      }
+    },
+    roundTrip: (from, to) => {
+      const x = (xs[from] as number) - (xs[to] as number)
+      const y = (ys[from] as number) - (ys[to] as number)
+      return Math.sqrt(x * x + y * y)
+    }
   }
 }
 
-/** Places each node at a random site of a matrix, behind an access link of its own. */
-class Sites implements Latency {
-  readonly #matrix: Matrix
-  readonly #line: number
-  readonly #factor: number
-  readonly #sites: number[] = []
-  readonly #lines: number[] = []
-  readonly #prng: Prng
-
-  /** @param line the mean round-trip time of a node's access link, in milliseconds */
-  constructor(matrix: Matrix, line: number, mean: number | undefined, prng: Prng) {
-    this.#matrix = matrix
-    this.#line = line
-    this.#prng = prng
-    this.#factor = mean === undefined ? 1 : mean / (meanOf(matrix, prng) + 2 * line)
-  }
-
-  add(): void {
-    this.#sites.push(this.#prng.below(this.#matrix.size))
-    this.#lines.push(-this.#line * Math.log(1 - this.#prng.next()))
-  }
-
-  roundTrip(from: number, to: number): number {
-    const { size, rtt } = this.#matrix
-    const between = rtt[(this.#sites[from] as number) * size + (this.#sites[to] as number)] as number
-    return this.#factor * (between + (this.#lines[from] as number) + (this.#lines[to] as number))
+/** Places each node at a random site of a matrix, behind an access link of its own. @param linkMs the mean round-trip time of such a link */
+function atSites(matrix: Matrix, linkMs: number, mean: number | undefined, prng: Prng): Latency {
+  const { size, rtt } = matrix
+  const factor = mean === undefined ? 1 : mean / (meanOf(matrix, prng) + 2 * linkMs)
+  const sites: number[] = []
+  const links: number[] = []
+  return {
+    place: (node) => {
+      while (sites.length <= node) {
+        sites.push(prng.below(size))
+        links.push(-linkMs * Math.log(1 - prng.next()))
+      }
+    },
+    roundTrip: (from, to) => {
+      const between = rtt[(sites[from] as number) * size + (sites[to] as number)] as number
+      return factor * (between + (links[from] as number) + (links[to] as number))
+    }
   }
 }
 

@@ -5,9 +5,10 @@
 //   recursive   each node passes the lookup on to the next one
 //   own         the protocol sends the requests itself
 import type { Lookup, LookupOptions } from '../protocols/peer.ts'
+import type { Host } from './host.ts'
 import type { StoredObject } from './objects.ts'
 import type { Shortlist } from './shortlist.ts'
-import type { Host, World } from './world.ts'
+import type { World } from './world.ts'
 
 /** Carries out what a protocol asks of a lookup. routing.ts implements it. */
 export interface Driver {

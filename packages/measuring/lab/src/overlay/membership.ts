@@ -2,25 +2,17 @@
 // departures. A Sybil is an adversary that chooses its id.
 import type { Phase } from '../experiment/settings.ts'
 import { JOIN_AGAIN_MS, type Network, type Peer } from '../protocols/peer.ts'
-import { createDraw, createSessions, type Draw, drawFirst, readTrace, type Session } from './churn.ts'
+import { type Churn, createChurn, readTrace, type Session } from './churn.ts'
+import type { Host } from './host.ts'
 import { checked, readOnly, SortedIds } from './ids.ts'
-import type { Objects } from './objects.ts'
 import type { Report } from './report.ts'
 import { SPACE } from './space.ts'
-import type { Host, World } from './world.ts'
+import type { World } from './world.ts'
 
 /** The interval between the joins of the initial nodes. */
 const JOIN_GAP_MS = 20
 /** After this many arrivals without one completed join, the protocol's `join` is probably faulty. */
 const MANY_ARRIVALS = 10
-
-/** A network recorded from real nodes, used instead of a random one to validate the model. */
-export interface RecordedNetwork {
-  /** By node number. */
-  readonly positions: readonly number[]
-  /** The ids of the contacts of each node. */
-  readonly tables: readonly Int32Array[]
-}
 
 /** Creates the protocol's node for each simulated machine. */
 export interface Protocol {
@@ -30,32 +22,22 @@ export interface Protocol {
 
 export class Membership {
   readonly #world: World
-  readonly #objects: Objects
   readonly #report: Report
   readonly #protocol: Protocol
-  readonly #recorded: RecordedNetwork | undefined
   /** The nodes with which the run begins. */
   readonly #first: Host[] = []
   readonly #sybils = new Set<Host>()
   /** The coming sessions of each node of a trace. */
   readonly #traces = new Map<Host, Session[]>()
-  #session: Draw | undefined
-  #absence: Draw | undefined
+  #churn: Churn
   #arrivals = 0
   #hasAdmitted = false
 
-  constructor(
-    world: World,
-    objects: Objects,
-    report: Report,
-    protocol: Protocol,
-    recorded?: RecordedNetwork
-  ) {
+  constructor(world: World, report: Report, protocol: Protocol) {
     this.#world = world
-    this.#objects = objects
     this.#report = report
     this.#protocol = protocol
-    this.#recorded = recorded
+    this.#churn = createChurn(world.settings.churn, world.settings.nodes, world.random.churn)
   }
 
   /** Creates the initial network, and sets the clock. It yields after each node. @param readyAt when the tables have to be complete */
@@ -81,26 +63,19 @@ export class Membership {
       host.hasJoined = true
     }
     world.isFilling = true
-    for (const { peer, node } of first) {
-      const recorded = this.#recorded?.tables[node]
-      yield recorded === undefined ? peer.fill(view) : peer.contacts.replace(recorded)
-    }
+    for (const { peer } of first) yield peer.fill(view)
     world.isFilling = false
     for (const { peer } of first) yield peer.start(true)
   }
 
   /** Creates the initial nodes, online and offline. */
   *#createFirst(): Generator<void> {
-    const { settings, random } = this.#world
-    const { churn, nodes } = settings
-    this.#session = createSessions(churn, nodes)
-    this.#absence = createDraw(churn.absences)
-    if (churn.trace !== undefined) {
-      for (const sessions of readTrace(churn.trace)) yield this.#follow(this.#create(), sessions)
+    const { trace } = this.#world.settings.churn
+    if (trace !== undefined) {
+      for (const sessions of readTrace(trace)) yield this.#follow(this.#create(), sessions)
       return
     }
-    const drawn = drawFirst(nodes, churn.start, this.#session, this.#absence, random.churn)
-    for (const { isOnline, left } of drawn) {
+    for (const { isOnline, left } of this.#churn.firstNodes()) {
       const host = this.#create()
       if (isOnline) {
         this.#first.push(host)
@@ -113,7 +88,7 @@ export class Membership {
   /** Places adversaries next to the key of each object. They never leave. */
   *#placeSybils(): Generator<void> {
     const { beside } = this.#world.settings.adversaries
-    for (const { key } of this.#objects.all)
+    for (const { key } of this.#world.objects.all)
       for (let step = 1, placed = 0; placed < beside; step++) {
         if (this.#world.isTaken(key ^ step)) continue
         placed++
@@ -131,7 +106,7 @@ export class Membership {
     const { nodes, overlay, nat, adversaries } = world.settings
     const node = world.hosts.length
     const even = overlay.ids === 'even' && node < nodes ? Math.floor((node * SPACE) / nodes) : undefined
-    let id = beside ?? this.#recorded?.positions[node] ?? even ?? ids.below(SPACE)
+    let id = beside ?? even ?? ids.below(SPACE)
     while (world.isTaken(id)) id = ids.below(SPACE)
     const isBehindNat = beside === undefined && ids.chance(nat.share)
     const isAdversary = beside !== undefined || ids.chance(adversaries.share)
@@ -178,11 +153,10 @@ export class Membership {
   }
 
   #arrive(host: Host): void {
-    const { now, random } = this.#world
     const next = this.#traces.get(host)?.shift()
     if (next !== undefined) host.leavesAt = next.to
-    else if (host.leavesAt === Number.POSITIVE_INFINITY && this.#session !== undefined)
-      host.leavesAt = now + this.#session(random.churn)
+    else if (host.leavesAt === Number.POSITIVE_INFINITY)
+      host.leavesAt = this.#world.now + this.#churn.session()
     this.#enter(host)
     this.#report.arrived(host)
     this.#arrivals++
@@ -239,7 +213,7 @@ export class Membership {
     const isSame = churn.identity === 'same'
     if (!isSame || isFailure) {
       host.state = undefined
-      this.#objects.drop(host)
+      world.objects.drop(host)
     }
     if (isFailure) return
     this.#report.resetTraffic(host)
@@ -248,7 +222,7 @@ export class Membership {
     this.#traces.delete(host)
     if (trace !== undefined) this.#follow(next, trace)
     else if (world.settings.churn.trace === undefined)
-      world.at(world.now + (this.#absence?.(world.random.churn) ?? 0), () => this.#arrive(next))
+      world.at(world.now + this.#churn.absence(), () => this.#arrive(next))
   }
 
   /** Applies the churn, failures and joins of a phase that begins. */
@@ -268,11 +242,10 @@ export class Membership {
   /** Online nodes start a new session now. */
   #changeChurn(churn: Phase['churn']): void {
     const { online, random, now, settings } = this.#world
-    this.#session = createSessions(churn, settings.nodes)
-    this.#absence = createDraw(churn.absences)
+    this.#churn = createChurn(churn, settings.nodes, random.churn)
     for (const host of online) {
       if (this.#sybils.has(host)) continue
-      host.leavesAt = now + (this.#session?.(random.churn) ?? Number.POSITIVE_INFINITY)
+      host.leavesAt = now + this.#churn.session()
       this.#planLeave(host)
     }
   }

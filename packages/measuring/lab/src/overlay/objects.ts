@@ -1,7 +1,9 @@
 // The objects of a workload in the overlay simulation: which nodes hold each, for good or in their caches.
+import type { Prng } from '@halley/model'
+import type { Phase } from '../experiment/settings.ts'
+import type { Host } from './host.ts'
 import { brief } from './ids.ts'
 import { SPACE } from './space.ts'
-import type { Host, World } from './world.ts'
 
 export interface StoredObject {
   readonly key: number
@@ -10,18 +12,21 @@ export interface StoredObject {
   readonly cached: Map<Host, number>
 }
 
+/** The simulation's current time and phase. */
+type Clock = Readonly<{ now: number; phase: Phase }>
+
 export class Objects {
   /** The most popular first. */
   readonly all: readonly StoredObject[]
-  readonly #world: World
+  readonly #clock: Clock
   readonly #byKey: ReadonlyMap<number, StoredObject>
   /** What each node keeps for good. */
   readonly #held = new Map<Host, Set<StoredObject>>()
 
-  constructor(world: World) {
-    this.#world = world
-    this.all = Array.from({ length: world.settings.workload.objects }, () => ({
-      key: world.random.objects.below(SPACE),
+  constructor(count: number, random: Prng, clock: Clock) {
+    this.#clock = clock
+    this.all = Array.from({ length: count }, () => ({
+      key: random.below(SPACE),
       holders: [],
       cached: new Map()
     }))
@@ -41,7 +46,7 @@ export class Objects {
   }
 
   has({ holders, cached }: StoredObject, host: Host): boolean {
-    return holders.includes(host) || (cached.get(host) ?? Number.NEGATIVE_INFINITY) > this.#world.now
+    return holders.includes(host) || (cached.get(host) ?? Number.NEGATIVE_INFINITY) > this.#clock.now
   }
 
   heldBy(host: Host): StoredObject[] {
@@ -50,7 +55,7 @@ export class Objects {
 
   /** Adds holders, and forgets those that will not return. */
   store(object: StoredObject, hosts: readonly Host[]): void {
-    const keepsIdentity = this.#world.phase.churn.identity === 'same'
+    const keepsIdentity = this.#clock.phase.churn.identity === 'same'
     const holders = new Set(object.holders.filter((host) => keepsIdentity || host.isOnline))
     for (const host of hosts) {
       holders.add(host)
@@ -60,7 +65,7 @@ export class Objects {
   }
 
   cache(object: StoredObject, host: Host, lifetime: number): void {
-    object.cached.set(host, this.#world.now + lifetime)
+    object.cached.set(host, this.#clock.now + lifetime)
   }
 
   drop(host: Host): void {

@@ -2,14 +2,14 @@
 import { Kademlia } from '../protocols/kademlia.ts'
 import { Pastry } from '../protocols/pastry.ts'
 import { Ring } from '../protocols/ring.ts'
-import type { NodeRow, Recorder } from '../rows.ts'
+import { countByBucket, type NodeRow, rounded } from '../rows.ts'
+import type { Host } from './host.ts'
 import { brief } from './ids.ts'
 import { measure } from './measure.ts'
-import type { Objects } from './objects.ts'
 import { observedSessions } from './observe.ts'
-import { sharesByXor, sharesOnCircle } from './shares.ts'
+import { sharesIn } from './shares.ts'
 import { hex } from './space.ts'
-import { type Host, rounded, type World } from './world.ts'
+import type { World } from './world.ts'
 
 const MAX_BUCKETS = 1_000
 
@@ -17,14 +17,10 @@ export class Report {
   /** Whether nodes that leave are reported. */
   isMeasuring = false
   readonly #world: World
-  readonly #objects: Objects
-  readonly #recorder: Recorder
   #measuredSince: number | undefined
 
-  constructor(world: World, objects: Objects, recorder: Recorder) {
+  constructor(world: World) {
     this.#world = world
-    this.#objects = objects
-    this.#recorder = recorder
   }
 
   /** A measured phase begins. Only the first one resets the counters. */
@@ -66,13 +62,7 @@ export class Report {
     }
     const living = members.list.subarray(0, members.size)
     const { replicas } = world.settings.overlay
-    const { space } = protocol
-    const shares =
-      space === 'xor'
-        ? sharesByXor(living, replicas)
-        : typeof space === 'string'
-          ? sharesOnCircle(living, replicas, space === 'circle')
-          : undefined
+    const shares = sharesIn(protocol.space, living, replicas)
     const mean = Math.min(1, replicas / members.size)
     for (const host of online.toSorted((a, b) => a.node - b.node))
       yield this.#node(host, world.endsAt, {
@@ -88,12 +78,10 @@ export class Report {
     const { node, peer, since: from } = host
     const { observe } = world.settings
     const broadcast = world.broadcast - host.broadcastBefore
-    const misjudged = world.estimates?.errorOf(node, world.online, (one, other) =>
-      world.latency.roundTrip(one, other)
-    )
+    const misjudged = world.estimates?.errorOf(node, world.online, world.latency)
     const measured = { from: this.#measuredSince ?? 0, to: world.endsAt }
     const own = measure(world.protocol.nodeMetrics, peer)
-    this.#recorder.node({
+    world.recorder.node({
       node,
       id: hex(host.id),
       ms: rounded(to - from),
@@ -102,7 +90,7 @@ export class Report {
       }),
       ...(peer instanceof Kademlia && { near: this.#countNear(peer) }),
       ...more,
-      ...(this.#objects.all.length > 0 && { stored: this.#objects.heldBy(host).length }),
+      ...(world.objects.all.length > 0 && { stored: world.objects.heldBy(host).length }),
       served: host.served,
       sentBytes: host.sent + broadcast,
       receivedBytes: host.received + broadcast,
@@ -115,20 +103,12 @@ export class Report {
   #buckets({ peer }: Host): Pick<NodeRow, 'entries' | 'stale'> {
     // Counting the shared list for each node would take quadratic time.
     if (peer instanceof Ring) return { entries: [peer.contacts.size], stale: [peer.departed] }
-    const entries: number[] = []
-    const stale: number[] = []
-    for (const id of peer.contacts) {
+    const bucketOf = (id: number): number => {
       const bucket = peer.bucketOf(id)
-      if (!Number.isInteger(bucket) || bucket < 0 || bucket >= MAX_BUCKETS)
-        throw new RangeError(`bucketOf() returned ${brief(bucket)}, not a whole number below ${MAX_BUCKETS}`)
-      while (entries.length <= bucket) {
-        entries.push(0)
-        stale.push(0)
-      }
-      entries[bucket] = (entries[bucket] as number) + 1
-      if (!this.#world.host(id, 'a contact').isOnline) stale[bucket] = (stale[bucket] as number) + 1
+      if (Number.isInteger(bucket) && bucket >= 0 && bucket < MAX_BUCKETS) return bucket
+      throw new RangeError(`bucketOf() returned ${brief(bucket)}, not a whole number below ${MAX_BUCKETS}`)
     }
-    return { entries, stale }
+    return countByBucket(peer.contacts, bucketOf, (id) => !this.#world.host(id, 'a contact').isOnline)
   }
 
   /** How many of the nodes nearest to this one it knows. */

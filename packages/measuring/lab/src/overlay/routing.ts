@@ -1,13 +1,14 @@
 // Moves the lookups of the overlay simulation along. A lookup is iterative (its origin asks each node), recursive (each node passes it
 // on), or the protocol sends its messages itself. At each step the protocol's rules (../protocols/peer.ts) choose the nodes.
 import { type LookupOptions, type Message, Peer } from '../protocols/peer.ts'
+import type { Host } from './host.ts'
 import { brief, checked, listOf } from './ids.ts'
-import type { Judge } from './judge.ts'
+import { Judge } from './judge.ts'
 import { type Driver, LookupState } from './lookup.ts'
-import type { Objects, StoredObject } from './objects.ts'
+import type { StoredObject } from './objects.ts'
 import { Shortlist } from './shortlist.ts'
 import { Request } from './transport.ts'
-import type { Host, World } from './world.ts'
+import type { World } from './world.ts'
 
 /** The minimum capacity of a lookup's shortlist. */
 const CANDIDATES = 64
@@ -19,8 +20,7 @@ export class Routing implements Driver {
   measuredInFlight = 0
   /** The ways in which the simulation has carried out the workload's lookups and gets. */
   readonly modes = new Set<LookupState['mode']>()
-  readonly #world: World
-  readonly #objects: Objects
+  readonly world: World
   readonly #judge: Judge
   readonly #hasPreference: boolean
   #measured = 0
@@ -30,15 +30,14 @@ export class Routing implements Driver {
   /** Whether such a lookup has ever ended properly. If none has, one that never ends is reported as a bug of the protocol. */
   #hasEndedOwn = false
 
-  constructor(world: World, objects: Objects, judge: Judge) {
-    this.#world = world
-    this.#objects = objects
-    this.#judge = judge
+  constructor(world: World) {
+    this.world = world
+    this.#judge = new Judge(world)
     this.#hasPreference = world.protocol.prototype.prefer !== Peer.prototype.prefer
   }
 
   start(from: Host, key: number, options: LookupOptions, object?: StoredObject, isMeasured = false): void {
-    const world = this.#world
+    const { world } = this
     const lookup = new LookupState(world, this, from, key, options, object)
     if (isMeasured) {
       lookup.number = this.#measured++
@@ -59,7 +58,7 @@ export class Routing implements Driver {
 
   /** Ends the protocol's own lookups when they time out. One timer serves them all, since a timer for each would keep them in memory. */
   #watch(): void {
-    const world = this.#world
+    const { world } = this
     this.#isWatching = true
     for (const lookup of this.#own) {
       const deadline = lookup.startedAt + world.phase.workload.timeout + 1
@@ -81,7 +80,7 @@ export class Routing implements Driver {
     if (!lookup.isRunning) return
     if (found !== undefined)
       lookup.found = [...listOf(found, 'lookup.end() was given')].map(
-        (id) => this.#world.host(id, 'a result').id
+        (id) => this.world.host(id, 'a result').id
       )
     this.#hasEndedOwn = true
     this.#finish(lookup)
@@ -89,7 +88,7 @@ export class Routing implements Driver {
 
   #finish(lookup: LookupState): void {
     if (!lookup.isRunning) return
-    const world = this.#world
+    const { world } = this
     const { from, at, object } = lookup
     lookup.isRunning = false
     if (this.#own.size > 0) this.#own.delete(lookup)
@@ -100,7 +99,7 @@ export class Routing implements Driver {
     if (lookup.number >= 0) this.#judge.record(lookup)
     if (object !== undefined && lookup.purpose !== 'put') this.#cache(lookup, object)
     else if (object !== undefined && (lookup.mode !== 'own' || lookup.found !== undefined))
-      this.#objects.store(object, this.#judge.keepersOf(lookup))
+      world.objects.store(object, this.#judge.keepersOf(lookup))
     if (at === from) return this.#deliver(lookup)
     world.at(world.now + world.roundTrip(at, from) / 2, () =>
       from.isOnline ? this.#deliver(lookup) : undefined
@@ -121,12 +120,13 @@ export class Routing implements Driver {
 
   /** Caches an object after a successful get, at the nodes that the experiment specifies. */
   #cache(lookup: LookupState, object: StoredObject): void {
-    const { at, lifetime } = this.#world.settings.cache
+    const { world } = this
+    const { at, lifetime } = world.settings.cache
     if (at === 'none' || lookup.hops < 0) return
     const { origin, visited } = lookup
-    const others = lookup.byDistance(visited.filter((id) => !this.#objects.has(object, this.#world.host(id))))
+    const others = lookup.byDistance(visited.filter((id) => !world.objects.has(object, world.host(id))))
     for (const id of { asker: [origin], nearest: others.slice(0, 1), path: [origin, ...others] }[at])
-      this.#objects.cache(object, this.#world.host(id), lifetime)
+      world.objects.cache(object, world.host(id), lifetime)
   }
 
   /** Records that a lookup has reached a node. @param at the node that has the lookup now */
@@ -163,13 +163,13 @@ export class Routing implements Driver {
   }
 
   #isLate({ startedAt }: LookupState): boolean {
-    return this.#world.now - startedAt > this.#world.phase.workload.timeout
+    return this.world.now - startedAt > this.world.phase.workload.timeout
   }
 
   /** @param path undefined in a recursive lookup, whose requests are one-way */
   #ask(lookup: LookupState, id: number, depth: number, path?: Shortlist): void {
     this.#countRequest(lookup)
-    new Step(this.#world, this, lookup, id, depth, path).send(path === undefined, lookup)
+    new Step(this, lookup, id, depth, path).send(path === undefined, lookup)
   }
 
   /** Hands a lookup over to the simulation. Returns false if it has ended. */
@@ -189,7 +189,7 @@ export class Routing implements Driver {
     this.#countTimeout(lookup, to, path === undefined ? from : undefined)
     if (path === undefined) {
       lookup.silent.push(to.id)
-      if (this.#isLate(lookup) || !this.#world.settings.overlay.detours) this.#finish(lookup)
+      if (this.#isLate(lookup) || !this.world.settings.overlay.detours) this.#finish(lookup)
       else this.#passOn(lookup)
       return
     }
@@ -204,7 +204,7 @@ export class Routing implements Driver {
     if (!lookup.from.isOnline) return this.#finish(lookup)
     this.#reach(lookup, to, depth, path === undefined ? to : step.from)
     if (path !== undefined) return this.#takeAnswer(step, path, named)
-    this.#judge.recordStep(lookup, to, this.#world.now - step.sentAt, step.from)
+    this.#judge.recordStep(lookup, to, this.world.now - step.sentAt, step.from)
     lookup.silent = []
     if (depth > MANY_HOPS && this.#isLate(lookup)) this.#finish(lookup)
     else if (!this.#endIfReached(lookup)) this.#passOn(lookup)
@@ -236,7 +236,7 @@ export class Routing implements Driver {
     for (const name of ['alpha', 'paths', 'width', 'returned'] as const)
       if (!Number.isInteger(lookup[name]) || lookup[name] < 1)
         throw new RangeError(`lookup.${name} is ${brief(lookup[name])}, not a whole number from 1`)
-    const { k, answers, replicas, siblings } = this.#world.settings.overlay
+    const { k, answers, replicas, siblings } = this.world.settings.overlay
     const max = Math.max(CANDIDATES, 2 * Math.max(answers, replicas, siblings, width > k ? width : 0))
     const shortlists: Shortlist[] = []
     while (shortlists.length < paths) shortlists.push(new Shortlist(max))
@@ -246,7 +246,7 @@ export class Routing implements Driver {
     if (via !== undefined) ids.push(via)
     for (let index = 0; index < ids.length; index++) {
       // Deal the contacts out to the paths at random, in equal numbers.
-      const other = paths > 1 ? index + this.#world.random.upkeep.below(ids.length - index) : index
+      const other = paths > 1 ? index + this.world.random.upkeep.below(ids.length - index) : index
       const id = checked(ids[other], 'an id, but a lookup begins with it')
       ids[other] = ids[index] as number
       const path = shortlists[index % paths] as Shortlist
@@ -260,8 +260,8 @@ export class Routing implements Driver {
     path: Shortlist,
     named: readonly number[]
   ): void {
-    const { overlay, adversaries } = this.#world.settings
-    const ms = this.#world.now - sentAt
+    const { overlay, adversaries } = this.world.settings
+    const ms = this.world.now - sentAt
     path.end(to.id, lookup.distanceOf(to.id), true)
     // With `first`, another answer of this round has come before, so the nodes that this one names are ignored.
     if (overlay.parallel === 'first' && round < path.round && lookup.answerer !== to) {
@@ -271,7 +271,7 @@ export class Routing implements Driver {
     path.round++
     const best = path.distances[0] ?? Number.POSITIVE_INFINITY
     const { key } = lookup
-    const { geometry } = this.#world
+    const { geometry } = this.world
     const accepted = listOf(from.peer.accept(lookup, named, to.id), 'accept() returned')
     let [added, nearer] = [0, 0]
     for (let index = 0; index < accepted.length && path.isOpen; index++) {
@@ -291,7 +291,7 @@ export class Routing implements Driver {
 
   /** Sends the next requests of a path, or ends it. @param added how many nodes the last answer has added */
   #continuePath(lookup: LookupState, path: Shortlist, added = 0): void {
-    const { parallel, end } = this.#world.settings.overlay
+    const { parallel, end } = this.world.settings.overlay
     const { alpha, width } = lookup
     // The most requests in flight are α. But `loose` and `first` (../experiment/settings.ts) add one for each new node, up to α more.
     const more = path.running + Math.min(added, alpha)
@@ -339,14 +339,14 @@ export class Routing implements Driver {
       this.#countRequest(lookup)
       lookup.unfinished++
     }
-    new OwnRequest(this.#world, this, from, id, message, isOneWay).send(isOneWay, lookup)
+    new OwnRequest(this, from, id, message, isOneWay).send(isOneWay, lookup)
   }
 
   /** Runs a message at its receiver, and returns the reply. */
   onOwnAnswer({ lookup, from, to, depth, sentAt, isOneWay }: OwnRequest, run: () => unknown): unknown {
     const at = isOneWay ? to : from
     if (lookup?.isRunning !== true || !at.isOnline) return run()
-    const ms = this.#world.now - sentAt
+    const ms = this.world.now - sentAt
     // If the simulation routes the lookup, an extra message of the protocol counts for it, but does not advance it.
     const isMoved = lookup.mode === 'own'
     lookup.unfinished--
@@ -379,15 +379,8 @@ class Step extends Request {
   readonly round: number
   readonly #routing: Routing
 
-  constructor(
-    world: World,
-    routing: Routing,
-    lookup: LookupState,
-    id: number,
-    depth: number,
-    path: Shortlist | undefined
-  ) {
-    super(world, lookup.at, id)
+  constructor(routing: Routing, lookup: LookupState, id: number, depth: number, path?: Shortlist) {
+    super(routing.world, lookup.at, id)
     this.#routing = routing
     this.lookup = lookup
     this.depth = depth
@@ -418,15 +411,8 @@ class OwnRequest extends Request {
   readonly #message: Message<Peer, unknown>
   readonly #routing: Routing
 
-  constructor(
-    world: World,
-    routing: Routing,
-    from: Host,
-    id: number,
-    message: Message<Peer, unknown>,
-    isOneWay: boolean
-  ) {
-    super(world, from, id)
+  constructor(routing: Routing, from: Host, id: number, message: Message<Peer, unknown>, isOneWay: boolean) {
+    super(routing.world, from, id)
     this.#routing = routing
     this.#message = message
     this.lookup = message.lookup as LookupState | undefined

@@ -13,12 +13,8 @@ const EVENTS = 10
 
 export const runOverlay: Runner = async (settings, seed, recorder, signal) => {
   const { protocol, guard } = findProtocol(settings.overlay.protocol, settings.parameters)
-  const simulation = new Simulation(
-    settings.overlay.halley && protocol === Kademlia ? Halley : protocol,
-    settings,
-    seed,
-    recorder
-  )
+  const simulated = settings.overlay.halley && protocol === Kademlia ? Halley : protocol
+  const simulation = new Simulation(simulated, settings, seed, recorder)
   let done = 0
   const batch = (): void => {
     for (const end = steadyMs() + BATCH_MS; done < 1 && steadyMs() < end; ) done = simulation.advance(EVENTS)
@@ -26,10 +22,10 @@ export const runOverlay: Runner = async (settings, seed, recorder, signal) => {
   while (done < 1) {
     signal.throwIfAborted()
     // The guard ends a protocol that hangs. One event can make most nodes fail, so a large network is allowed a millisecond for each node.
-    guard(batch, () => simulation.now, Math.max(HANG_MS, settings.nodes))
+    guard(batch, () => simulation.world.now, Math.max(HANG_MS, settings.nodes))
     recorder.progress(done)
     await setImmediate()
   }
-  const idle = idleRules(protocol, simulation.modes)
+  const idle = idleRules(protocol, simulation.routing.modes)
   if (idle !== undefined) recorder.warn?.(idle)
 }

@@ -1,6 +1,12 @@
 // Computes the fraction of the key space that each node is responsible for, which an experiment reports as load balance. It is exact, not sampled, so the
 // nodes' positions are the only source of randomness.
-import { BITS, clockwise, firstFrom, SPACE } from './space.ts'
+import { BITS, clockwise, firstFrom, SPACE, type Space } from './space.ts'
+
+/** Undefined for a user's distance function. */
+export function sharesIn(space: Space, list: Int32Array, count: number): Float64Array | undefined {
+  if (typeof space === 'function') return undefined
+  return space === 'xor' ? sharesByXor(list, count) : sharesOnCircle(list, count, space === 'circle')
+}
 
 /**
  * For each position, the fraction of all keys for which it is among the `count` nearest by XOR.

@@ -1,7 +1,7 @@
 // The lab's fastest runner: a discrete-event simulation of a DHT's routing alone. It runs a protocol (../protocols), but none of Halley's
 // cores. docs/more/lab.md lists the limitations. Its parts:
 //
-//   world.ts        the clock, the random numbers and the machines
+//   world.ts        the clock, and shared state  host.ts       one machine
 //   membership.ts   who joins and leaves         workload.ts   who asks for what
 //   routing.ts      the steps of a lookup        transport.ts  the delay, loss and size of a request
 //   objects.ts      who holds which object       handles.ts    what a protocol can call
@@ -13,16 +13,13 @@ import type { Phase, Settings } from '../experiment/settings.ts'
 import type { Peer } from '../protocols/peer.ts'
 import type { Recorder } from '../rows.ts'
 import { GlobalView, NodeHandle, type Parts } from './handles.ts'
+import type { Host } from './host.ts'
 import { SortedIds } from './ids.ts'
-import { Judge } from './judge.ts'
-import { Membership, type RecordedNetwork } from './membership.ts'
-import { Objects } from './objects.ts'
+import { Membership } from './membership.ts'
 import { Report } from './report.ts'
 import { Routing } from './routing.ts'
-import { type RecordedRequest, Workload } from './workload.ts'
-import { type Host, World } from './world.ts'
-
-export type RecordedLookup = RecordedNetwork & RecordedRequest
+import { Workload } from './workload.ts'
+import { World } from './world.ts'
 
 /** A limit on pending events that only a faulty protocol reaches. It grows with the number of nodes, and has a minimum. */
 const MAX_EVENTS_PER_NODE = 500
@@ -31,9 +28,8 @@ const MIN_EVENTS = 2_000_000
 const STATIC_MEMBERS = ['space', 'nodeMetrics', 'lookupMetrics', 'chooseId'] as const
 
 export class Simulation {
-  readonly #world: World
-  readonly #recorder: Recorder
-  readonly #routing: Routing
+  readonly world: World
+  readonly routing: Routing
   readonly #report: Report
   readonly #membership: Membership
   readonly #workload: Workload
@@ -44,17 +40,10 @@ export class Simulation {
   /** Events since the clock last moved. */
   #stalled = 0
 
-  constructor(
-    protocol: typeof Peer,
-    settings: Settings,
-    seed: number,
-    recorder: Recorder,
-    recorded?: RecordedLookup
-  ) {
-    const world = new World(settings, seed, protocol)
-    const objects = new Objects(world)
-    const network = new GlobalView(world, objects)
-    const routing = new Routing(world, objects, new Judge(world, objects, recorder))
+  constructor(protocol: typeof Peer, settings: Settings, seed: number, recorder: Recorder) {
+    const world = new World(settings, seed, protocol, recorder)
+    const network = new GlobalView(world)
+    const routing = new Routing(world)
     const createPeer = (host: Host): Peer => {
       const peer = new protocol(new NodeHandle(host, network, parts))
       const misplaced = STATIC_MEMBERS.find((name) => name in peer)
@@ -63,28 +52,17 @@ export class Simulation {
       if (peer.contacts instanceof SortedIds && peer.id === host.id) return peer
       throw new TypeError('the fields `id` and `contacts` belong to Peer: give yours other names')
     }
-    this.#world = world
-    this.#recorder = recorder
-    this.#routing = routing
-    this.#report = new Report(world, objects, recorder)
-    this.#membership = new Membership(world, objects, this.#report, { network, createPeer }, recorded)
-    this.#workload = new Workload(world, objects, routing, recorded)
-    const parts: Parts = { world, objects, routing, membership: this.#membership }
+    this.world = world
+    this.routing = routing
+    this.#report = new Report(world)
+    this.#membership = new Membership(world, this.#report, { network, createPeer })
+    this.#workload = new Workload(world, routing)
+    const parts: Parts = { world, routing, membership: this.#membership }
     this.#steps = this.#prepare()
   }
 
-  /** The simulated time. */
-  get now(): number {
-    return this.#world.now
-  }
-
-  /** How the workload's lookups have been routed so far. */
-  get modes(): ReadonlySet<string> {
-    return this.#routing.modes
-  }
-
   *#prepare(): Generator<void> {
-    const world = this.#world
+    const { world } = this
     const { overlay, phases } = world.settings
     if (overlay.static) world.frozenAt = this.#workload.beginsAt
     yield* this.#membership.populate(this.#workload.beginsAt)
@@ -98,8 +76,8 @@ export class Simulation {
   }
 
   #beginPhase(phase: Phase): void {
-    const before = this.#world.phase
-    this.#world.phase = phase
+    const before = this.world.phase
+    this.world.phase = phase
     if (phase.measured) this.#report.begin()
     this.#membership.beginPhase(phase, before)
     // Set after the failures, so that the failed nodes are reported only if the previous phase was measured.
@@ -109,7 +87,7 @@ export class Simulation {
 
   /** Does up to `count` small pieces of work. Returns the share of the run that is done: 1 at the end. */
   advance(count: number): number {
-    const world = this.#world
+    const { world } = this
     for (let done = 0; done < count; done++) {
       if (this.#steps === undefined) this.#nextEvent()
       else if (this.#steps.next().done) {
@@ -122,21 +100,21 @@ export class Simulation {
   }
 
   #nextEvent(): void {
-    const world = this.#world
+    const { world } = this
     const before = world.now
     const event = world.next()
     this.#stalled = world.now === before ? this.#stalled + 1 : 0
     // Let measured lookups finish, even after the end of the run.
-    if (event !== undefined && (world.now < world.endsAt || this.#routing.measuredInFlight > 0))
+    if (event !== undefined && (world.now < world.endsAt || this.routing.measuredInFlight > 0))
       return event.fire()
     this.#isOver = true
     if (this.#membership.isClosed)
-      this.#recorder.warn?.('No new node has become a member: a protocol’s join() has to call joined().')
+      world.recorder.warn?.('No new node has become a member: a protocol’s join() has to call joined().')
     this.#steps = this.#report.finish()
   }
 
   #checkForFlood(): void {
-    const { pendingEvents, settings, online } = this.#world
+    const { pendingEvents, settings, online } = this.world
     const max = MIN_EVENTS + MAX_EVENTS_PER_NODE * online.length + settings.workload.objects
     if (pendingEvents > max)
       throw new RangeError(

@@ -162,18 +162,13 @@ function nearestByScan(list: Int32Array, size: number, key: number, count: numbe
 
 /** Finds the number of a node by its position. */
 export class Directory {
-  /** An open-addressing hash table with linear probing. Each slot is a position followed by a node number. */
+  /** An open-addressing hash table with linear probing. Each slot is a position followed by a node number. Both are -1 in an empty slot. */
   #places = new Int32Array(2 * 4096).fill(-1)
   #size = 0
 
+  /** -1 if no node has this position. */
   find(position: number): number {
-    const places = this.#places
-    const mask = places.length - 2
-    for (let at = slot(position, mask); ; at = (at + 2) & mask) {
-      const found = places[at] as number
-      if (found === position) return places[at + 1] as number
-      if (found < 0) return -1
-    }
+    return this.#places[this.#slotOf(position) + 1] as number
   }
 
   set(position: number, node: number): void {
@@ -187,14 +182,17 @@ export class Directory {
   }
 
   #put(position: number, node: number): void {
-    const mask = this.#places.length - 2
-    let at = slot(position, mask)
-    while ((this.#places[at] as number) >= 0 && this.#places[at] !== position) at = (at + 2) & mask
+    const at = this.#slotOf(position)
     this.#places[at] = position
     this.#places[at + 1] = node
   }
-}
 
-function slot(position: number, mask: number): number {
-  return (Math.imul(position, 0x9e3779b1) >>> 7) & mask
+  /** The slot that has the position, or else the empty one that would take it. */
+  #slotOf(position: number): number {
+    const places = this.#places
+    const mask = places.length - 2
+    let at = (Math.imul(position, 0x9e3779b1) >>> 7) & mask
+    while (places[at] !== position && (places[at] as number) >= 0) at = (at + 2) & mask
+    return at
+  }
 }

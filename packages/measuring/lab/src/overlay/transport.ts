@@ -1,8 +1,9 @@
 // Carries requests between the nodes of the overlay simulation: their delays, losses, timeouts and bytes. When a request is
 // answered, both ends learn of each other, and may add each other to their routing tables.
 import { Peer } from '../protocols/peer.ts'
+import type { Host } from './host.ts'
 import { brief } from './ids.ts'
-import type { Event, Host, World } from './world.ts'
+import type { Event, World } from './world.ts'
 
 /** One request in flight. A subclass says what its answer and its timeout do. */
 export abstract class Request implements Event {

@@ -1,68 +1,19 @@
-// What all parts of the overlay simulation share: the clock and its events, the random numbers, the latencies, and the machines on which
-// the protocol's nodes run. simulation.ts lists the parts.
+// What all parts of the overlay simulation share: the clock and its events, the random numbers, the latencies, the objects, and the
+// machines on which the protocol's nodes run. simulation.ts lists the parts.
 import { createPrng, type Prng } from '@halley/model'
 import type { Phase, Settings } from '../experiment/settings.ts'
 import type { Peer } from '../protocols/peer.ts'
+import type { Recorder } from '../rows.ts'
 import { Estimates } from './coordinates.ts'
+import { Host } from './host.ts'
 import { brief, checked, SortedIds } from './ids.ts'
 import { createLatency, type Latency } from './latency.ts'
+import { Objects } from './objects.ts'
 import { Queue } from './queue.ts'
 import { Directory, type Geometry, geometryOf } from './space.ts'
 
-/** A simulated machine: what the simulation knows of a node. The protocol cannot change it. */
-export class Host {
-  /** The host's number in the results. */
-  readonly node: number
-  readonly id: number
-  readonly isBehindNat: boolean
-  readonly isAdversary: boolean
-  /** The protocol's node on this machine. Undefined once it has left for good, and for a node that an adversary has invented. */
-  state: Peer | undefined
-  isOnline = false
-  /** Whether the host has completed its join. Until then it is responsible for no keys. */
-  hasJoined = false
-  /** Whether the host is sending its last messages. */
-  isLeaving = false
-  /** Changes when it leaves or joins again, which ends its timers. */
-  session = 0
-  leavesAt = Number.POSITIVE_INFINITY
-  /** The host's index in the list of online hosts. */
-  place = -1
-  served = 0
-  sent = 0
-  received = 0
-  /** When it came online, or when measuring began if that is later; and the bytes that had been broadcast by then. */
-  since = 0
-  broadcastBefore = 0
-
-  constructor(node: number, id: number, isBehindNat: boolean, isAdversary: boolean) {
-    this.node = node
-    this.id = id
-    this.isBehindNat = isBehindNat
-    this.isAdversary = isAdversary
-  }
-
-  /** The protocol's node. Only for a host that is online. */
-  get peer(): Peer {
-    return this.state as Peer
-  }
-
-  /** Whether the host can be responsible for keys. */
-  get answersForKeys(): boolean {
-    return !this.isBehindNat && !this.isAdversary
-  }
-}
-
 export interface Event {
   fire(): void
-}
-
-class Call implements Event {
-  readonly fire: () => void
-
-  constructor(fire: () => void) {
-    this.fire = fire
-  }
 }
 
 const STREAMS = [
@@ -80,6 +31,7 @@ const STREAMS = [
 export class World {
   readonly settings: Settings
   readonly protocol: typeof Peer
+  readonly recorder: Recorder
   readonly geometry: Geometry
   /** A stream for each purpose, so that variants with the same seed have the same nodes, churn and keys. */
   readonly random: Readonly<Record<(typeof STREAMS)[number], Prng>>
@@ -91,6 +43,7 @@ export class World {
   /** The nodes that are responsible for keys. */
   readonly members: SortedIds
   readonly adversaries: SortedIds
+  readonly objects: Objects
   readonly endsAt: number
   phase: Phase
   /** Whether the first tables are being filled. */
@@ -105,16 +58,18 @@ export class World {
   readonly #events: (Event | undefined)[] = []
   readonly #free: number[] = []
 
-  constructor(settings: Settings, seed: number, protocol: typeof Peer) {
+  constructor(settings: Settings, seed: number, protocol: typeof Peer, recorder: Recorder) {
     const prng = createPrng(`lab ${seed}`)
     this.settings = settings
     this.protocol = protocol
+    this.recorder = recorder
     this.geometry = geometryOf(protocol.space)
     this.random = Object.fromEntries(STREAMS.map((name) => [name, prng.fork(name)])) as World['random']
     this.latency = createLatency(settings.latency, settings.nodes, prng.fork('latency'))
     this.estimates = settings.overlay.coordinates ? new Estimates(prng.fork('coordinates')) : undefined
     this.members = new SortedIds(this.geometry)
     this.adversaries = new SortedIds(this.geometry)
+    this.objects = new Objects(settings.workload.objects, this.random.objects, this)
     this.phase = settings.phases[0] as Phase
     this.endsAt = settings.phases.reduce((sum, { duration }) => sum + duration, 0)
   }
@@ -143,7 +98,7 @@ export class World {
   }
 
   at(time: number, run: () => void): void {
-    this.schedule(time, new Call(run))
+    this.schedule(time, { fire: run })
   }
 
   /** Moves the clock to the next event, and returns it. */
@@ -160,7 +115,7 @@ export class World {
     const host = new Host(this.hosts.length, id, isBehindNat, isAdversary)
     this.hosts.push(host)
     this.#directory.set(id, host.node)
-    this.latency.add()
+    this.latency.place(host.node)
     this.estimates?.add()
     return host
   }
@@ -185,9 +140,4 @@ export class World {
   roundTrip(from: Host, to: Host): number {
     return this.latency.roundTrip(from.node, to.node)
   }
-}
-
-/** Results have three decimals. */
-export function rounded(value: number): number {
-  return Math.round(value * 1_000) / 1_000
 }

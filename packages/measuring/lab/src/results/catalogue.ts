@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { type Experiment, readExperiment } from '../experiment/read.ts'
 import { metricFault } from './metrics.ts'
 import { sizeOf } from './progress.ts'
+import { sum } from './statistics.ts'
 
 const FOLDER = fileURLToPath(new URL('../../experiments', import.meta.url))
 
@@ -34,12 +35,11 @@ export async function listExperiments(): Promise<Listed[]> {
       const file = join(FOLDER, name)
       const experiment = readExperiment(await readFile(file, 'utf8'), file, metricFault)
       const sizes = experiment.runs.map(({ settings }) => sizeOf(settings) / LOOKUPS_PER_SECOND)
-      const all = sizes.reduce((sum, one) => sum + one, 0)
       return {
         name: basename(name, '.yaml'),
         file,
         experiment,
-        seconds: Math.max(all / availableParallelism(), ...sizes),
+        seconds: Math.max(sum(sizes) / availableParallelism(), ...sizes),
         published: experiment.expect
           .filter(({ isPublished }) => isPublished)
           .map(({ metric, text, missed }) => ({ metric, expected: text, missed }))

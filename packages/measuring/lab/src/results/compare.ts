@@ -1,7 +1,7 @@
 // `halley lab compare`: compares two result folders variant by variant, pairing the runs that have the same seed.
 
 import { LabError } from '../errors.ts'
-import { flatSettings, type Manifest, readManifest } from './manifest.ts'
+import { flatSettings, type Manifest, type ManifestVariant, readManifest } from './manifest.ts'
 import { type Difference, type Estimate, significant } from './statistics.ts'
 import { differenceOf, estimateOf, metricsOf } from './summary.ts'
 
@@ -38,8 +38,6 @@ export interface ComparedMetric {
   readonly isBeyondChance: boolean
 }
 
-type Runs = Manifest['variants'][number]['runs']
-
 /** @throws LabError if a folder has no results, or the folders have no variant in common */
 export async function compareFolders(before: string, after: string): Promise<Comparison> {
   const [first, second] = [await readManifest(before), await readManifest(after)]
@@ -52,27 +50,19 @@ export async function compareFolders(before: string, after: string): Promise<Com
       { folder: after }
     )
   }
-  const rows = pairs.map(([one, other]) => {
-    // Only seeds that were run in both folders can be paired.
-    const common = (ours: Runs, theirs: Runs) =>
-      ours.filter(({ seed }) => theirs.some((run) => run.seed === seed))
-    const [earlier, later] = [common(one.runs, other.runs), common(other.runs, one.runs)]
-    return metricsOf(earlier).flatMap((metric) => {
-      const difference = differenceOf(later, earlier, metric)
-      if (difference === undefined) return []
-      const [before, after] = [earlier, later].map((results) => estimateOf({ results }, metric))
-      return [{ metric, before: before as Estimate, after: after as Estimate, difference }]
-    })
-  })
-  const beyond = significant(rows.flat().map(({ difference }) => difference)).values()
+  const variants = pairs.map(([one, other]) => ({
+    name: one.name === other.name ? one.name : `${one.name} → ${other.name}`,
+    seeds: sharedRuns(one, other).length,
+    metrics: compareRuns(sharedRuns(one, other), sharedRuns(other, one)),
+    changed: changesOf(settingsOf(first, one), settingsOf(second, other))
+  }))
+  const beyond = significant(variants.flatMap(({ metrics }) => metrics.map(({ difference }) => difference)))
   const paired = new Set(pairs.flat())
   return {
     isSame: JSON.stringify(first.results) === JSON.stringify(second.results),
-    variants: pairs.map(([one, other], at) => ({
-      name: one.name === other.name ? one.name : `${one.name} → ${other.name}`,
-      seeds: one.runs.filter(({ seed }) => other.runs.some((run) => run.seed === seed)).length,
-      metrics: (rows[at] ?? []).map((row) => ({ ...row, isBeyondChance: beyond.next().value === true })),
-      changed: changesOf(settingsOf(first, one), settingsOf(second, other))
+    variants: variants.map((variant) => ({
+      ...variant,
+      metrics: variant.metrics.map((one) => ({ ...one, isBeyondChance: beyond.has(one.difference) }))
     })),
     unpaired: [...first.variants, ...second.variants]
       .filter((one) => !paired.has(one))
@@ -80,10 +70,21 @@ export async function compareFolders(before: string, after: string): Promise<Com
   }
 }
 
-function settingsOf(
-  { on, halley }: Manifest,
-  { settings }: Manifest['variants'][number]
-): Map<string, string> {
+/** Only seeds that were run in both folders can be paired. */
+function sharedRuns(ours: ManifestVariant, theirs: ManifestVariant): ManifestVariant['runs'] {
+  return ours.runs.filter(({ seed }) => theirs.runs.some((run) => run.seed === seed))
+}
+
+function compareRuns(earlier: ManifestVariant['runs'], later: ManifestVariant['runs']) {
+  return metricsOf(earlier).flatMap((metric) => {
+    const difference = differenceOf(later, earlier, metric)
+    if (difference === undefined) return []
+    const [before, after] = [earlier, later].map((results) => estimateOf({ results }, metric))
+    return [{ metric, before: before as Estimate, after: after as Estimate, difference }]
+  })
+}
+
+function settingsOf({ on, halley }: Manifest, { settings }: ManifestVariant): Map<string, string> {
   return flatSettings({ on, halley, ...settings })
 }
 

@@ -1,8 +1,8 @@
 // The files that an experiment names, such as latency matrices and programs. A result folder has copies of them in `data`, and its
 // experiment.yaml finds those, so that it runs again anywhere.
-import { createHash } from 'node:crypto'
 import { mkdir, readFile, rm, rmdir, writeFile } from 'node:fs/promises'
 import { basename, isAbsolute, join, resolve } from 'node:path'
+import { sha256 } from '@halley/model'
 import { isMap, isScalar, type ParsedNode, parseDocument } from 'yaml'
 import { LabError } from '../errors.ts'
 import type { Experiment, ExperimentRun } from '../experiment/read.ts'
@@ -31,7 +31,7 @@ export async function readData(runs: readonly ExperimentRun[]): Promise<Data> {
     const taken = new Set([...data.values()].map(({ name }) => name.toLowerCase()))
     let name = `${FOLDER}/${basename(path)}`
     for (let count = 1; taken.has(name.toLowerCase()); count++) name = `${FOLDER}/${count}-${basename(path)}`
-    data.set(path, { name, content, hash: createHash('sha256').update(content).digest('hex') })
+    data.set(path, { name, content, hash: sha256(content) })
   }
   return data
 }

@@ -1,7 +1,7 @@
 // Makes the plots that an experiment names, or else those usual in DHT papers, skipping any that would show nothing. A variant is one
 // configuration of the experiment, and a swept field is a setting that the variants vary. plot.ts draws the plots.
 import type { Expectation } from '../experiment/expectations.ts'
-import { isNamedPlot, type Labels, NAMED_PLOTS, type Plot } from '../experiment/plots.ts'
+import { isNamedPlot, type Labels, NAMED_PLOTS, type NamedPlot, type Plot } from '../experiment/plots.ts'
 import { readAny, readCount, readSpeed } from '../experiment/quantities.ts'
 import type { Experiment } from '../experiment/read.ts'
 import type { Axis } from './axes.ts'
@@ -27,19 +27,16 @@ interface Labelled extends Variant {
   readonly parts: readonly string[]
 }
 
-const NAMED: Record<
-  (typeof NAMED_PLOTS)[number],
-  (variants: readonly Labelled[], labels: Labels) => Figure[]
-> = {
-  lifetimes: (all) =>
-    distribution(all, 'lifetime', 'lifetimes', 'Lifetimes of nodes', 'observed lifetime', 'lifetimes'),
-  latency: (all) => distribution(all, 'latency', 'latency', 'Latency', 'latency', 'successful lookups'),
+/** A figure that has no file name yet. Undefined if it would show nothing. */
+type Draft = Omit<Figure, 'name'> | undefined
+
+const NAMED: Record<NamedPlot, (variants: readonly Labelled[], labels: Labels) => Draft> = {
+  lifetimes: (all) => distribution(all, 'lifetime', 'Lifetimes of nodes', 'observed lifetime', 'lifetimes'),
+  latency: (all) => distribution(all, 'latency', 'Latency', 'latency', 'successful lookups'),
   hops,
-  'latency-over-time': (all, labels) =>
-    overTime(all, labels, 'latency.mean', 'latency-over-time', 'Latency over time'),
-  'success-over-time': (all, labels) =>
-    overTime(all, labels, 'success', 'success-over-time', 'Success over time'),
-  load: (all) => distribution(all, 'load', 'load', 'Load of the nodes', 'requests answered', 'nodes'),
+  'latency-over-time': (all, labels) => overTime(all, labels, 'latency.mean', 'Latency over time'),
+  'success-over-time': (all, labels) => overTime(all, labels, 'success', 'Success over time'),
+  load: (all) => distribution(all, 'load', 'Load of the nodes', 'requests answered', 'nodes'),
   'stale-by-bucket': stale
 }
 
@@ -67,11 +64,11 @@ export function figureOf(plot: Plot, { experiment, variants: all }: Plotted): Fi
   const labels = new Map([...(experiment.labels ?? []), ...(plot.labels ?? [])])
   const chosen = plot.variants?.flatMap((name) => all.filter((one) => one.name === name)) ?? all
   const variants = chosen.map((one) => ({ ...one, parts: variantLabels(one, labels) }))
-  const [figure] = isNamedPlot(plot.of)
+  const figure = isNamedPlot(plot.of)
     ? NAMED[plot.of](variants, labels)
     : againstSweep(variants, labels, plot, experiment)
   if (figure === undefined) return undefined
-  const { name = figure.name, title = figure.title } = plot
+  const { name = plot.of, title = figure.title } = plot
   // Bars begin at zero, which a logarithmic axis does not have.
   const kind = figure.kind === 'bars' && plot.yScale === 'log' ? 'marked lines' : figure.kind
   const [x, y] = [changed(figure.x, plot.xLabel, plot.xScale), changed(figure.y, plot.yLabel, plot.yScale)]
@@ -102,11 +99,11 @@ function againstSweep(
   labels: Labels,
   { of: metric, x: path }: Plot,
   experiment: Experiment
-): Figure[] {
+): Draft {
   const expect = experiment.expect.filter((one) => one.metric === metric)
   const means = variants.flatMap((variant) => estimateOf(variant, metric)?.mean ?? [])
   const isWanted = expect.length > 0 || experiment.plots !== undefined
-  if (new Set(means).size < (isWanted ? 1 : 2)) return []
+  if (new Set(means).size < (isWanted ? 1 : 2)) return undefined
   const { unit, factor } = unitFor(metric, Math.max(...means.map(Math.abs)))
   const across = path === 'variant' ? undefined : sweptAxis(variants, labels, path)
   const placeOf = across?.placeOf ?? ((variant: Labelled) => variants.indexOf(variant))
@@ -130,9 +127,7 @@ function againstSweep(
   const x: Axis = across?.axis ?? { label: 'Variant', names }
   const y = { label: metricLabel(metric, unit, labels) }
   const kind = x.names === undefined ? 'marked lines' : 'points'
-  return [
-    { name: metric, title: metricLabel(metric, '', labels), note: meansOf(variants), kind, x, y, series }
-  ]
+  return { title: metricLabel(metric, '', labels), note: meansOf(variants), kind, x, y, series }
 }
 
 /** The unit as in tables, but with seconds for long latencies. */
@@ -258,11 +253,10 @@ function shares(variants: readonly Labelled[], curve: 'hops' | 'stale'): Series[
 function distribution(
   variants: readonly Labelled[],
   curve: 'latency' | 'lifetime' | 'load',
-  name: string,
   title: string,
   quantity: string,
   counted: string
-): Figure[] {
+): Draft {
   const quantiles = (variant: Variant) => {
     const all = curveOf(variant, curve).map((one, at, { length }) => ({
       x: one?.mean ?? 0,
@@ -271,7 +265,7 @@ function distribution(
     return all.filter(({ y }) => y <= 99)
   }
   const largest = Math.max(...variants.map((variant) => quantiles(variant).at(-1)?.x ?? 0))
-  if (largest <= (curve === 'load' ? 1 : 0)) return []
+  if (largest <= (curve === 'load' ? 1 : 0)) return undefined
   const { unit, factor } = unitFor(`${curve}.max`, largest)
   const series = seriesOf(variants, (variant) => quantiles(variant).map(({ x, y }) => ({ x: x * factor, y })))
   // The lowest quantiles do not count for the choice of the scale.
@@ -281,13 +275,13 @@ function distribution(
   const x: Axis = { label: axisLabel(quantity, unit), scale, isWhole: curve === 'load' }
   const y: Axis = { label: `CDF of ${counted} (%)`, from: 0, to: 100 }
   const note = `The share of the ${counted} with at most this value, up to p99.`
-  return [{ name, title, note, kind: 'lines', x, y, series }]
+  return { title, note, kind: 'lines', x, y, series }
 }
 
-function hops(variants: readonly Labelled[]): Figure[] {
+function hops(variants: readonly Labelled[]): Draft {
   const series = shares(variants, 'hops')
   // Skip the plot if nearly all lookups have the same hop count.
-  if (series.every(({ points }) => points.length === 0 || points.some(({ y }) => y > 99))) return []
+  if (series.every(({ points }) => points.length === 0 || points.some(({ y }) => y > 99))) return undefined
   const length = Math.max(...series.map(({ points }) => points.length))
   const isBars = series.length <= MAX_BARS
   const x: Axis = isBars
@@ -295,16 +289,10 @@ function hops(variants: readonly Labelled[]): Figure[] {
     : { label: 'Hops', isWhole: true }
   const y: Axis = { label: 'Successful lookups (%)', from: 0 }
   const kind = isBars ? 'bars' : 'marked lines'
-  return [{ name: 'hops', title: 'Hops', note: meansOf(variants), kind, x, y, series }]
+  return { title: 'Hops', note: meansOf(variants), kind, x, y, series }
 }
 
-function overTime(
-  variants: readonly Labelled[],
-  labels: Labels,
-  metric: Followed,
-  name: string,
-  title: string
-): Figure[] {
+function overTime(variants: readonly Labelled[], labels: Labels, metric: Followed, title: string): Draft {
   const course = ({ results }: Variant) =>
     meanTimeline(results).flatMap(({ from, to, means }) =>
       means[metric].flatMap((y, part, { length }) =>
@@ -312,7 +300,7 @@ function overTime(
       )
     )
   const all = variants.flatMap(course)
-  if (all.every(({ y }) => y === all[0]?.y && (metric !== 'success' || y === 1))) return []
+  if (all.every(({ y }) => y === all[0]?.y && (metric !== 'success' || y === 1))) return undefined
   const largest = (axis: 'x' | 'y') => all.reduce((max, point) => Math.max(max, point[axis]), 0)
   const [timeUnit, ms] =
     largest('x') > 10_800_000 ? ['h', 3_600_000] : largest('x') > 180_000 ? ['min', 60_000] : ['s', 1_000]
@@ -325,14 +313,14 @@ function overTime(
     label: metricLabel(metric, unit, labels),
     ...(metric === 'success' ? { to: 100 } : { from: 0 })
   }
-  return [{ name, title, note: 'In each thirtieth of a measured phase.', kind: 'lines', x, y, series }]
+  return { title, note: 'In each thirtieth of a measured phase.', kind: 'lines', x, y, series }
 }
 
-function stale(variants: readonly Labelled[]): Figure[] {
+function stale(variants: readonly Labelled[]): Draft {
   const series = shares(variants, 'stale')
-  if (series.every(({ points }) => points.length < 2 || points.every(({ y }) => y === 0))) return []
+  if (series.every(({ points }) => points.length < 2 || points.every(({ y }) => y === 0))) return undefined
   const x: Axis = { label: 'Bucket (0: the farthest nodes)', isWhole: true }
   const y: Axis = { label: 'Stale entries (%)', from: 0 }
   const note = 'Entries in routing tables whose node is gone, at the end of the run.'
-  return [{ name: 'stale-by-bucket', title: 'Stale entries', note, kind: 'marked lines', x, y, series }]
+  return { title: 'Stale entries', note, kind: 'marked lines', x, y, series }
 }

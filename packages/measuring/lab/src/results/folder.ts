@@ -15,6 +15,7 @@ import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { createGunzip } from 'node:zlib'
 import { wallMs } from '@halley/clock'
+import { sha256 } from '@halley/model'
 import about from '../../package.json' with { type: 'json' }
 import { LabError } from '../errors.ts'
 import type { Experiment } from '../experiment/read.ts'
@@ -74,14 +75,9 @@ export async function runExperiment(experiment: Experiment, options: RunOptions)
   const { folder, on, signal, runner } = options
   const data = await readData(runner === undefined ? experiment.runs : [])
   const asked = [...new Set([...experiment.measure, ...experiment.expect.map(({ metric }) => metric)])]
-  const tasks = experiment.runs.map((run): Task => {
-    const { variant, seed, settings } = run
-    const id = hashOf(
-      JSON.stringify(
-        [version, RUN_FORMAT, on, variant, seed, settings],
-        (_, value) => data.get(value)?.hash ?? value
-      )
-    )
+  const tasks = experiment.runs.map(({ variant, seed, settings }): Task => {
+    const inputs = [version, RUN_FORMAT, on, variant, seed, settings]
+    const id = sha256(JSON.stringify(inputs, (_, value) => data.get(value)?.hash ?? value))
     return { variant, seed, settings, id: id.slice(0, 20), folder: join(folder, RUNS), asked }
   })
   await prepare(options, tasks, data)
@@ -199,7 +195,7 @@ async function write(
   }
   const add = async (name: string, content: string) => {
     await writeFile(join(folder, name), content)
-    results[name] = hashOf(content)
+    results[name] = sha256(content)
   }
   const figures = figuresOf(study)
   await add('summary.csv', csvOf(variants))
@@ -225,7 +221,7 @@ async function write(
     on,
     title: experiment.title,
     ...(experiment.source !== undefined && { source: experiment.source }),
-    experiment: hashOf(text),
+    experiment: sha256(text),
     data: Object.fromEntries([...data.values()].map(({ name, hash }) => [name, hash])),
     variants: variants.map(({ name, settings, results: runs }) => ({
       name,
@@ -258,8 +254,4 @@ async function joinRows(file: string, tasks: readonly Task[], rows: Rows): Promi
     await pipeline(compressed, createWriteStream(file))
   } else await pipeline(text, createWriteStream(file))
   return hash.digest('hex')
-}
-
-function hashOf(text: string): string {
-  return createHash('sha256').update(text).digest('hex')
 }

@@ -24,7 +24,7 @@ export interface Manifest {
   readonly notCompared: readonly string[]
 }
 
-interface ManifestVariant {
+export interface ManifestVariant {
   readonly name: string
   readonly settings: Settings
   readonly runs: readonly { readonly seed: number; readonly metrics: Readonly<Record<string, number>> }[]

@@ -8,17 +8,19 @@
 //   own.swaps.mean       a quantity that a user's protocol declares
 import { metricForSynonym } from '../experiment/synonyms.ts'
 import type { LookupRow, NodeRow } from '../rows.ts'
-import { deviation, type Estimate, mean, quantile } from './statistics.ts'
+import { deviation, type Estimate, mean, quantile, sum } from './statistics.ts'
 import { type Period, type Phases, Timeline } from './timeline.ts'
 
-interface Quantity<Row, More = never> {
+interface Quantity<Row> {
   readonly unit: 'ms' | 'bytes' | 'bytes/s' | '/s' | '%' | ''
   readonly text: string
   /** Undefined if the row does not count. */
-  of(row: Row): number | More | undefined
+  of(row: Row): number | readonly number[] | undefined
 }
 
-const OF_LOOKUPS: Readonly<Record<string, Quantity<LookupRow, readonly number[]>>> = {
+type Quantities<Row> = Readonly<Record<string, Quantity<Row>>>
+
+const OF_LOOKUPS: Quantities<LookupRow> = {
   latency: {
     unit: 'ms',
     text: 'Time until the answer, of successful lookups.',
@@ -60,7 +62,7 @@ const OF_LOOKUPS: Readonly<Record<string, Quantity<LookupRow, readonly number[]>
   }
 }
 
-const OF_NODES: Readonly<Record<string, Quantity<NodeRow, readonly number[]>>> = {
+const OF_NODES: Quantities<NodeRow> = {
   load: {
     unit: '',
     text: 'Requests that a node answered in one session. With churn, compare `traffic.` instead.',
@@ -115,16 +117,36 @@ const OF_NODES: Readonly<Record<string, Quantity<NodeRow, readonly number[]>>> =
   }
 }
 
-const SHARES: Readonly<Record<string, string>> = {
-  success: 'Lookups that succeeded.',
-  failed: 'Lookups that did not.',
-  found:
-    'The truly closest nodes, or the object’s holders, that lookups found. One is enough with `overlay.end: reached`. Gets of lost objects do not count.',
-  'found.all': 'Lookups that found them all.',
-  'stale.gets': 'Successful gets that missed a put acknowledged before they began.',
-  lost: 'Requests at whose end an acknowledged put of their object was on no disk. Only with whole simulated nodes.',
-  absent: 'Requests that were told "not found", although their object had been stored.',
-  stale: 'Routing table entries whose node is gone. `stale.bucket9`: in bucket 9 alone.'
+interface Share {
+  readonly text: string
+  /** What a lookup contributes to the share, from 0 to 1; undefined if it does not count. Absent for the shares that Tally derives. */
+  of?(row: LookupRow): boolean | number | undefined
+}
+
+const SHARES: Readonly<Record<string, Share>> = {
+  success: { text: 'Lookups that succeeded.', of: ({ ok }) => ok },
+  failed: { text: 'Lookups that did not.' },
+  found: {
+    text: 'The truly closest nodes, or the object’s holders, that lookups found. One is enough with `overlay.end: reached`. Gets of lost objects do not count.',
+    of: ({ found, wanted }) => (wanted === 0 ? undefined : found / wanted)
+  },
+  'found.all': {
+    text: 'Lookups that found them all.',
+    of: ({ found, wanted }) => (wanted === 0 ? undefined : found >= wanted)
+  },
+  'stale.gets': {
+    text: 'Successful gets that missed a put acknowledged before they began.',
+    of: ({ missed }) => (missed === undefined ? undefined : missed > 0)
+  },
+  lost: {
+    text: 'Requests at whose end an acknowledged put of their object was on no disk. Only with whole simulated nodes.',
+    of: ({ isLost }) => isLost
+  },
+  absent: {
+    text: 'Requests that were told "not found", although their object had been stored.',
+    of: ({ error }) => error === 'NOT_FOUND'
+  },
+  stale: { text: 'Routing table entries whose node is gone. `stale.bucket9`: in bucket 9 alone.' }
 }
 
 /** Per-second rates of a node. Their means are time-weighted: a node that stays for an hour counts as much as sixty that stay a minute. */
@@ -162,7 +184,7 @@ const BY_KIND = [COUNT, 'success', 'latency.p50', 'latency.p99']
 /** Rows for the manual: the name, the unit and a sentence. */
 export const METRICS: readonly (readonly [name: string, unit: string, text: string])[] = [
   [COUNT, '', 'Lookups, gets and puts.'],
-  ...Object.entries(SHARES).map(([name, text]) => [name, 'share', text] as const),
+  ...Object.entries(SHARES).map(([name, { text }]) => [name, 'share', text] as const),
   ...Object.entries({ ...OF_LOOKUPS, ...OF_NODES }).map(
     ([name, { unit, text }]) => [`${name}.`, unit === '%' ? 'share' : unit, text] as const
   )
@@ -304,7 +326,7 @@ const THIN = 0.05
 /** Takes the rows of one run, and computes its metrics. */
 export class Tally {
   readonly #lookups: LookupColumns[] = KINDS.map(() => new LookupColumns())
-  readonly #nodes = Object.fromEntries(Object.keys(OF_NODES).map((name) => [name, [] as number[]]))
+  readonly #nodes: Columns = {}
   /** The online time of each node whose rates are known. */
   readonly #onlineTimes: number[] = []
   readonly #entries: number[] = []
@@ -322,12 +344,7 @@ export class Tally {
   }
 
   node(row: NodeRow): void {
-    for (const [name, { of }] of Object.entries(OF_NODES)) {
-      const value = of(row) ?? []
-      for (const one of typeof value === 'number' ? [value] : value)
-        if (Number.isFinite(one)) this.#nodes[name]?.push(one)
-    }
-    addOwn(this.#nodes, row)
+    addRow(this.#nodes, OF_NODES, row)
     if (row.ms) this.#onlineTimes.push(row.ms)
     for (const [bucket, count] of row.entries.entries()) {
       this.#entries[bucket] = (this.#entries[bucket] ?? 0) + count
@@ -357,17 +374,14 @@ export class Tally {
   #metric(name: string, sorted: Map<string, Float64Array>): number | undefined {
     const { kind, bare, quantity, statistic } = parts(name)
     const columns = this.#lookups.filter((_, at) => kind === undefined || KINDS[at] === kind)
-    const total = (count: (one: LookupColumns) => number) => sum(columns.map(count))
-    const size = total((one) => one.size)
-    if (bare === COUNT) return size
-    if (bare === 'success') return total((one) => one.ok) / size
-    if (bare === 'failed') return 1 - total((one) => one.ok) / size
-    if (bare === 'found') return total((one) => one.found) / total((one) => one.wanting)
-    if (bare === 'found.all') return total((one) => one.complete) / total((one) => one.wanting)
-    if (bare === 'stale.gets') return total((one) => one.late) / total((one) => one.gets)
-    if (bare === 'lost') return total((one) => one.lost) / total((one) => one.audited)
-    if (bare === 'absent') return total((one) => one.absent) / size
+    const total = (count: (one: LookupColumns) => number | undefined) =>
+      sum(columns.map((one) => count(one) ?? 0))
+    const share = (of: string) =>
+      total(({ shares }) => shares[of]?.sum) / total(({ shares }) => shares[of]?.rows)
+    if (bare === COUNT) return total(({ size }) => size)
+    if (bare === 'failed') return 1 - share('success')
     if (bare === 'stale') return sum(this.#stale) / sum(this.#entries)
+    if (Object.hasOwn(SHARES, bare)) return share(bare)
     if (quantity === 'stale') {
       const bucket = Number(statistic.replace('bucket', ''))
       return (this.#stale[bucket] ?? 0) / (this.#entries[bucket] ?? 0)
@@ -411,50 +425,39 @@ export class Tally {
 
 /** The lookups of one kind, stored by column: a million rows as objects would take ten times the memory. */
 class LookupColumns {
-  readonly numbers: Record<string, number[]> = Object.fromEntries(
-    Object.keys(OF_LOOKUPS).map((name) => [name, []])
-  )
+  readonly numbers: Columns = {}
+  /** For each share: what the lookups have contributed, and how many of them count. */
+  readonly shares = Object.fromEntries(Object.keys(SHARES).map((name) => [name, { sum: 0, rows: 0 }]))
   size = 0
-  ok = 0
-  /** The number of gets whose staleness is known, and of those that missed a put. */
-  gets = 0
-  late = 0
-  /** The number of requests after which the disks were examined, and of those whose object had lost a put. */
-  audited = 0
-  lost = 0
-  absent = 0
-  /** Over the lookups that had something to find: the sum of the shares found, the number that found everything, and the total number. */
-  found = 0
-  complete = 0
-  wanting = 0
 
   add(row: LookupRow): void {
-    for (const name in OF_LOOKUPS) {
-      const value = OF_LOOKUPS[name]?.of(row) ?? []
-      for (const one of typeof value === 'number' ? [value] : value)
-        if (Number.isFinite(one)) this.numbers[name]?.push(one)
-    }
-    addOwn(this.numbers, row)
-    if (row.missed !== undefined) this.gets++
-    if (row.missed) this.late++
-    if (row.isLost !== undefined) this.audited++
-    if (row.isLost) this.lost++
-    if (row.error === 'NOT_FOUND') this.absent++
     this.size++
-    if (row.ok) this.ok++
-    if (row.wanted === 0) return
-    this.found += row.found / row.wanted
-    this.wanting++
-    if (row.found >= row.wanted) this.complete++
+    addRow(this.numbers, OF_LOOKUPS, row)
+    for (const name in SHARES) {
+      const [value, share] = [SHARES[name]?.of?.(row), this.shares[name]]
+      if (value === undefined || share === undefined) continue
+      share.sum += Number(value)
+      share.rows++
+    }
   }
 }
 
-function addOwn(columns: Record<string, number[]>, { own }: LookupRow | NodeRow): void {
-  for (const name in own) {
-    const column = columns[`own.${name}`] ?? []
-    columns[`own.${name}`] = column
-    if (Number.isFinite(own[name])) column.push(own[name] as number)
+/** The values of each quantity. */
+type Columns = Record<string, number[]>
+
+/** Adds a row's values of these quantities, and of those that its protocol declares. */
+function addRow<Row extends LookupRow | NodeRow>(
+  columns: Columns,
+  quantities: Quantities<Row>,
+  row: Row
+): void {
+  const add = (name: string, value: number | readonly number[]): void => {
+    columns[name] ??= []
+    for (const one of typeof value === 'number' ? [value] : value)
+      if (Number.isFinite(one)) columns[name].push(one)
   }
+  for (const name in quantities) add(name, quantities[name]?.of(row) ?? [])
+  for (const name in row.own) add(`own.${name}`, row.own[name] ?? [])
 }
 
 function statisticOf(sorted: Float64Array, statistic: string): number {
@@ -462,22 +465,10 @@ function statisticOf(sorted: Float64Array, statistic: string): number {
     const wanted = Number(statistic.slice('share'.length))
     return sorted.reduce((count, one) => count + (one === wanted ? 1 : 0), 0) / sorted.length
   }
-  switch (statistic) {
-    case 'mean':
-      return mean(sorted)
-    case 'min':
-      return quantile(sorted, 0)
-    case 'max':
-      return quantile(sorted, 1)
-    case 'sd':
-      return deviation(sorted)
-    default:
-      return quantile(sorted, Number(statistic.slice(1)) / 100)
-  }
-}
-
-function sum(numbers: readonly number[]): number {
-  return numbers.reduce((total, one) => total + one, 0)
+  if (statistic === 'mean') return mean(sorted)
+  if (statistic === 'sd') return deviation(sorted)
+  const percentile = { min: 0, max: 100 }[statistic] ?? Number(statistic.slice(1))
+  return quantile(sorted, percentile / 100)
 }
 
 /** Six digits are more than any figure shows, and keep the files short. */

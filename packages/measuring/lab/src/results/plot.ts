@@ -4,6 +4,7 @@
 // styles.ts decides how the series differ.
 import { element, type SvgElement, svgText } from '@halley/drawing'
 import { type Axis, type Scale, scaleOf } from './axes.ts'
+import { sum } from './statistics.ts'
 import { type Group, type Style, stylesOf } from './styles.ts'
 import { tableOf } from './summary.ts'
 
@@ -261,10 +262,6 @@ function columnsFor(widths: readonly number[], room: number): number[] {
     )
     if (length <= 1 || sum(columns) <= room) return columns
   }
-}
-
-function sum(numbers: readonly number[]): number {
-  return numbers.reduce((total, one) => total + one, 0)
 }
 
 function sourceOf({ isPublished }: Expected): string {

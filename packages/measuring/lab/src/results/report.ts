@@ -118,14 +118,14 @@ function differences([first, ...others]: readonly Variant[], columns: readonly s
   const cells = others.map((variant) =>
     columns.map((metric) => differenceOf(variant.results, first.results, metric))
   )
-  const beyond = significant(cells.flat().map((one) => one ?? { mean: 0 }))
+  const beyond = significant(cells.flat().filter((one) => one !== undefined))
   const rows = others.map(({ name }, row) => [
     escaped(name),
     ...columns.map((metric, column) => {
       const found = cells[row]?.[column]
       if (found === undefined) return '–'
       const text = shownDifference(metric, found)
-      return beyond[row * columns.length + column] ? `<b>${text}</b>` : `<span class="chance">${text}</span>`
+      return beyond.has(found) ? `<b>${text}</b>` : `<span class="chance">${text}</span>`
     })
   ])
   return section(

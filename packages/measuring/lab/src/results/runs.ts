@@ -6,15 +6,24 @@
 //   runs/ID.json           its metrics and curves; it appears last, so a run counts only if it is complete
 //
 // The id is a hash of everything that determines the result: the version of Halley, the variant, its settings, the seed and the data files.
-import { closeSync, createReadStream, openSync, renameSync, writeFileSync, writeSync } from 'node:fs'
+import {
+  closeSync,
+  createReadStream,
+  existsSync,
+  openSync,
+  renameSync,
+  writeFileSync,
+  writeSync
+} from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { createGunzip, gzipSync } from 'node:zlib'
 import { steadyMs } from '@halley/clock'
+import type { Mutable } from '@halley/model'
 import { LabError } from '../errors.ts'
 import type { ExperimentRun } from '../experiment/read.ts'
-import type { LookupRow, NodeRow, Recorder, Runner } from '../rows.ts'
+import { type LookupRow, type NodeRow, type Recorder, type Runner, rounded } from '../rows.ts'
 import { type Digest, Tally } from './metrics.ts'
 import { LookupSampler, type Scene } from './replay.ts'
 
@@ -61,9 +70,9 @@ export async function execute(
   const lookups = new RowWriter(partial(`${id}.lookups`))
   const nodes = new RowWriter(partial(`${id}.nodes`))
   const sampler = new LookupSampler()
-  const recorder: { -readonly [K in keyof Recorder]: Recorder[K] } = {
+  const recorder: Mutable<Recorder> = {
     lookup: (row) => {
-      const short = { ...row, at: micros(row.at), ms: micros(row.ms) }
+      const short = { ...row, at: rounded(row.at), ms: rounded(row.ms) }
       tally.lookup(short)
       sampler.lookup(short)
       if (sampler.isOver) delete recorder.step
@@ -113,27 +122,26 @@ export async function findFinished(task: Task): Promise<Finished | undefined> {
   const finished = JSON.parse(text) as Finished
   if (task.asked.join() === finished.asked.join()) return finished
   const tally = new Tally(task.settings.phases)
-  for await (const row of readRows<LookupRow>([rowsFile(task, 'lookups')])) tally.lookup(row)
-  for await (const row of readRows<NodeRow>([rowsFile(task, 'nodes')])) tally.node(row)
+  for await (const row of readRows<LookupRow>(rowsFile(task, 'lookups'))) tally.lookup(row)
+  for await (const row of readRows<NodeRow>(rowsFile(task, 'nodes'))) tally.node(row)
   return { ...finished, ...tally.digest(task.asked) }
 }
 
-export async function* readRows<Row>(files: readonly string[]): AsyncGenerator<Row> {
-  for (const file of files) {
-    const bytes = createReadStream(file)
-    const input = file.endsWith('.gz') ? bytes.pipe(createGunzip()) : bytes
-    try {
-      for await (const line of createInterface({ input })) yield JSON.parse(line) as Row
-    } finally {
-      // The consumer may have stopped early.
-      bytes.destroy()
-    }
-  }
+/** The rows of all runs in a result folder. A large table is compressed. */
+export function readResultRows<Row>(folder: string, rows: Rows): AsyncGenerator<Row> {
+  const plain = join(folder, `${rows}.jsonl`)
+  return readRows(existsSync(plain) ? plain : `${plain}.gz`)
 }
 
-/** Rounds milliseconds to three decimals, which are enough, and keep the lines short. */
-function micros(ms: number): number {
-  return Math.round(ms * 1_000) / 1_000
+async function* readRows<Row>(file: string): AsyncGenerator<Row> {
+  const bytes = createReadStream(file)
+  const input = file.endsWith('.gz') ? bytes.pipe(createGunzip()) : bytes
+  try {
+    for await (const line of createInterface({ input })) yield JSON.parse(line) as Row
+  } finally {
+    // The consumer may have stopped early.
+    bytes.destroy()
+  }
 }
 
 const CHUNK = 1_000_000

@@ -14,18 +14,20 @@ export interface Difference extends Estimate {
   readonly chance?: number
 }
 
-export function mean(numbers: ArrayLike<number>): number {
-  let sum = 0
-  for (let at = 0; at < numbers.length; at++) sum += numbers[at] as number
-  return sum / numbers.length
+export function sum(numbers: Iterable<number>): number {
+  let total = 0
+  for (const one of numbers) total += one
+  return total
+}
+
+export function mean(numbers: readonly number[] | Float64Array): number {
+  return sum(numbers) / numbers.length
 }
 
 /** The sample standard deviation. */
-export function deviation(numbers: ArrayLike<number>): number {
+export function deviation(numbers: readonly number[] | Float64Array): number {
   const middle = mean(numbers)
-  let sum = 0
-  for (let at = 0; at < numbers.length; at++) sum += ((numbers[at] as number) - middle) ** 2
-  return Math.sqrt(sum / (numbers.length - 1))
+  return Math.sqrt(sum(numbers.map((one) => (one - middle) ** 2)) / (numbers.length - 1))
 }
 
 /** The quantile, interpolated linearly as numpy and pandas do. */
@@ -73,15 +75,12 @@ export function pairedDifference(ours: readonly number[], theirs: readonly numbe
  * Which differences are significant at a family-wise level of 5 % (Holm's method). Testing each at 5 % would give one false positive in
  * twenty.
  */
-export function significant(differences: readonly Difference[]): readonly boolean[] {
-  const order = [...differences.keys()]
-    .filter((at) => differences[at]?.chance !== undefined)
-    .sort((a, b) => (differences[a]?.chance as number) - (differences[b]?.chance as number))
-  const end = order.findIndex(
-    (at, rank) => (differences[at]?.chance as number) > 0.05 / (order.length - rank)
-  )
-  const beyond = new Set(end === -1 ? order : order.slice(0, end))
-  return differences.map((_, at) => beyond.has(at))
+export function significant(differences: readonly Difference[]): ReadonlySet<Difference> {
+  const tested = differences
+    .filter((one): one is Difference & { chance: number } => one.chance !== undefined)
+    .sort((a, b) => a.chance - b.chance)
+  const end = tested.findIndex(({ chance }, rank) => chance > 0.05 / (tested.length - rank))
+  return new Set(end === -1 ? tested : tested.slice(0, end))
 }
 
 /** The two-sided 95 % critical value of Student's t-distribution. */

@@ -38,13 +38,10 @@ export function variantsOf(
   runs: readonly ExperimentRun[],
   finished: readonly Omit<Result, 'seed'>[]
 ): Variant[] {
-  return [...Map.groupBy(runs.keys(), (at) => runs[at]?.variant ?? '')].map(([name, places]) => {
-    const { settings, swept } = runs[places[0] as number] as ExperimentRun
-    const results = places.map((at) => ({
-      ...(finished[at] as Omit<Result, 'seed'>),
-      seed: runs[at]?.seed ?? 0
-    }))
-    return { name, settings, swept, results }
+  const all = runs.map((run, at) => ({ ...run, result: { ...finished[at], seed: run.seed } as Result }))
+  return [...Map.groupBy(all, ({ variant }) => variant)].map(([name, own]) => {
+    const { settings, swept } = own[0] as ExperimentRun
+    return { name, settings, swept, results: own.map(({ result }) => result) }
   })
 }
 

@@ -1,12 +1,11 @@
 // `halley lab why`: explains one lookup. Repeats its run with the same seed, traces that lookup, and describes it in plain sentences.
-import { existsSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { resolve } from 'node:path'
 import about from '../../package.json' with { type: 'json' }
 import { LabError } from '../errors.ts'
 import type { LookupRow, Recorder, StepRow, WantedRow } from '../rows.ts'
 import { runnerFor } from '../runners.ts'
 import { readManifest } from './manifest.ts'
-import { readRows } from './runs.ts'
+import { readResultRows } from './runs.ts'
 
 export interface LookupTrace {
   /** The line in lookups.jsonl, from 1. */
@@ -36,10 +35,7 @@ export async function traceOf(
   const fail = (why: string) => new LabError('RESULTS_INVALID', why, { folder })
   const { variants, on, halley, data } = await readManifest(folder)
   const found = await findLine(folder, number)
-  if ('lines' in found) {
-    if (number === undefined) return undefined
-    throw fail(`there is no lookup ${number}: ${folder} has ${found.lines}`)
-  }
+  if (found === undefined) return undefined
   const { row } = found
   if (on !== 'sim') throw fail(`${folder} has measurements of real processes, which cannot be repeated`)
   if (halley !== about.version)
@@ -79,17 +75,14 @@ export async function traceOf(
   return { ...found, steps, wanted, isOneEnough: settings.overlay.end === 'reached' }
 }
 
-async function findLine(
-  folder: string,
-  number: number | undefined
-): Promise<{ readonly number: number; readonly row: LookupLine } | { readonly lines: number }> {
-  const plain = join(folder, 'lookups.jsonl')
+async function findLine(folder: string, number: number | undefined) {
   let lines = 0
-  for await (const row of readRows<LookupLine>([existsSync(plain) ? plain : `${plain}.gz`])) {
+  for await (const row of readResultRows<LookupLine>(folder, 'lookups')) {
     lines++
     if (number === undefined ? !row.ok : lines === number) return { number: lines, row }
   }
-  return { lines }
+  if (number === undefined) return undefined
+  throw new LabError('RESULTS_INVALID', `there is no lookup ${number}: ${folder} has ${lines}`, { folder })
 }
 
 /** Requests beyond this number are counted but not listed. */
