@@ -145,3 +145,19 @@ export const CLI_ERRORS = {
 export class CliError extends CodedError<string, Readonly<Record<string, unknown>>> {
   override name = 'CliError'
 }
+
+export function hasCode(error: unknown, ...codes: string[]): error is CliError {
+  return error instanceof CliError && codes.includes(error.code)
+}
+
+/** For `catch`: turns an error with one of these codes into undefined. */
+export function unless(...codes: string[]): (error: unknown) => undefined {
+  return (error) => {
+    if (!hasCode(error, ...codes)) throw error
+  }
+}
+
+/** The same error with another message, and with further details. */
+export function reworded(error: CliError, message: string, details: object = {}): CliError {
+  return new CliError(error.code, message, { ...error.details, ...details }, error)
+}

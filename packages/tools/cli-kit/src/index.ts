@@ -1,23 +1,30 @@
 // @halley/cli-kit: what commands are made of. It reads arguments, settings and files, asks a node's gateway, and prints to the terminal.
-export { CliError } from './errors.ts'
+export { CliError, hasCode, reworded, unless } from './errors.ts'
 export {
   type ApiRequest,
   ask,
+  type Condition,
   conditionQuery,
   download,
+  getJson,
   isMisaddressed,
   isTimeout,
-  matchQuery,
+  jsonParameter,
   objectPath,
-  payloadQuery,
+  postJson,
+  type Query,
   type Reply,
-  type Target
+  type Target,
+  withQuery
 } from './gateway/ask.ts'
 export {
+  type ClassList,
   checkComplete,
   classPath,
   indexNames,
+  instancePages,
   isFromMethod,
+  LISTING_MS,
   latestVersion,
   methodArguments,
   methodRows,
@@ -33,7 +40,7 @@ export {
   withStall
 } from './gateway/classes.ts'
 export { failoverOf, firstNode, oneNode } from './gateway/failover.ts'
-export { askObject, askUntilAnswered, keyPages } from './gateway/objects.ts'
+export { askObject, askUntilAnswered, keyPages, pagesOf } from './gateway/objects.ts'
 export { checkOwner, mayChange, OWNER_FILE, withOwnerKey } from './gateway/owner.ts'
 export { isTransient, Retries, resumable } from './gateway/retries.ts'
 export {
@@ -41,6 +48,7 @@ export {
   classArgument,
   collectValues,
   durationArgument,
+  eachArgument,
   type HostPort,
   hostPortArgument,
   integerArgument,
@@ -57,14 +65,22 @@ export {
   tokenArgument
 } from './input/arguments.ts'
 export { readCode, readSecret, readText } from './input/files.ts'
-export { asTyped, millisArgument, readFlags, readLimits, withFlags, withQuorum } from './input/flags.ts'
+export {
+  asTyped,
+  definedOnly,
+  millisArgument,
+  readFlags,
+  readLimits,
+  withFlags,
+  withQuorum
+} from './input/flags.ts'
 export { isNotText, linesOf, textOf } from './input/lines.ts'
 export {
   DEFAULT_NODE,
   example,
   integerOption,
   type NodeOptions,
-  type Nodes,
+  type NodesOptions,
   nodesOf,
   type ObjectOptions,
   refuseFlags,
@@ -75,7 +91,15 @@ export {
   withSignIn,
   withUser
 } from './input/options.ts'
-export { bytesOf, inputName, isStandardOutput, isStream, resolveLinks, unwritable } from './input/streams.ts'
+export {
+  bytesOf,
+  inputName,
+  invalidInput,
+  isStandardOutput,
+  isStream,
+  resolveLinks,
+  unwritable
+} from './input/streams.ts'
 export { exactJson, typedValue } from './input/typed-value.ts'
 export { readWebhooks, webhooksOption } from './input/webhooks.ts'
 export { explain } from './output/explain.ts'
@@ -83,6 +107,7 @@ export {
   aligned,
   columns,
   grouped,
+  joinPresent,
   nearestLimit,
   plural,
   printable,
@@ -93,7 +118,7 @@ export {
   versionRow,
   wrapped
 } from './output/print.ts'
-export { outputDrained, processTerminal, type Terminal } from './output/terminal.ts'
+export { outputDrained, printWarning, processTerminal, type Terminal } from './output/terminal.ts'
 export { parseSettings } from './settings/parse.ts'
 export { nodeSettingsOption, settingsSchema, withSettings } from './settings/settings.ts'
 export { clientVariableWarnings, ENVIRONMENT, variableWarnings } from './settings/variables.ts'

@@ -5,8 +5,14 @@
 //   2   it was called wrongly; one line on stderr says what is wrong
 //   3   a class refused a call: the method threw, is unknown, or has other parameters; one line on stderr has the error
 
-import type { Terminal } from '@halley/cli-kit'
-import { clientVariableWarnings, columns, ENVIRONMENT, explain, isFromMethod } from '@halley/cli-kit'
+import {
+  clientVariableWarnings,
+  columns,
+  ENVIRONMENT,
+  explain,
+  isFromMethod,
+  type Terminal
+} from '@halley/cli-kit'
 import { trimPasted } from '@halley/model'
 import { Command, CommanderError, type Option } from 'commander'
 import manifest from '../package.json' with { type: 'json' }
@@ -170,8 +176,6 @@ function dashAdvice(args: readonly string[]): string {
 
 // Commander prints its suggestion on a second line. Here it follows on the same one.
 function usageLine(text: string): string {
-  return `halley: ${text
-    .replace(/^error: /, '')
-    .trim()
-    .replace(/\s*\n\s*/g, ' ')}`
+  const message = text.replace(/^error: /, '').trim()
+  return `halley: ${message.replace(/\s*\n\s*/g, ' ')}`
 }

@@ -5,7 +5,7 @@
 import { existsSync, statSync } from 'node:fs'
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { CliError, readText } from '@halley/cli-kit'
+import { type CliError, invalidInput, readText } from '@halley/cli-kit'
 import { isPlainObject } from '@halley/model'
 
 export interface Project {
@@ -58,14 +58,9 @@ export interface Settings {
 /** What the package.json has under "halley". @throws CliError FILE_INVALID, FILE_UNREADABLE */
 export async function settingsOf(folder: string): Promise<Settings> {
   const manifest = join(folder, 'package.json')
-  const invalid = (why: string) => new CliError('FILE_INVALID', `${manifest} ${why}`, { file: manifest })
-  const {
-    deploy = ['.'],
-    page,
-    build,
-    base,
-    ...others
-  } = existsSync(manifest) ? settingsIn(await readText(manifest), invalid) : {}
+  const invalid = (why: string) => invalidInput(manifest, why)
+  const settings = existsSync(manifest) ? settingsIn(await readText(manifest), invalid) : {}
+  const { deploy = ['.'], page, build, base, ...others } = settings
   const [unknown] = Object.keys(others)
   if (unknown !== undefined)
     throw invalid(

@@ -2,10 +2,10 @@
 //
 // This does not use `fetch`, which normalizes paths: an object named `..` would become a step to the parent path.
 import { randomUUID } from 'node:crypto'
-import { type IncomingMessage, type RequestOptions, request } from 'node:http'
+import { type IncomingMessage, type OutgoingHttpHeaders, type RequestOptions, request } from 'node:http'
 import type { SecureContext } from 'node:tls'
 import { toJson, type Value } from '@halley/model'
-import { CliError } from '../errors.ts'
+import { CliError, hasCode, unless } from '../errors.ts'
 import { readText, readToken } from '../input/files.ts'
 import { type OwnerOptions, proofOf } from './owner.ts'
 
@@ -37,19 +37,19 @@ export interface NodeChoice {
 export interface ApiRequest {
   readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE'
   readonly path: string
-  readonly context?: string
+  readonly context?: string | undefined
   /** Hash of the code that the object must have. */
-  readonly pin?: string
+  readonly pin?: string | undefined
   /** For a watch: the id of the last event that was read. */
   readonly lastEvent?: string | undefined
   /** For a put that only changes an existing object. */
-  readonly update?: boolean
+  readonly update?: boolean | undefined
   /** Sent as JSON. */
   readonly body?: unknown
   /** Milliseconds to wait for the answer beyond ANSWER_MS, for a get that waits for a later reply. */
-  readonly extraMs?: number
+  readonly extraMs?: number | undefined
   /** Milliseconds of silence after which the request fails, in place of ANSWER_MS. */
-  readonly silenceMs?: number
+  readonly silenceMs?: number | undefined
   /** For a watch: the interval at which the node is to send heartbeats, in milliseconds. */
   readonly heartbeatMs?: number
   /** For a request that is retried: its id, and the milliseconds since an attempt that may have run, or 0. */
@@ -60,12 +60,15 @@ export interface ApiRequest {
   readonly signal?: AbortSignal | undefined
 }
 
-export interface Reply {
+type JsonObject = Readonly<Record<string, unknown>>
+
+/** `Body` is the type that the route promises. It is not checked. */
+export interface Reply<Body = JsonObject> {
   readonly status: number
   readonly context?: string
   /** When the answer was sent, by the server's clock and to the second. */
   readonly sentAt?: number
-  readonly body: Readonly<Record<string, unknown>>
+  readonly body: Body
 }
 
 /** The idle timeout of a connection: longer than a node takes for any request. A slow but active transfer never times out. */
@@ -80,14 +83,28 @@ const MISSED_HEARTBEATS = 3
  * Sends the request once, or to one node after another if the target has several.
  * @throws CliError with the node's own code and details, or NODE_UNREACHABLE, NOT_A_NODE, FILE_UNREADABLE, FILE_INVALID
  */
-export async function ask(target: Target, apiRequest: ApiRequest): Promise<Reply> {
-  if (target.failover) return target.failover.send(target, apiRequest, ask)
+export async function ask<Body = JsonObject>(target: Target, apiRequest: ApiRequest): Promise<Reply<Body>> {
+  if (target.failover) return target.failover.send(target, apiRequest, ask<Body>)
   const response = await exchange(target, apiRequest)
   const { statusCode: status = 0, headers } = response
-  const body = await bodyOf(target, apiRequest, response)
+  const body = (await bodyOf(target, apiRequest, response)) as Body
   const context = headers['halley-context']
   const sentAt = Date.parse(headers.date ?? '')
   return { status, body, ...(typeof context === 'string' && { context }), ...(sentAt > 0 && { sentAt }) }
+}
+
+/** The body of the answer to a GET. @throws CliError as `ask` */
+export async function getJson<Body = JsonObject>(target: Target, path: string): Promise<Body> {
+  return (await ask<Body>(target, { method: 'GET', path })).body
+}
+
+/** The body of the answer to a POST. @throws CliError as `ask` */
+export async function postJson<Body = JsonObject>(
+  target: Target,
+  path: string,
+  body?: unknown
+): Promise<Body> {
+  return (await ask<Body>(target, { method: 'POST', path, body })).body
 }
 
 /** The context that comes with NOT_FOUND, for a get of an absent object. @throws CliError as `ask`, for other errors */
@@ -95,9 +112,7 @@ export async function contextOfAbsent(target: Target, path: string): Promise<str
   const apiRequest = { method: 'GET', path } as const
   if (target.failover) return target.failover.send(target, apiRequest, (one) => contextOfAbsent(one, path))
   const response = await exchange(target, apiRequest)
-  await bodyOf(target, apiRequest, response).catch((error: CliError) => {
-    if (error.code !== 'NOT_FOUND') throw error
-  })
+  await bodyOf(target, apiRequest, response).catch(unless('NOT_FOUND'))
   return response.headers['halley-context']?.toString()
 }
 
@@ -131,8 +146,7 @@ export function isIdempotent({ method, path, attempt, isOneOfMany }: ApiRequest)
 
 /** Whether the error suggests a wrong address, unless a node has answered there before. */
 export function isMisaddressed(error: unknown): boolean {
-  if (!(error instanceof CliError) || error.code !== 'NODE_UNREACHABLE' || error.cause === undefined)
-    return false
+  if (!hasCode(error, 'NODE_UNREACHABLE') || error.cause === undefined) return false
   return !BROKEN_OFF.has((error.cause as NodeJS.ErrnoException).code)
 }
 
@@ -153,28 +167,32 @@ export function objectPath(key: string, rest = '', isOrdered = false): string {
   return `/v1/${isOrdered ? 'ordered' : 'objects'}/${encodeURIComponent(key)}${rest}`
 }
 
-/** The query parameter for the payload of a get or a delete. */
-export function payloadQuery(payload: Value): string {
-  return `payload=${encodeURIComponent(JSON.stringify(toJson(payload)))}`
+export type Query = Readonly<Record<string, string | number | boolean | undefined>>
+
+/** The path with these query parameters, except those that are undefined. */
+export function withQuery(path: string, query: Query): string {
+  const given = Object.entries(query).flatMap(([name, value]) =>
+    value === undefined ? [] : `${name}=${encodeURIComponent(value)}`
+  )
+  return given.length === 0 ? path : `${path}?${given.join('&')}`
+}
+
+/** A value as a query parameter, such as the payload of a get. */
+export function jsonParameter(value: Value | undefined): string | undefined {
+  return value === undefined ? undefined : JSON.stringify(toJson(value))
+}
+
+export interface Condition {
+  readonly ifAbsent?: boolean
+  readonly ifMatch?: string
 }
 
 /**
- * The query parameter for the condition of a put or a delete. The command line does not use the header If-Match, because a node of an old
+ * The query parameters for `--if-absent` and `--if-match`. The command line does not use the header If-Match, because a node of an old
  * version would ignore it and write anyway. Such a node refuses the parameter.
  */
-export function matchQuery(context: string): string {
-  return `ifMatch=${context}`
-}
-
-/** The query parameters for `--if-absent` and `--if-match`. */
-export function conditionQuery({
-  ifAbsent,
-  ifMatch
-}: {
-  readonly ifAbsent?: boolean
-  readonly ifMatch?: string
-}): string[] {
-  return ifAbsent ? ['ifNoneMatch=*'] : ifMatch === undefined ? [] : [matchQuery(ifMatch)]
+export function conditionQuery({ ifAbsent, ifMatch }: Condition): Query {
+  return ifAbsent ? { ifNoneMatch: '*' } : { ifMatch }
 }
 
 /** Sends the request, and resolves when the response's headers have arrived. */
@@ -257,29 +275,19 @@ async function tokenIn(argument: string): Promise<string> {
 
 function withActing(path: string, { user, claims }: Target): string {
   if (user === undefined) return path
-  const query = new URLSearchParams({
-    user,
-    ...(claims !== undefined && { claims: JSON.stringify(toJson(claims)) })
-  })
+  const query = withQuery('', { user, claims: jsonParameter(claims) }).slice(1)
   return `${path}${path.includes('?') ? '&' : '?'}${query}`
 }
 
 /** Throws unless the node reads JWTs. An older node would ignore the header, and run the request without its user. */
 async function checkReadsJwt(target: Target): Promise<void> {
-  try {
-    if ((await ask(target, { method: 'GET', path: '/v1/hello' })).body.readsJwt === true) return
-  } catch (error) {
-    if (!(error instanceof CliError && error.code === 'ROUTE_UNKNOWN')) throw error
-  }
+  const hello = await getJson(target, '/v1/hello').catch(unless('ROUTE_UNKNOWN'))
+  if (hello?.readsJwt === true) return
   const message = `the node at ${target.node} runs a version that would ignore the JWT; update it`
   throw new CliError('SIGN_IN_UNSUPPORTED', message)
 }
 
-function headersOf(
-  apiRequest: ApiRequest,
-  token: string | undefined,
-  body: string | undefined
-): Record<string, string | number> {
+function headersOf(apiRequest: ApiRequest, token?: string, body?: string): OutgoingHttpHeaders {
   const { path, context, pin, lastEvent, update, heartbeatMs, attempt } = apiRequest
   return {
     'Halley-Types': 'true',
@@ -306,7 +314,7 @@ async function bodyOf(
   { node }: Target,
   apiRequest: ApiRequest,
   response: IncomingMessage
-): Promise<Record<string, unknown>> {
+): Promise<JsonObject> {
   const { statusCode: status = 0 } = response
   const text = await readAll(response).catch((error) => Promise.reject(unreachable(node, apiRequest, error)))
   const body = parsed(text)
@@ -314,34 +322,27 @@ async function bodyOf(
   const { code, message, ...details } = (body?.error ?? {}) as Record<string, unknown>
   // The error of a method keeps its own message, and its code says nothing about the node.
   if (typeof details.method === 'string') throw new CliError(String(code), String(message), details)
-  if (code === 'ROUTE_UNKNOWN' && apiRequest.path.startsWith('/v1/classes'))
-    throw new CliError(
-      'CLASSES_ABSENT',
-      `the node at ${node} has no classes: update it, or ask its address for operators`
-    )
-  if (code === 'ROUTE_UNKNOWN' && /^\/v1\/(?:queries|indexes)\//.test(apiRequest.path))
-    throw new CliError('CLASSES_ABSENT', `the node at ${node} runs a version without indexes; update it`)
-  if (code === 'ROUTE_UNKNOWN' && apiRequest.path.startsWith('/v1/workflows'))
-    throw new CliError('CLASSES_ABSENT', `the node at ${node} runs a version without workflows; update it`)
-  if (lacksOrdered(apiRequest, code, message))
-    throw new CliError(
-      'ORDERED_ABSENT',
-      `the node at ${node} runs a version without ordered objects; update it`
-    )
+  const outdated = lackOfFeature(node, apiRequest.path, code, message)
+  if (outdated !== undefined) throw outdated
   if (typeof code === 'string' && typeof message === 'string')
     throw new CliError(code, `${message}${positionOf(message, details)}`, details)
   if (!FROM_PROXY.has(status)) throw notANode(node, status, outcomeOf(apiRequest))
-  throw new CliError(
-    'NODE_UNREACHABLE',
-    `no node answers at ${node}: a proxy says ${status}${doubtOf(apiRequest)}`,
-    { node, status, ...outcomeOf(apiRequest) }
-  )
+  const why = `no node answers at ${node}: a proxy says ${status}${doubtOf(apiRequest)}`
+  throw new CliError('NODE_UNREACHABLE', why, { node, status, ...outcomeOf(apiRequest) })
 }
 
-/** An older node knows neither the routes for ordered objects, nor the parameter and the property `ordered`. */
-function lacksOrdered({ path }: ApiRequest, code: unknown, message: unknown): boolean {
-  if (code === 'ROUTE_UNKNOWN') return /^\/v1\/(?:ordered|groups|recover)\b/.test(path)
-  return code === 'REQUEST_INVALID' && /unknown (?:query parameter|property) "ordered"/.test(String(message))
+/** The error to report if the node has refused a request because it does not know the route, or the parameter or property `ordered`. */
+function lackOfFeature(node: string, path: string, code: unknown, message: unknown): CliError | undefined {
+  const without = (feature: string) => `the node at ${node} runs a version without ${feature}; update it`
+  const lacksRoute = (route: RegExp) => code === 'ROUTE_UNKNOWN' && route.test(path)
+  const noClasses = `the node at ${node} has no classes: update it, or ask its address for operators`
+  if (lacksRoute(/^\/v1\/classes/)) return new CliError('CLASSES_ABSENT', noClasses)
+  if (lacksRoute(/^\/v1\/(?:queries|indexes)\//)) return new CliError('CLASSES_ABSENT', without('indexes'))
+  if (lacksRoute(/^\/v1\/workflows/)) return new CliError('CLASSES_ABSENT', without('workflows'))
+  const lacksOrdered =
+    lacksRoute(/^\/v1\/(?:ordered|groups|recover)\b/) ||
+    (code === 'REQUEST_INVALID' && /unknown (?:query parameter|property) "ordered"/.test(String(message)))
+  return lacksOrdered ? new CliError('ORDERED_ABSENT', without('ordered objects')) : undefined
 }
 
 /** What proxies answer when their node is down or slow. */
@@ -401,10 +402,6 @@ function unreachable(node: string, apiRequest: ApiRequest, error: unknown): CliE
   // The HTTP parser's errors mean that something has answered.
   const mayHaveArrived = BROKEN_OFF.has(code) || code?.startsWith('HPE_')
   if (mayHaveArrived) why += doubtOf(apiRequest)
-  return new CliError(
-    'NODE_UNREACHABLE',
-    `no node answers at ${node}: ${why}`,
-    { node, ...(mayHaveArrived && outcomeOf(apiRequest)) },
-    error
-  )
+  const details = { node, ...(mayHaveArrived && outcomeOf(apiRequest)) }
+  return new CliError('NODE_UNREACHABLE', `no node answers at ${node}: ${why}`, details, error)
 }

@@ -11,7 +11,12 @@ import { CliError } from '../errors.ts'
 import { typedValue } from '../input/typed-value.ts'
 import { aligned, columns, grouped, plural, printableLine, shortId } from '../output/print.ts'
 import type { Terminal } from '../output/terminal.ts'
-import { ask, type Target } from './ask.ts'
+import { getJson, type Query, type Target, withQuery } from './ask.ts'
+import { pagesOf } from './objects.ts'
+import type { Retries } from './retries.ts'
+
+/** The answer to `GET /v1/classes`. */
+export type ClassList = { readonly classes: ClassView[] }
 
 /** The name of the class in a file: `seats` for `examples/seats/seats.ts`. Undefined if a class cannot have that name. */
 export function nameOfFile(file: string): string | undefined {
@@ -73,6 +78,14 @@ export function methodRows(
   return (shown.length === 0 ? ['none'] : shown).map((text, at) => [at === 0 ? label : '', text])
 }
 
+/** The timeout for listing or counting instances. The node sends nothing while it reads them. */
+export const LISTING_MS = 600_000
+
+export function instancePages(retries: Retries, name: string, query?: Query): AsyncGenerator<InstancesPage> {
+  const path = classPath(name, 'instances')
+  return pagesOf((next) => retries.get<InstancesPage>(withQuery(path, { ...query, next }), LISTING_MS))
+}
+
 /** Long enough for a sweep to find that a node does not answer. */
 const FOLLOW_MS = 10_000
 const FOLLOW_POLL_MS = 100
@@ -85,8 +98,8 @@ export async function withStall(target: Target, view: ClassView): Promise<ClassV
   try {
     for (const until = steadyMs() + FOLLOW_MS; isSweeping() && steadyMs() < until; ) {
       await setTimeout(FOLLOW_POLL_MS)
-      const { body } = await ask(target, { method: 'GET', path: '/v1/classes' })
-      now = (body.classes as ClassView[]).find(({ name }) => name === view.name)
+      const { classes } = await getJson<ClassList>(target, '/v1/classes')
+      now = classes.find(({ name }) => name === view.name)
     }
   } catch (error) {
     // The command itself has succeeded.
@@ -144,16 +157,14 @@ export function showClass(view: ClassView): string {
       ['arguments', printableLine(parameters.join(', ')) || 'none']
     ])
   }
-  const methods = methodRows(view.methods, view.newMethods)
-  const indexes = indexNames(view)
   const queries = view.queries === undefined ? [] : methodRows(view.queries, view.newMethods, 'queries')
   return aligned([
     ['version', showVersion(view)],
     ['kind', showKind(view)],
     ['owner', view.owner && printableLine(view.owner)],
-    ...methods,
+    ...methodRows(view.methods, view.newMethods),
     ...queries,
-    ['indexes', indexes]
+    ['indexes', indexNames(view)]
   ])
 }
 
@@ -165,43 +176,34 @@ export function indexNames({ versions }: ClassView): string | undefined {
 /** A table of the indexes, and the instances that they cannot hold. Empty if there are no indexes. */
 export function showIndexes(indexes: readonly IndexStatus[]): string[] {
   if (indexes.length === 0) return []
-  const rows = indexes.map(
-    ({ name, definition, state, groups, scanned, stalled, blocked, entries, bytes, silent }) => {
-      const progress = {
-        building: `building: ${groups.ready} of ${plural(groups.all, 'group')} done, ${plural(scanned, 'instance')} read${stalled ? `; stalled: ${stalled}` : ''}`,
-        replaced: indexes.some((one) => one.name === name && one.state === 'building')
-          ? 'serves until the new one is built'
-          : 'replaced; removed when no version needs it',
-        ready: blocked === undefined ? 'ready' : `queries fail: ${blocked}`
-      }[state]
-      const seen = groups.all - (silent?.length ?? 0)
-      const shown = silent
-        ? `${seen === 0 ? 'unknown' : progress} (partial: ${seen} of ${plural(groups.all, 'group')})`
-        : progress
-      const key = definition.key.join(', ') + (definition.unique ? ' (unique)' : '')
-      return [name, key, grouped(entries), grouped(bytes), shown].map(printableLine)
-    }
-  )
-  const failed = indexes.flatMap(({ name, unindexed, failures }) =>
-    unindexed === 0
-      ? []
-      : [
-          '',
-          printableLine(`The index ${name} cannot hold ${plural(unindexed, 'instance')}:`),
-          columns(failures.map(({ id, reason }) => [id, reason].map(printableLine)))
-        ]
-  )
-  return [
-    columns([['index', 'key', 'entries', 'bytes', 'state'], ...rows]),
-    ...failed,
-    ...indexes.flatMap(showDuplicates)
-  ]
+  const rows = indexes.map((index) => {
+    const { name, definition, state, groups, scanned, stalled, blocked, entries, bytes, silent } = index
+    const progress = {
+      building: `building: ${groups.ready} of ${plural(groups.all, 'group')} done, ${plural(scanned, 'instance')} read${stalled ? `; stalled: ${stalled}` : ''}`,
+      replaced: indexes.some((one) => one.name === name && one.state === 'building')
+        ? 'serves until the new one is built'
+        : 'replaced; removed when no version needs it',
+      ready: blocked === undefined ? 'ready' : `queries fail: ${blocked}`
+    }[state]
+    const seen = groups.all - (silent?.length ?? 0)
+    const shown = silent
+      ? `${seen === 0 ? 'unknown' : progress} (partial: ${seen} of ${plural(groups.all, 'group')})`
+      : progress
+    const key = definition.key.join(', ') + (definition.unique ? ' (unique)' : '')
+    return [name, key, grouped(entries), grouped(bytes), shown].map(printableLine)
+  })
+  const table = columns([['index', 'key', 'entries', 'bytes', 'state'], ...rows])
+  return [table, ...indexes.flatMap(showUnindexed), ...indexes.flatMap(showDuplicates)]
 }
 
-function showDuplicates({
-  name,
-  duplicates: { keys, named } = { keys: 0, named: [] }
-}: IndexStatus): string[] {
+function showUnindexed({ name, unindexed, failures }: IndexStatus): string[] {
+  if (unindexed === 0) return []
+  const heading = printableLine(`The index ${name} cannot hold ${plural(unindexed, 'instance')}:`)
+  return ['', heading, columns(failures.map(({ id, reason }) => [id, reason].map(printableLine)))]
+}
+
+function showDuplicates({ name, duplicates }: IndexStatus): string[] {
+  const { keys = 0, named = [] } = duplicates ?? {}
   if (keys === 0) return []
   const lines = named.map(({ instances, ids }) => {
     const others = instances > ids.length ? ` and ${grouped(instances - ids.length)} more` : ''

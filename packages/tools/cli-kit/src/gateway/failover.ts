@@ -7,7 +7,7 @@
 import { setTimeout } from 'node:timers/promises'
 import { effectOf, retryOf } from '@halley/model/retries'
 import { CliError } from '../errors.ts'
-import type { Terminal } from '../output/terminal.ts'
+import { printWarning, type Terminal } from '../output/terminal.ts'
 import { type ApiRequest, ask, isIdempotent, type NodeChoice, type Send, type Target } from './ask.ts'
 
 /** A node has this long to answer a probe before the next one is probed as well. */
@@ -99,7 +99,7 @@ export async function oneNode<T extends Target & { readonly json?: boolean }>(
   if (target.failover === undefined) return target
   const node = await firstToAnswer(target, target.failover.nodes)
   const warning = `${target.node} does not answer, so ${node} is asked instead`
-  if (node !== target.node) terminal.err(target.json ? JSON.stringify({ warning }) : `halley: ${warning}`)
+  if (node !== target.node) printWarning(terminal, target, warning)
   return at(target, node)
 }
 

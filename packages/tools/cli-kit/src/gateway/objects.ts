@@ -5,9 +5,9 @@ import { randomUUID } from 'node:crypto'
 import { steadyMs } from '@halley/clock'
 import { causeOf, effectOf, isRemembered } from '@halley/model/retries'
 import type { KeysPage } from 'halley'
-import { CliError } from '../errors.ts'
+import { CliError, hasCode, reworded } from '../errors.ts'
 import type { ObjectOptions } from '../input/options.ts'
-import { type ApiRequest, ask, objectPath, type Reply } from './ask.ts'
+import { type ApiRequest, ask, objectPath, type Reply, withQuery } from './ask.ts'
 import { Retries } from './retries.ts'
 
 /** Long enough for a node to restart. The node itself has already waited for a leader. */
@@ -22,12 +22,11 @@ export async function askObject(options: ObjectOptions, key: string, apiRequest:
   try {
     return await send(options, { ...apiRequest, path: objectPath(key, apiRequest.path, options.ordered) })
   } catch (error) {
-    if (!(error instanceof CliError) || error.code !== 'NOT_FOUND') throw error
-    if (options.json || !(await isInOtherSpace(options, key))) throw error
+    if (!hasCode(error, 'NOT_FOUND') || options.json || !(await isInOtherSpace(options, key))) throw error
     const hint = options.ordered
       ? 'there is an always-writable one: leave out --ordered'
       : 'there is an ordered one: add --ordered'
-    throw new CliError(error.code, `${error.message}; ${hint}`, error.details, error)
+    throw reworded(error, `${error.message}; ${hint}`)
   }
 }
 
@@ -76,7 +75,7 @@ export async function askUntilAnswered(
     const message = isOutcomeUnknown(error)
       ? error.message
       : `an earlier attempt may have taken effect; the last one failed: ${error.message}`
-    throw new CliError(error.code, message, { ...error.details, outcome: 'unknown' }, error)
+    throw reworded(error, message, { outcome: 'unknown' })
   }
 }
 
@@ -100,6 +99,19 @@ async function isInOtherSpace(options: ObjectOptions, key: string): Promise<bool
   }
 }
 
+/** The pages of a listing. @param read gets the cursor that the previous page has named, or at first `start` */
+export async function* pagesOf<Page extends { readonly next?: string | undefined }>(
+  read: (next: string | undefined) => Promise<Page>,
+  start?: string
+): AsyncGenerator<Page> {
+  let next = start
+  do {
+    const page = await read(next)
+    yield page
+    next = page.next
+  } while (next !== undefined)
+}
+
 /** The maximum number of keys that a node lists in one answer. */
 const PAGE = 1_000
 
@@ -113,12 +125,8 @@ export async function* keyPages(
 ): AsyncGenerator<KeysPage> {
   let [next, left]: [string | undefined, number] = [after, max]
   while (next !== undefined && left > 0) {
-    const query = new URLSearchParams({ prefix, after: next, limit: String(Math.min(left, PAGE)) })
-    const { body } = await retries.ask({
-      method: 'GET',
-      path: `/v1/${isOrdered ? 'ordered' : 'keys'}?${query}`
-    })
-    const page = body as unknown as KeysPage
+    const query = { prefix, after: next, limit: Math.min(left, PAGE) }
+    const page: KeysPage = await retries.get(withQuery(isOrdered ? '/v1/ordered' : '/v1/keys', query))
     yield page
     next = page.next
     left -= page.keys.length

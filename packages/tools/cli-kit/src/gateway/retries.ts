@@ -4,7 +4,7 @@
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import { causeOf, effectOf, retryOf } from '@halley/model/retries'
-import { CliError } from '../errors.ts'
+import { CliError, reworded } from '../errors.ts'
 import { printableLine } from '../output/print.ts'
 import type { Terminal } from '../output/terminal.ts'
 import { type ApiRequest, ask, contextOfAbsent, isMisaddressed, type Reply, type Target } from './ask.ts'
@@ -49,8 +49,18 @@ export class Retries {
   }
 
   /** Sends an idempotent request. @throws CliError as `ask` */
-  ask(apiRequest: ApiRequest): Promise<Reply> {
-    return this.run(() => ask(this.#target, { ...apiRequest, isOneOfMany: true }))
+  ask<Body = Reply['body']>(apiRequest: ApiRequest): Promise<Reply<Body>> {
+    return this.run(() => ask<Body>(this.#target, { ...apiRequest, isOneOfMany: true }))
+  }
+
+  /** The body of the answer to a GET. @throws CliError as `ask` */
+  async get<Body = Reply['body']>(path: string, silenceMs?: number): Promise<Body> {
+    return (await this.ask<Body>({ method: 'GET', path, silenceMs })).body
+  }
+
+  /** The body of the answer to an idempotent POST. @throws CliError as `ask` */
+  async post<Body = Reply['body']>(path: string, body?: unknown): Promise<Body> {
+    return (await this.ask<Body>({ method: 'POST', path, body })).body
   }
 
   /** @throws CliError as `contextOfAbsent` */
@@ -59,8 +69,8 @@ export class Retries {
   }
 
   /** Sends a request that may run a handler, so it is retried only if it was refused. @throws CliError as `ask` */
-  askAtMostOnce(apiRequest: ApiRequest): Promise<Reply> {
-    return this.run(() => ask(this.#target, apiRequest), isRefused)
+  askAtMostOnce<Body = Reply['body']>(apiRequest: ApiRequest): Promise<Reply<Body>> {
+    return this.run(() => ask<Body>(this.#target, apiRequest), isRefused)
   }
 
   /** Repeats the attempt until it succeeds, fails permanently, or the retry period ends. */
@@ -92,6 +102,5 @@ export class Retries {
 
 /** The same error, with advice on how to continue the command. */
 export function resumable(error: unknown, advice: string, details: object = {}): unknown {
-  if (!(error instanceof CliError)) return error
-  return new CliError(error.code, `${error.message}; ${advice}`, { ...error.details, ...details }, error)
+  return error instanceof CliError ? reworded(error, `${error.message}; ${advice}`, details) : error
 }

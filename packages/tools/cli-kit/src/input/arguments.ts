@@ -151,35 +151,34 @@ export function hostPortArgument(text: string): HostPort {
 }
 
 /** The values of a repeatable option. One use may list several, separated by commas, spaces or line ends. */
-export function collectValues(text: string, before: readonly string[] | undefined): string[] {
-  return [...(before ?? []), ...trimPasted(text).split(/[\s,;]+/)]
+export function collectValues(text: string, before: readonly string[] = []): string[] {
+  return [...before, ...trimPasted(text).split(/[\s,;]+/)]
+}
+
+/** Like `collectValues`, with a parser for each value. */
+export function eachArgument<T>(parse: (text: string) => T) {
+  return (text: string, before: readonly T[] = []): T[] => [...before, ...collectValues(text).map(parse)]
 }
 
 /** The values of a repeatable option that names proxies: addresses, and ranges of them. */
-export function proxiesArgument(text: string, before: readonly string[] | undefined): string[] {
-  const proxies = collectValues(text, before)
-  for (const proxy of proxies) {
-    const [address = '', bits = '0', ...rest] = proxy.split('/')
-    const family = isIP(address)
-    const isPrefix = /^\d{1,3}$/.test(bits) && Number(bits) <= (family === 4 ? 32 : 128)
-    if (family === 0 || !isPrefix || rest.length > 0)
-      throw new InvalidArgumentError('Write an address, or a range such as 10.0.0.0/8 or fd00::/8.')
-  }
-  return proxies
-}
+export const proxiesArgument = eachArgument((proxy) => {
+  const [address = '', bits = '0', ...rest] = proxy.split('/')
+  const family = isIP(address)
+  const isPrefix = /^\d{1,3}$/.test(bits) && Number(bits) <= (family === 4 ? 32 : 128)
+  if (family !== 0 && isPrefix && rest.length === 0) return proxy
+  throw new InvalidArgumentError('Write an address, or a range such as 10.0.0.0/8 or fd00::/8.')
+})
 
 /** The values of a repeatable option that names the origins of web pages, in the form in which browsers send them. */
-export function originsArgument(text: string, before: readonly string[] | undefined): string[] {
-  return collectValues(text, before).map((typed) => {
-    if (typed === '*') return typed
-    const url = URL.parse(typed)
-    // With a path, or with `*` inside the name, it could never match a page's origin.
-    if (/^https?:\/\/[^/?#*]+\/?$/i.test(typed) && url !== null) return url.origin
-    throw new InvalidArgumentError(
-      'Write the origin of the pages, such as https://app.example or http://localhost:5173.'
-    )
-  })
-}
+export const originsArgument = eachArgument((typed) => {
+  if (typed === '*') return typed
+  const url = URL.parse(typed)
+  // With a path, or with `*` inside the name, it could never match a page's origin.
+  if (/^https?:\/\/[^/?#*]+\/?$/i.test(typed) && url !== null) return url.origin
+  throw new InvalidArgumentError(
+    'Write the origin of the pages, such as https://app.example or http://localhost:5173.'
+  )
+})
 
 export interface QuorumArguments {
   readonly n?: number

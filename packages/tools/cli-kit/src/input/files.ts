@@ -3,7 +3,7 @@ import { extname } from 'node:path'
 import { readObject, SourceError } from '@halley/aso'
 import { decodeText } from '@halley/model'
 import { CliError } from '../errors.ts'
-import { bytesOf, inputName, isStream } from './streams.ts'
+import { bytesOf, invalidInput, isStream } from './streams.ts'
 
 /** Larger files are refused. The limits of code and values are far below this. */
 const FILE_BYTES = 16 * 1024 * 1024
@@ -75,12 +75,7 @@ async function readAll(file: string, maxBytes: number): Promise<Uint8Array> {
   for await (const part of bytesOf(file)) {
     parts.push(part)
     size += part.length
-    if (size > maxBytes)
-      throw new CliError(
-        'FILE_INVALID',
-        `${inputName(file)} is too large; at most ${maxBytes} bytes are allowed`,
-        { file }
-      )
+    if (size > maxBytes) throw invalidInput(file, `is too large; at most ${maxBytes} bytes are allowed`)
   }
   return Buffer.concat(parts)
 }

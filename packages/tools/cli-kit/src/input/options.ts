@@ -39,6 +39,10 @@ export function withOrdered(command: Command, text = 'the key is that of an orde
 /** The value of a repeatable `--node`. */
 export type Nodes = string | readonly string[]
 
+export interface NodesOptions extends Omit<NodeOptions, 'node'> {
+  readonly node: Nodes
+}
+
 /** Like `withNode`, for commands that ask several nodes. @param unset the value without the option */
 export function withNodes(command: Command, unset: Nodes = []): Command {
   const node = new Option('--node <url>', 'HTTP address of a node to ask; repeatable')

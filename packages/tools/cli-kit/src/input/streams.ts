@@ -28,6 +28,11 @@ export function inputName(file: string): string {
   return file === '-' ? 'the input' : file
 }
 
+/** @param why continues a sentence that begins with the name of the input */
+export function invalidInput(file: string, why: string): CliError {
+  return new CliError('FILE_INVALID', `${inputName(file)} ${why}`, { file })
+}
+
 let isInputTaken = false
 
 /** @throws CliError FILE_UNREADABLE */

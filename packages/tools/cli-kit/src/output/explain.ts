@@ -55,12 +55,15 @@ const THROWN = ['HANDLER_THREW', 'CODE_INVALID']
 const VALUES = ['VALUE_INVALID', 'CODE_INVALID']
 const NO_IMPORTS = "write `import … from '…'` at the top of the file, so that it is bundled"
 
+/** For exceptions of handlers. */
+const thrown = (pattern: RegExp, advice: string): Advice => ({ codes: THROWN, pattern, advice })
+
 /** For globals that handlers lack. */
-const missing = (names: string, advice: string): Advice => ({
-  codes: THROWN,
-  pattern: new RegExp(`ReferenceError: '(?:${names})' is not defined`),
-  advice
-})
+const missing = (names: string, advice: string): Advice =>
+  thrown(new RegExp(`ReferenceError: '(?:${names})' is not defined`), advice)
+
+/** For code that does not load. */
+const unloadable = (pattern: RegExp, advice: string): Advice => ({ codes: ['CODE_INVALID'], pattern, advice })
 
 /** For values that cannot be stored. */
 const unstorable = (pattern: RegExp, advice: string): Advice => ({ codes: VALUES, pattern, advice })
@@ -90,36 +93,21 @@ const ADVICE: readonly Advice[] = [
     'handlers have only JavaScript itself, `comet` and `local`, but nothing of Node or browsers'
   ),
   missing("[^']+", 'read properties of the object as this.NAME, and those of the replica as local.NAME'),
-  {
-    codes: THROWN,
-    pattern: /TypeError: cannot (?:read|set) property '[^']*' of undefined/,
-    advice: 'if that was `this`: arrow functions have no `this`, so write onGet() { … }'
-  },
-  {
-    codes: THROWN,
-    pattern: /could not load module/,
-    advice: NO_IMPORTS
-  },
-  {
-    codes: THROWN,
-    pattern: /read the clock/,
-    advice: 'read the clock in onPut or onUpdate, and store the time in the object'
-  },
-  {
-    codes: ['CODE_INVALID'],
-    pattern: /the default export must be a plain object/,
-    advice: 'write export default class { … }, or export default { … } with data and functions'
-  },
-  {
-    codes: ['CODE_INVALID'],
-    pattern: /the code takes (?!.* of 1,048,576 bytes)/,
-    advice: 'raise --max-code'
-  },
-  {
-    codes: ['CODE_INVALID'],
-    pattern: /unexpected character/i,
-    advice: 'use straight quotes and the plain minus sign; word processors and phones replace them'
-  },
+  thrown(
+    /TypeError: cannot (?:read|set) property '[^']*' of undefined/,
+    'if that was `this`: arrow functions have no `this`, so write onGet() { … }'
+  ),
+  thrown(/could not load module/, NO_IMPORTS),
+  thrown(/read the clock/, 'read the clock in onPut or onUpdate, and store the time in the object'),
+  unloadable(
+    /the default export must be a plain object/,
+    'write export default class { … }, or export default { … } with data and functions'
+  ),
+  unloadable(/the code takes (?!.* of 1,048,576 bytes)/, 'raise --max-code'),
+  unloadable(
+    /unexpected character/i,
+    'use straight quotes and the plain minus sign; word processors and phones replace them'
+  ),
   {
     codes: ['PROMISE_PENDING'],
     pattern: /./,

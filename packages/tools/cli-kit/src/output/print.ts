@@ -19,6 +19,11 @@ export function columns(rows: readonly (readonly string[])[]): string {
     .join('\n')
 }
 
+/** Joins the parts that are present, so that a list can have optional ones: `count > 0 && 'some'`. */
+export function joinPresent(parts: readonly (string | false | undefined)[], separator = '\n'): string {
+  return parts.filter((part) => typeof part === 'string').join(separator)
+}
+
 /** Items, separated by commas, in lines of at most `characters`. A longer item has a line of its own. */
 export function wrapped(items: readonly string[], characters: number): string[] {
   const lines: string[] = []

@@ -2,6 +2,7 @@
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
+import { printableLine } from './print.ts'
 
 export interface Terminal {
   /** Prints the result, in one line or several. */
@@ -28,6 +29,16 @@ export function processTerminal(): Terminal {
     err: (text) => process.stderr.write(`${text}\n`),
     colour: process.stdout.isTTY === true && process.env.NO_COLOR === undefined
   }
+}
+
+/** With `--json`, programs read the standard error too, so the warning is JSON then. @param label what precedes it otherwise */
+export function printWarning(
+  terminal: Terminal,
+  { json }: { readonly json?: boolean | undefined },
+  warning: string,
+  label = 'halley'
+): void {
+  terminal.err(json ? JSON.stringify({ warning }) : printableLine(`${label}: ${warning}`))
 }
 
 function status(text: string): void {

@@ -24,15 +24,9 @@ const PROTECTIONS: Readonly<Record<string, readonly string[]>> = {
   config: ['config-file', 'config-path', 'settings']
 }
 
-interface Mistake {
-  readonly name: string
-  /** The flag that the variable resembles. */
-  readonly flag: Option
-}
-
 /** The warnings for a node. None quotes a value, which may be a secret. */
 export function variableWarnings(command: Command, env: NodeJS.ProcessEnv): string[] {
-  const warnings = mistakesIn(command, env, command.options).map(warningOf)
+  const warnings = mistakesIn(command, env, command.options)
   if (env.HALLEY_TOKEN && command.getOptionValue('tokens') === undefined)
     warnings.push(
       'HALLEY_TOKEN is for commands that ask a node; this node requires no token without HALLEY_TOKENS or --tokens <file>'
@@ -43,12 +37,11 @@ export function variableWarnings(command: Command, env: NodeJS.ProcessEnv): stri
 /** The warnings for a command that asks a node. With a misspelt HALLEY_NODE, it would act on the node of this machine. */
 export function clientVariableWarnings(command: Command, env: NodeJS.ProcessEnv): string[] {
   const flags = command.options.filter(({ envVar }) => envVar !== undefined)
-  return flags.some(({ envVar }) => envVar === 'HALLEY_NODE')
-    ? mistakesIn(command, env, flags).map(warningOf)
-    : []
+  return flags.some(({ envVar }) => envVar === 'HALLEY_NODE') ? mistakesIn(command, env, flags) : []
 }
 
-function mistakesIn(command: Command, env: NodeJS.ProcessEnv, flags: readonly Option[]): Mistake[] {
+/** A warning for each unknown variable that resembles one of these flags. */
+function mistakesIn(command: Command, env: NodeJS.ProcessEnv, flags: readonly Option[]): string[] {
   const known = knownVariables(command)
   return Object.keys(env).flatMap((name) => {
     // Windows ignores the case of a variable's name.
@@ -58,7 +51,7 @@ function mistakesIn(command: Command, env: NodeJS.ProcessEnv, flags: readonly Op
     if (flag === undefined) return []
     // A script may pass a variable of its own to the flag, as in --data "$HALLEY_DATA".
     const isMisspelt = flag.envVar !== undefined && isNearMiss(bare(name), bare(flag.envVar))
-    return isMisspelt || !isSet(command, flag) ? { name, flag } : []
+    return isMisspelt || !isSet(command, flag) ? warningOf(name, flag) : []
   })
 }
 
@@ -66,7 +59,7 @@ function isSet(command: Command, flag: Option): boolean {
   return (command.getOptionValueSource(flag.attributeName()) ?? 'default') !== 'default'
 }
 
-function warningOf({ name, flag }: Mistake): string {
+function warningOf(name: string, flag: Option): string {
   const effect = Object.hasOwn(PROTECTIONS, flag.name())
     ? 'so it gives the node no protection'
     : 'and it is ignored'

@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { isAbsolute, join, normalize } from 'node:path'
-import { CliError, parseSettings, readText } from '@halley/cli-kit'
+import { CliError, invalidInput, parseSettings, readText } from '@halley/cli-kit'
 import { selfSigned } from './certificate.ts'
 import { addressesOf, isLoopback, json, LOOPBACK, type NodeAddresses, type Ports } from './files.ts'
 
@@ -50,10 +50,8 @@ export async function addition(
   const host = given ?? LOOPBACK
   if (isLoopback(host) !== isLoopback(model.host)) {
     const why = isLoopback(host) ? 'name the machine of the new node' : `${host} could not reach them`
-    throw new CliError(
-      'REQUEST_INVALID',
-      `the nodes in ${cluster} have addresses such as ${model.host}, so ${why}`
-    )
+    const message = `the nodes in ${cluster} have addresses such as ${model.host}, so ${why}`
+    throw new CliError('REQUEST_INVALID', message)
   }
   const folder = `node-${numberOf(model.folder) + 1}`
   const tls = 'tls-cert' in model.settings
@@ -91,17 +89,11 @@ export async function addition(
     const { cert, key } = await selfSigned(`${model.settings.cluster ?? 'halley'} ${folder}`, host, now)
     files.set('cert.pem', cert).set('key.pem', key)
     const trusted = join(cluster, 'certificates.pem')
-    changes.set(
-      'certificates.pem',
-      existsSync(trusted) ? `${(await readText(trusted)).trimEnd()}\n${cert}` : cert
-    )
+    const earlier = existsSync(trusted) ? `${(await readText(trusted)).trimEnd()}\n` : ''
+    changes.set('certificates.pem', earlier + cert)
   }
-  const notes = [
-    ...(isDirect
-      ? []
-      : ["Add the address of the new node's proxy to the files client.json and halley.json."]),
-    ...notesOn(model, members.length + 1)
-  ]
+  const proxyNote = "Add the address of the new node's proxy to the files client.json and halley.json."
+  const notes = [...(isDirect ? [] : [proxyNote]), ...notesOn(model, members.length + 1)]
   return { folder, host, files, changes, addresses, notes }
 }
 
@@ -162,10 +154,8 @@ async function readMember(file: string, folder: string): Promise<Member> {
   const [port, pagePort] = [settings.http, settings['http-page']].map(
     (at) => Number(/:(\d+)\/?$/.exec(String(at))?.[1]) || undefined
   )
-  if (host === undefined || /^[0.:]+$/.test(host) || port === undefined) {
-    const message = `${file} has to say where its node is reached: in "http", and in "announce" or "listen"`
-    throw new CliError('FILE_INVALID', message, { file })
-  }
+  if (host === undefined || /^[0.:]+$/.test(host) || port === undefined)
+    throw invalidInput(file, 'has to say where its node is reached: in "http", and in "announce" or "listen"')
   return { folder, settings, host, dialled, port, peerPort: Number(peerPort), pagePort }
 }
 

@@ -17,14 +17,13 @@ export async function selfSigned(
   // Loaded only here, so that the other commands start faster.
   const { generate } = (await import('selfsigned')).default
   // RFC 5280 numbers the kinds of name: 2 is a host name, and 7 an address. A URL writes all groups of an IPv6 address in hex.
-  const altNames = [...new Set([host, 'localhost', '127.0.0.1'])].map((value) =>
-    isIP(value) === 0
-      ? ({ type: 2, value } as const)
-      : ({
-          type: 7,
-          ip: isIP(value) === 4 ? value : new URL(`http://[${value}]`).hostname.slice(1, -1)
-        } as const)
-  )
+  const altNames = [...new Set([host, 'localhost', '127.0.0.1'])].map((value) => {
+    if (isIP(value) === 0) return { type: 2, value } as const
+    return {
+      type: 7,
+      ip: isIP(value) === 4 ? value : new URL(`http://[${value}]`).hostname.slice(1, -1)
+    } as const
+  })
   const { cert, private: key } = await generate([{ name: 'commonName', value: name }], {
     keyType: 'ec',
     algorithm: 'sha256',

@@ -6,19 +6,21 @@
 import { existsSync } from 'node:fs'
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Terminal } from '@halley/cli-kit'
 import {
   type ApiRequest,
   ask,
   CliError,
   download,
   example,
+  getJson,
   isStream,
+  type NodesOptions,
   nodesOf,
-  printableLine,
+  printWarning,
   Retries,
   resumable,
   type Target,
+  type Terminal,
   unwritable,
   withNodes
 } from '@halley/cli-kit'
@@ -26,10 +28,7 @@ import { HeldCut } from '@halley/exports'
 import type { Command } from 'commander'
 import type { GroupView, PeerView, Status } from 'halley'
 
-interface BackupCommand {
-  readonly node: readonly string[]
-  readonly token?: string
-  readonly json?: boolean
+interface BackupCommand extends NodesOptions {
   readonly resume?: boolean
 }
 
@@ -101,7 +100,7 @@ class Backup {
     // The number of copies that a restore needs. With fewer, all N homes of an object may be missing.
     const needed = this.#copied.size + others - this.#n + 1
     const file = join(this.#folder, NEEDED_FILE)
-    if (needed > 1) await writeFile(file, `${needed}\n`, { mode: 0o600, flush: true })
+    if (needed > 1) await writeLine(file, needed)
     else await rm(file, { force: true })
     if (others >= this.#n) this.#say(`a restore of this backup will not be whole: ${TOO_FEW}`)
     if (others > 0 && !options.json)
@@ -110,14 +109,14 @@ class Backup {
 
   /** A backup is most needed when something is wrong, so it continues without a consistent snapshot. */
   async #takeCut(target: Target): Promise<HeldCut | null> {
-    const once = { ask: (request: ApiRequest) => ask(target, request) }
+    const once = { ask: <Body>(request: ApiRequest) => ask<Body>(target, request) }
     try {
-      const { groups } = (await once.ask({ method: 'GET', path: '/v1/groups' })).body
-      if ((groups as GroupView[]).length === 0) return null
+      const { groups } = await getJson<{ groups: GroupView[] }>(target, '/v1/groups')
+      if (groups.length === 0) return null
       const earlier = this.#options.resume ? await readCut(this.#folder) : undefined
       const cut = await HeldCut.take(once, 'backup', earlier)
       if (cut === undefined) this.#warnOfNoCut('some nodes are below protocol level 19')
-      else await writeFile(join(this.#folder, CUT_FILE), `${cut.id}\n`, { mode: 0o600, flush: true })
+      else await writeLine(join(this.#folder, CUT_FILE), cut.id)
       return cut ?? null
     } catch (error) {
       // A node without the route has no ordered objects.
@@ -133,20 +132,18 @@ class Backup {
   }
 
   #say(text: string): void {
-    this.#terminal.err(
-      this.#options.json ? JSON.stringify({ warning: text }) : `halley: ${printableLine(text)}`
-    )
+    printWarning(this.#terminal, this.#options, text)
   }
 
   async #copy(target: Target): Promise<void> {
     const { resume = false, json } = this.#options
     const retries = new Retries(target, this.#terminal)
-    const id = String((await retries.ask({ method: 'GET', path: '/healthz' })).body.id)
+    const id = String((await retries.get('/healthz')).id)
     // Two addresses may lead to the same node.
     if (this.#copied.has(id)) return
-    const { peers } = (await retries.ask({ method: 'GET', path: '/v1/peers' })).body
-    for (const peer of peers as PeerView[]) if (peer.connected) this.#connected.add(peer.id)
-    this.#n = ((await retries.ask({ method: 'GET', path: '/v1/status' })).body as unknown as Status).quorum.n
+    const { peers } = await retries.get<{ peers: PeerView[] }>('/v1/peers')
+    for (const peer of peers) if (peer.connected) this.#connected.add(peer.id)
+    this.#n = (await retries.get<Status>('/v1/status')).quorum.n
     const path = join(this.#folder, id)
     const isKept = resume && hasDatabase(path)
     if (resume && isUnfinished(path)) await rm(path, { recursive: true })
@@ -189,13 +186,14 @@ export function markerOf(folder: string): string {
   return join(folder, 'INCOMPLETE')
 }
 
+function writeLine(file: string, line: string | number): Promise<void> {
+  return writeFile(file, `${line}\n`, { mode: 0o600, flush: true })
+}
+
 async function mark(folder: string): Promise<void> {
   try {
     await mkdir(folder, { recursive: true, mode: 0o700 })
-    await writeFile(markerOf(folder), 'Finish this backup with halley backup --resume.\n', {
-      mode: 0o600,
-      flush: true
-    })
+    await writeLine(markerOf(folder), 'Finish this backup with halley backup --resume.')
   } catch (error) {
     throw unwritable(folder, error)
   }

@@ -1,7 +1,6 @@
 // halley call CLASS ID METHOD [ARGUMENT…]: calls a method on one instance of a deployed class, or watches the method's result as the
 // instance changes. With --each, it makes a call for each record of a file (../load).
 
-import type { Terminal } from '@halley/cli-kit'
 import {
   askUntilAnswered,
   classArgument,
@@ -13,7 +12,9 @@ import {
   type NodeOptions,
   printable,
   refuseFlags,
+  type Terminal,
   withNode,
+  withQuery,
   withSignIn
 } from '@halley/cli-kit'
 import { toJson } from '@halley/model'
@@ -64,10 +65,8 @@ export function addCall(program: Command, terminal: Terminal): void {
         if (options.progress === undefined && (await isStream(each)))
           command.error('error: a load from a pipe needs --progress, so that it can be continued')
         // Fields are blanked, not left out, so that an error has the right number of its argument.
-        const constants = methodArguments(
-          command,
-          typed.map((text) => (fieldOf(text) ? '' : text))
-        )
+        const blanked = typed.map((text) => (fieldOf(text) ? '' : text))
+        const constants = methodArguments(command, blanked)
         const args = typed.map((text, at) => {
           const field = fieldOf(text)
           return field === undefined ? { value: constants[at] ?? null } : { field }
@@ -77,10 +76,7 @@ export function addCall(program: Command, terminal: Terminal): void {
       refuseFlags(command, ['types', 'progress', 'repeatUnknown'], 'needs --each')
       const path = classPath(name, id, method)
       const args = toJson(methodArguments(command, typed))
-      if (options.watch) {
-        const query = `args=${encodeURIComponent(JSON.stringify(args))}`
-        return watch(`${path}?${query}`, options, terminal)
-      }
+      if (options.watch) return watch(withQuery(path, { args: JSON.stringify(args) }), options, terminal)
       const { body } = await askUntilAnswered(options, { method: 'POST', path, body: args })
       terminal.out(options.json ? JSON.stringify(body) : printable(JSON.stringify(body.value, null, 2)))
     })

@@ -1,11 +1,16 @@
 // halley cancel KEY [ID]: gives up messages and webhooks that wait in the outbox of an ordered object.
 
-import { ask, example, keyArgument, type NodeOptions, plural, type Terminal, withNode } from '@halley/cli-kit'
+import {
+  example,
+  keyArgument,
+  type NodeOptions,
+  objectPath,
+  plural,
+  postJson,
+  type Terminal,
+  withNode
+} from '@halley/cli-kit'
 import type { Command } from 'commander'
-
-interface CancelCommand extends NodeOptions {
-  readonly force?: boolean
-}
 
 export function addCancel(program: Command, terminal: Terminal): void {
   const command = program
@@ -14,15 +19,14 @@ export function addCancel(program: Command, terminal: Terminal): void {
     .argument('<key>', 'name of the sender; CLASS/ID for an instance', keyArgument)
     .argument('[id]', 'only this one, as halley inspect names it')
     .option('--force', 'also messages without an answer, which may have taken effect')
-    .action(
-      async (key: string, id: string | undefined, { force = false, json, ...target }: CancelCommand) => {
-        const path = `/v1/ordered/${encodeURIComponent(key)}/cancel`
-        const { body } = await ask(target, { method: 'POST', path, body: { id, force } })
-        const note = force ? '' : '; messages without an answer need --force'
-        terminal.out(
-          json ? JSON.stringify(body) : `cancelled ${plural(Number(body.cancelled), 'send')}${note}`
-        )
-      }
-    )
+    .action(async (key: string, id: string | undefined, options: NodeOptions & { force?: boolean }) => {
+      const { force = false, json } = options
+      const body = await postJson<{ cancelled: number }>(options, objectPath(key, '/cancel', true), {
+        id,
+        force
+      })
+      const note = force ? '' : '; messages without an answer need --force'
+      terminal.out(json ? JSON.stringify(body) : `cancelled ${plural(body.cancelled, 'send')}${note}`)
+    })
   example(withNode(command), 'halley cancel order/7', 'halley cancel account/ann --force')
 }

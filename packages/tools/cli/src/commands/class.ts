@@ -7,6 +7,7 @@ import { setTimeout } from 'node:timers/promises'
 import type { IndexStatus } from '@halley/class-model'
 import {
   ask,
+  type ClassList,
   CliError,
   checkOwner,
   classArgument,
@@ -15,11 +16,15 @@ import {
   example,
   grouped,
   indexNames,
+  instancePages,
   integerOption,
+  joinPresent,
+  LISTING_MS,
   latestVersion,
   type NodeOptions,
   outputDrained,
   plural,
+  postJson,
   printableLine,
   Retries,
   reportMissing,
@@ -44,9 +49,6 @@ import { showCounts } from '../runs/show.ts'
 /** How often --wait asks whether the sweep has finished, in milliseconds. */
 const POLL_MS = 500
 
-/** The timeout for counting instances. A node reads all of them to count them, and is silent meanwhile. */
-const COUNTING_MS = 600_000
-
 export function addClass(program: Command, terminal: Terminal): void {
   const parent = program
     .command('class')
@@ -61,7 +63,7 @@ function addList(parent: Command, terminal: Terminal): Command {
     .command('list')
     .description('List the classes of the cluster.')
     .action(async (options: NodeOptions) => {
-      const classes = await listClasses(new Retries(options, terminal))
+      const { classes } = await new Retries(options, terminal).get<ClassList>('/v1/classes')
       if (options.json) return terminal.out(JSON.stringify({ classes }))
       if (classes.length === 0) return terminal.out('there are no classes; "halley deploy FILE" deploys one')
       const rows = classes.map((view) => [view.name, showKind(view), view.state, showVersion(view)])
@@ -115,21 +117,17 @@ function addInstances(parent: Command, terminal: Terminal): Command {
     .argument('<class>', 'name of the class', classArgument)
     .option('--outdated', 'only those that do not have the version that they should have')
     .action(async (name: string, options: NodeOptions & { outdated?: boolean }) => {
-      const retries = new Retries(options, terminal)
-      const query = new URLSearchParams(options.outdated ? { outdated: 'true' } : {})
+      const pages = instancePages(new Retries(options, terminal), name, { outdated: options.outdated })
       const gaps: Omit<InstancesPage, 'instances'>[] = []
-      for (;;) {
-        const path = `${classPath(name, 'instances')}?${query}`
-        const { body } = await retries.ask({ method: 'GET', path, silenceMs: COUNTING_MS })
-        const { instances, ...page } = body as unknown as InstancesPage
+      for await (const { instances, ...page } of pages) {
         gaps.push(page)
         for (const one of instances)
           terminal.out(
             options.json ? JSON.stringify(one) : `${printableLine(one.id)}\tversion ${one.version}`
           )
-        if (page.next === undefined || !(await outputDrained())) return reportMissing(terminal, gaps)
-        query.set('next', page.next)
+        if (!(await outputDrained())) break
       }
+      reportMissing(terminal, gaps)
     })
   return example(command, 'halley class instances seats', 'halley class instances seats --outdated --json')
 }
@@ -143,8 +141,7 @@ function addPause(parent: Command, terminal: Terminal): Command {
     .argument('<class>', 'name of the class', classArgument)
     .action(async (name: string, options: NodeOptions) => {
       const retries = new Retries(options, terminal)
-      const { body } = await retries.ask({ method: 'POST', path: classPath(name, 'pause') })
-      const view = body as unknown as ClassView
+      const view = await retries.post<ClassView>(classPath(name, 'pause'))
       terminal.out(
         options.json
           ? JSON.stringify(view)
@@ -162,9 +159,8 @@ function addResume(parent: Command, terminal: Terminal): Command {
     .description('Continue a rollout that was paused.')
     .argument('<class>', 'name of the class', classArgument)
     .action(async (name: string, options: NodeOptions) => {
-      const path = classPath(name, 'resume')
-      const { body } = await new Retries(options, terminal).ask({ method: 'POST', path })
-      const view = await withStall(options, body as unknown as ClassView)
+      const resumed = await new Retries(options, terminal).post<ClassView>(classPath(name, 'resume'))
+      const view = await withStall(options, resumed)
       if (options.json) return terminal.out(JSON.stringify(view))
       terminal.out(`the rollout of ${name} continues\n${showClass(view)}`)
       warnOfStall(terminal, view)
@@ -186,10 +182,8 @@ function addRollback(parent: Command, terminal: Terminal): Command {
       )
     )
     .action(async (name: string, options: NodeOptions & { to?: number }) => {
-      const path = classPath(name, 'rollback')
       // This is not retried, because a second rollback would go back further.
-      const { body } = await ask(options, { method: 'POST', path, body: { version: options.to } })
-      const view = body as unknown as ClassView
+      const view = await postJson<ClassView>(options, classPath(name, 'rollback'), { version: options.to })
       if (options.json) return terminal.out(JSON.stringify(await withStall(options, view)))
       const hash = view.versions.at(-1)?.hash
       const first = view.versions.find((one) => one.hash === hash)?.version
@@ -229,10 +223,6 @@ function addRemove(parent: Command, terminal: Terminal): Command {
   )
 }
 
-async function listClasses(retries: Retries): Promise<ClassView[]> {
-  return (await retries.ask({ method: 'GET', path: '/v1/classes' })).body.classes as ClassView[]
-}
-
 /**
  * Polls until the rollout, the migrations and the indexes are done, and returns the status. Failing migrations end the wait, since only a deploy cures
  * them.
@@ -241,7 +231,7 @@ async function finalStatusOf(options: NodeOptions, name: string, terminal: Termi
   const retries = new Retries(options, terminal)
   const isStuck = ({ migrating }: ClassView) => migrating && migrating.failing === migrating.instances
   for (let said = ''; ; await setTimeout(POLL_MS)) {
-    let view = (await listClasses(retries)).find((one) => one.name === name)
+    let view = (await retries.get<ClassList>('/v1/classes')).classes.find((one) => one.name === name)
     if (view === undefined) return statusOf(options, name)
     if (isStuck(view) || (view.state !== 'upgrading' && !(await isBuilding(retries, view)))) {
       // The sweep of a node of 0.3.0 does not wait for migrations, so only the status can tell.
@@ -259,13 +249,13 @@ async function finalStatusOf(options: NodeOptions, name: string, terminal: Termi
 
 async function isBuilding(retries: Retries, view: ClassView): Promise<boolean> {
   if (view.state === 'removing' || indexNames(view) === undefined) return false
-  const { body } = await retries.ask({ method: 'GET', path: `/v1/indexes/${view.name}` })
-  return (body.indexes as IndexStatus[]).some(({ state }) => state === 'building')
+  const { indexes } = await retries.get<{ indexes: IndexStatus[] }>(`/v1/indexes/${view.name}`)
+  return indexes.some(({ state }) => state === 'building')
 }
 
 async function statusOf(target: Target, name: string): Promise<ClassStatus> {
-  const { body } = await ask(target, { method: 'GET', path: classPath(name), silenceMs: COUNTING_MS })
-  return body as unknown as ClassStatus
+  return (await ask<ClassStatus>(target, { method: 'GET', path: classPath(name), silenceMs: LISTING_MS }))
+    .body
 }
 
 function showStatus(status: ClassStatus): string {
@@ -283,19 +273,17 @@ function showStatus(status: ClassStatus): string {
     hash.slice(0, 12)
   ])
   const failed = failures.map(({ id, code, message }) => [id, `${message} (${code})`].map(printableLine))
-  return [
+  return joinPresent([
     `${name} has ${status.isPartial ? 'at least ' : ''}${plural(instances, noun)}${progress}${migrating ? `, ${grouped(migrating.instances)} migrating` : ''}`,
     showClass(status),
     '',
     columns([['version', `${noun}s`, 'deployed', 'code'], ...rows]),
     ...(failed.length === 0 ? [] : ['', 'These failed to upgrade, and keep working:', columns(failed)]),
-    ...(failed.length > 0 && failed.length < outdated
-      ? [`"halley class instances ${name} --outdated" lists all.`]
-      : []),
+    failed.length > 0 && failed.length < outdated && `"halley class instances ${name} --outdated" lists all.`,
     ...(status.indexes?.length ? ['', ...showIndexes(status.indexes)] : []),
     ...showMigrations(status),
     ...showFailingTimers(status)
-  ].join('\n')
+  ])
 }
 
 function showMigrations({ migrations = [] }: ClassStatus): string[] {

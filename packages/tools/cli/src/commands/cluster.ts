@@ -1,10 +1,9 @@
 // halley cluster init HOST…: writes the files for a production cluster, with a secret, tokens and TLS. ../cluster/files.ts has their contents.
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
-import type { Terminal } from '@halley/cli-kit'
 import {
-  collectValues,
   columns,
+  eachArgument,
   example,
   integerOption,
   nameOfFile,
@@ -12,6 +11,7 @@ import {
   quoted,
   readText,
   settingsSchema,
+  type Terminal,
   withFlags
 } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
@@ -47,7 +47,7 @@ export function addCluster(program: Command, terminal: Terminal): void {
     .argument(
       '[hosts...]',
       'name or IP address of the machine of each node (default: three nodes on this machine)',
-      hostsArgument
+      eachArgument(hostArgument)
     )
     .option('--out <folder>', 'new folder for the files', 'cluster')
     .addOption(
@@ -94,10 +94,6 @@ export function addCluster(program: Command, terminal: Terminal): void {
   example(parent, ...examples, 'halley cluster add d.example.org')
 }
 
-function hostsArgument(text: string, before: readonly string[] = []): string[] {
-  return [...before, ...collectValues(text, undefined).map(hostArgument)]
-}
-
 /** Only leaders run code, and five groups for each node spread them evenly (docs/operate/groups.md). */
 function groupsFor(nodes: number): number {
   const { default: fewest, range } = TUNING_OPTIONS.orderedGroups
@@ -121,13 +117,13 @@ async function init(hosts: readonly string[], options: InitCommand, terminal: Te
   }
   const name = `halley-${randomBytes(4).toString('hex')}`
   const schema = settingsSchema(withStartFlags(new Command()))
+  const origins = options.allowOrigin ?? []
+  const ports = { port, peerPort, pagePort }
   const files = await clusterFiles({
     name,
     hosts,
-    port,
-    peerPort,
-    pagePort,
-    origins: options.allowOrigin ?? [],
+    ...ports,
+    origins,
     tls,
     classes,
     settings,

@@ -13,8 +13,8 @@ export function addCompact(program: Command, terminal: Terminal): void {
     .description('Release the disk space of deleted objects, while the node keeps serving.')
     .action(async ({ json, ...target }: NodeOptions) => {
       const apiRequest = { method: 'POST', path: '/v1/compact', extraMs: TIMEOUT_MS } as const
-      const { body } = await ask(firstNode(target), apiRequest)
-      terminal.out(json ? JSON.stringify(body) : show(body as unknown as Compacted))
+      const { body } = await ask<Compacted>(firstNode(target), apiRequest)
+      terminal.out(json ? JSON.stringify(body) : show(body))
     })
   example(withNode(command), 'halley compact --node http://127.0.0.1:7070')
 }

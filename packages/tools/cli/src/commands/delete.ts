@@ -1,22 +1,22 @@
 // halley delete KEY: deletes an object, unless its onDelete handler refuses.
 
-import type { Terminal } from '@halley/cli-kit'
 import {
   aligned,
   askObject,
   checkContext,
   example,
   jsonArgument,
+  jsonParameter,
   keyArgument,
-  matchQuery,
   type ObjectOptions,
   type OptionValue,
-  payloadQuery,
   showUsage,
+  type Terminal,
   tokenArgument,
   versionRow,
   withNode,
   withOrdered,
+  withQuery,
   withSignIn
 } from '@halley/cli-kit'
 import type { Usage } from '@halley/model'
@@ -40,19 +40,9 @@ export function addDelete(program: Command, terminal: Terminal): void {
       const { json, payload, context: seen, ifMatch } = options
       checkContext(command, key, seen)
       checkContext(command, key, ifMatch, '--if-match')
-      const query = [
-        ...(payload === undefined ? [] : [payloadQuery(payload.value)]),
-        ...(ifMatch === undefined ? [] : [matchQuery(ifMatch)])
-      ]
-      const { body, context } = await askObject(options, key, {
-        method: 'DELETE',
-        path: query.length === 0 ? '' : `?${query.join('&')}`,
-        ...(seen === undefined ? {} : { context: seen })
-      })
-      if (json) {
-        terminal.out(JSON.stringify({ ...body, context }))
-        return
-      }
+      const path = withQuery('', { payload: jsonParameter(payload?.value), ifMatch })
+      const { body, context } = await askObject(options, key, { method: 'DELETE', path, context: seen })
+      if (json) return terminal.out(JSON.stringify({ ...body, context }))
       const rows = [
         versionRow(body.revision, body.versions as string[]),
         ['context', context],

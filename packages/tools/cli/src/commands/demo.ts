@@ -1,8 +1,15 @@
 // halley demo: starts a network on this machine, runs some objects in it, kills a node, and shows that they are still there. The network
 // then stays up for the user to try. The steps are in ../demo/story.ts.
 
-import type { Terminal } from '@halley/cli-kit'
-import { example, integerOption, type StopRequest, stopRequest, withFlags, withJson } from '@halley/cli-kit'
+import {
+  example,
+  integerArgument,
+  type StopRequest,
+  stopRequest,
+  type Terminal,
+  withFlags,
+  withJson
+} from '@halley/cli-kit'
 import { NODE_OPTIONS } from '@halley/model'
 import type { Command } from 'commander'
 import type { Child } from '../demo/child.ts'
@@ -22,7 +29,7 @@ export function addDemo(program: Command, terminal: Terminal): void {
   const command = program
     .command('demo')
     .description('Start a local network, and show how objects run in it and survive the loss of a node.')
-    .addOption(integerOption('--nodes <count>', 'number of nodes', [4, 20]).default(5))
+    .option('--nodes <count>', 'number of nodes (4 to 20)', (text) => integerArgument(text, 4, 20), 5)
     .option('--once', 'stop the network after the demonstration')
     .action((options: DemoCommand) => demo(options, terminal))
   withFlags(command, { placement: NODE_OPTIONS.placement })

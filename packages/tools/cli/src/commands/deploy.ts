@@ -2,13 +2,13 @@
 // halley deploy KEY FILE: gives a single object new code. Both keep the state.
 import { existsSync, statSync } from 'node:fs'
 import { extname } from 'node:path'
-import type { Terminal } from '@halley/cli-kit'
 import {
   askObject,
   CliError,
   checkOwner,
   classArgument,
   example,
+  hasCode,
   integerOption,
   keyArgument,
   latestVersion,
@@ -17,13 +17,14 @@ import {
   pinArgument,
   plural,
   printable,
-  printableLine,
+  printWarning,
   quoted,
   readCode,
   refuseFileAsKey,
   refuseFlags,
   showClass,
   showWarnings,
+  type Terminal,
   warnOfStall,
   withNode,
   withOrdered,
@@ -174,19 +175,11 @@ async function deployProject(
   if (page !== undefined) await checkOwner(options, "the network's page", ownerOf(releases))
   const isNewPage = page !== undefined && page.hash !== currentOf(releases)?.page?.hash
   if (options.dryRun) {
-    if (page !== undefined && !options.json)
-      terminal.out(
-        isNewPage
-          ? `the page would be replaced: ${plural(page.files.length, 'file')}`
-          : 'the page has not changed'
-      )
+    const change = isNewPage ? `would be replaced: ${plural(page.files.length, 'file')}` : 'has not changed'
+    if (page !== undefined && !options.json) terminal.out(`the page ${change}`)
     await trySave(plans, options, terminal)
-    return dryRun(
-      plans,
-      classes,
-      { ...options, page: page && (isNewPage ? 'replaced' : 'unchanged') },
-      terminal
-    )
+    const pageChange = page && (isNewPage ? 'replaced' : 'unchanged')
+    return dryRun(plans, classes, { ...options, page: pageChange }, terminal)
   }
   if (page !== undefined) await upload(options, page, terminal)
   // New classes go first: nothing calls them yet, while the new version of another class may need them at once.
@@ -223,8 +216,7 @@ async function deployFiles(
   if (command.args.length === 1 && extname(first) === '' && !existsSync(first))
     command.error("error: missing required argument 'file'")
   const compiled = await compileAll(files, options.name).catch((error: unknown) => {
-    if (error instanceof CliError && error.code === 'FILE_INVALID' && error.details.isMisnamed)
-      command.error(`error: ${error.message}`)
+    if (hasCode(error, 'FILE_INVALID') && error.details.isMisnamed) command.error(`error: ${error.message}`)
     throw error
   })
   refuseObjectFlags(command)
@@ -248,8 +240,8 @@ async function deployFiles(
   notePauses(deployed, options, terminal)
 }
 
-function note(warning: string, { json }: DeployCommand, terminal: Terminal): void {
-  terminal.err(json ? JSON.stringify({ warning }) : printableLine(`note: ${warning}`))
+function note(warning: string, options: DeployCommand, terminal: Terminal): void {
+  printWarning(terminal, options, warning, 'note')
 }
 
 /** @param all the classes as the deploy leaves them */
@@ -306,12 +298,13 @@ async function deployObject(
   const warnings = await check(code)
   if (!options.json) for (const line of showWarnings(messagesIn(code))) terminal.err(line)
   if (!options.json) for (const warning of warnings) terminal.err(`note: ${showWarning(file, warning)}`)
+  const path = `/code${isDryRun ? '?dryRun=true' : ''}`
   const reply = await askObject(options, key, {
     method: 'POST',
-    path: `/code${isDryRun ? '?dryRun=true' : ''}`,
+    path,
     body: { code, signature },
-    ...(pin === undefined ? {} : { pin }),
-    ...(update === undefined ? {} : { update })
+    pin,
+    update
   })
   const { body, context } = reply
   if (options.json)

@@ -7,12 +7,12 @@ import { existsSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { clearLine, createInterface, cursorTo, type Interface } from 'node:readline'
 import { Readable } from 'node:stream'
-import type { Terminal } from '@halley/cli-kit'
 import {
   CliError,
   example,
   explain,
   integerOption,
+  invalidInput,
   isNotText,
   linesOf,
   plural,
@@ -21,6 +21,7 @@ import {
   readText,
   refuseFlags,
   stopRequest,
+  type Terminal,
   webhooksOption,
   withFlags,
   withOrdered,
@@ -182,8 +183,7 @@ async function develop(file: string, options: DevCommand, terminal: Terminal): P
   const following = follow()
   const ticking = setInterval(() => void session.pass(TICK_MS), TICK_MS)
   try {
-    const asked = { prompt: () => session.prompt, type: (line: string) => session.type(line) }
-    await Promise.race([prompt.read(asked), following])
+    await Promise.race([prompt.read(session), following])
   } finally {
     clearInterval(ticking)
     end.abort()
@@ -192,9 +192,9 @@ async function develop(file: string, options: DevCommand, terminal: Terminal): P
   }
 }
 
+/** The part of a session that the prompt uses. */
 interface Typed {
-  /** The prompt for the next line. */
-  prompt(): string
+  readonly prompt: string
   /** Executes a line, and returns what to print. */
   type(line: string): Promise<string>
 }
@@ -233,11 +233,11 @@ class Prompt {
     await Promise.race([this.#execute(lines, typed, lines), interrupted]).finally(() => lines.close())
   }
 
-  async #execute(lines: AsyncIterable<string>, { prompt, type }: Typed, editor?: Interface): Promise<void> {
+  async #execute(lines: AsyncIterable<string>, typed: Typed, editor?: Interface): Promise<void> {
     let failed = 0
     const next = (): void => {
       this.#typing = editor
-      editor?.setPrompt(prompt())
+      editor?.setPrompt(typed.prompt)
       editor?.prompt()
     }
     next()
@@ -245,7 +245,7 @@ class Prompt {
       this.#typing = undefined
       if (EXIT.test(line)) break
       try {
-        const answer = await type(line)
+        const answer = await typed.type(line)
         if (answer !== '') this.#terminal.out(answer)
       } catch (error) {
         failed++
@@ -263,6 +263,6 @@ async function* scriptLines(input: Readable): AsyncGenerator<string> {
   try {
     yield* linesOf(input.map((part) => Buffer.from(part)))
   } catch (error) {
-    throw isNotText(error) ? new CliError('FILE_INVALID', 'the input is not UTF-8', { file: '-' }) : error
+    throw isNotText(error) ? invalidInput('-', 'is not UTF-8') : error
   }
 }

@@ -21,12 +21,10 @@ export function addDowngrade(program: Command, terminal: Terminal): void {
       const { downgradeFolder, findNewerRuns, findOversized, findNewerClasses } = await import('halley')
       const runs = await findNewerRuns(folder)
       const classes = await findNewerClasses(folder)
+      const uses = classes.map(({ name, features }) => `${name}: ${features.join(', ')}`)
       const newer = [
         ...listed('These runs have begun under rules that 0.3.0 lacks:', runs),
-        ...listed(
-          'These classes use what 0.3.0 lacks:',
-          classes.map(({ name, features }) => `${name}: ${features.join(', ')}`)
-        )
+        ...listed('These classes use what 0.3.0 lacks:', uses)
       ]
       if (newer.length > 0) terminal.err(newer.join('\n'))
       if (classes.length > 0 && !force) {

@@ -1,7 +1,6 @@
 // halley export FILE: writes all objects of the network to a file, one per line. packages/tools/exports has the format, and the code that
 // fetches the objects.
 
-import type { Terminal } from '@halley/cli-kit'
 import {
   CliError,
   example,
@@ -11,6 +10,7 @@ import {
   plural,
   Retries,
   resumable,
+  type Terminal,
   unwritable,
   withNode,
   withOrdered
@@ -38,12 +38,8 @@ export function addExport(program: Command, terminal: Terminal): void {
     .action(async (file = '-', options: ExportCommand) => {
       if (options.resume && (await isStream(file))) command.error('error: --resume needs a regular file')
       const { doubts, aside, ...found } = await exportTo(file, options, terminal)
-      if (!isStandardOutput(file))
-        terminal.out(
-          options.json
-            ? JSON.stringify(found)
-            : `exported ${plural(found.objects, 'object')} to ${aside ?? file}`
-        )
+      const summary = `exported ${plural(found.objects, 'object')} to ${aside ?? file}`
+      if (!isStandardOutput(file)) terminal.out(options.json ? JSON.stringify(found) : summary)
       if (doubts.length > 0) {
         const kept = aside === undefined ? '' : `; ${file} is unchanged, and this export is in ${aside}`
         const message = `objects may be missing: ${doubts.join('; ')}${kept}`

@@ -1,16 +1,19 @@
 // halley failed …: lists, resends and discards the sends (messages and webhooks of ordered objects) that have failed permanently.
 
-import type { Terminal } from '@halley/cli-kit'
 import {
-  ask,
   columns,
   example,
+  getJson,
+  joinPresent,
   keyArgument,
   type NodeOptions,
+  pagesOf,
   plural,
+  postJson,
   printableLine,
-  type Target,
-  withNode
+  type Terminal,
+  withNode,
+  withQuery
 } from '@halley/cli-kit'
 import type { Command } from 'commander'
 import type { FailedPage, FailedSend, Resent } from 'halley'
@@ -45,14 +48,8 @@ function addList(parent: Command, terminal: Terminal): Command {
     .description('List the sends that have failed in the last seven days. With --id, show what was sent.')
     .action(async (key: string | undefined, { id, to, json, ...target }: FailedCommand) => {
       const sends: FailedSend[] = []
-      let next: string | undefined
-      do {
-        const given = Object.entries({ key, id, to, next }).filter(([, value]) => value !== undefined)
-        const path = `${PATH}?${new URLSearchParams(given as [string, string][])}`
-        const page = (await ask(target, { method: 'GET', path })).body as unknown as FailedPage
-        sends.push(...page.sends)
-        next = page.next
-      } while (next !== undefined)
+      const read = (next?: string) => getJson<FailedPage>(target, withQuery(PATH, { key, id, to, next }))
+      for await (const page of pagesOf(read)) sends.push(...page.sends)
       sends.sort((a, b) => a.failedAt - b.failedAt)
       terminal.out(json ? JSON.stringify({ sends }) : show(sends))
     })
@@ -82,18 +79,17 @@ function addResend(parent: Command, terminal: Terminal): Command {
       '--new-id',
       'give webhooks a new Idempotency-Key, if the destination repeats its error for the old one'
     )
-    .action(
-      async (key: string | undefined, { id, to, all, force, newId, json, ...target }: FailedCommand) => {
-        const body = await change(command, target, { key, id, to, all }, { force, newId })
-        const { resent, needForce, skipped } = body as unknown as Resent
-        const parts = [
-          `resent ${plural(resent, 'send')}`,
-          needForce > 0 && `${plural(needForce, 'message needs', 'messages need')} --force`,
-          skipped > 0 && `skipped ${plural(skipped, 'send')} whose failure still waits for onAnswer`
-        ]
-        terminal.out(json ? JSON.stringify(body) : parts.filter(Boolean).join('; '))
-      }
-    )
+    .action(async (key: string | undefined, options: FailedCommand) => {
+      const { json, force, newId } = options
+      const body = await change<Resent>(command, key, options, { force, newId })
+      const { resent, needForce, skipped } = body
+      const parts = [
+        `resent ${plural(resent, 'send')}`,
+        needForce > 0 && `${plural(needForce, 'message needs', 'messages need')} --force`,
+        skipped > 0 && `skipped ${plural(skipped, 'send')} whose failure still waits for onAnswer`
+      ]
+      terminal.out(json ? JSON.stringify(body) : joinPresent(parts, '; '))
+    })
   return example(command, 'halley failed resend --to payments', 'halley failed resend account/ann --force')
 }
 
@@ -101,21 +97,21 @@ function addDiscard(parent: Command, terminal: Terminal): Command {
   const command = withFilter(parent.command('discard'))
     .description('Remove failed sends, so that they can no longer be resent.')
     .option('--all', 'all of them')
-    .action(async (key: string | undefined, { id, to, all, json, ...target }: FailedCommand) => {
-      const body = await change(command, target, { key, id, to, all })
-      terminal.out(json ? JSON.stringify(body) : `discarded ${plural(Number(body.discarded), 'send')}`)
+    .action(async (key: string | undefined, options: FailedCommand) => {
+      const body = await change<{ discarded: number }>(command, key, options)
+      terminal.out(options.json ? JSON.stringify(body) : `discarded ${plural(body.discarded, 'send')}`)
     })
   return example(command, 'halley failed discard order/7')
 }
 
-async function change(
+/** Posts the filter to the route that has the command's name. */
+function change<Body>(
   command: Command,
-  target: Target,
-  filter: object,
+  key: string | undefined,
+  options: FailedCommand,
   more = {}
-): Promise<Record<string, unknown>> {
-  if (Object.values(filter).every((part) => part === undefined))
-    command.error('error: name a key, or give --to, --id or --all')
-  const path = `${PATH}/${command.name()}`
-  return (await ask(target, { method: 'POST', path, body: { ...filter, ...more } })).body
+): Promise<Body> {
+  const { id, to, all } = options
+  if ((key ?? id ?? to ?? all) === undefined) command.error('error: name a key, or give --to, --id or --all')
+  return postJson(options, `${PATH}/${command.name()}`, { key, id, to, all, ...more })
 }

@@ -1,6 +1,5 @@
 // halley get KEY: prints an object's answer. If concurrent writes have left several versions (siblings), it prints all of them.
 
-import type { Terminal } from '@halley/cli-kit'
 import {
   aligned,
   askObject,
@@ -8,18 +7,20 @@ import {
   durationArgument,
   example,
   jsonArgument,
+  jsonParameter,
   keyArgument,
   type ObjectOptions,
   type OptionValue,
-  payloadQuery,
   pinArgument,
   printable,
   quoted,
   type Reply,
   showUsage,
+  type Terminal,
   versionRow,
   withNode,
   withOrdered,
+  withQuery,
   withSignIn
 } from '@halley/cli-kit'
 import { parseDuration, type Usage } from '@halley/model'
@@ -48,22 +49,14 @@ export function addGet(program: Command, terminal: Terminal): void {
     .option('--pin <hash>', 'get only an object with this code hash, as inspect shows it', pinArgument)
     .option('--own-copy', 'read only the copy of the node that is asked: needs no quorum, and may be stale')
     .action(async (key: string, options: GetCommand) => {
-      const { wait, pin } = options
-      const reply = await askObject(options, key, {
-        method: 'GET',
-        path: getQuery(options),
-        ...(wait === undefined ? {} : { extraMs: parseDuration(wait) }),
-        ...(pin === undefined ? {} : { pin })
-      })
-      if (options.json) terminal.out(JSON.stringify({ ...reply.body, context: reply.context }))
-      else if ('siblings' in reply.body)
-        terminal.out(
-          showSiblings(
-            reply,
-            options.ownCopy ? [`From ${OWN_COPY}.`] : await mergeAdvice(options, key, reply.context)
-          )
-        )
-      else terminal.out(showOne(reply))
+      const { payload, wait, ownCopy, pin } = options
+      const path = withQuery('', { payload: jsonParameter(payload?.value), wait, ownCopy })
+      const extraMs = wait === undefined ? undefined : parseDuration(wait)
+      const reply = await askObject(options, key, { method: 'GET', path, extraMs, pin })
+      if (options.json) return terminal.out(JSON.stringify({ ...reply.body, context: reply.context }))
+      if (!('siblings' in reply.body)) return terminal.out(showOne(reply))
+      const advice = ownCopy ? [`From ${OWN_COPY}.`] : await mergeAdvice(options, key, reply.context)
+      terminal.out(showSiblings(reply, advice))
     })
   example(
     withNode(withSignIn(withOrdered(command))),
@@ -71,15 +64,6 @@ export function addGet(program: Command, terminal: Terminal): void {
     `halley get tracker --payload '{"port": 6881}'`,
     'halley get topic --wait 60s'
   )
-}
-
-function getQuery({ payload, wait, ownCopy }: GetCommand): string {
-  const query = [
-    ...(payload === undefined ? [] : [payloadQuery(payload.value)]),
-    ...(wait === undefined ? [] : [`wait=${wait}`]),
-    ...(ownCopy ? ['ownCopy=true'] : [])
-  ]
-  return query.length === 0 ? '' : `?${query.join('&')}`
 }
 
 function showOne({ body, context }: Reply): string {

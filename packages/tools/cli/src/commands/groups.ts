@@ -1,33 +1,27 @@
 // halley groups: shows the Raft groups that hold the ordered (linearizable) objects, with their leaders and members.
 
-import type { Terminal } from '@halley/cli-kit'
 import {
-  ask,
   columns,
   example,
+  getJson,
   grouped,
+  joinPresent,
   type NodeOptions,
   printableLine,
   shortId,
+  type Terminal,
   withNode
 } from '@halley/cli-kit'
 import type { Command } from 'commander'
 import type { GroupMember, GroupView } from 'halley'
-
-const STATES: Readonly<Record<GroupView['state'], string>> = {
-  serving: 'serving',
-  forming: 'forming',
-  electing: 'electing',
-  lost: 'no majority'
-}
 
 export function addGroups(program: Command, terminal: Terminal): void {
   const command = program
     .command('groups')
     .description('Show the groups that hold ordered objects, with their leaders and members.')
     .action(async ({ json, ...target }: NodeOptions) => {
-      const { body } = await ask(target, { method: 'GET', path: '/v1/groups' })
-      terminal.out(json ? JSON.stringify(body) : show(body.groups as GroupView[]))
+      const body = await getJson<{ groups: GroupView[] }>(target, '/v1/groups')
+      terminal.out(json ? JSON.stringify(body) : show(body.groups))
     })
   example(withNode(command), 'halley groups')
 }
@@ -35,18 +29,17 @@ export function addGroups(program: Command, terminal: Terminal): void {
 function show(groups: readonly GroupView[]): string {
   if (groups.length === 0)
     return 'there are no groups yet; the first request for an ordered object creates them'
-  const waiting = showWaiting(groups)
   const table = columns([
     ['group', 'state', 'revision', 'leader', 'members'],
     ...groups.map(({ group, state, revision, leader, members, outgoing }) => [
       String(group),
-      STATES[state],
+      state === 'lost' ? 'no majority' : state,
       grouped(revision),
       leader === undefined ? 'none' : shortId(leader),
       `${showMembers(members)}${outgoing === undefined ? '' : `; changing from ${showMembers(outgoing)}`}`
     ])
   ])
-  return waiting === undefined ? table : `${table}\n${waiting}`
+  return joinPresent([table, showWaiting(groups)])
 }
 
 /** Undefined if no message or webhook waits. */

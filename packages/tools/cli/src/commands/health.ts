@@ -1,7 +1,15 @@
 // halley health: reports whether objects are under-replicated, and whether it is safe to stop one more node.
 
-import type { Terminal } from '@halley/cli-kit'
-import { aligned, ask, CliError, example, type NodeOptions, type Target, withNode } from '@halley/cli-kit'
+import {
+  aligned,
+  CliError,
+  example,
+  getJson,
+  type NodeOptions,
+  type Target,
+  type Terminal,
+  withNode
+} from '@halley/cli-kit'
 import { FORMS } from '@halley/model'
 import type { Command } from 'commander'
 import type { HealthView, ProgramsView } from 'halley'
@@ -16,8 +24,7 @@ export function addHealth(program: Command, terminal: Terminal): void {
     .description('Say whether objects lack copies, and whether another node may be stopped.')
     .option('--before-stop', 'fail unless another node may be stopped now')
     .action(async ({ json, beforeStop, ...target }: HealthOptions) => {
-      const { body } = await ask(target, { method: 'GET', path: '/v1/health' })
-      const answer = body as unknown as HealthView
+      const answer = await getJson<HealthView>(target, '/v1/health')
       const reasons = [...answer.beforeStop, ...(answer.groups === undefined ? await blindness(target) : [])]
       const health = { ...answer, beforeStop: reasons }
       if (beforeStop && reasons.length > 0)
@@ -32,14 +39,12 @@ export function addHealth(program: Command, terminal: Terminal): void {
  * their groups the majority.
  */
 async function blindness(target: Target): Promise<string[]> {
-  const { body } = await ask(target, { method: 'GET', path: '/v1/status' })
-  const { forms = 0, others = [] } = (body.programs ?? {}) as Partial<ProgramsView>
+  const { programs } = await getJson<{ programs?: Partial<ProgramsView> }>(target, '/v1/status')
+  const { forms = 0, others = [] } = programs ?? {}
   const isBlind = forms < FORMS.ordered && others.some((other) => (other.forms ?? 0) >= FORMS.ordered)
-  return isBlind
-    ? [
-        'this node runs a version without ordered objects, and cannot see their groups: ask a node that runs the newer version'
-      ]
-    : []
+  const reason =
+    'this node runs a version without ordered objects, and cannot see their groups: ask a node that runs the newer version'
+  return isBlind ? [reason] : []
 }
 
 function show({ summary, beforeStop, warnings }: HealthView): string {

@@ -1,8 +1,18 @@
 // halley hints: shows the state of hinted handoff at a node. A hint is a copy that it holds for a replica that is down, and delivers when
 // that replica is back.
 
-import type { Terminal } from '@halley/cli-kit'
-import { ask, columns, example, grouped, type NodeOptions, oneNode, plural, withNode } from '@halley/cli-kit'
+import {
+  columns,
+  example,
+  getJson,
+  grouped,
+  joinPresent,
+  type NodeOptions,
+  oneNode,
+  plural,
+  type Terminal,
+  withNode
+} from '@halley/cli-kit'
 import { showDuration } from '@halley/model'
 import type { Command } from 'commander'
 import type { HintsView } from 'halley'
@@ -13,8 +23,8 @@ export function addHints(program: Command, terminal: Terminal): void {
     .description('List the nodes for which a node keeps copies until they are back.')
     .action(async (options: NodeOptions) => {
       const { json, ...target } = await oneNode(options, terminal)
-      const { body } = await ask(target, { method: 'GET', path: '/v1/hints' })
-      terminal.out(json ? JSON.stringify(body) : show(body as unknown as HintsView))
+      const body = await getJson<HintsView>(target, '/v1/hints')
+      terminal.out(json ? JSON.stringify(body) : show(body))
     })
   example(withNode(command), 'halley hints', 'halley hints --json --node http://127.0.0.1:7070')
 }
@@ -31,14 +41,13 @@ function show({ copies, homes, allowed, kept }: HintsView): string {
     showNextTry(hints)
   ])
   const rest = homes - kept.length
-  return [
+  return joinPresent([
     total,
     columns([['kept for', 'is', 'copies', 'oldest', 'next try'], ...rows]),
-    ...(rest > 0 ? [`  and ${grouped(rest)} more, with fewer copies each`] : []),
-    ...(kept.every(({ up }) => up)
-      ? []
-      : ['Copies for a node that never returns go to other nodes; in a ring, after halley leave with its id'])
-  ].join('\n')
+    rest > 0 && `  and ${grouped(rest)} more, with fewer copies each`,
+    kept.some(({ up }) => !up) &&
+      'Copies for a node that never returns go to other nodes; in a ring, after halley leave with its id'
+  ])
 }
 
 function showNextTry({ up, sending, nextTryMs }: HintsView['kept'][number]): string {

@@ -58,12 +58,8 @@ export function addImport(program: Command, terminal: Terminal): void {
         hasTimers: contents?.hasTimers ?? true,
         beforeRepeat: options.ifAbsent ? undefined : saveNow
       }
-      await storeObjects(
-        contents ? lines : noting(lines, () => save),
-        { ...options, keys },
-        terminal,
-        resumption
-      )
+      const noted = contents ? lines : noting(lines, () => save)
+      await storeObjects(noted, { ...options, keys }, terminal, resumption)
     })
   example(
     withSaveOptions(withStoreOptions(command)),

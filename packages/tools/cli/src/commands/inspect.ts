@@ -1,7 +1,6 @@
 // halley inspect KEY: shows the versions of an object and the nodes that hold them, but never its state or its code.
 
 import { OBJECT_ROWS_BYTES } from '@halley/class-model'
-import type { Terminal } from '@halley/cli-kit'
 import {
   aligned,
   askObject,
@@ -14,6 +13,7 @@ import {
   plural,
   printableLine,
   quoted,
+  type Terminal,
   withNode,
   withOrdered
 } from '@halley/cli-kit'
@@ -125,6 +125,8 @@ function showRun(key: string): string {
 function sharesOf({ versions, spent, limits }: Pick<Inspected, 'versions' | 'spent' | 'limits'>) {
   const budget = (limit: string, { spent: used, allowed }: BudgetUsage['bytes']) => ({ limit, used, allowed })
   const { operations, storage } = spent
+  // A single version does not count towards the limit of concurrent ones.
+  const concurrent = versions.length > 1 ? versions.length : 0
   return [
     ...versions.map(({ stateBytes, codeHash }) => ({
       limit: 'state',
@@ -132,12 +134,7 @@ function sharesOf({ versions, spent, limits }: Pick<Inspected, 'versions' | 'spe
       allowed: sizeLimit(codeHash, limits)
     })),
     { limit: 'rows', used: versions[0]?.rows?.bytes ?? 0, allowed: OBJECT_ROWS_BYTES },
-    // A single version does not count towards that limit.
-    {
-      limit: 'concurrent versions',
-      used: versions.length > 1 ? versions.length : 0,
-      allowed: limits.siblings
-    },
+    { limit: 'concurrent versions', used: concurrent, allowed: limits.siblings },
     budget('CPU', spent.cpuMicros),
     budget('bytes sent', spent.bytes),
     budget('CPU of its owner', spent.ownerCpuMicros),

@@ -35,33 +35,27 @@ export function addKeys(program: Command, terminal: Terminal): void {
     .argument('[prefix]', 'list only keys that begin with this text')
     .option('--after <key>', 'list only keys after this one, in byte order', keyArgument)
     .option('--all', `list all keys, not only the first ${DEFAULT_COUNT}`)
-    .action(
-      async (
-        prefix = '',
-        { after = '', all = false, json = false, ordered = false, ...target }: KeysCommand
-      ): Promise<void> => {
-        const unread: string[] = []
-        let [listed, isComplete] = [0, true]
-        const options = { ...target, json }
-        // Nodes hold different always-writable objects, so all pages must come from one node. Any node lists the same ordered ones.
-        const retries = new Retries(ordered ? options : await oneNode(options, terminal), terminal)
-        for await (const page of withResumeHint(
-          keyPages(retries, prefix, after, all ? undefined : DEFAULT_COUNT, ordered)
-        )) {
-          if (listed === 0 && page.keys.length > 0 && !json) terminal.out(row('bytes', 'code', 'key'))
-          for (const key of page.keys) terminal.out(json ? JSON.stringify(key) : show(key))
-          if (!(await outputDrained())) return
-          listed += page.keys.length
-          unread.push(...page.unread)
-          isComplete = page.next === undefined
-        }
-        if (!json) terminal.out(summary(listed, isComplete, prefix, ordered))
-        if (unread.length > 0)
-          terminal.err(
-            `halley: not listed, because ${ordered ? 'they' : 'their copies at this node'} are damaged: ${unread.map(printableLine).join(', ')}`
-          )
+    .action(async (prefix = '', options: KeysCommand) => {
+      const { after, all, json, ordered = false } = options
+      const unread: string[] = []
+      let [listed, isComplete] = [0, true]
+      // Nodes hold different always-writable objects, so all pages must come from one node. Any node lists the same ordered ones.
+      const retries = new Retries(ordered ? options : await oneNode(options, terminal), terminal)
+      const pages = keyPages(retries, prefix, after, all ? undefined : DEFAULT_COUNT, ordered)
+      for await (const page of withResumeHint(pages)) {
+        if (listed === 0 && page.keys.length > 0 && !json) terminal.out(row('bytes', 'code', 'key'))
+        for (const key of page.keys) terminal.out(json ? JSON.stringify(key) : show(key))
+        if (!(await outputDrained())) return
+        listed += page.keys.length
+        unread.push(...page.unread)
+        isComplete = page.next === undefined
       }
-    )
+      if (!json) terminal.out(summary(listed, isComplete, prefix, ordered))
+      if (unread.length > 0)
+        terminal.err(
+          `halley: not listed, because ${ordered ? 'they' : 'their copies at this node'} are damaged: ${unread.map(printableLine).join(', ')}`
+        )
+    })
   example(
     withNode(withOrdered(command, 'list the ordered objects of the whole cluster instead')),
     'halley keys',

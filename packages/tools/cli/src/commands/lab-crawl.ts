@@ -1,7 +1,6 @@
 // halley lab crawl: maps a live DHT by asking each node for its routing table, starting from an address that the user gives. The crawler
 // itself is in packages/measuring/lab.
 import { join } from 'node:path'
-import type { Terminal } from '@halley/cli-kit'
 import {
   CliError,
   columns,
@@ -10,6 +9,7 @@ import {
   plural,
   printableLine,
   stopRequest,
+  type Terminal,
   withJson
 } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
@@ -80,13 +80,9 @@ async function crawl(options: CrawlCommand, terminal: Terminal): Promise<void> {
     const progress = ({ share }: Lab.Progress): void => {
       terminal.status?.(`${Math.floor(100 * share)} % of the nodes known so far; Ctrl-C writes what is there`)
     }
-    const limits = { rate, limit, stopEarly: stopEarly.signal }
+    const about = { bootstrap, protocol: options.mainline === undefined ? protocol : 'mainline', rate, limit }
     const { study, agents } = await lab
-      .crawlNetwork(
-        walker,
-        { bootstrap, protocol: options.mainline === undefined ? protocol : 'mainline', rate, limit },
-        { ...limits, folder, progress }
-      )
+      .crawlNetwork(walker, about, { rate, limit, stopEarly: stopEarly.signal, folder, progress })
       .finally(() => terminal.status?.(''))
     const metrics = study.variants[0]?.results[0]?.metrics ?? {}
     const answered = agents.reduce((sum, [, nodes]) => sum + nodes, 0)

@@ -3,13 +3,13 @@
 // can replay.
 import { writeFile } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
-import type { Terminal } from '@halley/cli-kit'
 import {
   CliError,
   columns,
   durationArgument,
   example,
   isStandardOutput,
+  joinPresent,
   keyArgument,
   type NodeOptions,
   objectPath,
@@ -18,10 +18,12 @@ import {
   quoted,
   Retries,
   readText,
+  type Terminal,
+  unless,
   unwritable,
   withNode
 } from '@halley/cli-kit'
-import { parseDuration, REPLICAS, showDuration, type Timer } from '@halley/model'
+import { isPlainObject, parseDuration, REPLICAS, showDuration, type Timer } from '@halley/model'
 import type { Command } from 'commander'
 
 interface WatchCommand extends NodeOptions {
@@ -84,15 +86,12 @@ export function addLabWatch(lab: Command, terminal: Terminal): void {
       const retries = new Retries(options, terminal)
       for (const key of keys) {
         const periods = await periodsAt(retries, key)
-        if (periods !== undefined)
-          found.push({
-            ...(await watcherAt(retries, key)),
-            periods,
-            inSight: await sightOf(retries, key, periods)
-          })
-        else {
+        if (periods === undefined) {
           await put(retries, key, wanted)
           made.push({ key, ...wanted })
+        } else {
+          const watcher = await watcherAt(retries, key)
+          found.push({ ...watcher, periods, inSight: await sightOf(retries, key, periods) })
         }
       }
       if (command.getOptionValueSource('every') !== 'default')
@@ -123,7 +122,7 @@ async function periodsAt(
 ): Promise<Record<string, readonly Period[]> | undefined> {
   const reply = await retries
     .askAtMostOnce({ method: 'GET', path: objectPath(key) })
-    .catch(ignoringCode('NOT_FOUND'))
+    .catch(unless('NOT_FOUND'))
   if (reply === undefined) return undefined
   const { value } = reply.body
   if (isCollected(value)) return value
@@ -132,8 +131,8 @@ async function periodsAt(
 
 /** The object's timers tell its intervals, whichever command or release made it. @throws CliError OBJECT_FOREIGN */
 async function watcherAt(retries: Retries, key: string): Promise<Watcher> {
-  const { body } = await retries.ask({ method: 'GET', path: objectPath(key, '/inspect') })
-  const timers = (body.versions as { timers?: Timer[] }[]).flatMap(({ timers = [] }) => timers)
+  const { versions } = await retries.get<{ versions: { timers?: Timer[] }[] }>(objectPath(key, '/inspect'))
+  const timers = versions.flatMap(({ timers = [] }) => timers)
   const [everyMs, collectMs] = ['look', 'collect'].map(
     (name) => timers.find((one) => one.name === name)?.every
   )
@@ -144,8 +143,7 @@ async function watcherAt(retries: Retries, key: string): Promise<Watcher> {
 /** The filter `inSight` for an object, or undefined if it sees all nodes. In a large overlay, a node that joins near the key hides the farthest one. */
 async function sightOf(retries: Retries, key: string, periods: object): Promise<Observations['inSight']> {
   if (Object.keys(periods).length <= REPLICAS) return undefined
-  const { body } = await retries.ask({ method: 'GET', path: '/v1/status' })
-  if (body.placement !== 'xor') return undefined
+  if ((await retries.get('/v1/status')).placement !== 'xor') return undefined
   const { nearest } = await import('@halley/network')
   return (nodes) => nearest(nodes, key, REPLICAS)
 }
@@ -155,7 +153,7 @@ function foreign(key: string): CliError {
 }
 
 function isCollected(value: unknown): value is Record<string, readonly Period[]> {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) return false
+  if (!isPlainObject(value)) return false
   return Object.values(value).every(
     (periods) =>
       Array.isArray(periods) && periods.every((one) => Array.isArray(one) && one.every(Number.isFinite))
@@ -167,15 +165,7 @@ async function put(retries: Retries, key: string, value: Omit<Watcher, 'key'>): 
   // The object may already exist, if a response was lost.
   await retries
     .ask({ method: 'PUT', path: objectPath(key, '?ifNoneMatch=*'), body })
-    .catch(ignoringCode('PRECONDITION_FAILED'))
-}
-
-/** Turns an error with this code into `undefined`. */
-function ignoringCode(code: string): (error: unknown) => undefined {
-  return (error) => {
-    if (!(error instanceof CliError && error.code === code)) throw error
-    return undefined
-  }
+    .catch(unless('PRECONDITION_FAILED'))
 }
 
 /** Merges the observations of several objects. A node counts as online until the first probe that missed it. */
@@ -283,9 +273,6 @@ function show(
       median === undefined ? `more than ${showDuration(longest)}: too few have ended` : showDuration(median)
     ]
   ]
-  return [
-    ...objects,
-    columns(rows),
-    ...(out === undefined ? [] : ['', `Written to ${out}: an experiment reads it as churn.trace`])
-  ].join('\n')
+  const written = out !== undefined && `\nWritten to ${out}: an experiment reads it as churn.trace`
+  return joinPresent([...objects, columns(rows), written])
 }

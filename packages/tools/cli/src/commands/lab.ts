@@ -1,7 +1,6 @@
 // halley lab: runs experiments with distributed hash tables, and works with their results. The lab is loaded only here.
 import { stat } from 'node:fs/promises'
 import { basename, extname, join } from 'node:path'
-import type { Terminal } from '@halley/cli-kit'
 import {
   CliError,
   columns,
@@ -9,10 +8,12 @@ import {
   integerArgument,
   integerOption,
   isStream,
+  joinPresent,
   plural,
   printableLine,
   readText,
   stopRequest,
+  type Terminal,
   withJson
 } from '@halley/cli-kit'
 import type * as Lab from '@halley/lab'
@@ -36,13 +37,8 @@ export function addLab(program: Command, terminal: Terminal): void {
   const lab = program
     .command('lab')
     .description('Measure distributed hash tables: experiments with tables and plots for papers.')
-  addLabInit(lab, terminal)
-  addRun(lab, terminal)
-  addList(lab, terminal)
-  addCompare(lab, terminal)
-  addWhy(lab, terminal)
-  addCrawl(lab, terminal)
-  addLabWatch(lab, terminal)
+  for (const add of [addLabInit, addRun, addList, addCompare, addWhy, addCrawl, addLabWatch])
+    add(lab, terminal)
 }
 
 function addRun(lab: Command, terminal: Terminal): void {
@@ -85,16 +81,18 @@ function addList(lab: Command, terminal: Terminal): void {
     .argument('[name]', 'the experiment whose file is printed')
     .action(async (name: string | undefined, { json }: JsonOption) => {
       const all = await (await import('@halley/lab')).listExperiments()
-      if (name !== undefined) {
-        const found = all.find((one) => one.name === name)
-        if (found === undefined)
-          return command.error(
-            `error: there is no experiment ${name}; there are ${all.map((one) => one.name).join(', ')}`
-          )
-        terminal.out((await readText(found.file)).trimEnd())
-      } else terminal.out(json ? JSON.stringify(all.map(listedAsJson)) : all.map(showListed).join('\n'))
+      if (name === undefined)
+        return terminal.out(json ? JSON.stringify(all.map(listedAsJson)) : all.map(showListed).join('\n'))
+      const found = all.find((one) => one.name === name)
+      if (found === undefined)
+        return command.error(`error: there is no experiment ${name}; there are ${namesOf(all)}`)
+      terminal.out((await readText(found.file)).trimEnd())
     })
   example(withJson(command), 'halley lab list', 'halley lab list rfm19.1 > experiment.yaml')
+}
+
+function namesOf(all: readonly Lab.Listed[]): string {
+  return all.map(({ name }) => name).join(', ')
 }
 
 function listedAsJson({ name, seconds, experiment: { title, source }, published }: Lab.Listed): object {
@@ -199,7 +197,7 @@ async function findFile(command: Command, lab: typeof Lab, typed: string): Promi
   const found = all.find(({ name }) => name === typed.toLowerCase())
   if (found !== undefined) return found.file
   return command.error(
-    `error: there is no file ${typed}, and no experiment of this name; there are ${all.map(({ name }) => name).join(', ')}`
+    `error: there is no file ${typed}, and no experiment of this name; there are ${namesOf(all)}`
   )
 }
 
@@ -329,25 +327,16 @@ function showComparison(lab: typeof Lab, comparison: Lab.Comparison): string {
     const rows = metrics.map(({ metric, before, after, difference, isBeyondChance }) => {
       const isSame = difference.mean === 0 && (difference.within ?? 0) === 0
       const verdict = isSame ? 'the same' : isBeyondChance ? 'more than chance' : ''
-      return [
-        metric,
-        lab.shown(metric, before.mean),
-        lab.shown(metric, after.mean),
-        lab.shownDifference(metric, difference),
-        verdict
-      ]
+      const means = [before, after].map(({ mean }) => lab.shown(metric, mean))
+      return [metric, ...means, lab.shownDifference(metric, difference), verdict]
     })
     const title = `${name}, ${plural(seeds, 'seed')} in both`
     const settings = changed.map(({ setting, before = '–', after = '–' }) =>
       printableLine(`  ${setting}: ${before} → ${after}`)
     )
-    return [
-      title,
-      columns([['', 'before', 'after', 'difference', ''], ...rows]),
-      ...(settings.length > 0
-        ? ['Settings that differ (times in milliseconds, shares from 0 to 1)', ...settings]
-        : [])
-    ].join('\n')
+    const table = columns([['', 'before', 'after', 'difference', ''], ...rows])
+    const heading = settings.length > 0 && 'Settings that differ (times in milliseconds, shares from 0 to 1)'
+    return joinPresent([title, table, heading, ...settings])
   })
   const isAlone = variants.some(({ seeds }) => seeds < 2)
   return [

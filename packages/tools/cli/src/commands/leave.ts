@@ -4,16 +4,18 @@
 //   halley leave ID       removes another member, which will never come back
 //   halley leave          like --self, but after a warning: a script may have run `halley leave $ID` with an empty variable
 import { setTimeout } from 'node:timers/promises'
-import type { Terminal } from '@halley/cli-kit'
 import {
   ask,
   CliError,
   example,
   firstNode,
+  getJson,
   grouped,
+  hasCode,
   type NodeOptions,
   oneNode,
   type Target,
+  type Terminal,
   tokenArgument,
   withNode
 } from '@halley/cli-kit'
@@ -61,8 +63,7 @@ export async function leave(
   const target =
     member === undefined ? firstNode(nodes) : await oneNode({ ...nodes, json: json === true }, terminal)
   if (member === undefined && !self && !(await isConfirmed(target, terminal, warningMs))) return
-  const asked = member === undefined ? {} : { member }
-  const { body, status } = await ask(target, { method: 'POST', path: '/v1/leave', body: asked })
+  const { body, status } = await ask(target, { method: 'POST', path: '/v1/leave', body: { member } })
   const id = String(body.member)
   if (status === 202) await untilGone(id, target, json === true, terminal)
   if (json) terminal.out(JSON.stringify({ event: 'left', member: id }))
@@ -71,8 +72,7 @@ export async function leave(
 
 /** Confirms that the node should leave although the command names no member. At a terminal, the user is asked. */
 async function isConfirmed(target: Target, terminal: Terminal, warningMs: number): Promise<boolean> {
-  const { members, leaving } = (await ask(target, { method: 'GET', path: '/v1/ring' }))
-    .body as unknown as RingView
+  const { members, leaving } = await getJson<RingView>(target, '/v1/ring')
   if (leaving !== undefined) return true
   const name = `${members.find((member) => member.self)?.id} at ${target.node}`
   if (terminal.confirm !== undefined) {
@@ -102,9 +102,9 @@ async function untilGone(id: string, target: Target, json: boolean, terminal: Te
 
 async function ringOf(id: string, target: Target): Promise<RingView> {
   try {
-    return (await ask(target, { method: 'GET', path: '/v1/ring' })).body as unknown as RingView
+    return await getJson<RingView>(target, '/v1/ring')
   } catch (error) {
-    if (!(error instanceof CliError) || error.code !== 'NODE_UNREACHABLE') throw error
+    if (!hasCode(error, 'NODE_UNREACHABLE')) throw error
     const message = `${id} stopped answering before it had left the ring; start it again, and it will continue to leave`
     throw new CliError('LEAVE_UNKNOWN', message, { node: target.node }, error)
   }

@@ -2,7 +2,6 @@
 // With --follow, both continue with what is logged from then on.
 import { setTimeout } from 'node:timers/promises'
 import {
-  type ApiRequest,
   ask,
   CliError,
   classPath,
@@ -10,26 +9,26 @@ import {
   explain,
   failoverOf,
   keyArgument,
+  type NodesOptions,
   nodesOf,
   objectPath,
   outputDrained,
   printableLine,
+  printWarning,
   showLogged,
   type Target,
   type Terminal,
   withNodes,
-  withOrdered
+  withOrdered,
+  withQuery
 } from '@halley/cli-kit'
 import { isClassName } from '@halley/model'
 import type { Command } from 'commander'
 import type { ClassLogs, LogLine } from 'halley'
 
-interface LogsCommand {
-  readonly node: readonly string[]
-  readonly token?: string
+interface LogsCommand extends NodesOptions {
   readonly ordered?: boolean
   readonly follow?: boolean
-  readonly json?: boolean
 }
 
 /** How often --follow asks the nodes for new lines, in milliseconds. */
@@ -58,17 +57,13 @@ export function addLogs(program: Command, terminal: Terminal): void {
 async function showLogs(key: string, options: LogsCommand, terminal: Terminal): Promise<void> {
   const { node, ordered, follow = false, json = false, ...token } = options
   const targets = nodesOf(node).map((url) => ({ node: url, ...token }))
-  const warn = (warning: string) =>
-    terminal.err(json ? JSON.stringify({ warning }) : `halley: ${printableLine(warning)}`)
+  const warn = (warning: string) => printWarning(terminal, options, warning)
   // With --ordered and several nodes, each node is asked for its own lines. That works with nodes too old to collect each other's logs.
   const isAskedSingly = ordered && targets.length > 1
-  const anyNode = { ...(targets[0] as Target), failover: failoverOf(node) }
+  const anyNode = { ...(targets[0] as Target), failover: failoverOf(nodesOf(node)) }
   const ofClass = new ClassLog(isAskedSingly ? undefined : anyNode, key, warn)
-  const request = {
-    path: objectPath(key, '/logs', ordered),
-    ...(targets.length > 1 && { silenceMs: SILENCE_MS })
-  }
-  const ofObject = targets.map((target) => new NodeLog(target, request))
+  const silenceMs = targets.length > 1 ? SILENCE_MS : undefined
+  const ofObject = targets.map((target) => nodeLog(target, objectPath(key, '/logs', ordered), silenceMs))
   // A line names its instance if the key is a class, and otherwise its node if there are several.
   const sourceOf = ({ id, node }: NodeLine): string | undefined => {
     if (ofClass.isWhole && id !== undefined) return printableLine(id)
@@ -84,7 +79,7 @@ async function showLogs(key: string, options: LogsCommand, terminal: Terminal): 
   const objectLogs = () => (ofClass.isFound && !ofClass.isWhole ? [] : ofObject)
   const onFailure = (error: CliError) => terminal.err(explain(error, json))
   const failures: CliError[] = []
-  const first = await Promise.all(objectLogs().map((log) => log.readIfUp((error) => failures.push(error))))
+  const first = await Promise.all(objectLogs().map((read) => read((error) => failures.push(error))))
   if (!ofClass.isFound && failures.length === targets.length) throw failures[0]
   failures.forEach(onFailure)
   if (print([kept, ...first]) === 0 && !json)
@@ -97,7 +92,7 @@ async function showLogs(key: string, options: LogsCommand, terminal: Terminal): 
       if (objectLogs().length === 0) ofClass.failed(error, onFailure)
       return []
     })
-    print([lines, ...(await Promise.all(objectLogs().map((log) => log.readIfUp(onFailure))))])
+    print([lines, ...(await Promise.all(objectLogs().map((read) => read(onFailure))))])
   }
 }
 
@@ -144,8 +139,8 @@ class ClassLog {
       for (let page = 0; page < PAGES; page++) {
         // The cursor `next` is valid at any node, so a failover loses nothing.
         const path = `${classPath(this.#name, 'logs')}?${this.#query}`
-        const { body } = await ask(this.#target, { method: 'GET', path, isOneOfMany: true })
-        const { lines: more, next, hasMore, lost, silent } = body as unknown as ClassLogs
+        const { body } = await ask<ClassLogs>(this.#target, { method: 'GET', path, isOneOfMany: true })
+        const { lines: more, next, hasMore, lost, silent } = body
         this.isFound = true
         this.#query.set('next', next)
         lines.push(...more)
@@ -177,40 +172,24 @@ class ClassLog {
   }
 }
 
-/** The log of an object at one node. Each read returns the lines since the one before. */
-class NodeLog {
-  readonly #target: Target
-  readonly #request: Omit<ApiRequest, 'method'>
-  #after = 0
-  #isDown = false
-
-  constructor(target: Target, request: Omit<ApiRequest, 'method'>) {
-    this.#target = target
-    this.#request = request
-  }
-
-  /** @throws CliError */
-  async #read(): Promise<NodeLine[]> {
-    const { body } = await ask(this.#target, {
-      ...this.#request,
-      method: 'GET',
-      path: `${this.#request.path}?after=${this.#after}`
-    })
-    const lines = (body.lines as LogLine[]).map((line) => ({ ...line, node: String(body.node) }))
-    this.#after = lines.at(-1)?.seq ?? this.#after
-    return lines
-  }
-
-  /** Returns no lines if the node does not answer, since it may be back later. `onFailure` is called once for each outage. */
-  async readIfUp(onFailure: (error: CliError) => void): Promise<NodeLine[]> {
+/**
+ * Returns a reader of an object's log at one node. Each read returns the lines since the one before, and none if the node does not answer,
+ * since it may be back later. `onFailure` is called once for each outage.
+ */
+function nodeLog(target: Target, path: string, silenceMs: number | undefined) {
+  let after = 0
+  let isDown = false
+  return async (onFailure: (error: CliError) => void): Promise<NodeLine[]> => {
     try {
-      const lines = await this.#read()
-      this.#isDown = false
-      return lines
+      const request = { method: 'GET', path: withQuery(path, { after }), silenceMs } as const
+      const { lines, node } = (await ask<{ lines: LogLine[]; node: string }>(target, request)).body
+      after = lines.at(-1)?.seq ?? after
+      isDown = false
+      return lines.map((line) => ({ ...line, node }))
     } catch (error) {
       if (!(error instanceof CliError)) throw error
-      if (!this.#isDown) onFailure(error)
-      this.#isDown = true
+      if (!isDown) onFailure(error)
+      isDown = true
       return []
     }
   }

@@ -1,14 +1,15 @@
 // halley lookup KEY: lists the nodes that are responsible for a key, whether or not there is an object.
 
-import type { Terminal } from '@halley/cli-kit'
 import {
-  ask,
   columns,
   example,
+  getJson,
   keyArgument,
   type ObjectOptions,
+  type Terminal,
   withNode,
-  withOrdered
+  withOrdered,
+  withQuery
 } from '@halley/cli-kit'
 import type { Command } from 'commander'
 
@@ -18,12 +19,9 @@ export function addLookup(program: Command, terminal: Terminal): void {
     .description('List the nodes responsible for a key, nearest first.')
     .argument('<key>', 'name of an object, which need not exist', keyArgument)
     .action(async (key: string, { json, ordered, ...target }: ObjectOptions) => {
-      const { body } = await ask(target, {
-        method: 'GET',
-        path: `/v1/lookup/${encodeURIComponent(key)}${ordered ? '?ordered=true' : ''}`
-      })
-      const nodes = body.nodes as string[]
-      terminal.out(json ? JSON.stringify(body) : columns(nodes.map((id, at) => [String(at + 1), id])))
+      const path = withQuery(`/v1/lookup/${encodeURIComponent(key)}`, { ordered })
+      const body = await getJson<{ nodes: string[] }>(target, path)
+      terminal.out(json ? JSON.stringify(body) : columns(body.nodes.map((id, at) => [String(at + 1), id])))
     })
   example(
     withNode(

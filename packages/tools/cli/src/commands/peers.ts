@@ -1,6 +1,14 @@
 // halley peers: lists the other nodes that a node knows.
 
-import { ask, columns, example, type NodeOptions, oneNode, type Terminal, withNode } from '@halley/cli-kit'
+import {
+  columns,
+  example,
+  getJson,
+  type NodeOptions,
+  oneNode,
+  type Terminal,
+  withNode
+} from '@halley/cli-kit'
 import type { Command } from 'commander'
 import type { PeerView } from 'halley'
 
@@ -10,8 +18,8 @@ export function addPeers(program: Command, terminal: Terminal): void {
     .description('List the other nodes that a node knows.')
     .action(async (options: NodeOptions) => {
       const { json, ...target } = await oneNode(options, terminal)
-      const { body } = await ask(target, { method: 'GET', path: '/v1/peers' })
-      terminal.out(json ? JSON.stringify(body) : show(body.peers as PeerView[]))
+      const body = await getJson<{ peers: PeerView[] }>(target, '/v1/peers')
+      terminal.out(json ? JSON.stringify(body) : show(body.peers))
     })
   example(withNode(command), 'halley peers')
 }

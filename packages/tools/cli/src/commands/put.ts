@@ -1,10 +1,10 @@
 // halley put KEY: stores a value, the code of an object, or both. A put supersedes only the versions that its context names; `halley set`
 // needs no context.
 
-import type { Terminal } from '@halley/cli-kit'
 import {
   aligned,
   askObject,
+  type Condition,
   checkContext,
   conditionQuery,
   durationArgument,
@@ -22,17 +22,19 @@ import {
   readText,
   refuseFileAsKey,
   showUsage,
+  type Terminal,
   tokenArgument,
   versionRow,
   withNode,
   withOrdered,
+  withQuery,
   withQuorum,
   withSignIn
 } from '@halley/cli-kit'
 import { parseJson, toJson, trimPasted, type Usage } from '@halley/model'
 import { type Command, Option } from 'commander'
 
-interface PutCommand extends ObjectOptions, QuorumArguments {
+interface PutCommand extends ObjectOptions, QuorumArguments, Condition {
   readonly code?: string
   readonly value?: OptionValue
   readonly valueFile?: string
@@ -40,8 +42,6 @@ interface PutCommand extends ObjectOptions, QuorumArguments {
   readonly ttl?: string
   readonly pin?: string
   readonly update?: boolean
-  readonly ifAbsent?: boolean
-  readonly ifMatch?: string
   readonly signature?: string
 }
 
@@ -51,11 +51,7 @@ export function addPut(program: Command, terminal: Terminal): void {
     .description('Store a value, or an object with code, whose handlers run at the nodes that store it.')
     .argument('<key>', 'name of the object', keyArgument)
     .option('--code <file>', 'JavaScript or TypeScript module whose default export is the object')
-    .addOption(
-      new Option('--value <json>', 'the value; with --code, properties of the object’s state').argParser(
-        jsonArgument
-      )
-    )
+    .option('--value <json>', 'the value; with --code, properties of the object’s state', jsonArgument)
     .addOption(new Option('--value-file <file>', 'the same, from a JSON file').conflicts('value'))
     .option(
       '--context <token>',
@@ -83,21 +79,11 @@ export function addPut(program: Command, terminal: Terminal): void {
       for (const file of [options.code, options.valueFile]) refuseFileAsKey(command, key, file)
       checkContext(command, key, context)
       checkContext(command, key, ifMatch, '--if-match')
-      const [condition] = conditionQuery(options)
+      const path = withQuery('', conditionQuery(options))
       const body = await bodyOf(options)
-      const reply = await askObject(options, key, {
-        method: 'PUT',
-        path: condition === undefined ? '' : `?${condition}`,
-        body,
-        ...(context === undefined ? {} : { context }),
-        ...(pin === undefined ? {} : { pin }),
-        ...(update === undefined ? {} : { update })
-      })
-      terminal.out(
-        options.json
-          ? JSON.stringify({ ...reply.body, context: reply.context })
-          : showWritten(key, reply, { file: options.code })
-      )
+      const reply = await askObject(options, key, { method: 'PUT', path, body, context, pin, update })
+      if (options.json) return terminal.out(JSON.stringify({ ...reply.body, context: reply.context }))
+      terminal.out(showWritten(key, reply, { file: options.code }))
     })
   withNode(withSignIn(withOrdered(withQuorum(command))))
   example(
@@ -110,17 +96,19 @@ export function addPut(program: Command, terminal: Terminal): void {
   )
 }
 
-async function bodyOf({ code, signature, value, valueFile, n, r, w, ttl }: PutCommand): Promise<object> {
+async function bodyOf({
+  code: file,
+  signature,
+  value,
+  valueFile,
+  n,
+  r,
+  w,
+  ttl
+}: PutCommand): Promise<object> {
   const given = valueFile === undefined ? value?.value : parseJson(await readText(valueFile), valueFile)
-  return {
-    ...(code === undefined ? {} : { code: await readCode(code) }),
-    ...(given === undefined ? {} : { value: toJson(given) }),
-    signature,
-    n,
-    r,
-    w,
-    ttl
-  }
+  const code = file === undefined ? undefined : await readCode(file)
+  return { code, value: given === undefined ? undefined : toJson(given), signature, n, r, w, ttl }
 }
 
 /** @param file the code that was sent */

@@ -4,13 +4,16 @@
 
 import type { IndexDefinition, IndexPage, IndexStatus } from '@halley/class-model'
 import {
+  type ClassList,
   classArgument,
   columns,
   example,
   integerOption,
+  jsonParameter,
   methodArguments,
   type NodeOptions,
   outputDrained,
+  pagesOf,
   plural,
   printable,
   printableLine,
@@ -19,14 +22,16 @@ import {
   type Terminal,
   typedValue,
   withNode,
+  withQuery,
   withSignIn
 } from '@halley/cli-kit'
 import { fromJson, ModelError, toJson, type Value } from '@halley/model'
 import type { Command } from 'commander'
-import type { ClassView } from 'halley'
 import { watch } from './watch.ts'
 
 const PROVISIONAL = 'note: until the instances are upgraded, this result may miss some'
+
+type QueryCommand = NodeOptions & { readonly watch?: boolean }
 
 export function addQuery(program: Command, terminal: Terminal): void {
   const command = program
@@ -38,20 +43,15 @@ export function addQuery(program: Command, terminal: Terminal): void {
     .argument('<function>', 'name of a query function')
     .argument('[arguments...]', `each JSON, or else text; '"12"' is the text 12`)
     .option('--watch', 'print the result, and each later one, until interrupted')
-    .action(
-      async (name: string, called: string, typed: string[], options: NodeOptions & { watch?: boolean }) => {
-        if (called === '') command.error("error: argument 'function' is empty")
-        const path = `/v1/queries/${name}/${encodeURIComponent(called)}`
-        const args = toJson(methodArguments(command, typed))
-        if (options.watch) {
-          const query = new URLSearchParams({ args: JSON.stringify(args) })
-          return watch(`${path}?${query}`, options, terminal)
-        }
-        const { body } = await new Retries(options, terminal).ask({ method: 'POST', path, body: args })
-        terminal.out(options.json ? JSON.stringify(body) : printable(JSON.stringify(body.value, null, 2)))
-        if (body.isProvisional) terminal.err(PROVISIONAL)
-      }
-    )
+    .action(async (name: string, called: string, typed: string[], options: QueryCommand) => {
+      if (called === '') command.error("error: argument 'function' is empty")
+      const path = `/v1/queries/${name}/${encodeURIComponent(called)}`
+      const args = toJson(methodArguments(command, typed))
+      if (options.watch) return watch(withQuery(path, { args: JSON.stringify(args) }), options, terminal)
+      const body = await new Retries(options, terminal).post(path, args)
+      terminal.out(options.json ? JSON.stringify(body) : printable(JSON.stringify(body.value, null, 2)))
+      if (body.isProvisional) terminal.err(PROVISIONAL)
+    })
   example(
     withNode(withSignIn(command)),
     'halley query lot endingSoon --watch',
@@ -99,22 +99,21 @@ export function addIndex(program: Command, terminal: Terminal): void {
     .option('--count', 'only count the entries')
     .action(async (name: string, index: string | undefined, values: string[], options: IndexCommand) => {
       const retries = new Retries(options, terminal)
-      const get = async (path: string) => (await retries.ask({ method: 'GET', path })).body
       if (!index) {
-        const body = await get(`/v1/indexes/${name}`)
+        const body = await retries.get(`/v1/indexes/${name}`)
         const lines = showIndexes(body.indexes as IndexStatus[])
         return terminal.out(
           options.json ? JSON.stringify(body) : lines.join('\n') || `${name} has no indexes`
         )
       }
-      const view = ((await get('/v1/classes')).classes as ClassView[]).find((one) => one.name === name)
+      const view = (await retries.get<ClassList>('/v1/classes')).classes.find((one) => one.name === name)
       const definition = view?.versions.findLast(({ indexes = {} }) => Object.hasOwn(indexes, index))
         ?.indexes?.[index]
       // The node explains an unknown class or index.
       const where = definition === undefined ? {} : whereOf(command, definition, values, options)
-      const query = new URLSearchParams({ where: JSON.stringify(toJson(where)) })
-      if (options.filter !== undefined)
-        query.set('filter', JSON.stringify(toJson(parsedValue(command, '--filter', options.filter))))
+      const filter =
+        options.filter === undefined ? undefined : parsedValue(command, '--filter', options.filter)
+      const query = { where: jsonParameter(where), filter: jsonParameter(filter) }
       const path = `/v1/indexes/${name}/${encodeURIComponent(index)}`
       const note = ({ unindexed, isProvisional }: Omit<IndexPage, 'items'>): void => {
         if (isProvisional) terminal.err(PROVISIONAL)
@@ -124,25 +123,22 @@ export function addIndex(program: Command, terminal: Terminal): void {
           )
       }
       if (options.count) {
-        const body = await get(`${path}/count?${query}`)
+        const body = await retries.get(withQuery(`${path}/count`, query))
         terminal.out(options.json ? JSON.stringify(body) : String(body.count))
         return note(body)
       }
-      query.set('limit', String(options.limit ?? (options.all ? 1_000 : 100)))
-      query.set('reverse', String(options.reverse === true))
-      let { after } = options
-      do {
-        if (after !== undefined) query.set('after', after)
-        const page = (await get(`${path}?${query}`)) as unknown as IndexPage
-        if (page.items.length > 0 || !page.isPartial) printPage(terminal, page, options.json === true)
-        after = page.next
-        if (after !== undefined && options.all) continue
-        const why = page.isPartial
-          ? 'the filter has scanned as many entries as one page may'
-          : 'there are more'
-        if (after !== undefined) terminal.err(`${why}; add --all, or --after ${after}`)
-        note(page)
-      } while (after !== undefined && options.all && (await outputDrained()))
+      const range = { limit: options.limit ?? (options.all ? 1_000 : 100), reverse: options.reverse === true }
+      const read = (after?: string) => retries.get<IndexPage>(withQuery(path, { ...query, ...range, after }))
+      for await (const page of pagesOf(read, options.after)) {
+        const { items, isPartial, next } = page
+        if (items.length > 0 || !isPartial) printPage(terminal, page, options.json === true)
+        if (next !== undefined && !options.all) {
+          const why = isPartial ? 'the filter has scanned as many entries as one page may' : 'there are more'
+          terminal.err(`${why}; add --all, or --after ${next}`)
+        }
+        if (next === undefined || !options.all) return note(page)
+        if (!(await outputDrained())) return
+      }
     })
   example(
     withNode(command),
@@ -199,11 +195,8 @@ function printPage(terminal: Terminal, { items }: IndexPage, isJson: boolean): v
   }
   const names = [...new Set(items.flatMap(({ fields }) => Object.keys(fields)))]
   const rows = items.map(({ id, fields }) => [id, ...names.map((name) => cellOf(fields[name]))])
-  terminal.out(
-    items.length === 0
-      ? 'no entries'
-      : columns([['id', ...names], ...rows].map((row) => row.map(printableLine)))
-  )
+  const table = [['id', ...names], ...rows].map((row) => row.map(printableLine))
+  terminal.out(items.length === 0 ? 'no entries' : columns(table))
 }
 
 /** A date is shown as the command takes it. */

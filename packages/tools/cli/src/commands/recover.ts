@@ -2,18 +2,19 @@
 // creates the groups if no node may do so automatically (`founded`), and frees the keys whose homes are missing. It can lose acknowledged
 // writes, so it first prints its plan.
 
-import type { Terminal } from '@halley/cli-kit'
 import {
-  ask,
   CliError,
   columns,
   example,
   grouped,
+  joinPresent,
   type NodeOptions,
   oneNode,
   plural,
+  postJson,
   shortId,
   type Target,
+  type Terminal,
   withNode
 } from '@halley/cli-kit'
 import { confirm } from '@halley/exports'
@@ -60,9 +61,8 @@ export function addRecover(program: Command, terminal: Terminal): void {
 
 const NOT_NEEDED = 'all groups have a majority; there is nothing to recover'
 
-async function recover(target: Target, dryRun: boolean): Promise<Recovery> {
-  return (await ask(target, { method: 'POST', path: '/v1/recover', body: { dryRun } }))
-    .body as unknown as Recovery
+function recover(target: Target, dryRun: boolean): Promise<Recovery> {
+  return postJson(target, '/v1/recover', { dryRun })
 }
 
 function changesAnything({ founded, groups, missingHomes }: Recovery): boolean {
@@ -112,5 +112,5 @@ function showDone({ founded, groups, missingHomes }: Recovery): string {
     groups.length > 0 && `recovered ${plural(groups.length, 'group')}; all groups have a leader`,
     missingHomes !== undefined && `gave up ${plural(missingHomes, 'missing home')}`
   ]
-  return lines.filter(Boolean).join('\n') || NOT_NEEDED
+  return joinPresent(lines) || NOT_NEEDED
 }

@@ -1,15 +1,16 @@
 // halley repair KEY: reads all replicas of the key (its homes), and sends each the versions that it lacks.
 // halley repair --all: makes a node run anti-entropy now, comparing all its copies with those of the other replicas.
 import { setTimeout } from 'node:timers/promises'
-import type { Terminal } from '@halley/cli-kit'
 import {
-  ask,
   example,
+  getJson,
   keyArgument,
   type NodeOptions,
   oneNode,
   plural,
+  postJson,
   type Target,
+  type Terminal,
   withNode
 } from '@halley/cli-kit'
 import type { Command } from 'commander'
@@ -36,9 +37,9 @@ export function addRepair(program: Command, terminal: Terminal): void {
       if (wait && !all) command.error('error: --wait is for --all')
       const body = key === undefined ? { all: true } : { key }
       const target = all ? await oneNode(options, terminal) : options
-      const reply = await ask(target, { method: 'POST', path: '/v1/repair', body })
-      if (json) terminal.out(JSON.stringify(reply.body))
-      else terminal.out(key === undefined ? describeAll(reply.body) : describeKey(key, reply.body))
+      const reply = await postJson(target, '/v1/repair', body)
+      if (json) terminal.out(JSON.stringify(reply))
+      else terminal.out(key === undefined ? describeAll(reply) : describeKey(key, reply))
       if (wait) await untilRepaired(options, json === true, terminal)
     })
   example(withNode(command), 'halley repair greeting', 'halley repair --all --wait')
@@ -46,8 +47,7 @@ export function addRepair(program: Command, terminal: Terminal): void {
 
 async function untilRepaired(target: Target, json: boolean, terminal: Terminal): Promise<void> {
   for (let lastLine = ''; ; await setTimeout(POLL_MS)) {
-    const { body } = await ask(target, { method: 'GET', path: '/v1/health' })
-    const { copies, summary } = body as unknown as HealthView
+    const { copies, summary } = await getJson<HealthView>(target, '/v1/health')
     const line = json ? JSON.stringify(copies) : summary
     if (line !== lastLine) terminal.out(line)
     lastLine = line

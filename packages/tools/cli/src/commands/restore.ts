@@ -3,16 +3,16 @@
 import { statSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Terminal } from '@halley/cli-kit'
 import {
   CliError,
   classArgument,
-  collectValues,
+  eachArgument,
   example,
   keysArgument,
   printable,
   Retries,
-  refuseFlags
+  refuseFlags,
+  type Terminal
 } from '@halley/cli-kit'
 import {
   type BringBackOptions,
@@ -59,7 +59,7 @@ export function addRestore(program: Command, terminal: Terminal): void {
     .option(
       '--class <name>',
       'only this class, with its code, and delete its newer instances; repeatable',
-      (text, before?: string[]) => [...(before ?? []), ...collectValues(text, undefined).map(classArgument)]
+      eachArgument(classArgument)
     )
     .option(
       '--keep-code',
@@ -74,13 +74,8 @@ export function addRestore(program: Command, terminal: Terminal): void {
       }
       if (keys.length > 0) command.error('error: name either keys or --class')
       refuseFlags(command, ['keepCode', 'ifAbsent', 'after', 'ordered'], 'cannot be used with --class')
-      const wanted = {
-        action: 'restore',
-        title: `This restores from ${backup}`,
-        lines,
-        classes: options.class
-      } as const
-      await bringBack(command, wanted, options, terminal)
+      const title = `This restores from ${backup}`
+      await bringBack(command, { action: 'restore', title, lines, classes: options.class }, options, terminal)
     })
   withSaveOptions(withQuestion(withStoreOptions(command), 'with --class: '))
   example(
@@ -129,12 +124,8 @@ async function restore(
   for (const [at, view] of options.json ? [] : earlier.entries())
     terminal.out(`${view.name} has got an onUpgrade since, so ${showCode(view, upgrading[at])}`)
   const resumption = { hasTimers: contents.hasTimers, beforeRepeat: options.ifAbsent ? undefined : save }
-  await storeObjects(
-    renumbered(noticingMistakes(lines(), retries, warn), await classes()),
-    options,
-    terminal,
-    resumption
-  )
+  const restored = renumbered(noticingMistakes(lines(), retries, warn), await classes())
+  await storeObjects(restored, options, terminal, resumption)
 }
 
 /** The lines without the error for damaged objects, which comes after all others. Only the pass that stores the objects reports that error. */

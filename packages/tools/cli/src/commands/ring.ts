@@ -1,7 +1,16 @@
 // halley ring: for a cluster with ring placement (docs/operate/ring.md), lists the members, which of them are up as the queried node sees them, and
 // the fraction of the keys that each holds.
 
-import { ask, columns, example, grouped, type NodeOptions, type Terminal, withNode } from '@halley/cli-kit'
+import {
+  columns,
+  example,
+  getJson,
+  grouped,
+  joinPresent,
+  type NodeOptions,
+  type Terminal,
+  withNode
+} from '@halley/cli-kit'
 import type { Command } from 'commander'
 import type { MemberView, RingView } from 'halley'
 
@@ -12,8 +21,8 @@ export function addRing(program: Command, terminal: Terminal): void {
       'List the members of the ring: whether the node sees them up, their weights, zones and shares.'
     )
     .action(async ({ json, ...target }: NodeOptions) => {
-      const { body } = await ask(target, { method: 'GET', path: '/v1/ring' })
-      terminal.out(json ? JSON.stringify(body) : show(body as unknown as RingView))
+      const body = await getJson<RingView>(target, '/v1/ring')
+      terminal.out(json ? JSON.stringify(body) : show(body))
     })
   example(withNode(command), 'halley ring', 'halley ring --json --node http://127.0.0.1:7070')
 }
@@ -32,16 +41,13 @@ function show({ partitions, copies, digest, leaving, copiesLeft, members }: Ring
     member.version ?? '',
     member.self ? '(this node)' : ''
   ])
-  return [
+  const remaining = copiesLeft === undefined ? '' : `, ${grouped(copiesLeft)} copies remain`
+  return joinPresent([
     `${grouped(partitions)} partitions, ${copies} copies each; ${membersOf(members)}`,
     columns([head, ...rows]),
     `  holds: partitions that it has a copy of; first: those for which it is asked first; digest ${digest}, equal at nodes that agree`,
-    ...(leaving === undefined
-      ? []
-      : [
-          `  this node is leaving: ${leaving}${copiesLeft === undefined ? '' : `, ${grouped(copiesLeft)} copies remain`}`
-        ])
-  ].join('\n')
+    leaving !== undefined && `  this node is leaving: ${leaving}${remaining}`
+  ])
 }
 
 function membersOf(members: readonly MemberView[]): string {

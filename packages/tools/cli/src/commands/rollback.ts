@@ -1,15 +1,15 @@
 // halley rollback: returns to the previous release of the application, with its classes, workflows and page (docs/build/pages.md).
 // A class's `share` in a release is its canary: code that only some instances run.
 
-import type { Terminal } from '@halley/cli-kit'
 import {
-  ask,
   CliError,
   columns,
   example,
   latestVersion,
   type NodeOptions,
+  postJson,
   showWarnings,
+  type Terminal,
   withNode,
   withOwnerKey
 } from '@halley/cli-kit'
@@ -32,7 +32,7 @@ export function addRollback(program: Command, terminal: Terminal): void {
           'the node runs a version without releases; use "halley class rollback"'
         )
       if (options.list) return terminal.out(options.json ? JSON.stringify({ releases }) : show(releases))
-      const { body } = await ask(options, { method: 'POST', path: `${RELEASES_PATH}/rollback` })
+      const body = await postJson(options, `${RELEASES_PATH}/rollback`)
       if (options.json) return terminal.out(JSON.stringify(body))
       const { release, classes } = body as { release: Release; classes: ClassView[] }
       terminal.out(`release ${release.number} of ${new Date(release.at).toISOString()} is current again`)
@@ -71,14 +71,14 @@ function show(releases: readonly Release[]): string {
           ({ name, hash, share }) => name === one.name && hash === one.hash && share === one.share
         )
     )
+    const names = changed.map(({ name, share }) => (share ? `a share of ${name}` : name))
+    if (page?.hash !== before?.page?.hash) names.push('the page')
+    const state = release === currentOf(releases) ? 'current' : ''
     return [
       String(number),
       new Date(release.at).toISOString(),
-      [
-        ...changed.map(({ name, share }) => (share ? `a share of ${name}` : name)),
-        ...(page?.hash === before?.page?.hash ? [] : ['the page'])
-      ].join(', '),
-      isRolledBack ? 'rolled back' : release === currentOf(releases) ? 'current' : ''
+      names.join(', '),
+      isRolledBack ? 'rolled back' : state
     ]
   })
   return columns([['release', 'made', 'changed', ''], ...rows])

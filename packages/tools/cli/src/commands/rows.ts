@@ -5,12 +5,15 @@ import {
   grouped,
   keyArgument,
   type ObjectOptions,
+  objectPath,
   outputDrained,
+  pagesOf,
   plural,
   printableLine,
   Retries,
   type Terminal,
-  withNode
+  withNode,
+  withQuery
 } from '@halley/cli-kit'
 import type { Command } from 'commander'
 import type { ListedRows } from 'halley'
@@ -32,33 +35,21 @@ export function addRows(program: Command, terminal: Terminal): void {
     .option('--all', 'all rows, not only the first page')
     .action(async (key: string, prefix = '', options: RowsCommand) => {
       const retries = new Retries(options, terminal)
-      const range = {
-        prefix,
-        reverse: String(options.reverse === true),
-        ...(options.all && { limit: '1000' })
-      }
-      let { after } = options
-      for (let listed = 0; ; ) {
-        const query = new URLSearchParams({ ...range, ...(after !== undefined && { after }) })
-        const { body } = await retries.ask({
-          method: 'GET',
-          path: `/v1/ordered/${encodeURIComponent(key)}/rows?${query}`
-        })
-        const { rows, count, bytes, next } = body as unknown as ListedRows
+      const path = objectPath(key, '/rows', true)
+      const range = { prefix, reverse: options.reverse === true, limit: options.all ? 1_000 : undefined }
+      const read = (after?: string) => retries.get<ListedRows>(withQuery(path, { ...range, after }))
+      let listed = 0
+      for await (const { rows, count, bytes, next } of pagesOf(read, options.after)) {
         for (const row of rows)
           terminal.out(
             options.json ? JSON.stringify(row) : printableLine(`${row.key}  ${JSON.stringify(row.value)}`)
           )
         if (!(await outputDrained())) return
         listed += rows.length
-        after = next
         if (next !== undefined && options.all) continue
         const more = next === undefined ? '' : '; --all lists the rest'
-        if (!options.json)
-          terminal.out(
-            `${grouped(listed)} of ${plural(count, 'row')}, which take ${grouped(bytes)} bytes in all${more}`
-          )
-        return
+        const summary = `${grouped(listed)} of ${plural(count, 'row')}, which take ${grouped(bytes)} bytes in all`
+        return options.json ? undefined : terminal.out(summary + more)
       }
     })
   example(withNode(command), 'halley rows board/plans', 'halley rows board/plans card/ --all --json')

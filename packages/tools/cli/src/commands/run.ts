@@ -2,7 +2,6 @@
 // this machine (docs/build/runs.md). An error with the detail `method` comes from the workflow, and gives the exit code 3.
 import { endingError, RUN_STATES } from '@halley/aso/run'
 import {
-  ask,
   askUntilAnswered,
   CliError,
   classArgument,
@@ -10,21 +9,25 @@ import {
   DEFAULT_NODE,
   example,
   failoverOf,
+  getJson,
   grouped,
   integerOption,
   keyArgument,
   methodArguments,
   type NodeOptions,
-  type Nodes,
+  type NodesOptions,
   nodesOf,
   outputDrained,
+  pagesOf,
   printable,
   printableLine,
   quoted,
+  type Reply,
   Retries,
   type Terminal,
   withNode,
   withNodes,
+  withQuery,
   withSignIn
 } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
@@ -74,28 +77,33 @@ function runCommand(parent: Command, name: string, description: string): Command
     .argument('<id>', 'name of the run', keyArgument)
 }
 
+/** Posts with one id for all retries, so that the request takes effect once. */
+async function post<Body = Reply['body']>(options: NodeOptions, path: string, body: unknown): Promise<Body> {
+  return (await askUntilAnswered(options, { method: 'POST', path, body })).body as Body
+}
+
+interface RunCommand extends NodeOptions {
+  readonly follow?: boolean
+  readonly all?: boolean
+  readonly retry?: boolean
+  readonly journal?: string
+}
+
 const JSON_OR_TEXT = `JSON, or else text; '"12"' is the text 12`
 
 function addStart(parent: Command, terminal: Terminal): void {
   const command = runCommand(parent, 'start', 'Start a run, unless this id has one already.')
     .argument('[arguments...]', `each ${JSON_OR_TEXT}`)
     .option('--follow', 'then follow the run, and print its result')
-    .action(
-      async (name: string, id: string, typed: string[], options: NodeOptions & { follow?: boolean }) => {
-        const args = toJson(methodArguments(command, typed))
-        const { body } = await askUntilAnswered(options, {
-          method: 'POST',
-          path: runPath(name, id),
-          body: args
-        })
-        const text = printableLine(
-          `${name}/${id} ${body.isNew ? 'has started' : 'had started before, and keeps its arguments'}`
-        )
-        if (!options.follow) return terminal.out(options.json ? JSON.stringify(body) : text)
-        if (!options.json) terminal.err(text)
-        await follow(name, id, options, terminal)
-      }
-    )
+    .action(async (name: string, id: string, typed: string[], options: RunCommand) => {
+      const body = await post(options, runPath(name, id), toJson(methodArguments(command, typed)))
+      const text = printableLine(
+        `${name}/${id} ${body.isNew ? 'has started' : 'had started before, and keeps its arguments'}`
+      )
+      if (!options.follow) return terminal.out(options.json ? JSON.stringify(body) : text)
+      if (!options.json) terminal.err(text)
+      await follow(name, id, options, terminal)
+    })
   example(withNode(withSignIn(command)), `halley run start fulfil order-7 '{"tea": 2}' --follow`)
 }
 
@@ -104,26 +112,17 @@ function addFollow(parent: Command, terminal: Terminal): void {
     parent,
     'follow',
     'Print the progress of a run until it ends, and then its result. Progress goes to standard error. The exit code is 3 if the run fails or is cancelled.'
-  ).action((name: string, id: string, options: FollowOptions) => follow(name, id, options, terminal))
+  ).action((name: string, id: string, options: NodesOptions) => follow(name, id, options, terminal))
   example(withNodes(withSignIn(command), DEFAULT_NODE), 'halley run follow fulfil order-7')
 }
 
-type FollowOptions = Omit<NodeOptions, 'node'> & { readonly node: Nodes }
-
-async function follow(name: string, id: string, options: FollowOptions, terminal: Terminal): Promise<void> {
+async function follow(name: string, id: string, options: NodesOptions, terminal: Terminal): Promise<void> {
   const node = nodesOf(options.node)
   let shown: string | undefined
-  for await (const { value, error } of changesAt(
-    runPath(name, id, 'watch'),
-    { ...options, node },
-    terminal
-  )) {
+  const anyNode = { failover: failoverOf(node), ...options, node: node[0] as string }
+  for await (const { value, error } of changesAt(runPath(name, id, 'watch'), options, terminal)) {
     // A method may be just starting the run. This get waits a second for it, and throws if it does not appear.
-    if (error?.code === 'RUN_UNKNOWN')
-      await ask(
-        { failover: failoverOf(node), ...options, node: node[0] as string },
-        { method: 'GET', path: `${runPath(name, id)}?wait=1s` }
-      )
+    if (error?.code === 'RUN_UNKNOWN') await getJson(anyNode, `${runPath(name, id)}?wait=1s`)
     if (error !== undefined && 'method' in error && error.code !== 'RUN_UNKNOWN')
       throw new CliError(error.code, error.message, { method: 'status' })
     const status = value as RunStatus | undefined
@@ -154,7 +153,7 @@ function addSignal(parent: Command, terminal: Terminal): void {
     .argument('[value]', `${JSON_OR_TEXT} (default: null)`)
     .action(async (name: string, id: string, signal: string, typed = 'null', options: NodeOptions) => {
       const body = toJson(methodArguments(command, [typed])[0] ?? null)
-      await askUntilAnswered(options, { method: 'POST', path: runPath(name, id, 'signals', signal), body })
+      await post(options, runPath(name, id, 'signals', signal), body)
       terminal.out(options.json ? '{}' : printableLine(`${name}/${id} has the signal ${signal}`))
     })
   example(withNode(withSignIn(command)), 'halley run signal fulfil order-7 rating 5')
@@ -169,8 +168,7 @@ function addCancel(parent: Command, terminal: Terminal): void {
     .option('--reason <text>', 'text for the message of the run’s error (default: none)')
     .option('--force', 'end the run at once, without its finally blocks')
     .action(async (name: string, id: string, options: NodeOptions & { reason?: string; force?: boolean }) => {
-      const body = { reason: options.reason, force: options.force }
-      await askUntilAnswered(options, { method: 'POST', path: runPath(name, id, 'cancel'), body })
+      await post(options, runPath(name, id, 'cancel'), { reason: options.reason, force: options.force })
       terminal.out(options.json ? '{}' : printableLine(`${name}/${id} is cancelled`))
     })
   example(withNode(withSignIn(command)), "halley run cancel fulfil order-7 --reason 'a duplicate'")
@@ -186,49 +184,34 @@ function addResume(parent: Command, terminal: Terminal): void {
     .argument('[id]', 'name of the run', keyArgument)
     .option('--all', 'all failed runs of the workflow')
     .option('--retry', 'first perform the step again on whose outcome the run has failed, such as a request')
-    .action(
-      async (
-        name: string,
-        id: string | undefined,
-        options: NodeOptions & { all?: boolean; retry?: boolean }
-      ) => {
-        if ((id === undefined) === !options.all) command.error('error: name either a run or --all')
-        const resume = async (one: string): Promise<void> => {
-          const { body } = await askUntilAnswered(options, {
-            method: 'POST',
-            path: runPath(name, one, 'resume'),
-            body: { retry: options.retry }
-          })
-          const status = body as unknown as RunStatus
-          throwIfFailed(status)
-          const text = `${printableLine(`${name}/${one}`)} has version ${status.version}, and is ${showStatus(status)}`
-          terminal.out(options.json ? JSON.stringify({ id: one, ...status }) : text)
-        }
-        if (id !== undefined) return resume(id)
-        let [tried, failed] = [0, 0]
-        for await (const runs of pagesOf(name, 'failed', Infinity, options, terminal))
-          for (const run of runs) {
-            tried++
-            await resume(run.id).catch((error: unknown) => {
-              if (!(error instanceof CliError) || error.details.method === undefined) throw error
-              const { code, message, details } = error
-              failed++
-              terminal.err(
-                options.json
-                  ? JSON.stringify({ id: run.id, error: { code, message } })
-                  : `${printableLine(`${name}/${run.id}`)}: ${showError({ ...details, code, message })}`
-              )
-            })
-          }
-        if (tried === 0 && !options.json) terminal.out(`no run of ${name} has failed`)
-        if (failed > 0)
-          throw new CliError(
-            'COMMANDS_FAILED',
-            `${grouped(failed)} of ${grouped(tried)} runs did not continue`,
-            { failed, method: 'resume' }
-          )
+    .action(async (name: string, id: string | undefined, options: RunCommand) => {
+      if ((id === undefined) === !options.all) command.error('error: name either a run or --all')
+      const resume = async (one: string): Promise<void> => {
+        const status = await post<RunStatus>(options, runPath(name, one, 'resume'), { retry: options.retry })
+        throwIfFailed(status)
+        const text = `${printableLine(`${name}/${one}`)} has version ${status.version}, and is ${showStatus(status)}`
+        terminal.out(options.json ? JSON.stringify({ id: one, ...status }) : text)
       }
-    )
+      if (id !== undefined) return resume(id)
+      let [tried, failed] = [0, 0]
+      for await (const runs of runPages(name, 'failed', Infinity, new Retries(options, terminal)))
+        for (const run of runs) {
+          tried++
+          await resume(run.id).catch((error: unknown) => {
+            if (!(error instanceof CliError) || error.details.method === undefined) throw error
+            const { code, message, details } = error
+            failed++
+            terminal.err(
+              options.json
+                ? JSON.stringify({ id: run.id, error: { code, message } })
+                : `${printableLine(`${name}/${run.id}`)}: ${showError({ ...details, code, message })}`
+            )
+          })
+        }
+      if (tried === 0 && !options.json) terminal.out(`no run of ${name} has failed`)
+      const message = `${grouped(failed)} of ${grouped(tried)} runs did not continue`
+      if (failed > 0) throw new CliError('COMMANDS_FAILED', message, { failed, method: 'resume' })
+    })
   example(withNode(command), 'halley run resume fulfil order-7', 'halley run resume fulfil --all')
 }
 
@@ -250,9 +233,9 @@ function addList(parent: Command, terminal: Terminal): void {
       if (name === undefined) return listWorkflows(options, terminal)
       const counts = json ? undefined : (await countRuns(options, name))[0]?.runs
       if (counts !== undefined) terminal.out(`${name}: ${showCounts(counts)}`)
-      for await (const runs of state === undefined
-        ? [await latestOf(name, limit, options, terminal)]
-        : pagesOf(name, state, limit, options, terminal)) {
+      const retries = new Retries(options, terminal)
+      const pages = state ? runPages(name, state, limit, retries) : [await latestOf(name, limit, retries)]
+      for await (const runs of pages) {
         if (runs.length > 0)
           terminal.out(json ? runs.map((run) => JSON.stringify(run)).join('\n') : showRuns(runs))
         if (!(await outputDrained())) return
@@ -270,37 +253,24 @@ async function listWorkflows(options: NodeOptions, terminal: Terminal): Promise<
 }
 
 /** The index sorts by state first, so the latest runs of all states come from one query for each. */
-async function latestOf(
-  name: string,
-  limit: number,
-  options: NodeOptions,
-  terminal: Terminal
-): Promise<RunsPage['runs']> {
+async function latestOf(name: string, limit: number, retries: Retries): Promise<RunsPage['runs']> {
   // A run whose state changes meanwhile may be found twice.
   const byId = new Map<string, ListedRun>()
   for (const state of RUN_STATES)
-    for await (const runs of pagesOf(name, state, limit, options, terminal))
+    for await (const runs of runPages(name, state, limit, retries))
       for (const run of runs) byId.set(run.id, run)
   return [...byId.values()].sort((a, b) => b.startedAt - a.startedAt).slice(0, limit)
 }
 
-async function* pagesOf(
-  name: string,
-  state: RunState,
-  limit: number,
-  options: NodeOptions,
-  terminal: Terminal
-): AsyncGenerator<RunsPage['runs']> {
-  const retries = new Retries(options, terminal)
-  const query = new URLSearchParams({ state })
-  for (let left = limit; left > 0; ) {
-    query.set('limit', `${Math.min(left, 1_000)}`)
-    const { runs, next } = (await retries.ask({ method: 'GET', path: `${runPath(name)}?${query}` }))
-      .body as unknown as RunsPage
+/** The latest runs in this state, one page at a time. */
+async function* runPages(name: string, state: RunState, limit: number, retries: Retries) {
+  let left = limit
+  const read = (next?: string) =>
+    retries.get<RunsPage>(withQuery(runPath(name), { state, limit: Math.min(left, 1_000), next }))
+  for await (const { runs } of pagesOf(read)) {
     yield runs
-    if (next === undefined) return
     left -= runs.length
-    query.set('next', next)
+    if (left <= 0) return
   }
 }
 
@@ -318,9 +288,8 @@ function addShow(parent: Command, terminal: Terminal): void {
     )
     .action(async (name: string, id: string, options: NodeOptions & { last?: number }) => {
       const path = `${runPath(name, id, 'timeline')}?limit=${options.last ?? SHOWN}`
-      const { body } = await ask(options, { method: 'GET', path })
-      if (options.json) return terminal.out(JSON.stringify(body))
-      const timeline = body as unknown as ShownTimeline
+      const timeline = await getJson<ShownTimeline>(options, path)
+      if (options.json) return terminal.out(JSON.stringify(timeline))
       terminal.out(showTimeline(`${name}/${id}`, timeline))
       const run = printableLine(`${name} ${quoted(id)}`)
       if (timeline.status.state === 'failed')
@@ -350,18 +319,11 @@ function addReplay(parent: Command, terminal: Terminal): void {
   )
     .argument('[file]', 'module of the workflow (default: the one with its name in this project)')
     .option('--journal <file>', 'what "halley run journal" has printed (default: the node is asked)')
-    .action(
-      async (
-        name: string,
-        id: string,
-        file: string | undefined,
-        options: NodeOptions & { journal?: string }
-      ) => {
-        // The sandbox is loaded only here, so that the other commands start faster.
-        const { replay } = await import('../runs/replay.ts')
-        await replay(name, id, file, options, terminal)
-      }
-    )
+    .action(async (name: string, id: string, file: string | undefined, options: RunCommand) => {
+      // The sandbox is loaded only here, so that the other commands start faster.
+      const { replay } = await import('../runs/replay.ts')
+      await replay(name, id, file, options, terminal)
+    })
   example(
     withNode(command),
     'halley run replay fulfil order-7',

@@ -84,19 +84,11 @@ async function serve(
     throw new CliError('APPLICATION_FAILED', `${name} cannot start: ${error.message}`, {}, error)
   }
   const { address: host, family } = await lookup(address.host).catch(failed)
+  const serving = { host, port: address.port, given, proxies: options.httpProxy, users, tls }
   await start(command, options, terminal, {
     name,
     listen: [`/ip${family}/${host}/tcp/0`],
     tuning: application.tuning,
-    begin: (node, warn) =>
-      listen(application, node, {
-        host,
-        port: address.port,
-        given,
-        proxies: options.httpProxy,
-        users,
-        tls,
-        warn
-      }).catch(failed)
+    begin: (node, warn) => listen(application, node, { ...serving, warn }).catch(failed)
   })
 }

@@ -1,8 +1,8 @@
 // halley set KEY VALUE: stores a value, replacing whatever the key held before.
 
-import type { Terminal } from '@halley/cli-kit'
 import {
   askObject,
+  type Condition,
   checkContext,
   conditionQuery,
   durationArgument,
@@ -11,10 +11,12 @@ import {
   keyArgument,
   type ObjectOptions,
   type QuorumArguments,
+  type Terminal,
   tokenArgument,
   typedValue,
   withNode,
   withOrdered,
+  withQuery,
   withQuorum,
   withSignIn
 } from '@halley/cli-kit'
@@ -22,13 +24,11 @@ import { ModelError, toJson, type Value } from '@halley/model'
 import { type Command, Option } from 'commander'
 import { showWritten } from './put.ts'
 
-interface SetCommand extends ObjectOptions, QuorumArguments {
+interface SetCommand extends ObjectOptions, QuorumArguments, Condition {
   readonly text?: boolean
   readonly jsonValue?: boolean
   readonly ttl?: string
   readonly update?: boolean
-  readonly ifAbsent?: boolean
-  readonly ifMatch?: string
 }
 
 export function addSet(program: Command, terminal: Terminal): void {
@@ -58,18 +58,17 @@ export function addSet(program: Command, terminal: Terminal): void {
       const { n, r, w, ttl, update, ifMatch } = options
       checkContext(command, key, ifMatch, '--if-match')
       const value = toJson(readValue(command, typed, options))
+      const path = withQuery('', { set: true, ...conditionQuery(options) })
       const reply = await askObject(options, key, {
         method: 'PUT',
-        path: `?${['set=true', ...conditionQuery(options)].join('&')}`,
+        path,
         body: { value, n, r, w, ttl },
-        ...(update === undefined ? {} : { update })
+        update
       })
+      if (options.json) return terminal.out(JSON.stringify({ ...reply.body, context: reply.context }))
       const isPlain = reply.body.code === undefined
-      const title = isPlain ? `${key} is ${JSON.stringify(value)}` : undefined
       terminal.out(
-        options.json
-          ? JSON.stringify({ ...reply.body, context: reply.context })
-          : showWritten(key, reply, { title })
+        showWritten(key, reply, { title: isPlain ? `${key} is ${JSON.stringify(value)}` : undefined })
       )
     })
   withNode(withSignIn(withOrdered(withQuorum(command))))

@@ -2,13 +2,13 @@
 // halley sign FILE: signs the code of an object as an operator, so that the object may address other keys. With --text it signs a text
 // instead, which an object can check with comet.verify.
 import { writeFile } from 'node:fs/promises'
-import type { Terminal } from '@halley/cli-kit'
 import {
   example,
   isStandardOutput,
   isStream,
   readCode,
   readText,
+  type Terminal,
   unwritable,
   withJson
 } from '@halley/cli-kit'

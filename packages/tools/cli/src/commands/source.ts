@@ -1,12 +1,12 @@
 // halley source KEY: prints the code of an object, if the object allows it.
 
-import type { Terminal } from '@halley/cli-kit'
 import {
   askObject,
   example,
   keyArgument,
   type ObjectOptions,
   printable,
+  type Terminal,
   withNode,
   withOrdered
 } from '@halley/cli-kit'

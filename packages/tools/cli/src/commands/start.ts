@@ -1,9 +1,9 @@
 // halley start: runs a node in the foreground. This module defines and checks its flags; node/process.ts runs it.
 import { join } from 'node:path'
-import type { Terminal } from '@halley/cli-kit'
 import {
   asTyped,
   collectValues,
+  definedOnly,
   example,
   type HostPort,
   hostPortArgument,
@@ -18,6 +18,7 @@ import {
   readSecret,
   readWebhooks,
   stopRequest,
+  type Terminal,
   variableWarnings,
   webhooksOption,
   withFlags,
@@ -220,12 +221,6 @@ function originOption(note = ''): Option {
   ).argParser(originsArgument)
 }
 
-function secretFault({ secretOptional, secretFile }: StartCommand): string | undefined {
-  return secretOptional && secretFile === undefined
-    ? "option '--secret-optional' needs --secret-file"
-    : undefined
-}
-
 /** @param application runs beside the node's HTTP interface, and has defaults for the node */
 export async function start(
   command: Command,
@@ -236,13 +231,7 @@ export async function start(
     readonly tuning: CreateNodeOptions['tuning']
   }
 ): Promise<void> {
-  const fault =
-    quorumFault(options) ??
-    bittorrentFault(options) ??
-    tlsFault(options) ??
-    pageFault(options) ??
-    originFault(options) ??
-    secretFault(options)
+  const fault = faultOf(options)
   if (fault !== undefined) command.error(`error: ${fault}`)
   const { data, http, secretFile, json = false } = options
   // This comes first, so that a Ctrl-C during the start stops the node as soon as it has started.
@@ -266,14 +255,8 @@ export async function start(
     }
     const bittorrent = await bittorrentOptions(options)
     const secrets = secretFile && (await Promise.all(secretFile.map(readSecret)))
-    await runNode(
-      {
-        ...chosen,
-        ...definedOnly({ secrets, bittorrent, backups: backupsOf(options), drainMs: options.drain })
-      },
-      stop,
-      terminal
-    )
+    const more = definedOnly({ secrets, bittorrent, backups: backupsOf(options), drainMs: options.drain })
+    await runNode({ ...chosen, ...more }, stop, terminal)
   } finally {
     stop.dispose()
   }
@@ -330,19 +313,21 @@ function swallowedFlags(command: Command): string[] {
   })
 }
 
-function tlsFault({ tlsCert, tlsKey }: StartCommand): string | undefined {
-  return tlsKey !== undefined && tlsCert === undefined ? '--tls-key needs --tls-cert' : undefined
+/** Why the flags do not fit together, or undefined if they do. */
+function faultOf(options: StartCommand): string | undefined {
+  const { tlsCert, tlsKey, httpPage, pageOptions, secretOptional, secretFile } = options
+  return [
+    quorumFault(options),
+    bittorrentFault(options),
+    tlsKey !== undefined && tlsCert === undefined && '--tls-key needs --tls-cert',
+    pageOptions !== undefined && httpPage === undefined && '--page-options needs --http-page',
+    originFault(options),
+    secretOptional && secretFile === undefined && "option '--secret-optional' needs --secret-file"
+  ].find((fault) => typeof fault === 'string')
 }
 
-function pageFault({ httpPage, pageOptions }: StartCommand): string | undefined {
-  return pageOptions !== undefined && httpPage === undefined ? '--page-options needs --http-page' : undefined
-}
-
-export function originFault({
-  allowOrigin = [],
-  tokens
-}: Pick<StartCommand, 'allowOrigin' | 'tokens'>): string | undefined {
-  return allowOrigin.includes('*') && tokens === undefined
+export function originFault(options: Pick<StartCommand, 'allowOrigin' | 'tokens'>): string | undefined {
+  return options.allowOrigin?.includes('*') && options.tokens === undefined
     ? "--allow-origin '*' needs --tokens, or every web page could use the node"
     : undefined
 }
@@ -363,13 +348,6 @@ function gatewayOptions(options: StartCommand) {
     tokens: options.tokens,
     tls: tlsOf(options)
   })
-}
-
-/** The options without those that are undefined. */
-function definedOnly<T extends object>(options: T): { [K in keyof T]?: Exclude<T[K], undefined> } {
-  return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)) as {
-    [K in keyof T]?: Exclude<T[K], undefined>
-  }
 }
 
 /** The values of a repeatable option, each as it is. */

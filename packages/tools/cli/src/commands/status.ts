@@ -1,20 +1,21 @@
 // halley status: shows the state of a node, and its counters that are not 0. Counters that indicate problems come first.
 
-import type { Terminal } from '@halley/cli-kit'
 import {
   aligned,
-  ask,
   example,
+  getJson,
   grouped,
+  joinPresent,
   type NodeOptions,
   oneNode,
   plural,
+  type Terminal,
   withNode,
   wrapped
 } from '@halley/cli-kit'
 import { showDuration } from '@halley/model'
 import type { Command } from 'commander'
-import { type BudgetsView, type Status as NodeStatus, type ProgramsView, TROUBLE } from 'halley'
+import { type Status as NodeStatus, type ProgramsView, TROUBLE } from 'halley'
 
 const ROLES = {
   visitor: 'visitor: stores nothing',
@@ -22,40 +23,16 @@ const ROLES = {
   leaving: 'leaving: hands over what it holds'
 }
 
-interface Status {
-  readonly id: string
-  readonly addresses: readonly string[]
-  readonly placement: string
-  /** Absent if the node is a home. */
-  readonly role?: keyof typeof ROLES
-  /** Absent if the node runs Halley's first release. */
-  readonly cluster?: Cluster
-  /** Absent if the node runs an earlier version. */
-  readonly reach?: Reach
-  readonly quorum: { readonly n: number; readonly r: number; readonly w: number }
-  /** The versions of Halley that the nodes run. Absent if the node runs Halley's first release. */
+/** The answer to `GET /v1/status`. A node of an earlier release may lack the fields that are optional here. */
+interface Status extends Omit<NodeStatus, 'programs' | 'warnings'> {
   readonly programs?: ProgramsView
-  readonly peers: number
-  readonly coordinates?: {
-    readonly vector: readonly number[]
-    readonly height: number
-    readonly error: number
-  }
-  /** Absent if the node runs an earlier version. */
   readonly warnings?: readonly string[]
-  readonly records: number
-  readonly groups?: NodeStatus['groups']
-  readonly outbox?: NodeStatus['outbox']
-  readonly uptimeMs: number
-  readonly load: Readonly<Record<string, number>>
-  readonly budgets: BudgetsView
-  readonly counters: Readonly<Record<string, number>>
-  /** Absent if the node runs an earlier version. */
   readonly http?: { readonly allowed: number; readonly refused: number; readonly open: boolean }
 }
 
-type Cluster = NonNullable<NodeStatus['cluster']>
-type Reach = NonNullable<NodeStatus['reach']>
+type Cluster = NonNullable<Status['cluster']>
+type Reach = NonNullable<Status['reach']>
+type Row = readonly [label: string, text: string | undefined]
 
 export function addStatus(program: Command, terminal: Terminal): void {
   const command = program
@@ -63,8 +40,8 @@ export function addStatus(program: Command, terminal: Terminal): void {
     .description('Show the state of a node: addresses, peers, records, load and counters.')
     .action(async (options: NodeOptions) => {
       const { json, ...target } = await oneNode(options, terminal)
-      const { body } = await ask(target, { method: 'GET', path: '/v1/status' })
-      terminal.out(json ? JSON.stringify(body) : show(target.node, body as unknown as Status))
+      const body = await getJson<Status>(target, '/v1/status')
+      terminal.out(json ? JSON.stringify(body) : show(target.node, body))
     })
   example(withNode(command), 'halley status --node http://127.0.0.1:7070')
 }
@@ -84,7 +61,7 @@ function show(url: string, status: Status): string {
     ...(programs === undefined ? [] : showPrograms(programs)),
     ...(cluster === undefined ? [] : showCluster(cluster)),
     ['placement', `${placement}, N=${quorum.n} R=${quorum.r} W=${quorum.w} for objects without their own`],
-    ...(role === undefined ? [] : [['role', ROLES[role]] as const]),
+    ['role', role && ROLES[role]],
     ['peers', `${peers} connected`],
     ['coordinates', showCoordinates(coordinates)],
     ['records', `${grouped(records)}${groups === undefined ? '' : ' of always-writable objects'}`],
@@ -113,7 +90,7 @@ function refusedClients({ refused, allowed }: NonNullable<Status['http']>): stri
  * Shows which versions of Halley the nodes run. Protocol levels (`forms`) are compared too, because an unreleased build may support more
  * than the release with the same version.
  */
-function showPrograms({ version, forms, others }: ProgramsView): (readonly [string, string])[] {
+function showPrograms({ version, forms, others }: ProgramsView): Row[] {
   if (others.every((other) => other.version === version && other.forms === forms))
     return [['version', version]]
   const programOf = (of: ProgramsView['others'][number]): string =>
@@ -124,13 +101,7 @@ function showPrograms({ version, forms, others }: ProgramsView): (readonly [stri
   ]
 }
 
-function showCluster({
-  id,
-  name,
-  secret,
-  withoutSecret = 0,
-  misfit
-}: Cluster): (readonly [string, string])[] {
+function showCluster({ id, name, secret, withoutSecret = 0, misfit }: Cluster): Row[] {
   const called = name ?? 'without a name'
   const secrecy =
     secret === undefined
@@ -138,15 +109,12 @@ function showCluster({
       : `secret ${secret}${withoutSecret === 0 ? '' : `, not known to ${plural(withoutSecret, 'connected node')}`}`
   return [
     ['cluster', `${called}, id ${id ?? 'not known yet'}, ${secrecy}`],
-    ...(misfit === undefined ? [] : [['', `this node leaves all requests to others: ${misfit}`] as const])
+    ['', misfit === undefined ? undefined : `this node leaves all requests to others: ${misfit}`]
   ]
 }
 
 /** Whether others can dial the node, and what its operator can do about it. */
-function showReach(
-  { reachable, at, relays, relaying, upnp }: Reach,
-  addresses: readonly string[]
-): (readonly [string, string | undefined])[] {
+function showReach({ reachable, at, relays, relaying, upnp }: Reach, addresses: readonly string[]): Row[] {
   const port = /\/tcp\/(\d+)/.exec(addresses.find((address) => !address.includes('/p2p-circuit')) ?? '')?.[1]
   const advice = `To be dialled directly, forward TCP port ${port ?? 'of --listen'} of the router or firewall to this machine${upnp === undefined ? ', or start the node with --upnp' : ''}`
   const through =
@@ -161,13 +129,11 @@ function showReach(
   return [
     ['reachable', answer],
     ['', upnp && `UPnP: ${upnp}`],
-    ...(clients + relayedBytes + refused === 0
-      ? []
-      : [['relays', `${work}, ${grouped(refused)} refused`] as const])
+    ['relays', clients + relayedBytes + refused === 0 ? undefined : `${work}, ${grouped(refused)} refused`]
   ]
 }
 
-function showBudgets(budgets: Status['budgets']): (readonly [string, string])[] {
+function showBudgets(budgets: Status['budgets']): Row[] {
   const { objectsOverBudget, ownersOverBudget, shareUsed, storedBytes, storageUsed, ownersFull } = budgets
   return [
     ['budgets', `${percent(shareUsed)} of the CPU share for handlers is used up at present`],
@@ -185,7 +151,7 @@ function showOutbox(outbox: Status['outbox']): string | undefined {
       `${plural(sends, 'send waits', 'sends wait')} in the groups that this node leads, the oldest for ${showDuration(oldestMs)}`,
     kept > 0 && `${plural(kept, 'send has', 'sends have')} failed, see "halley failed list"`
   ]
-  return parts.filter(Boolean).join('; ') || undefined
+  return joinPresent(parts, '; ') || undefined
 }
 
 function percent(share: number): string {
@@ -205,7 +171,7 @@ function list(
   none: string,
   counts: Readonly<Record<string, number>>,
   of: (name: string) => boolean = () => true
-): (readonly [string, string])[] {
+): Row[] {
   const shown = Object.entries(counts)
     .filter(([name, count]) => count > 0 && of(name))
     .map(([name, count]) => `${name} ${grouped(count)}`)

@@ -16,11 +16,15 @@ import {
   type NodeOptions,
   oneNode,
   outputDrained,
+  pagesOf,
   plural,
   printableLine,
+  type Reply,
   type Target,
   type Terminal,
-  withNode
+  unless,
+  withNode,
+  withQuery
 } from '@halley/cli-kit'
 import { ModelError, showDuration, trimPasted } from '@halley/model'
 import { Argument, type Command, InvalidArgumentError } from 'commander'
@@ -36,19 +40,10 @@ export function addTracker(program: Command, terminal: Terminal): void {
     .description('Manage the BitTorrent trackers of the whole network, through a node that has --tracker.')
   const addAllow = () => addChange(parent, terminal, 'allow')
   const addDeny = () => addChange(parent, terminal, 'deny')
+  const forTorrents = [addStatus, addSwarms, addSet, addAllow, addDeny, addList]
+  const forUsers = [addAddKey, addRevokeKey, addKeys, addFeed]
   // Some nodes may run no tracker, so all requests of a command go to one node.
-  for (const add of [
-    addStatus,
-    addSwarms,
-    addSet,
-    addAllow,
-    addDeny,
-    addList,
-    addAddKey,
-    addRevokeKey,
-    addKeys,
-    addFeed
-  ])
+  for (const add of [...forTorrents, ...forUsers])
     withNode(add(parent, terminal)).hook('preAction', async (command) => {
       const { node } = await oneNode(command.opts<NodeOptions>(), terminal)
       command.setOptionValue('node', node).setOptionValue('failover', undefined)
@@ -90,11 +85,8 @@ function addSwarms(parent: Command, terminal: Terminal): Command {
         one.infoHash,
         ...[one.seeds, one.leechers, one.completed].map(grouped)
       ])
-      terminal.out(
-        rows.length === 0
-          ? 'there are no swarms'
-          : columns([['info-hash', 'seeds', 'leechers', 'completed'], ...rows])
-      )
+      if (rows.length === 0) return terminal.out('there are no swarms')
+      terminal.out(columns([['info-hash', 'seeds', 'leechers', 'completed'], ...rows]))
     })
   return example(command, 'halley tracker swarms --limit 5')
 }
@@ -117,10 +109,8 @@ function addSet(parent: Command, terminal: Terminal): Command {
       const body = { interval, private: isPrivate, allowedOnly, joinDht, fullScrape }
       if (Object.values(body).every((value) => value === undefined))
         command.error('name a setting, such as --interval 15m')
-      const settings = await request(options, { method: 'POST', path: '/settings', body })
-      terminal.out(
-        options.json ? JSON.stringify(settings) : aligned(settingRows(settings as unknown as Settings))
-      )
+      const settings = await request<Settings>(options, { method: 'POST', path: '/settings', body })
+      terminal.out(options.json ? JSON.stringify(settings) : aligned(settingRows(settings)))
     })
   return example(
     command,
@@ -175,12 +165,8 @@ function addChange(parent: Command, terminal: Terminal, list: keyof typeof CHANG
         throw new CliError('FILE_INVALID', message, { file })
       }
       const body = { [replace ? 'hashes' : remove ? 'remove' : 'add']: text }
-      const answer = await request(options, {
-        method: replace ? 'PUT' : 'POST',
-        path: `/lists/${list}`,
-        body,
-        silenceMs: STORING_MS
-      })
+      const method = replace ? 'PUT' : 'POST'
+      const answer = await request(options, { method, path: `/lists/${list}`, body, silenceMs: STORING_MS })
       if (options.json) return terminal.out(JSON.stringify(answer))
       terminal.out(`the ${list} list has ${plural(answer.count as number, 'torrent')}`)
       if (list === 'allow' && !(await overviewOf(options)).settings.allowedOnly)
@@ -199,7 +185,7 @@ function addList(parent: Command, terminal: Terminal): Command {
     .description('Print the info-hashes of a list, one in each line.')
     .addArgument(new Argument('<list>', 'which one').choices(['allow', 'deny']))
     .action(async (list: string, options: NodeOptions) => {
-      for await (const hashes of pagesOf<string>(options, `/lists/${list}`, 'hashes'))
+      for await (const hashes of itemsOf<string>(options, `/lists/${list}`, 'hashes'))
         terminal.out(hashes.map((hash) => (options.json ? `"${hash}"` : hash)).join('\n'))
     })
   return example(command, 'halley tracker list deny > blacklist.txt')
@@ -224,8 +210,8 @@ function addRevokeKey(parent: Command, terminal: Terminal): Command {
     .description('Revoke a key. Its bytes are kept.')
     .argument('<key>', 'the key', trimPasted)
     .action(async (key: string, options: NodeOptions) => {
-      const view = await request(options, { method: 'DELETE', path: `/keys/${encodeURIComponent(key)}` })
-      terminal.out(options.json ? JSON.stringify(view) : showKeys([view as unknown as KeyView]))
+      const view = await request<KeyView>(options, { method: 'DELETE', path: keyPath(key) })
+      terminal.out(options.json ? JSON.stringify(view) : showKeys([view]))
     })
   return example(command, 'halley tracker revoke-key 5f1c0e7a9b3d48c2a6e4d0b8f7391c55')
 }
@@ -240,16 +226,11 @@ function addKeys(parent: Command, terminal: Terminal): Command {
     .action(async (key: string | undefined, options: NodeOptions) => {
       const keys: KeyView[] = []
       if (key === undefined)
-        for await (const page of pagesOf<KeyView>(options, '/keys', 'keys')) keys.push(...page)
-      else {
-        const view = await request(options, { method: 'GET', path: `/keys/${encodeURIComponent(key)}` })
-        keys.push(view as unknown as KeyView)
-      }
+        for await (const page of itemsOf<KeyView>(options, '/keys', 'keys')) keys.push(...page)
+      else keys.push(await request<KeyView>(options, { method: 'GET', path: keyPath(key) }))
       if (options.json) for (const view of keys) terminal.out(JSON.stringify(view))
-      else
-        terminal.out(
-          keys.length === 0 ? 'there are no keys; "halley tracker add-key" makes one' : showKeys(keys)
-        )
+      else if (keys.length === 0) terminal.out('there are no keys; "halley tracker add-key" makes one')
+      else terminal.out(showKeys(keys))
     })
   return example(command, 'halley tracker keys', 'halley tracker keys --json')
 }
@@ -270,15 +251,18 @@ function addFeed(parent: Command, terminal: Terminal): Command {
     )
     .action(async (options: NodeOptions & { after?: number }) => {
       for (let { after } = options; ; ) {
-        const path = `/feed?limit=${PAGE}${after === undefined ? '' : `&after=${after}`}`
-        const page = await request(options, { method: 'GET', path, isOneOfMany: true })
-        const { entries, next } = page as unknown as FeedPage
+        const path = withQuery('/feed', { limit: PAGE, after })
+        const { entries, next } = await request<FeedPage>(options, { method: 'GET', path, isOneOfMany: true })
         if (entries.length > 0) terminal.out(entries.map((entry) => JSON.stringify(entry)).join('\n'))
         if (entries.length < PAGE || !(await outputDrained())) return
         after = next
       }
     })
   return example(command, 'halley tracker feed --after 1200')
+}
+
+function keyPath(key: string): string {
+  return `/keys/${encodeURIComponent(key)}`
 }
 
 function switchArgument(text: string): boolean {
@@ -312,19 +296,13 @@ async function readList(file: string, list: HashList): Promise<void> {
   }
 }
 
-async function request(
-  target: Target,
-  { path, ...rest }: ApiRequest
-): Promise<Readonly<Record<string, unknown>>> {
-  try {
-    return (await ask(target, { ...rest, path: `/v1/tracker${path}` })).body
-  } catch (error) {
-    if (!(error instanceof CliError && error.code === 'ROUTE_UNKNOWN')) throw error
-    throw new CliError(
-      'TRACKER_ABSENT',
-      `the node at ${target.node} runs a version without these commands; update it`
-    )
-  }
+async function request<Body = Reply['body']>(target: Target, { path, ...rest }: ApiRequest): Promise<Body> {
+  const reply = await ask<Body>(target, { ...rest, path: `/v1/tracker${path}` }).catch(
+    unless('ROUTE_UNKNOWN')
+  )
+  if (reply !== undefined) return reply.body
+  const message = `the node at ${target.node} runs a version without these commands; update it`
+  throw new CliError('TRACKER_ABSENT', message)
 }
 
 async function overviewOf(target: Target): Promise<Overview> {
@@ -333,17 +311,13 @@ async function overviewOf(target: Target): Promise<Overview> {
   throw new CliError('TRACKER_ABSENT', 'this node is not a tracker; ask one that was started with --tracker')
 }
 
-async function* pagesOf<T>(target: Target, path: string, name: string): AsyncGenerator<T[]> {
-  for (let after = ''; ; ) {
-    const page = await request(target, {
-      method: 'GET',
-      path: `${path}?limit=${PAGE}${after}`,
-      isOneOfMany: true
-    })
-    const items = page[name] as T[]
+/** The pages of a listing. @param name the property that has the items */
+async function* itemsOf<T>(target: Target, path: string, name: string): AsyncGenerator<T[]> {
+  const read = (after?: string): Promise<Record<string, T[]> & { next?: string }> =>
+    request(target, { method: 'GET', path: withQuery(path, { limit: PAGE, after }), isOneOfMany: true })
+  for await (const { [name]: items = [] } of pagesOf(read)) {
     if (items.length > 0) yield items
-    if (page.next === undefined || !(await outputDrained())) return
-    after = `&after=${page.next}`
+    if (!(await outputDrained())) return
   }
 }
 

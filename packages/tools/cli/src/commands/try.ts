@@ -1,10 +1,10 @@
 // halley try FILE: runs a method of a class or a handler of an object in this process, without a network. With --watch it runs again each
 // time the file is saved.
 import { basename } from 'node:path'
-import type { Terminal } from '@halley/cli-kit'
 import {
   aligned,
   CliError,
+  definedOnly,
   example,
   explain,
   jsonArgument,
@@ -17,19 +17,19 @@ import {
   readLimits,
   refuseFlags,
   showKind,
+  type Terminal,
   withFlags,
   withJson,
   withOrdered,
   withUser
 } from '@halley/cli-kit'
 import { classNameOf, isPlainObject, LIMIT_OPTIONS, limitsByAuthor, toJson, type Value } from '@halley/model'
-import { failure, methodFailure, newInstance, savedCode, show } from '@halley/project'
-import type { Limits, PlainObject, Sandbox } from '@halley/sandbox'
+import { failure, methodFailure, newInstance, savedCode, show, showValue, withSandbox } from '@halley/project'
+import type { PlainObject, Sandbox } from '@halley/sandbox'
 import {
   EVENTS,
   runEvent,
   sharesOf,
-  TRIAL_SANDBOX,
   type Trial,
   trialJson,
   trialLimits,
@@ -140,14 +140,11 @@ function isState(value: Value): value is PlainObject {
 
 async function tryFile(file: string, options: TryCommand, terminal: Terminal): Promise<void> {
   const versions = options.watch === true ? savedCode(file) : [await readCode(file)]
-  // The sandbox is loaded only here, so that the other commands start faster.
-  const { createSandbox, DEFAULT_LIMITS } = await import('@halley/sandbox')
-  const sandbox = await createSandbox(TRIAL_SANDBOX)
-  try {
+  await withSandbox(async (sandbox) => {
     for await (const version of versions) {
       try {
         if (version instanceof CliError) throw version
-        terminal.out(await report(sandbox, version, file, options, DEFAULT_LIMITS))
+        terminal.out(await report(sandbox, version, file, options))
       } catch (error) {
         if (error instanceof CliError && options.json !== true)
           for (const line of (error.details.logs ?? []) as string[])
@@ -157,9 +154,7 @@ async function tryFile(file: string, options: TryCommand, terminal: Terminal): P
         terminal.err(explain(error, options.json === true))
       }
     }
-  } finally {
-    await sandbox.close()
-  }
+  })
 }
 
 /** The payload of a call, or the argument of onMessage. */
@@ -168,50 +163,35 @@ function payloadOf([method, ...args]: readonly [string, ...Value[]], from: strin
 }
 
 /** @throws CliError with the sandbox's code, for an event that failed */
-async function report(
-  sandbox: Sandbox,
-  code: string,
-  file: string,
-  options: TryCommand,
-  defaults: Limits
-): Promise<string> {
+async function report(sandbox: Sandbox, code: string, file: string, options: TryCommand): Promise<string> {
   const { call, from, isBare, payload: given, incoming, previous, ...rest } = options
   const payload = given ?? (call && { value: payloadOf(call, from) })
   const deployed = options.deployed === true || classNameOf(code) !== undefined
-  let trial: Trial = {
-    ...rest,
-    deployed,
-    ...(from === undefined ? {} : { event: 'message' }),
-    ...(payload === undefined ? {} : { payload: payload.value }),
-    ...(incoming === undefined ? {} : { incoming: incoming.value }),
-    ...(previous === undefined ? {} : { previous: previous.value })
-  }
+  const values = definedOnly({
+    payload: payload?.value,
+    incoming: incoming?.value,
+    previous: previous?.value
+  })
+  let trial: Trial = { ...rest, deployed, ...(from !== undefined && { event: 'message' }), ...values }
   const limits = limitsByAuthor(readLimits(options))[deployed ? 'deployedLimits' : 'limits']
   if (classNameOf(code) !== undefined) {
     const { state, rows, ordered, methods } = await newInstance(sandbox, code, file, trial, limits)
     if (isBare && options.json) return JSON.stringify({ ordered, methods, state: toJson(state) })
-    const shownState = printableLine(JSON.stringify(toJson(state)))
     if (isBare)
-      return `a new instance of ${file}\n${aligned([['kind', showKind({ ordered })], ['state', shownState], ...methodRows(methods)])}`
+      return `a new instance of ${file}\n${aligned([['kind', showKind({ ordered })], ['state', showValue(state)], ...methodRows(methods)])}`
     trial = { ...trial, state, rows, ordered }
   } else if (call !== undefined) {
-    throw new CliError(
-      'METHOD_UNKNOWN',
-      `${file} exports no class, so it has no methods; --event names a handler`,
-      { file }
-    )
+    const message = `${file} exports no class, so it has no methods; --event names a handler`
+    throw new CliError('METHOD_UNKNOWN', message, { file })
   }
   const { outcome, calls, rows } = await runEvent(sandbox, code, basename(file), trial, limits)
   if (!outcome.ok) throw call === undefined ? failure(file, outcome) : methodFailure(file, outcome, call[0])
   const warnings = await warningsAbout(code, outcome)
   const shares = sharesOf(outcome, code, limits, deployed)
-  const all = { ...defaults, ...trialLimits(code, limits, deployed) }
-  return options.json === true
-    ? JSON.stringify({ ...trialJson(outcome, calls, all), rows: rows && toJson(rows), shares, warnings })
-    : show(
-        file,
-        trial.event,
-        { outcome, calls, rows, shares, warnings, wallClockMs: all.wallClockMs },
-        call?.[0]
-      )
+  const { DEFAULT_LIMITS } = await import('@halley/sandbox')
+  const all = { ...DEFAULT_LIMITS, ...trialLimits(code, limits, deployed) }
+  if (options.json)
+    return JSON.stringify({ ...trialJson(outcome, calls, all), rows: rows && toJson(rows), shares, warnings })
+  const result = { outcome, calls, rows, shares, warnings, wallClockMs: all.wallClockMs }
+  return show(file, trial.event, result, call?.[0])
 }

@@ -1,8 +1,16 @@
 // halley undo [SAVE]: takes back a deploy, a removal, an import or a restore. Each of these first writes a save, a file with the objects and
 // code that it replaces, and this command restores that (packages/tools/exports/src/undo).
 
-import type { Terminal } from '@halley/cli-kit'
-import { CliError, columns, example, grouped, Retries, withNode, withOwnerKey } from '@halley/cli-kit'
+import {
+  CliError,
+  columns,
+  example,
+  grouped,
+  Retries,
+  type Terminal,
+  withNode,
+  withOwnerKey
+} from '@halley/cli-kit'
 import {
   type BringBackOptions,
   bringBack,

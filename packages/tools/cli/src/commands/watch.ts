@@ -12,28 +12,26 @@ import {
   isTimeout,
   isTransient,
   jsonArgument,
+  jsonParameter,
   keyArgument,
   linesOf,
-  type Nodes,
+  type NodesOptions,
   nodesOf,
   type OptionValue,
   objectPath,
   outputDrained,
-  payloadQuery,
   pinArgument,
   printableLine,
-  type Target,
   type Terminal,
   withNodes,
   withOrdered,
+  withQuery,
   withSignIn
 } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
 import type { Command } from 'commander'
 
-interface WatchCommand extends Omit<Target, 'node'> {
-  readonly node: Nodes
-  readonly json?: boolean
+interface WatchCommand extends NodesOptions {
   readonly payload?: OptionValue
   readonly pin?: string
   readonly ordered?: boolean
@@ -54,8 +52,8 @@ export function addWatch(program: Command, terminal: Terminal): void {
     .option('--payload <json>', 'argument for onGet, which reads it as caller.payload', jsonArgument)
     .option('--pin <hash>', 'watch only an object with this code hash, as inspect shows it', pinArgument)
     .action((key: string, options: WatchCommand) => {
-      const query = options.payload === undefined ? '' : `?${payloadQuery(options.payload.value)}`
-      return watch(objectPath(key, `/watch${query}`, options.ordered), options, terminal)
+      const query = { payload: jsonParameter(options.payload?.value) }
+      return watch(withQuery(objectPath(key, '/watch', options.ordered), query), options, terminal)
     })
   example(
     withNodes(withSignIn(withOrdered(command)), DEFAULT_NODE),
@@ -89,11 +87,10 @@ export async function* changesAt(
   for (let turn = 0; ; turn++) {
     const node = nodes[turn % nodes.length] as string
     const isLastNode = (turn + 1) % nodes.length === 0
-    const apiRequest = { path, lastEvent, silenceMs, heartbeatMs: HEARTBEAT_MS, ...(pin && { pin }) }
+    const apiRequest = { path, lastEvent, silenceMs, heartbeatMs: HEARTBEAT_MS, pin }
     try {
-      for await (const { id, data } of events(
-        download({ node, ...credentials }, 'text/event-stream', apiRequest)
-      )) {
+      const stream = download({ node, ...credentials }, 'text/event-stream', apiRequest)
+      for await (const { id, data } of events(stream)) {
         hasAnswered = true
         hasWarned = false
         silenceMs = FIRST_STATE_MS

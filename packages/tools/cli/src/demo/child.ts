@@ -1,16 +1,20 @@
 // Starts one node of `halley demo`: `halley start` in its own process. The node cannot outlive the demo, because it stops when its standard
 // input, which the demo holds open, is closed (packages/tools/cli-kit/src/stop-request.ts).
-import { type ChildProcess, spawn } from 'node:child_process'
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { CliError } from '@halley/cli-kit'
 
-export interface Child {
-  /** node 1, node 2, … */
-  readonly name: string
+/** What a node prints when it is up. */
+interface Started {
   readonly id: string
   readonly addresses: readonly string[]
   readonly http: string
+}
+
+export interface Child extends Started {
+  /** node 1, node 2, … */
+  readonly name: string
   readonly pid: number
   /** Resolves when the process has ended for any reason. */
   readonly gone: Promise<void>
@@ -29,7 +33,6 @@ const STOP_MS = 5_000
 export async function startChild(name: string, args: readonly string[]): Promise<Child> {
   // `detached` gives the child its own session. So a Ctrl-C only reaches the demo, which then stops its nodes in order.
   const child = spawn(process.execPath, [LAUNCHER, 'start', '--lifeline', '--json', ...args], {
-    stdio: ['pipe', 'pipe', 'pipe'],
     detached: true
   })
   const gone = new Promise<void>((resolve) => {
@@ -39,32 +42,18 @@ export async function startChild(name: string, args: readonly string[]): Promise
   // When a child dies, its end of the lifeline breaks. That error is ignored, since `gone` reports it.
   child.stdin.on('error', () => {})
   const { id, addresses, http } = await started(name, child)
-  return {
-    name,
-    id,
-    addresses,
-    http,
-    pid: child.pid as number,
-    gone,
-    kill: () => {
-      child.kill('SIGKILL')
-      return gone
-    },
-    stop: () => stop(child, gone)
+  const kill = (): Promise<void> => {
+    child.kill('SIGKILL')
+    return gone
   }
+  return { name, id, addresses, http, pid: child.pid as number, gone, kill, stop: () => stop(child, gone) }
 }
 
 export function nameOf(id: string, nodes: readonly Child[]): string {
   return nodes.find((node) => node.id === id)?.name ?? id
 }
 
-interface Started {
-  readonly id: string
-  readonly addresses: readonly string[]
-  readonly http: string
-}
-
-function started(name: string, child: ChildProcess): Promise<Started> {
+function started(name: string, child: ChildProcessWithoutNullStreams): Promise<Started> {
   const { promise, resolve, reject } = Promise.withResolvers<Started>()
   let errors = ''
   const fail = (why: string) => {
@@ -72,15 +61,13 @@ function started(name: string, child: ChildProcess): Promise<Started> {
     reject(new CliError('CHILD_FAILED', `${name} did not start: ${why}`))
   }
   const timer = setTimeout(() => fail(`it was not ready after ${START_MS / 1_000} s`), START_MS)
-  child.stderr?.setEncoding('utf8').on('data', (text: string) => {
+  child.stderr.setEncoding('utf8').on('data', (text: string) => {
     errors = `${errors}${text}`.slice(-2_000)
   })
-  if (child.stdout !== null) {
-    createInterface(child.stdout).on('line', (line) => {
-      const event = JSON.parse(line)
-      if (event.event === 'started') resolve(event)
-    })
-  }
+  createInterface(child.stdout).on('line', (line) => {
+    const event = JSON.parse(line)
+    if (event.event === 'started') resolve(event)
+  })
   child.once('error', (error) => fail(error.message))
   // `close` comes after `exit`, when all output has arrived.
   child.once('close', (code, signal) => {
@@ -99,8 +86,8 @@ function messageOf(line: string): string {
   }
 }
 
-async function stop(child: ChildProcess, gone: Promise<void>): Promise<void> {
-  child.stdin?.end()
+async function stop(child: ChildProcessWithoutNullStreams, gone: Promise<void>): Promise<void> {
+  child.stdin.end()
   const timer = setTimeout(() => child.kill('SIGKILL'), STOP_MS)
   await gone
   clearTimeout(timer)

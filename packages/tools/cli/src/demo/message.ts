@@ -1,7 +1,8 @@
 // The object with a timer in `halley demo`: the README's message, which deletes itself after it has been read.
+import { unless } from '@halley/cli-kit'
 import type { Child } from './child.ts'
 import type { Narrator } from './narrator.ts'
-import { create, get, inspect, unless, waitFor } from './requests.ts'
+import { create, get, inspect, waitFor } from './requests.ts'
 
 const KEY = 'message'
 

@@ -3,7 +3,15 @@
 
 import { randomUUID } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
-import { type ApiRequest, ask, CliError, isMisaddressed, objectPath, type Reply } from '@halley/cli-kit'
+import {
+  type ApiRequest,
+  ask,
+  CliError,
+  isMisaddressed,
+  objectPath,
+  type Reply,
+  unless
+} from '@halley/cli-kit'
 import { steadyMs } from '@halley/clock'
 import type { Usage } from '@halley/model'
 import { retryOf } from '@halley/model/retries'
@@ -39,13 +47,6 @@ function isRetryable(error: unknown): boolean {
   // A handler passes on the error of its own call, such as a lookup that timed out.
   const code = String(error.details.thrown ?? error.code)
   return retryOf({ code }) !== 'no'
-}
-
-/** Turns an error with this code into undefined. */
-export function unless(code: string): (error: unknown) => undefined {
-  return (error) => {
-    if (!(error instanceof CliError) || error.code !== code) throw error
-  }
 }
 
 export interface Stored {

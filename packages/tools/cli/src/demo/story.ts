@@ -32,7 +32,7 @@ export async function tellStory(nodes: readonly Child[], narrator: Narrator): Pr
   const [coordinator = first.id] = await lookUp(first, KEY)
   const monitor = await putMonitor(first, coordinator, narrator)
   await askMonitor(first, monitor, nodes, narrator)
-  await putGreeting(first, await sourceOf(GREETING), nodes, narrator)
+  await putGreeting(await sourceOf(GREETING), nodes, narrator)
   await getEverywhere(nodes, nodes, narrator, 'Get it through every node')
   narrator.say('One replica coordinates and runs onGet. In `local` it counts the gets that it served itself.')
   const victim = await showReplicas(nodes, narrator)
@@ -64,23 +64,15 @@ async function untilConnected(nodes: readonly Child[]): Promise<void> {
   }, CONNECT_MS)
 }
 
-async function putGreeting(
-  node: Child,
-  code: string,
-  nodes: readonly Child[],
-  narrator: Narrator
-): Promise<void> {
+/** Puts the greeting through the first node. */
+async function putGreeting(code: string, nodes: readonly Child[], narrator: Narrator): Promise<void> {
+  const node = nodes[0] as Child
   narrator.chapter(`Put "${KEY}" through ${node.name}`)
   narrator.code(code)
-  const { versions, usage, coordinator } = await create(node, KEY, code)
-  narrator.event('put', {
-    node: node.name,
-    key: KEY,
-    versions,
-    usage,
-    coordinator: nameOf(coordinator, nodes)
-  })
-  narrator.say(`Stored as version ${versions.join(', ')}; coordinated by ${nameOf(coordinator, nodes)}.`)
+  const { versions, usage, coordinator: id } = await create(node, KEY, code)
+  const coordinator = nameOf(id, nodes)
+  narrator.event('put', { node: node.name, key: KEY, versions, usage, coordinator })
+  narrator.say(`Stored as version ${versions.join(', ')}; coordinated by ${coordinator}.`)
 }
 
 async function getEverywhere(
@@ -115,11 +107,8 @@ async function writeMeanwhile(
   const value = { text: 'written while a node is down' }
   narrator.chapter(`Put a plain value "note" through ${writer.name}, get it through ${reader.name}`)
   // `set` replaces what an earlier attempt has written.
-  const { versions } = await request(writer, {
-    method: 'PUT',
-    path: objectPath('note', '?set=true'),
-    body: { value }
-  })
+  const path = objectPath('note', '?set=true')
+  const { versions } = await request(writer, { method: 'PUT', path, body: { value } })
   narrator.event('put', { node: writer.name, key: 'note', versions })
   const body = await get(reader, 'note')
   const coordinator = nameOf(String(body.coordinator), nodes)

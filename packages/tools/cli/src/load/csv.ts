@@ -120,12 +120,8 @@ function findHeader(head: string, fields: readonly string[]): { line: number; de
 }
 
 function namesIn(text: string, delimiter: string): string[] {
-  return text.split(delimiter).map((name) =>
-    name
-      .trim()
-      .replace(/^"(.*)"$/, '$1')
-      .trim()
-  )
+  const unquoted = (name: string) => name.trim().replace(/^"(.*)"$/, '$1')
+  return text.split(delimiter).map((name) => unquoted(name).trim())
 }
 
 function checkedNames(cells: readonly string[], line: number): string[] {
@@ -202,9 +198,6 @@ function typed(
   const [, sign, whole, fraction, exponent = ''] = NUMBERS[type].exec(cell.replace('\u2212', '-')) ?? []
   if (!whole && !fraction) refuse(`is no ${type}; the type number reads 1234.5, and comma-number 1234,5`)
   const digits = BigInt(String(whole).replace(/\D/g, ''))
-  return jsonAt(
-    line,
-    `${sign === '-' ? '-' : ''}${digits}${fraction ? `.${fraction}` : ''}${exponent}`,
-    `the column ${name}`
-  )
+  const json = `${sign === '-' ? '-' : ''}${digits}${fraction ? `.${fraction}` : ''}${exponent}`
+  return jsonAt(line, json, `the column ${name}`)
 }

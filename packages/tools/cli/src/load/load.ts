@@ -8,6 +8,7 @@
 
 import {
   askUntilAnswered,
+  type ClassList,
   CliError,
   classPath,
   explain,
@@ -17,15 +18,16 @@ import {
   isStream,
   type NodeOptions,
   plural,
-  printableLine,
+  printWarning,
   Retries,
   resumable,
+  reworded,
   stopRequest,
-  type Terminal
+  type Terminal,
+  unless
 } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
 import { causeOf, effectOf, isRemembered } from '@halley/model/retries'
-import type { ClassView } from 'halley'
 import { type CallPattern, type RecordCall, readCalls } from './calls.ts'
 import type { ColumnTypes } from './csv.ts'
 import { digestOf, Progress } from './progress.ts'
@@ -56,10 +58,8 @@ type Outcome = 'called' | 'skipped' | 'refused' | 'unknown'
 export async function load(plan: LoadPlan, options: LoadOptions, terminal: Terminal): Promise<void> {
   const retries = new Retries(options, terminal)
   const purpose = await purposeOf(plan, retries)
-  const warn = (doubt: string): void => {
-    const warning = `${inputName(options.each)} ${doubt}`
-    terminal.err(options.json ? JSON.stringify({ warning }) : printableLine(`warning: ${warning}`))
-  }
+  const warn = (doubt: string) =>
+    printWarning(terminal, options, `${inputName(options.each)} ${doubt}`, 'warning')
   // Only the first pass warns. For a pipe, that is the pass that makes the calls.
   const calls = (isFirstPass: boolean) =>
     readCalls(options.each, plan, options.types ?? new Map(), isFirstPass ? warn : undefined)
@@ -84,16 +84,12 @@ export async function load(plan: LoadPlan, options: LoadOptions, terminal: Termi
  * class that was removed and deployed again.
  */
 async function purposeOf({ name, method }: LoadPlan, retries: Retries): Promise<string> {
-  const get = async (path: string) => (await retries.ask({ method: 'GET', path })).body
+  const { audience } = await retries.get<{ audience?: string[] }>('/v1/hello')
   // The first part of an audience is the cluster's id.
-  const cluster = ((await get('/v1/hello')).audience as string[] | undefined)?.[0]?.split('.')[0]
-  const { classes } = await get('/v1/classes').catch((error: unknown) => {
-    // A token for visitors may call methods, and not list classes.
-    if (error instanceof CliError && /^(?:RIGHT_MISSING|ROUTE_UNKNOWN)$/.test(error.code))
-      return { classes: [] }
-    throw error
-  })
-  const since = (classes as ClassView[]).find((one) => one.name === name)?.firstVersion
+  const cluster = audience?.[0]?.split('.')[0]
+  // A token for visitors may call methods, and not list classes.
+  const list = await retries.get<ClassList>('/v1/classes').catch(unless('RIGHT_MISSING', 'ROUTE_UNKNOWN'))
+  const since = list?.classes.find((one) => one.name === name)?.firstVersion
   return digestOf([cluster, name, method, ...(since ? [since] : [])]).slice(0, 8)
 }
 
@@ -227,13 +223,8 @@ class Load {
       error.code === 'ARGUMENTS_INVALID'
         ? `${written && `; the arguments are ${written}`}; ${aboutCells}`
         : ''
-    const details = { ...error.details, record: { file: each, line, id } }
-    return new CliError(
-      error.code,
-      `${inputName(each)}, line ${line} (${id}): ${error.message}${advice}`,
-      details,
-      error
-    )
+    const message = `${inputName(each)}, line ${line} (${id}): ${error.message}${advice}`
+    return reworded(error, message, { record: { file: each, line, id } })
   }
 
   #report(): void {

@@ -54,11 +54,8 @@ export class Progress {
     const { buffer, bytesRead } = await handle.read(Buffer.alloc(SLOT_BYTES), 0, SLOT_BYTES, 0)
     if (bytesRead === 0 || buffer.equals(HEADER)) return new Progress(file, handle, bytesRead > 0)
     await handle.close()
-    throw new CliError(
-      'FILE_INVALID',
-      `${file} is not the progress of a load; --progress names another file`,
-      { file }
-    )
+    const message = `${file} is not the progress of a load; --progress names another file`
+    throw new CliError('FILE_INVALID', message, { file })
   }
 
   private constructor(file: string, handle: FileHandle, hasBegun: boolean) {

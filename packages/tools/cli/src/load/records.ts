@@ -1,5 +1,15 @@
 // Reads the records of a file for `halley call --each`: CSV, JSON Lines, or a JSON array. The file is streamed, so it may have any size.
-import { bytesOf, CliError, inputName, isNotText, isStream, linesOf, textOf } from '@halley/cli-kit'
+import {
+  bytesOf,
+  CliError,
+  hasCode,
+  inputName,
+  invalidInput,
+  isNotText,
+  isStream,
+  linesOf,
+  textOf
+} from '@halley/cli-kit'
 import { type ColumnTypes, csvRecords } from './csv.ts'
 import { jsonRecords } from './json.ts'
 import { atLine, type FileRecord } from './record.ts'
@@ -43,7 +53,7 @@ export async function* readRecords(
 
 /** Adds the name of the file to an error from `atLine`. */
 export function inFile(file: string, error: unknown): unknown {
-  if (!(error instanceof CliError) || error.code !== 'FILE_INVALID' || 'file' in error.details) return error
+  if (!hasCode(error, 'FILE_INVALID') || 'file' in error.details) return error
   return new CliError(error.code, `${inputName(file)}, ${error.message}`, { file, ...error.details })
 }
 
@@ -51,7 +61,7 @@ const SAVE = 'save it as UTF-8, which spreadsheets call "CSV UTF-8"'
 
 async function notText(file: string): Promise<CliError> {
   const why = `is neither UTF-8 nor UTF-16; ${SAVE}`
-  if (await isStream(file)) return new CliError('FILE_INVALID', `${inputName(file)} ${why}`, { file })
+  if (await isStream(file)) return invalidInput(file, why)
   let line = 1
   for await (const text of linesOf(bytesOf(file), { isLenient: true })) {
     if (text.includes('\ufffd')) break

@@ -1,7 +1,14 @@
 // The BitTorrent options of `halley start`, and the start of the BitTorrent gateway. The code of the gateway is loaded only if an option
 // asks for it.
 import type { Bittorrent, BittorrentOptions } from '@halley/bittorrent'
-import { collectValues, hostPortArgument, integerOption, proxiesArgument, readCode } from '@halley/cli-kit'
+import {
+  definedOnly,
+  eachArgument,
+  hostPortArgument,
+  integerOption,
+  proxiesArgument,
+  readCode
+} from '@halley/cli-kit'
 import type { Command } from 'commander'
 import type { HalleyNode } from 'halley'
 
@@ -22,12 +29,12 @@ export function withBittorrent(command: Command): Command {
     .option(
       '--bittorrent <host:port>',
       'be a node of the Mainline DHT at this UDP address; may be given once for IPv4 and once for IPv6',
-      eachHostPort
+      eachArgument(hostPort)
     )
     .option(
       '--bittorrent-bootstrap <host:port>',
       'Mainline node to join; repeatable (default: none, and only the other gateways of the network are contacted)',
-      eachHostPort
+      eachArgument(hostPort)
     )
     .option(
       '--bittorrent-proximity',
@@ -36,7 +43,7 @@ export function withBittorrent(command: Command): Command {
     .option(
       '--tracker <host:port>',
       'be a BitTorrent tracker at this address, by HTTP, UDP and WebSocket; repeatable; [::]:6969 serves IPv4 and IPv6',
-      eachHostPort
+      eachArgument(hostPort)
     )
     .option(
       '--tracker-proxy <address>',
@@ -91,17 +98,11 @@ export async function bittorrentOptions(
   const { bittorrent: mainline, bittorrentBootstrap: bootstrap, tracker, trackerObject, pkarr } = options
   if ((mainline ?? tracker ?? pkarr) === undefined) return undefined
   const { announceRate: address, announceRateAll: all, trackerProxy: trackerProxies } = options
-  const rates = { ...(address === undefined ? {} : { address }), ...(all === undefined ? {} : { all }) }
-  return {
-    rates,
-    ...(mainline === undefined ? {} : { mainline }),
-    ...(bootstrap === undefined ? {} : { bootstrap }),
-    ...(options.bittorrentProximity ? { proximity: true } : {}),
-    ...(tracker === undefined ? {} : { tracker }),
-    ...(pkarr === undefined ? {} : { pkarr }),
-    ...(trackerProxies === undefined ? {} : { trackerProxies }),
-    ...(trackerObject === undefined ? {} : { trackerObject: await readCode(trackerObject) })
-  }
+  return definedOnly({
+    ...{ mainline, bootstrap, proximity: options.bittorrentProximity || undefined },
+    ...{ tracker, trackerProxies, pkarr, rates: definedOnly({ address, all }) },
+    trackerObject: trackerObject === undefined ? undefined : await readCode(trackerObject)
+  })
 }
 
 /** @throws BittorrentError ADDRESS_INVALID, PORT_IN_USE, LISTEN_FAILED */
@@ -113,8 +114,4 @@ export async function beginBittorrent(node: HalleyNode, options: BittorrentOptio
 function hostPort(text: string): string {
   const { host, port } = hostPortArgument(text)
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
-}
-
-function eachHostPort(text: string, before: readonly string[] | undefined): string[] {
-  return [...(before ?? []), ...collectValues(text, undefined).map(hostPort)]
 }

@@ -61,22 +61,13 @@ export async function runNode(options: NodeProcess, stop: StopRequest, terminal:
   for (const mistake of warnings) warn('option-mistaken', mistake)
   const running = await createNode({ ...node, log })
   try {
-    const gateway = await startGateway(running, {
-      ...http,
-      onNotice: (line) => warn('http', line),
-      onFault
-    })
+    const gateway = await startGateway(running, { ...http, onNotice: (line) => warn('http', line), onFault })
     try {
       if (gateway.openUrl !== undefined) warn('http-open', `${gateway.openUrl}: ${NO_TOKENS_WARNING}`)
+      const onNotice = (line: string): void => warn('tracker', line)
       const torrents =
-        bittorrent === undefined
-          ? undefined
-          : await beginBittorrent(running, {
-              ...bittorrent,
-              folder: options.data,
-              onFault,
-              onNotice: (line) => warn('tracker', line)
-            })
+        bittorrent &&
+        (await beginBittorrent(running, { ...bittorrent, folder: options.data, onFault, onNotice }))
       gateway.show(torrents?.metrics ?? [])
       if (torrents !== undefined) gateway.serveTracker(torrents.admin)
       const schedule = backups && new ScheduledBackups(backups, running, gateway, logNow)
@@ -90,11 +81,8 @@ export async function runNode(options: NodeProcess, stop: StopRequest, terminal:
         const why = await Promise.race([stop.requested, running.departed.then(() => 'left' as const)])
         if (why === 'left') await setTimeout(LEFT_MS)
         if (!json) terminal.out(why === 'left' ? LEFT : 'stopping, after open requests have finished')
-        logNow({
-          level: 'info',
-          event: 'stopping',
-          message: why === 'left' ? LEFT : 'the node was asked to stop'
-        })
+        const message = why === 'left' ? LEFT : 'the node was asked to stop'
+        logNow({ level: 'info', event: 'stopping', message })
         if (why !== 'left') await running.drain(drainMs)
       } finally {
         await Promise.all([inTime(served?.stop()), inTime(torrents?.stop()), inTime(schedule?.stop())])
@@ -127,25 +115,17 @@ function announce(
     const { mainline = [], trackers = [], pkarr } = torrents ?? {}
     // One address is printed as a string, several as a list.
     const tracker = trackers.length > 1 ? trackers : trackers[0]
-    const bittorrent = torrents === undefined ? {} : { bittorrent: { mainline, tracker, pkarr } }
-    terminal.out(
-      JSON.stringify({
-        event: 'started',
-        id: node.id,
-        addresses,
-        http: url,
-        httpAdmin: adminUrl,
-        httpPage: pageUrl,
-        application,
-        data,
-        ...bittorrent
-      })
+    const bittorrent = torrents && { mainline, tracker, pkarr }
+    const urls = { http: url, httpAdmin: adminUrl, httpPage: pageUrl, application }
+    return terminal.out(
+      JSON.stringify({ event: 'started', id: node.id, addresses, ...urls, data, bittorrent })
     )
-    return
   }
   const alone = !node.peers().some(({ connected }) => connected)
   const { quorum, cluster } = node.status()
   const { r, w } = quorum
+  const answered = cluster?.misfit === undefined ? 'answered' : 'admitted this one'
+  const waiting = `no bootstrap node has ${answered} yet; this node keeps trying`
   const text = [
     `node ${node.id} is up`,
     aligned([
@@ -159,12 +139,7 @@ function announce(
       ['tracker', torrents?.trackers.map(trackerUrls).join(', ') || undefined],
       ['pkarr', torrents?.pkarr && `http://${torrents.pkarr}`],
       ['data', data],
-      [
-        'peers',
-        alone && bootstrap.length > 0
-          ? `no bootstrap node has ${cluster?.misfit === undefined ? 'answered' : 'admitted this one'} yet; this node keeps trying`
-          : undefined
-      ],
+      ['peers', alone && bootstrap.length > 0 ? waiting : undefined],
       ['cluster', cluster?.misfit && `this node leaves all requests to others: ${cluster.misfit}`],
       ['alone', alone && Math.max(r, w) > 1 ? aloneAdvice(r, w) : undefined]
     ]),

@@ -1,8 +1,16 @@
 // halley run replay: runs a workflow's code on this machine against the journal of a run, and says where the two differ.
 import { isDeepStrictEqual } from 'node:util'
 import type { Step } from '@halley/aso/run'
-import type { NodeOptions, Terminal } from '@halley/cli-kit'
-import { CliError, nameOfFile, plural, printableLine, readCode, readText } from '@halley/cli-kit'
+import {
+  CliError,
+  type NodeOptions,
+  nameOfFile,
+  plural,
+  printableLine,
+  readCode,
+  readText,
+  type Terminal
+} from '@halley/cli-kit'
 import { fromJson, isWorkflow, ModelError, parseJsonText, toJson, type Value } from '@halley/model'
 import { codeFilesOf, methodFailure } from '@halley/project'
 import { createSandbox } from '@halley/sandbox'

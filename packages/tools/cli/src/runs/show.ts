@@ -26,17 +26,14 @@ export function showTimeline(key: string, { status, items, omitted }: ShownTimel
     endedAt === undefined ? '' : showDuration(endedAt - at),
     cell(detail ?? '')
   ])
+  const by = caller?.object === undefined ? '' : `, by ${caller.object}`
+  const ended =
+    endedAt === undefined ? undefined : `${showTime(endedAt)}, after ${showDuration(endedAt - startedAt)}`
   return [
     printableLine(`${key}: ${showState(status)}`),
     aligned([
-      [
-        'started',
-        printableLine(`${showTime(startedAt)}${caller?.object === undefined ? '' : `, by ${caller.object}`}`)
-      ],
-      [
-        'ended',
-        endedAt === undefined ? undefined : `${showTime(endedAt)}, after ${showDuration(endedAt - startedAt)}`
-      ],
+      ['started', printableLine(`${showTime(startedAt)}${by}`)],
+      ['ended', ended],
       ['version', `${version}`],
       ['progress', showValue(progress)],
       ['result', showValue(result)],

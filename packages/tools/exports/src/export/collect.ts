@@ -7,7 +7,7 @@
 // Ordered and always-writable objects have separate key spaces, so the same key can name one of each. This file tells them apart by giving the ordered
 // keys a prefix (`orderedKey`), and calls such keys marked.
 
-import { CliError, keyPages, type Retries } from '@halley/cli-kit'
+import { hasCode, keyPages, pagesOf, type Query, type Retries, withQuery } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
 import { bareKey, FORMS, hashBits, isOrdered, orderedKey, RESERVED_PREFIX } from '@halley/model'
 import type { ExportedSend, Status } from 'halley'
@@ -108,7 +108,7 @@ export class Collector {
     output: Pick<Output, 'write'>,
     from?: Checkpoint
   ): Promise<ExportTotals & Pick<Checkpoint, 'flaw'> & { readonly doubts: readonly string[] }> {
-    const status = await this.#retries.ask({ method: 'GET', path: '/v1/status' })
+    const status = await this.#retries.ask<Status>({ method: 'GET', path: '/v1/status' })
     // The first release reports no programs.
     const { programs }: Partial<Status> = status.body
     const lacksOrdered = (programs?.forms ?? 0) < FORMS.ordered
@@ -141,12 +141,8 @@ export class Collector {
     /** Exports one object, unless the output has it already. Resolves to whether it was added. */
     const addIfMissing = async (key: string): Promise<boolean> => {
       if (this.#keys.has(key) || part?.has(key) === false) return false
-      let next: string | undefined
-      do {
-        const page = await this.#page({ key: bareKey(key), ordered: isOrdered(key) || undefined, next })
-        await write(page.objects)
-        next = page.next
-      } while (next !== undefined)
+      const query = { key: bareKey(key), ordered: isOrdered(key) || undefined }
+      for await (const { objects } of pagesOf((next) => this.#page({ ...query, next }))) await write(objects)
       return this.#keys.has(key)
     }
     // Objects that the pages lacked, although they existed before the export began.
@@ -166,20 +162,17 @@ export class Collector {
     const unread = checkpoint.unread.filter((key) => !this.#keys.has(key)).map(bareKey)
 
     // Each write is on W nodes, so nothing is missing as long as fewer than W nodes were silent.
-    const w = Math.min(this.#minW, (status.body as unknown as Status).quorum.w)
+    const w = Math.min(this.#minW, status.body.quorum.w)
     const hasNewer = programs?.others.some(({ forms = 0 }) => forms >= FORMS.ordered)
     const doubts = [
-      ...(lacksOrdered && hasNewer && checkpoint.ordered !== false && !part?.keys ? [BLIND] : []),
+      lacksOrdered && hasNewer && checkpoint.ordered !== false && !part?.keys && BLIND,
       // A save for an undo tolerates both: one with a flaw is better than none, and an undo cannot lose an object that is unreadable already.
-      ...(checkpoint.flaw === undefined || part ? [] : [checkpoint.flaw]),
-      ...(silent.length < w ? [] : [`no answer from ${silent.join(', ')} (down, or without --allow-export)`]),
-      ...(unread.length === 0 || part ? [] : [`no readable copy of ${unread.join(', ')}`]),
-      ...(skipped === 0
-        ? []
-        : [
-            `the listing skipped ${skipped} of this node's objects, which were added, and may have skipped those of others`
-          ])
-    ]
+      !part && checkpoint.flaw,
+      silent.length >= w && `no answer from ${silent.join(', ')} (down, or without --allow-export)`,
+      !part && unread.length > 0 && `no readable copy of ${unread.join(', ')}`,
+      skipped > 0 &&
+        `the listing skipped ${skipped} of this node's objects, which were added, and may have skipped those of others`
+    ].filter((doubt) => typeof doubt === 'string')
     const objects = this.#objects
     await output.write([
       {
@@ -206,19 +199,14 @@ export class Collector {
     try {
       return await this.#page({ ...parameters, classes: this.#classes })
     } catch (error) {
-      if (this.#classes === undefined || !(error instanceof CliError && error.code === 'REQUEST_INVALID'))
-        throw error
+      if (this.#classes === undefined || !hasCode(error, 'REQUEST_INVALID')) throw error
       this.#classes = undefined
       return this.#page(parameters)
     }
   }
 
-  async #page(parameters: Readonly<Record<string, string | boolean | undefined>>): Promise<Page> {
-    const given = Object.entries(parameters).flatMap(([name, value]) =>
-      value === undefined ? [] : `${name}=${encodeURIComponent(value)}`
-    )
-    const query = given.length === 0 ? '' : `?${given.join('&')}`
-    return (await this.#retries.ask({ method: 'GET', path: `/v1/export${query}` })).body as unknown as Page
+  #page(query: Query): Promise<Page> {
+    return this.#retries.get(withQuery('/v1/export', query))
   }
 }
 

@@ -1,7 +1,7 @@
 // Holds a consistent snapshot for as long as a backup or an import takes, by renewing its lease. The API calls such a snapshot a cut
 // (interfaces/library/src/backup/snapshot.ts). For an import, a cut is only a pause of the groups' timers and deliveries.
 
-import { CliError, type Retries } from '@halley/cli-kit'
+import { hasCode, type Retries } from '@halley/cli-kit'
 import type { Cut } from 'halley'
 
 /**
@@ -31,7 +31,7 @@ export class HeldCut {
   ): Promise<HeldCut | undefined> {
     const request = async (options: { id?: string | undefined; leaseMs: number }): Promise<Cut> => {
       const body = { ...options, isImport: purpose === 'import' }
-      return (await retries.ask({ method: 'POST', path: '/v1/cuts', body })).body as unknown as Cut
+      return (await retries.ask<Cut>({ method: 'POST', path: '/v1/cuts', body })).body
     }
     try {
       // Only a request without an id creates the groups.
@@ -41,7 +41,7 @@ export class HeldCut {
         request({ id: cut.id, leaseMs })
       )
     } catch (error) {
-      if (error instanceof CliError && TOO_OLD.includes(error.code)) return undefined
+      if (hasCode(error, 'ROUTE_UNKNOWN', 'OUTBOX_UNSUPPORTED')) return undefined
       throw error
     }
   }
@@ -79,5 +79,3 @@ export class HeldCut {
     this.#isIntact &&= cut.isIntact
   }
 }
-
-const TOO_OLD = ['ROUTE_UNKNOWN', 'OUTBOX_UNSUPPORTED']

@@ -22,7 +22,7 @@ const MARGIN = 2 ** 36
 /** The id of the cluster, and the range of its groups' revisions. Undefined if it has no groups, or the node cannot tell. */
 export async function readRevisions(retries: Retries) {
   try {
-    const groups = (await retries.ask({ method: 'GET', path: '/v1/groups' })).body.groups as GroupView[]
+    const { groups } = await retries.get<{ groups: GroupView[] }>('/v1/groups')
     if (groups.length === 0) return undefined
     // Even older nodes name their cluster in the context of an absent object, and no handler runs for it.
     const key = randomUUID()
@@ -56,9 +56,13 @@ export async function raiseRevisions(
   )
   const lowest = here?.lowest ?? 0
   if (lowest >= reached) return 'higher'
-  const { programs }: Partial<Status> = (await retries.ask({ method: 'GET', path: '/v1/status' })).body
-  if (programs === undefined || programs.readByAll < OLDEST_PEER.forms)
-    return lowest < revision ? 'lower' : 'unknown'
-  await retries.ask({ method: 'POST', path: '/v1/cuts', body: { leaseMs: 0, above: reached + MARGIN } })
+  if ((await levelOf(retries)) < OLDEST_PEER.forms) return lowest < revision ? 'lower' : 'unknown'
+  await retries.post('/v1/cuts', { leaseMs: 0, above: reached + MARGIN })
   return 'higher'
+}
+
+/** The latest protocol level that all members read. */
+export async function levelOf(retries: Retries): Promise<number> {
+  const { programs } = await retries.get<Partial<Status>>('/v1/status')
+  return programs?.readByAll ?? 0
 }

@@ -120,13 +120,8 @@ export class ScheduledBackups {
       } catch (error) {
         if (signal.aborted) return
         const cause = (error as Error).message
-        if (cause !== this.#failure)
-          this.#log({
-            level: 'warn',
-            event: 'backup-failed',
-            message: `no backup was written to ${folder}`,
-            cause
-          })
+        const message = `no backup was written to ${folder}`
+        if (cause !== this.#failure) this.#log({ level: 'warn', event: 'backup-failed', message, cause })
         this.#failure = cause
         pauseMs = spread(Math.min(everyMs, this.#lastAt === 0 ? PAUSE_MS.look : PAUSE_MS.failure))
       }
@@ -173,11 +168,8 @@ export class ScheduledBackups {
       const { objects, doubts } = await new Collector(this.#retries).collect({ ...output, write })
       if (doubts.length > 0) throw new Error(`objects may be missing: ${doubts.join('; ')}`)
       await output.finish(true)
-      this.#log({
-        level: 'info',
-        event: 'backup',
-        message: `${plural(objects, 'object')} written to ${file}`
-      })
+      const message = `${plural(objects, 'object')} written to ${file}`
+      this.#log({ level: 'info', event: 'backup', message })
     } catch (error) {
       await output.abandon()
       throw error
@@ -205,13 +197,13 @@ class OwnNode extends Retries {
     this.#signal = signal
   }
 
-  override ask({ path }: ApiRequest): Promise<Reply> {
+  override ask<Body>({ path }: ApiRequest): Promise<Reply<Body>> {
     return this.run(async () => {
       this.#signal.throwIfAborted()
       const { status, body = {} } = await this.#gateway.get(path)
       const { error } = body as { error?: { code: string; message: string } }
       if (error !== undefined) throw new CliError(error.code, error.message)
-      return { status, body: body as Reply['body'] }
+      return { status, body: body as Body }
     })
   }
 

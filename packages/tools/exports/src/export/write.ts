@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs'
 import { type FileHandle, open, rename, rm, stat } from 'node:fs/promises'
 import {
   bytesOf,
-  CliError,
+  invalidInput,
   isNotText,
   isStandardOutput,
   isStream,
@@ -67,9 +67,7 @@ export async function resumeOutput(
   } catch (error) {
     if (!(error instanceof SyntaxError || isNotText(error))) throw error
   }
-  throw new CliError('FILE_INVALID', `${part} cannot be resumed; export again without --resume`, {
-    file: part
-  })
+  throw invalidInput(part, 'cannot be resumed; export again without --resume')
 }
 
 function stdoutOutput(terminal: Terminal): Output {
@@ -78,10 +76,8 @@ function stdoutOutput(terminal: Terminal): Output {
       if (lines.length > 0) terminal.out(textOf(lines).slice(0, -1))
       if (await outputDrained()) return
       const error: NodeJS.ErrnoException | null = process.stdout.errored
-      throw unwritable(
-        'the standard output',
-        error === null || error.code === 'EPIPE' ? new Error('its reader has ended') : error
-      )
+      const isClosed = error === null || error.code === 'EPIPE'
+      throw unwritable('the standard output', isClosed ? new Error('its reader has ended') : error)
     },
     finish: async () => undefined,
     abandon: async () => false
@@ -107,11 +103,8 @@ async function draftOutput(handle: FileHandle, target: string, length: number): 
   const checkOwnership = async () => {
     const found = existsSync(part) ? await stat(part, { bigint: true }) : undefined
     isTakenOver = found?.ino !== opened.ino || Number(found.size) !== size
-    if (isTakenOver)
-      throw unwritable(
-        target,
-        new Error(`another process has changed ${part}; run one export to a file at a time`)
-      )
+    const why = `another process has changed ${part}; run one export to a file at a time`
+    if (isTakenOver) throw unwritable(target, new Error(why))
   }
   return {
     async write(lines, checkpoint) {

@@ -58,3 +58,21 @@ export class Batches {
     for (const [at, { resolve }] of batch.entries()) resolve(results[at])
   }
 }
+
+const WINDOW_CHARACTERS = 1_000_000
+
+/** The items in groups. A group ends when it has `most` items, or when their JSON has reached a million characters. */
+export async function* windowsOf<T>(
+  items: AsyncIterable<T> | Iterable<T>,
+  most = Infinity
+): AsyncGenerator<T[]> {
+  const window: T[] = []
+  let characters = 0
+  for await (const item of items) {
+    characters += JSON.stringify(item).length
+    if (window.push(item) < most && characters < WINDOW_CHARACTERS) continue
+    yield window.splice(0)
+    characters = 0
+  }
+  if (window.length > 0) yield window
+}

@@ -1,14 +1,14 @@
 // Lets the node check every line of an import or a restore before the first one is stored, so that one that is refused changes nothing.
 
-import { CliError, type Retries, resumable } from '@halley/cli-kit'
+import { CliError, type Retries, resumable, type Target } from '@halley/cli-kit'
 import { RESERVED_PREFIX } from '@halley/model'
 import { type Contents, classOf, deployedClasses, type Line } from '../undo/classes.ts'
-import { Batches } from './batches.ts'
+import { Batches, windowsOf } from './batches.ts'
 import { DRY_RUN, lacksDryRuns } from './instances.ts'
 import { isRowsPart, type ObjectToStore, skipThrough, withLocation } from './store-objects.ts'
 
-/** Lines in flight, and the characters after which fewer are. */
-const WINDOW = { lines: 128, characters: 1_000_000 }
+/** Lines in flight. */
+const WINDOW = 128
 
 /**
  * A node of 0.3.0 or before has no such check. It refuses a line when that arrives.
@@ -19,25 +19,23 @@ export async function checkImport(
   lines: AsyncIterable<Line>,
   contents: Contents,
   retries: Retries,
-  options: ConstructorParameters<typeof Batches>[0] & { readonly after?: string }
+  options: Target & { readonly after?: string }
 ): Promise<void> {
   const batches = new Batches(options, DRY_RUN)
   const checkOne = async (line: ObjectToStore): Promise<void> => {
     if ((await batches.send(line.object))?.versions !== undefined) return retries.answered()
-    await retries.ask({ method: 'POST', path: DRY_RUN, body: line.object }).catch((error: unknown) => {
+    await retries.post(DRY_RUN, line.object).catch((error: unknown) => {
       throw withLocation(error, line)
     })
   }
   const sends: object[] = []
   const objects = objectsOf(lines, sends, await checkOfOrder(contents, retries))
   try {
-    for await (const window of windowsOf(
-      options.after === undefined ? objects : skipThrough(options.after, objects)
-    ))
+    for await (const window of windowsOf(skipThrough(options.after, objects), WINDOW))
       for (const result of await Promise.allSettled(window.map(checkOne)))
         if (result.status === 'rejected') throw result.reason
-    for await (const window of windowsOf(sends))
-      await retries.ask({ method: 'POST', path: '/v1/sends', body: { sends: window, dryRun: true } })
+    for await (const window of windowsOf(sends, WINDOW))
+      await retries.post('/v1/sends', { sends: window, dryRun: true })
   } catch (error) {
     if (!lacksDryRuns(error)) throw resumable(error, 'nothing was changed')
   }
@@ -79,16 +77,4 @@ async function checkOfOrder(contents: Contents, retries: Retries): Promise<(line
         `the class ${name} comes with this file; import lines that were written by hand after it, from a file of their own`
       )
   }
-}
-
-async function* windowsOf<T>(items: AsyncIterable<T> | Iterable<T>): AsyncGenerator<T[]> {
-  const window: T[] = []
-  let characters = 0
-  for await (const item of items) {
-    characters += JSON.stringify(item).length
-    if (window.push(item) < WINDOW.lines && characters < WINDOW.characters) continue
-    yield window.splice(0)
-    characters = 0
-  }
-  if (window.length > 0) yield window
 }

@@ -10,6 +10,7 @@ import {
   deployedClasses,
   deployedSource,
   type Exported,
+  exported,
   type Line,
   markedKeyOf,
   versionsOf
@@ -42,13 +43,12 @@ export async function prepareInstances(
     return whole && view ? whole.objectsOf(view) : []
   })
   const send = async (path: string): Promise<void> => {
-    for (const body of added) await retries.ask({ method: 'POST', path, body })
+    for (const body of added) await retries.post(path, body)
   }
   await isChecked(send(DRY_RUN))
   // A node that has dry runs also makes instances of hand-written lines.
   let probe: Promise<boolean> | undefined
-  const makesInstances = () =>
-    (probe ??= isChecked(retries.ask({ method: 'POST', path: DRY_RUN, body: { objects: [] } })))
+  const makesInstances = () => (probe ??= isChecked(retries.post(DRY_RUN, { objects: [] })))
   if (deployed.size > 0)
     for await (const line of lines) {
       if (!('object' in line) || isRowsPart(line.object)) continue
@@ -129,7 +129,7 @@ async function classesFor({ keys, hashes }: Contents, retries: Retries): Promise
 
 /** Listing the classes needs a majority, and an import of always-writable objects must not. */
 function classesIfAvailable(retries: Retries): Promise<ClassView[]> {
-  return deployedClasses({ ask: (request) => retries.askAtMostOnce(request) }).catch((error: unknown) => {
+  return deployedClasses({ ask: retries.askAtMostOnce.bind(retries) }).catch((error: unknown) => {
     if (!isTransient(error)) throw error
     return []
   })
@@ -170,8 +170,7 @@ async function obstacleOf(
     return (await makesInstances())
       ? undefined
       : `the node runs a version that stores this as a plain object, which blocks an instance of ${name}. Update the node, and import it again`
-  const path = `/v1/export?ordered=${ordered}&key=${encodeURIComponent(key)}`
-  const [present] = (await retries.ask({ method: 'GET', path })).body.objects as Exported[]
+  const present = await exported(retries, key, ordered)
   if (present !== undefined && stubsOf(present).length === 0) return undefined
   return `this object blocks an instance of ${name}. Import it without "owner" to make it that instance`
 }

@@ -10,7 +10,7 @@
 // A file written by hand or by another program may omit both. An object with many rows has further lines before its own
 // (interfaces/library/src/backup/rows.ts).
 
-import { bytesOf, CliError, inputName, isNotText, linesOf, plural } from '@halley/cli-kit'
+import { bytesOf, CliError, inputName, invalidInput, isNotText, linesOf, plural } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
 import { isPlainObject, ModelError, parseJsonText, parseKey } from '@halley/model'
 import type { Remark, SendToStore } from './sends.ts'
@@ -68,16 +68,12 @@ export async function* readExport(
       yield { source: { cluster, revision, at: Date.parse(String(line.at)) || wallMs() } }
     } else {
       // The last line of an export. Without its first line, a wrong count is only a warning.
-      if (isInExport && objects !== line.objects)
-        throw cutOff(
-          number,
-          `: it has ${plural(objects, 'object')}, and should have ${JSON.stringify(line.objects)}`
-        )
-      if (isInExport && sends !== (line.sends ?? 0))
-        throw cutOff(
-          number,
-          `: it has ${plural(sends, 'send')}, and should have ${JSON.stringify(line.sends ?? 0)}`
-        )
+      const checkCount = (what: string, found: number, expected: unknown): void => {
+        if (isInExport && found !== expected)
+          throw cutOff(number, `: it has ${plural(found, what)}, and should have ${JSON.stringify(expected)}`)
+      }
+      checkCount('object', objects, line.objects)
+      checkCount('send', sends, line.sends ?? 0)
       if (objects !== line.objects)
         warn(`${name} has ${plural(objects, 'object')}, and its export had ${line.objects}`)
       const { revision, at } = line
@@ -93,7 +89,7 @@ export async function* readExport(
     }
   }
   if (isInExport) throw cutOff(last)
-  if (last === 0) throw new CliError('FILE_INVALID', `${name} is empty`, { file })
+  if (last === 0) throw invalidInput(file, 'is empty')
   if (skipped > 0) warn(`--ordered has skipped ${plural(skipped, 'line')} without "ordered":true`)
   const [absent] = missing
   if (absent !== undefined)
@@ -139,11 +135,8 @@ async function* numberedLines(file: string): AsyncGenerator<NumberedLine> {
   } catch (error) {
     if (!isNotText(error)) throw error
     const line = Math.max(1, number)
-    throw new CliError(
-      'FILE_INVALID',
-      `${inputName(file)} is not UTF-8 after line ${line}, or was cut off inside a character`,
-      { file, line }
-    )
+    const why = `${inputName(file)} is not UTF-8 after line ${line}, or was cut off inside a character`
+    throw new CliError('FILE_INVALID', why, { file, line })
   }
   if (text.trim() !== '') yield { number, text, isLast: true }
 }
@@ -152,11 +145,7 @@ async function* uncompressed(file: string): AsyncGenerator<Buffer> {
   let isFirst = true
   for await (const bytes of bytesOf(file)) {
     if (isFirst && bytes[0] === 0x1f && bytes[1] === 0x8b)
-      throw new CliError(
-        'FILE_INVALID',
-        `${inputName(file)} is compressed: gunzip < FILE | halley import -`,
-        { file }
-      )
+      throw invalidInput(file, 'is compressed: gunzip < FILE | halley import -')
     isFirst = false
     yield bytes
   }

@@ -4,10 +4,11 @@
 // The id of the pause comes from the export, so a resumed import finds out whether the pause has lasted. If it has not, timers may have sent
 // messages to objects that were missing. The ordered objects are then imported again, which takes back those ticks.
 
-import { CliError, plural, type Retries } from '@halley/cli-kit'
+import { hasCode, plural, type Retries } from '@halley/cli-kit'
 import { sha256 } from '@halley/model'
 import { HeldCut } from '../export/cut.ts'
 import { raiseRevisions, type Source } from '../export/revisions.ts'
+import { windowsOf } from './batches.ts'
 
 /** What an export or a backup says about itself: its revisions, or why it is not whole. */
 export type Remark = { readonly source: Source } | { readonly flaw: string }
@@ -16,11 +17,6 @@ export type Remark = { readonly source: Source } | { readonly flaw: string }
 export interface SendToStore {
   readonly send: object
 }
-
-/** Characters of the sends in one request. */
-const BATCH = 1_000_000
-
-const REFUSALS = new Set(['REQUEST_INVALID', 'OUTBOX_UNSUPPORTED', 'ROUTE_UNKNOWN'])
 
 const RAN = 'timers have run since the import was interrupted'
 
@@ -156,7 +152,7 @@ export class SendsImport {
       this.counts.failedSends = await this.#store(this.#failed)
     } catch (error) {
       // An older node takes such a line for a malformed one, and the oldest lack the route.
-      if (!(error instanceof CliError && REFUSALS.has(error.code))) throw error
+      if (!hasCode(error, 'REQUEST_INVALID', 'OUTBOX_UNSUPPORTED', 'ROUTE_UNKNOWN')) throw error
       this.flaws.add(
         `the nodes did not take all failed sends, as versions before 0.3.0 do not: ${error.message}`
       )
@@ -172,13 +168,5 @@ export class SendsImport {
 
 /** Puts the sends into their outboxes, in their order. */
 export async function storeSends(retries: Retries, sends: readonly object[]): Promise<void> {
-  const batch: object[] = []
-  let characters = 0
-  for (const send of sends) {
-    batch.push(send)
-    characters += JSON.stringify(send).length
-    if (characters < BATCH && send !== sends.at(-1)) continue
-    await retries.ask({ method: 'POST', path: '/v1/sends', body: { sends: batch.splice(0) } })
-    characters = 0
-  }
+  for await (const window of windowsOf(sends)) await retries.post('/v1/sends', { sends: window })
 }

@@ -1,22 +1,25 @@
 // For `halley import` and `halley restore`: sends the objects of an export or a backup to a node, several at a time. If that fails or is
 // interrupted, the error says where to resume.
 
-import type { Terminal } from '@halley/cli-kit'
 import {
   CliError,
+  joinPresent,
   keyArgument,
   type ObjectOptions,
   plural,
   quoted,
   Retries,
   resumable,
+  reworded,
   stopRequest,
+  type Terminal,
+  unless,
   withNode,
   withOrdered,
   withOwnerKey
 } from '@halley/cli-kit'
 import { type Command, Option } from 'commander'
-import { Batches } from './batches.ts'
+import { Batches, type Imported } from './batches.ts'
 import { type Remark, type Resumption, SendsImport, type SendToStore } from './sends.ts'
 
 /** Objects that are stored at the same time. Their writes share disk syncs. */
@@ -82,28 +85,21 @@ export async function storeObjects(
     options.keys.length === 0 && !options.isPartial,
     options.after === undefined ? undefined : resumption
   )
-  const objects = sends.objectsOf(lines)
+  const objects = skipThrough(options.after, sends.objectsOf(lines), () => sends.isRepeating)
   const stop = stopRequest()
   const interrupted = stop.requested.then(() => Promise.reject(new CliError('INTERRUPTED', 'interrupted')))
   try {
-    await Promise.race([
-      upload.all(
-        options.after === undefined ? objects : skipThrough(options.after, objects, () => sends.isRepeating)
-      ),
-      interrupted
-    ])
+    await Promise.race([upload.all(objects), interrupted])
     await Promise.race([sends.finish(upload.hasKeptOrdered), interrupted])
   } catch (error) {
     sends.abandon()
     if (sends.hasBegun)
       throw resumable(error, 'some sends may be delivered; import everything again, into an empty cluster')
-    const { done, doneUpTo: after } = upload
-    if (after === options.after && done.imported === 0) throw error
+    const { imported } = upload.done
+    const after = upload.doneUpTo
+    if (after === options.after && imported === 0) throw error
     const resume = after === undefined ? '' : `; to resume, add --after ${quoted(after)}`
-    throw resumable(error, `${plural(done.imported, 'object')} had been imported${resume}`, {
-      imported: done.imported,
-      after
-    })
+    throw resumable(error, `${plural(imported, 'object')} had been imported${resume}`, { imported, after })
   } finally {
     stop.dispose()
   }
@@ -117,12 +113,13 @@ export async function storeObjects(
     })
 }
 
-/** @param isRepeating whether the ordered objects are wanted all the same */
+/** Skips the objects up to this key, if there is one. @param isRepeating whether the ordered objects are wanted all the same */
 export async function* skipThrough(
-  key: string,
+  key: string | undefined,
   objects: AsyncIterable<ObjectToStore>,
   isRepeating = () => false
 ): AsyncGenerator<ObjectToStore> {
+  if (key === undefined) return yield* objects
   let isFound = false
   for await (const object of objects) {
     if (isFound || (isRepeating() && 'ordered' in object.object)) yield object
@@ -196,27 +193,23 @@ class Upload {
     const batched = await this.#batches.send(object)
     if (batched !== undefined) this.#retries.answered()
     if (batched?.error?.code === 'PRECONDITION_FAILED') return 'kept'
-    try {
-      const alone = { method: 'POST', path: this.#path, body: object } as const
-      const versions = batched?.versions ?? ((await this.#retries.ask(alone)).body.versions as string[])
-      return versions.length === 0 ? 'expired' : 'imported'
-    } catch (error) {
-      if ((error as CliError).code === 'PRECONDITION_FAILED') return 'kept'
-      throw error
-    }
+    const alone = () => this.#retries.post<Imported>(this.#path, object).catch(unless('PRECONDITION_FAILED'))
+    const stored = batched?.versions === undefined ? await alone() : batched
+    if (stored === undefined) return 'kept'
+    return stored.versions?.length === 0 ? 'expired' : 'imported'
   }
 }
 
 export function withLocation(error: unknown, { key, line }: ObjectToStore): unknown {
   if (!(error instanceof CliError)) return error
   const where = line === undefined ? key : `line ${line} (${key})`
-  return new CliError(error.code, `${where}: ${error.message}`, { ...error.details, key, line }, error)
+  return reworded(error, `${where}: ${error.message}`, { key, line })
 }
 
 function show({ imported, kept, expired }: StoreCounts): string {
   const others = [
-    ...(kept === 0 ? [] : [`${kept} existed and stayed as they were`]),
-    ...(expired === 0 ? [] : [`${expired} had expired`])
+    kept > 0 && `${kept} existed and stayed as they were`,
+    expired > 0 && `${expired} had expired`
   ]
-  return [`imported ${plural(imported, 'object')}`, ...others].join('; ')
+  return joinPresent([`imported ${plural(imported, 'object')}`, ...others], '; ')
 }

@@ -6,25 +6,26 @@
 // If objects were written while the user was being asked, the user is asked again, with the second plan.
 // Nothing changes before the step "code". From there on each step is idempotent, so the same command finishes one that has failed.
 
-import type { Terminal } from '@halley/cli-kit'
-import { CliError, classPath, grouped, plural, printableLine, Retries, resumable } from '@halley/cli-kit'
+import {
+  CliError,
+  classPath,
+  grouped,
+  plural,
+  printableLine,
+  Retries,
+  resumable,
+  type Terminal,
+  unless
+} from '@halley/cli-kit'
 import { bareKey, FORMS, orderedKey } from '@halley/model'
 import { returnToRelease } from '@halley/project'
 import type { Command } from 'commander'
 import type { ClassView, Disks, Status } from 'halley'
 import { HeldCut } from '../export/cut.ts'
+import { levelOf } from '../export/revisions.ts'
 import { checkImport } from '../import/check.ts'
 import { storeSends } from '../import/sends.ts'
-import {
-  bringBackCode,
-  Contents,
-  classOf,
-  honoursPauses,
-  ignoring,
-  type Line,
-  levelOf,
-  markedKeyOf
-} from './classes.ts'
+import { bringBackCode, Contents, classOf, honoursPauses, type Line, markedKeyOf } from './classes.ts'
 import { holding } from './hold.ts'
 import { type Plan, planOf, showPlan, summaryOf, type Wanted } from './plan.ts'
 import { contextsOf, replaceObjects } from './replace.ts'
@@ -116,7 +117,7 @@ export async function bringBack(
     } catch (error) {
       await pause?.end()
       await own?.discard()
-      for (const name of paused) await retries.ask({ method: 'POST', path: classPath(name, 'resume') })
+      for (const name of paused) await retries.post(classPath(name, 'resume'))
       throw error
     }
     try {
@@ -139,10 +140,8 @@ export async function bringBack(
       // An import's error advises to resume with --after, which this command lacks. So its cause is reported instead.
       const isOfImport =
         error instanceof CliError && error.cause instanceof CliError && 'imported' in error.details
-      throw resumable(
-        isOfImport ? error.cause : error,
-        `the ${action} is not finished; run the same command again`
-      )
+      const advice = `the ${action} is not finished; run the same command again`
+      throw resumable(isOfImport ? error.cause : error, advice)
     }
   })
   const result = { ...summaryOf(done, contents), changed: true }
@@ -183,8 +182,7 @@ async function* pauseRollouts({ save }: Wanted, { classes, present }: Plan, retr
     if (!hasSpared || isPaused || save?.about.action !== 'deploy') continue
     if (!(await honoursPauses(retries))) return
     // The node refuses if the rollout has ended.
-    const pausing = retries.ask({ method: 'POST', path: classPath(name, 'pause') })
-    if ((await pausing.catch(ignoring('REQUEST_INVALID'))) !== 'REQUEST_INVALID') yield name
+    if (await retries.post(classPath(name, 'pause')).catch(unless('REQUEST_INVALID'))) yield name
   }
 }
 
@@ -201,9 +199,9 @@ async function checkRoom(lines: AsyncIterable<Line>, retries: Retries): Promise<
 
 /** The free space of all nodes. A node of an earlier release reports only its own. */
 async function disksOf(retries: Retries): Promise<Disks['disks']> {
-  const reply = await retries.ask({ method: 'GET', path: '/v1/disks' }).catch(ignoring('ROUTE_UNKNOWN'))
-  if (typeof reply === 'object') return (reply.body as unknown as Disks).disks
-  const { disk }: Partial<Status> = (await retries.ask({ method: 'GET', path: '/v1/status' })).body
+  const all = await retries.get<Disks>('/v1/disks').catch(unless('ROUTE_UNKNOWN'))
+  if (all !== undefined) return all.disks
+  const { disk } = await retries.get<Partial<Status>>('/v1/status')
   return disk === undefined ? [] : [{ node: 'the node', freeBytes: disk.freeBytes }]
 }
 

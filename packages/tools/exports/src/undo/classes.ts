@@ -3,7 +3,17 @@
 // A restored instance names the version that it had. Left like that, it would upgrade to the latest one again, through the very onUpgrade
 // that may have spoilt it. So the earlier code is deployed first, as a new version, and the instances are stored with that number.
 import { setTimeout } from 'node:timers/promises'
-import { ask, CliError, classPath, latestVersion, type Retries, type Target } from '@halley/cli-kit'
+import {
+  ask,
+  type ClassList,
+  CliError,
+  classPath,
+  latestVersion,
+  type Retries,
+  type Target,
+  unless,
+  withQuery
+} from '@halley/cli-kit'
 import {
   FORMS,
   fromJson,
@@ -14,7 +24,8 @@ import {
   stubOf,
   type Value
 } from '@halley/model'
-import type { ClassView, Status, VersionView } from 'halley'
+import type { ClassView, VersionView } from 'halley'
+import { levelOf } from '../export/revisions.ts'
 import type { Remark, SendToStore } from '../import/sends.ts'
 import { isRowsPart, type ObjectToStore } from '../import/store-objects.ts'
 
@@ -150,35 +161,27 @@ async function joined(
 
 /** Undefined if the cluster has lost it. */
 export function deployedSource(retries: Retries, hash: string): Promise<string | undefined> {
-  return joined(hash, async (key) => {
-    const path = `/v1/export?ordered=true&key=${encodeURIComponent(key)}`
-    return ((await retries.ask({ method: 'GET', path })).body.objects as Exported[])[0]
-  })
+  return joined(hash, (key) => exported(retries, key, true))
 }
 
-/** Turns an error with one of these codes into that code. */
-export function ignoring(...codes: string[]): (error: CliError) => string {
-  return (error) => {
-    if (!codes.includes(error.code)) throw error
-    return error.code
-  }
+/** The cluster's object under this key, as a line of an export. */
+export async function exported(
+  retries: Retries,
+  key: string,
+  ordered: boolean
+): Promise<Exported | undefined> {
+  return (await retries.get<{ objects: Exported[] }>(withQuery('/v1/export', { ordered, key }))).objects[0]
 }
 
 /** The classes of the cluster. A node of a version without classes has none. */
 export async function deployedClasses(retries: Pick<Retries, 'ask'>): Promise<ClassView[]> {
-  const reply = await retries.ask({ method: 'GET', path: '/v1/classes' }).catch(ignoring('CLASSES_ABSENT'))
-  return typeof reply === 'string' ? [] : (reply.body.classes as ClassView[])
+  const listing = retries.ask<ClassList>({ method: 'GET', path: '/v1/classes' })
+  return (await listing.catch(unless('CLASSES_ABSENT')))?.body.classes ?? []
 }
 
 /** Whether a pause stops a rollout at all nodes. Those of 0.3.0 ignore it. */
 export async function honoursPauses(retries: Retries): Promise<boolean> {
   return (await levelOf(retries)) >= FORMS.fields
-}
-
-/** The latest protocol level that all members read. */
-export async function levelOf(retries: Retries): Promise<number> {
-  const { programs }: Partial<Status> = (await retries.ask({ method: 'GET', path: '/v1/status' })).body
-  return programs?.readByAll ?? 0
 }
 
 /** The versions that instances get: the stable one, and the latest during a canary. */
@@ -209,8 +212,7 @@ export async function bringBackCode(
     const current = async () => (await deployedClasses(retries)).find((one) => one.name === name)
     while ((await current())?.state === 'removing') await setTimeout(POLL_MS)
     // Instances that were outdated then need the code of their versions.
-    for (const body of contents.objectsOf(view))
-      await retries.ask({ method: 'POST', path: '/v1/import', body })
+    for (const body of contents.objectsOf(view)) await retries.post('/v1/import', body)
     const now = await current()
     if (hasSameCode(view, now)) continue
     // The first target goes to all instances. A second one is the canary.

@@ -14,7 +14,7 @@ export type Traffic = Readonly<Record<string, number>>
 /** Undefined if some node does not count messages, or does not tell this one. */
 export async function trafficOf(retries: Retries): Promise<Traffic | undefined> {
   try {
-    return (await retries.ask({ method: 'GET', path: '/v1/sends/traffic' })).body.counts as Traffic
+    return (await retries.get<{ counts: Traffic }>('/v1/sends/traffic')).counts
   } catch (error) {
     if (error instanceof CliError && !isTransient(error)) return undefined
     throw error

@@ -1,7 +1,15 @@
 // Plans an undo or a restore of classes, and describes the plan for the user. Nothing here changes the cluster.
 // What "goes back" returns to its state in the save (saves.ts) or the backup. A "marked" key has the prefix of ordered keys, if its object is ordered.
 
-import { CliError, checkOwner, grouped, plural, type Retries, type Target } from '@halley/cli-kit'
+import {
+  CliError,
+  checkOwner,
+  grouped,
+  joinPresent,
+  plural,
+  type Retries,
+  type Target
+} from '@halley/cli-kit'
 import { bareKey, isOrdered } from '@halley/model'
 import { type EarlierRelease, earlierRelease } from '@halley/project'
 import type { ClassView } from 'halley'
@@ -231,19 +239,16 @@ export function showPlan(title: string, summary: ReturnType<typeof summaryOf>): 
       ? ''
       : `; ${plural(spared, 'never had the new code, and keeps its', 'never had the new code, and keep their')} state`
   const since = at === undefined ? 'then' : new Date(at).toISOString()
-  return [
+  return joinPresent([
     `${title}:`,
     ...classes.map((one) => `  ${one.name}: ${one.code}; ${counts(one, 'instance')}${others(one.spared)}`),
     ...code.map((one) => `  ${one.name}: ${one.code}; its instances keep their state`),
-    ...(objects.restored + objects.deleted === 0 ? [] : [`  ${counts(objects, 'object')}`]),
-    ...(sends === 0
-      ? []
-      : [
-          `  ${plural(sends, 'message or webhook that waited then continues', 'messages and webhooks that waited then continue')}`
-        ]),
-    ...(page ? ['  the earlier page is served again'] : []),
+    objects.restored + objects.deleted > 0 && `  ${counts(objects, 'object')}`,
+    sends > 0 &&
+      `  ${plural(sends, 'message or webhook that waited then continues', 'messages and webhooks that waited then continue')}`,
+    page && '  the earlier page is served again',
     `All that was written to these since ${since} is lost. Everything else stays as it is.`,
     'Their webhooks since then are not recalled, nor are the messages between them and objects without a class.',
     ...notes.map((note) => `note: ${note}`)
-  ].join('\n')
+  ])
 }

@@ -1,13 +1,13 @@
 // Replaces and deletes the objects of an undo, without overwriting a write that was acknowledged meanwhile. The hold (hold.ts) stops neither
 // deletions nor objects without a class. So each replacement has a condition: an instance must not have been deleted since the start of the undo,
 // and any other object must not have changed.
-import { matchQuery, objectPath, Retries, type Terminal } from '@halley/cli-kit'
+import { hasCode, objectPath, Retries, type Terminal, unless, withQuery } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
 import { bareKey, isOrdered, isOwned } from '@halley/model'
 import { isRowsPart, type StoreOptions, storeObjects } from '../import/store-objects.ts'
-import { type Contents, deployedClasses, ignoring, type Line, markedKeyOf, renumbered } from './classes.ts'
+import { type Contents, deployedClasses, type Line, markedKeyOf, renumbered } from './classes.ts'
 import type { Plan } from './plan.ts'
-import { instancesOf, isInstanceOf, LISTING_MS } from './scope.ts'
+import { instancesOf, isInstanceOf } from './scope.ts'
 
 /** The `ifMatch` of each key, which is marked with its prefix (`orderedKey`) if it is ordered: a context, `*` for any, or null for an object that is absent. */
 type Contexts = ReadonlyMap<string, string | null>
@@ -15,13 +15,19 @@ type Contexts = ReadonlyMap<string, string | null>
 /** Objects that are inspected or deleted at the same time. */
 const CONCURRENCY = 64
 
+/** The lifetime of the value that stands in for an object until it is deleted. */
+const ERASED_MS = 600_000
+
 /** The conditions of the plan's single objects. An owned key needs none, because an import only adds to its entries. */
 export async function contextsOf({ keys, present }: Plan, retries: Retries): Promise<Contexts> {
   const contexts = new Map<string, string | null>()
   await forEach([...keys], async (key) => {
     if (isOwned(key)) return
     const path = objectPath(bareKey(key), '/inspect', isOrdered(key))
-    const reply = await retries.ask({ method: 'GET', path }).catch(ignoring('NOT_FOUND', 'STORAGE_FAILED'))
+    const reply = await retries.ask({ method: 'GET', path }).catch((error: unknown) => {
+      if (hasCode(error, 'NOT_FOUND', 'STORAGE_FAILED')) return error.code
+      throw error
+    })
     // A damaged object is replaced without a condition, which may be its repair.
     if (reply === 'STORAGE_FAILED') return
     const exists = typeof reply === 'object' && (reply.body.versions as unknown[]).length > 0
@@ -63,11 +69,8 @@ export async function replaceObjects(
         : line
   }
   const onKept = (object: object) => kept.add(markedKeyOf(object))
-  await storeObjects(
-    conditional(),
-    { ...options, keys: [], isPartial: true, onKept },
-    { ...terminal, out() {} }
-  )
+  const silent = { ...terminal, out() {} }
+  await storeObjects(conditional(), { ...options, keys: [], isPartial: true, onKept }, silent)
   return kept
 }
 
@@ -82,18 +85,14 @@ async function erase(
   retries: Retries
 ): Promise<boolean> {
   const [key, ordered] = [bareKey(marked), isOrdered(marked)]
-  const expiresAt = Math.round(wallMs()) + LISTING_MS
+  const expiresAt = Math.round(wallMs()) + ERASED_MS
   const body = { key, ...(ordered && { ordered }), value: null, expiresAt, ifMatch }
-  const stored = await retries
-    .ask({ method: 'POST', path: `/v1/import${whileHeld ? '?whileHeld=true' : ''}`, body })
-    .catch(ignoring('PRECONDITION_FAILED'))
-  if (typeof stored === 'string') return false
-  const path = objectPath(
-    key,
-    ifMatch === undefined ? '' : `?${matchQuery(String(stored.body.context))}`,
-    ordered
-  )
-  await retries.ask({ method: 'DELETE', path }).catch(ignoring('NOT_FOUND', 'PRECONDITION_FAILED'))
+  const importPath = withQuery('/v1/import', { whileHeld: whileHeld || undefined })
+  const stored = await retries.post(importPath, body).catch(unless('PRECONDITION_FAILED'))
+  if (stored === undefined) return false
+  const condition = ifMatch === undefined ? {} : { ifMatch: String(stored.context) }
+  const path = withQuery(objectPath(key, '', ordered), condition)
+  await retries.ask({ method: 'DELETE', path }).catch(unless('NOT_FOUND', 'PRECONDITION_FAILED'))
   return true
 }
 

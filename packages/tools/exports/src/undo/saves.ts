@@ -9,15 +9,18 @@
 import { appendFileSync, existsSync } from 'node:fs'
 import { access, constants, mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname, join, resolve, sep } from 'node:path'
-import type { NodeOptions, Terminal } from '@halley/cli-kit'
 import {
   bytesOf,
   CliError,
+  hasCode,
   linesOf,
+  type NodeOptions,
   plural,
-  printableLine,
+  printWarning,
   Retries,
   resumable,
+  type Terminal,
+  unless,
   unwritable
 } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
@@ -26,7 +29,7 @@ import { type Command, Option } from 'commander'
 import type { ClassView, Status } from 'halley'
 import { Collector, type Part } from '../export/collect.ts'
 import { openOutput } from '../export/write.ts'
-import { CATALOG_KEY, classOf, deployedClasses, ignoring, markedKeyOf, sourceHashOf } from './classes.ts'
+import { CATALOG_KEY, classOf, deployedClasses, markedKeyOf, sourceHashOf } from './classes.ts'
 import {
   type ClassCode,
   linksSince,
@@ -173,7 +176,7 @@ async function savesIn(folder: string, cluster: string): Promise<Save[]> {
 
 /** A cluster that began with Halley's first release has no id of its own. */
 async function clusterOf({ node }: NodeOptions, retries: Retries): Promise<string> {
-  const { cluster }: Partial<Status> = (await retries.ask({ method: 'GET', path: '/v1/status' })).body
+  const { cluster } = await retries.get<Partial<Status>>('/v1/status')
   return cluster?.id === undefined || cluster.id === 'none' ? (cluster?.name ?? node) : cluster.id
 }
 
@@ -190,9 +193,8 @@ export async function saveFirst(
   if (options.save === false) return undefined
   const retries = new Retries(options, terminal)
   const at = wallMs()
-  const [classes = [], code = []] = [scope.classes, scope.code ?? []].map((views) =>
-    views.map(({ name }) => name)
-  )
+  const namesOf = (views: readonly ClassView[] = []) => views.map(({ name }) => name)
+  const [classes, code] = [namesOf(scope.classes), namesOf(scope.code)]
   const about = { action, at, cluster: await clusterOf(options, retries), classes, code, objects: 0 }
   const save = new Save(options.saves, `${new Date(at).toISOString().replace(/[:.]/g, '-')}-${action}`, about)
   try {
@@ -200,14 +202,12 @@ export async function saveFirst(
     // The objects may be private, and the folder may lie in a repository.
     await writeFile(join(save.folder, '.gitignore'), '*\n')
     const { partners = [], traffic } = await partnersIn(scope, retries)
-    const whole = {
-      ...scope,
-      classes: [...scope.classes, ...partners.filter(({ name }) => !classes.includes(name))]
-    }
+    const others = partners.filter(({ name }) => !classes.includes(name))
+    const whole = { ...scope, classes: [...scope.classes, ...others] }
     const { objects, doubts, flaw } = await write(save.file, whole, retries, terminal)
     if (doubts.length > 0) throw new CliError('EXPORT_INCOMPLETE', doubts.join('; '))
     if (typeof scope.keys === 'object') save.noteKeys(scope.keys)
-    await save.describe({ ...about, objects, partners: partners.map(({ name }) => name), traffic, flaw })
+    await save.describe({ ...about, objects, partners: namesOf(partners), traffic, flaw })
     // Scripts parse what import and restore print, so these mention the save only at an interactive terminal.
     const isTold = terminal.confirm !== undefined || (action !== 'import' && action !== 'restore')
     // Without the name of its save, a further undo goes further back.
@@ -217,13 +217,13 @@ export async function saveFirst(
   } catch (error) {
     await save.discard()
     const cause = error instanceof Error && 'syscall' in error ? unwritable(save.folder, error) : error
-    if (!(cause instanceof CliError && NEVER_SAVED.has(cause.code)))
+    if (!hasCode(cause, ...NEVER_SAVED))
       throw resumable(
         cause,
         `nothing was changed, because the ${action} could not be undone. --saves names another folder for the save, and --no-save continues without one`
       )
     const warning = `this ${action} cannot be undone, because the nodes do not hand out all objects: ${cause.message}`
-    terminal.err(options.json ? JSON.stringify({ warning }) : `halley: ${printableLine(warning)}`)
+    printWarning(terminal, options, warning)
     return undefined
   }
   // Old saves stay for now during an undo, which may be about to read the oldest, and during a deploy, which may still be refused.
@@ -239,7 +239,7 @@ export async function digestOf(scope: Scope, isWanted: (key: string) => boolean,
     for (const line of lines)
       if ('key' in line && isWanted(markedKeyOf(line))) sum += BigInt(`0x${sha256(JSON.stringify(line))}`)
   }
-  await new Collector(retries, ordered, part).collect({ write }).catch(ignoring(...NEVER_SAVED))
+  await new Collector(retries, ordered, part).collect({ write }).catch(unless(...NEVER_SAVED))
   return sum
 }
 
@@ -250,15 +250,13 @@ export async function checkWritable(folder: string): Promise<void> {
   try {
     await access(existing + sep, constants.W_OK)
   } catch (error) {
-    throw resumable(
-      unwritable(folder, error),
-      'the deploy could not make its save. --saves names another folder'
-    )
+    const advice = 'the deploy could not make its save. --saves names another folder'
+    throw resumable(unwritable(folder, error), advice)
   }
 }
 
 /** Errors that mean that the nodes do not hand out all objects. The command then continues without a save. */
-const NEVER_SAVED = new Set(['EXPORT_INCOMPLETE', 'NOT_A_HOME', 'ROUTE_UNKNOWN', 'ORDERED_ABSENT'])
+const NEVER_SAVED = ['EXPORT_INCOMPLETE', 'NOT_A_HOME', 'ROUTE_UNKNOWN', 'ORDERED_ABSENT']
 
 /** The partners of a scope's classes (partners.ts), which are saved too: an undo compares them with the save, and may take them back. */
 async function partnersIn(

@@ -1,13 +1,10 @@
 // Decides which objects an undo or a restore returns to their saved state. The undo of a deploy spares (leaves alone) the instances that never had its
 // version: those outside a canary, those that a paused rollout has not reached, and those whose upgrade failed.
 
-import { checkComplete, classPath, latestVersion, type Retries } from '@halley/cli-kit'
+import { checkComplete, instancePages, latestVersion, type Retries } from '@halley/cli-kit'
 import { bareKey, isInShare, isOrdered } from '@halley/model'
-import type { ClassView, InstancesPage } from 'halley'
+import type { ClassView } from 'halley'
 import { type Contents, classOf, markedKeyOf, targetsOf } from './classes.ts'
-
-/** How long to wait for a page of instances. The node sends nothing while it reads one. */
-export const LISTING_MS = 600_000
 
 export interface Sparing {
   /** The save is that of a deploy. Otherwise only `before` is spared. */
@@ -90,16 +87,12 @@ export function isInstanceOf({ name, ordered }: ClassView, key: string): boolean
 export async function instancesOf(view: ClassView | undefined, retries: Retries) {
   const found = { versions: new Map<string, number>(), isComplete: true }
   if (view === undefined || view.state === 'removing') return found
-  for (let query = ''; ; ) {
-    const path = classPath(view.name, 'instances') + query
-    const { body } = await retries.ask({ method: 'GET', path, silenceMs: LISTING_MS })
-    const { instances, silent, next } = body as unknown as InstancesPage
+  for await (const { instances, silent } of instancePages(retries, view.name)) {
     // Always-writable instances have copies at other nodes, and must come back while one is down.
     if (view.ordered) checkComplete(silent)
     found.isComplete &&= silent.length === 0
     for (const { id, version } of instances)
       found.versions.set(markedKeyOf({ key: `${view.name}/${id}`, ordered: view.ordered }), version)
-    if (next === undefined) return found
-    query = `?next=${encodeURIComponent(next)}`
   }
+  return found
 }

@@ -4,8 +4,7 @@ import { withCurrentUpgrade } from '@halley/aso/construction'
 import { CliError, Retries, type Terminal } from '@halley/cli-kit'
 import { encodeValue, isWorkflow, NO_ATTACHMENTS, orderedKey, sha256 } from '@halley/model'
 import { classFieldsOf, TRIAL_PAYLOAD } from '@halley/objects'
-import { type Compiled, isDeployed } from '@halley/project'
-import { TRIAL_SANDBOX } from '@halley/testing/trial'
+import { type Compiled, isDeployed, withSandbox } from '@halley/project'
 import type { ClassView } from 'halley'
 import { type Contents, deployedClasses, deployedSource, hasSameCode, targetsOf } from './classes.ts'
 import { checkWritable, type SaveOptions, saveFirst } from './saves.ts'
@@ -15,21 +14,18 @@ async function hasOnUpgrade(code: string): Promise<boolean> {
   // A deploy changes no run. If it saved them, an undo would rewind them, and they would repeat their calls.
   if (isWorkflow(code)) return false
   // Loaded only here, so that the other commands start faster.
-  const [{ createSandbox }, { evaluate }] = await Promise.all([import('@halley/sandbox'), import('halley')])
-  const sandbox = await createSandbox(TRIAL_SANDBOX)
-  try {
-    const source = withCurrentUpgrade(code)
-    const trial = {
-      ...{ key: orderedKey('class/trial'), attachments: NO_ATTACHMENTS, source, hash: sha256(source) },
-      ...{ caller: { id: 'trial' }, time: 0, seed: () => 'trial' },
-      ...{ payload: encodeValue(TRIAL_PAYLOAD), incoming: encodeValue({}) }
-    }
-    const invocation = { ...trial, event: 'upgrade', isTrial: true, isDeployed: true } as const
-    const outcome = await evaluate(sandbox, invocation, { id: 'trial', address: '' })
-    return classFieldsOf('reply' in outcome ? outcome.reply : undefined)?.hasOnUpgrade ?? true
-  } finally {
-    await sandbox.close()
+  const { evaluate } = await import('halley')
+  const source = withCurrentUpgrade(code)
+  const trial = {
+    ...{ key: orderedKey('class/trial'), attachments: NO_ATTACHMENTS, source, hash: sha256(source) },
+    ...{ caller: { id: 'trial' }, time: 0, seed: () => 'trial' },
+    ...{ payload: encodeValue(TRIAL_PAYLOAD), incoming: encodeValue({}) }
   }
+  const invocation = { ...trial, event: 'upgrade', isTrial: true, isDeployed: true } as const
+  const outcome = await withSandbox(async (sandbox) =>
+    evaluate(sandbox, invocation, { id: 'trial', address: '' })
+  )
+  return classFieldsOf('reply' in outcome ? outcome.reply : undefined)?.hasOnUpgrade ?? true
 }
 
 type DeployOptions = SaveOptions & { readonly percent?: number }

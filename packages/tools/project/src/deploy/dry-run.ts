@@ -1,6 +1,5 @@
 // halley deploy --dry-run: has the node try each upgrade on copies of the real instances, and prints what would change and fail.
 
-import type { Terminal } from '@halley/cli-kit'
 import {
   CliError,
   columns,
@@ -9,7 +8,8 @@ import {
   plural,
   printableLine,
   reportMissing,
-  showWarnings
+  showWarnings,
+  type Terminal
 } from '@halley/cli-kit'
 import type { Difference, TriedUpgrade } from 'halley'
 import type { Cluster, Plan } from './deploy.ts'
@@ -82,13 +82,8 @@ async function tryAll(
 ): Promise<TriedUpgrade> {
   let sum = NOTHING
   do {
-    const { next } = sum
-    const page = await cluster.tryUpgrade(name, {
-      code,
-      percent,
-      limit: sample - sum.tried,
-      ...(next && { next })
-    })
+    const query = { code, percent, limit: sample - sum.tried, ...(sum.next && { next: sum.next }) }
+    const page = await cluster.tryUpgrade(name, query)
     sum = {
       ...page,
       ...(sum.isPartial && { isPartial: true }),
@@ -130,15 +125,14 @@ function show({ name, file, change, view }: Plan, result: TriedUpgrade, isSample
   const { tried, changed, failed, differences, failures, unindexed } = result
   const opened = view?.newMethods?.length ? `; clients could then call ${view.newMethods.join(', ')}` : ''
   const missing = unindexed ? `, ${grouped(unindexed)} would be missing from an index` : ''
+  const shownFailures = failures.slice(0, SHOWN_FAILURES)
   const rows = [
     ...differences.map((one) => [grouped(one.instances), `${one.what}: ${one.change}`, showExample(one)]),
-    ...failures
-      .slice(0, SHOWN_FAILURES)
-      .map(({ instances, id, code, message }) => [
-        grouped(instances),
-        `fails: ${code}`,
-        `as in ${id}: ${message}`
-      ])
+    ...shownFailures.map((one) => [
+      grouped(one.instances),
+      `fails: ${one.code}`,
+      `as in ${one.id}: ${one.message}`
+    ])
   ]
   return [
     printableLine(`${name} would get version ${view && latestVersion(view)} from ${file}${opened}`),
@@ -157,17 +151,13 @@ function duplicateWarnings({ duplicates = [] }: TriedUpgrade): string[] {
 }
 
 function gapsOf({ skipped, unfinished = [], unindexed }: TriedUpgrade): string[] {
-  const naming = (ids: readonly string[], why: string) =>
-    ids.length === 0 ? [] : [`${why}: ${ids.join(', ')}`]
+  const naming = (ids: readonly string[], why: string) => ids.length > 0 && `${why}: ${ids.join(', ')}`
   return [
-    ...naming(skipped, 'not tried, because their rows take over 64 MiB'),
-    ...naming(unfinished, 'tried only in part, because their migrations take over 2,000 steps'),
-    ...(unindexed === undefined
-      ? [
-          'not tried, because the node runs 0.3.0: indexes, the limits of timers and sends, and migrations beyond their first step'
-        ]
-      : [])
-  ]
+    naming(skipped, 'not tried, because their rows take over 64 MiB'),
+    naming(unfinished, 'tried only in part, because their migrations take over 2,000 steps'),
+    unindexed === undefined &&
+      'not tried, because the node runs 0.3.0: indexes, the limits of timers and sends, and migrations beyond their first step'
+  ].filter((gap) => gap !== false)
 }
 
 function showExample({ id, path, before = 'absent', after = 'absent' }: Difference): string {

@@ -1,7 +1,19 @@
 // The steps of `halley deploy` that make a release (docs/build/pages.md). The page is uploaded before any class gets new code, and goes live
 // after all have it. So a full disk changes nothing, and a new page never meets an old class.
 
-import { ask, CliError, grouped, mayChange, plural, type Target, type Terminal } from '@halley/cli-kit'
+import {
+  ask,
+  CliError,
+  getJson,
+  grouped,
+  mayChange,
+  plural,
+  postJson,
+  reworded,
+  type Target,
+  type Terminal,
+  unless
+} from '@halley/cli-kit'
 import type { ClassView, Release } from 'halley'
 import type { Page } from './page.ts'
 
@@ -12,12 +24,8 @@ const WIDTH = 4
 
 /** Undefined if the node runs a version without releases. */
 export async function releasesAt(target: Target): Promise<readonly Release[] | undefined> {
-  try {
-    return (await ask(target, { method: 'GET', path: RELEASES_PATH })).body.releases as Release[]
-  } catch (error) {
-    if (error instanceof CliError && error.code === 'ROUTE_UNKNOWN') return undefined
-    throw error
-  }
+  const list = await getJson<{ releases: Release[] }>(target, RELEASES_PATH).catch(unless('ROUTE_UNKNOWN'))
+  return list?.releases
 }
 
 export function currentOf(releases: readonly Release[] = []): Release | undefined {
@@ -46,17 +54,15 @@ export async function upload(target: Target, { files, pieces }: Page, terminal: 
   } catch (error) {
     missing.length = 0 // stops the other uploads
     if (!(error instanceof CliError)) throw error
-    const message = `the page could not be uploaded, so nothing was deployed: ${error.message}`
-    throw new CliError(error.code, message, error.details, error)
+    throw reworded(error, `the page could not be uploaded, so nothing was deployed: ${error.message}`)
   } finally {
     terminal.status?.('')
   }
 }
 
 /** @param page undefined to keep the current one */
-export async function addRelease(target: Target, classes: readonly string[], page?: Page): Promise<Release> {
-  const body = { classes, page: page?.files }
-  return (await ask(target, { method: 'POST', path: RELEASES_PATH, body })).body as unknown as Release
+export function addRelease(target: Target, classes: readonly string[], page?: Page): Promise<Release> {
+  return postJson(target, RELEASES_PATH, { classes, page: page?.files })
 }
 
 export interface EarlierRelease {
@@ -96,10 +102,10 @@ export async function returnToRelease(
   terminal: Terminal
 ): Promise<void> {
   try {
-    await ask(target, { method: 'POST', path: `${RELEASES_PATH}?returnTo=${number}`, body: {} })
+    await postJson(target, `${RELEASES_PATH}?returnTo=${number}`, {})
   } catch (error) {
     if (!(error instanceof CliError && error.message.includes('unknown query parameter'))) throw error
-    if (isPrevious) await ask(target, { method: 'POST', path: `${RELEASES_PATH}/rollback` })
+    if (isPrevious) await postJson(target, `${RELEASES_PATH}/rollback`)
     else
       terminal.err(
         'note: the page stays, because a node of 0.3.0 can go back only one release; deploy it again'

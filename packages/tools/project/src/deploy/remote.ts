@@ -1,6 +1,6 @@
 // The part of `node.classes` that a deploy needs (deploy.ts), for a node that is reached over HTTP.
 
-import { ask, classPath, type Target } from '@halley/cli-kit'
+import { ask, type ClassList, classPath, getJson, type Target, withQuery } from '@halley/cli-kit'
 import { warningsIn } from '@halley/model'
 import type { ClassView, TriedUpgrade } from 'halley'
 import type { Cluster } from './deploy.ts'
@@ -10,17 +10,17 @@ const TRYING_MS = 600_000
 
 export function remoteClasses(target: Target): Cluster {
   return {
-    list: async () => (await ask(target, { method: 'GET', path: '/v1/classes' })).body.classes as ClassView[],
+    list: async () => (await getJson<ClassList>(target, '/v1/classes')).classes,
     deploy: async (name, { code, ...query }) => {
-      const path = `${classPath(name)}?${queryOf(query)}`
-      const { body } = await ask(target, { method: 'PUT', path, body: { code } })
+      const path = withQuery(classPath(name), query)
+      const { body } = await ask<ClassView>(target, { method: 'PUT', path, body: { code } })
       // Nodes of earlier versions report no warnings.
-      return { warnings: messagesIn(code), ...body } as unknown as ClassView
+      return { warnings: messagesIn(code), ...body }
     },
     tryUpgrade: async (name, { code, ...query }) => {
-      const path = `${classPath(name, 'try-upgrade')}?${queryOf(query)}`
+      const path = withQuery(classPath(name, 'try-upgrade'), query)
       const request = { path, body: { code }, silenceMs: TRYING_MS, isOneOfMany: true }
-      return (await ask(target, { method: 'POST', ...request })).body as unknown as TriedUpgrade
+      return (await ask<TriedUpgrade>(target, { method: 'POST', ...request })).body
     }
   }
 }
@@ -28,10 +28,4 @@ export function remoteClasses(target: Target): Cluster {
 /** The warnings that the bundler has left in the code. */
 export function messagesIn(code: string): string[] {
   return warningsIn(code).map(({ message }) => message)
-}
-
-function queryOf(options: object): URLSearchParams {
-  return new URLSearchParams(
-    Object.entries(options).map(([name, value]): [string, string] => [name, String(value)])
-  )
 }

@@ -41,15 +41,12 @@ export async function keepDeployed(
     fileByName.set(name, file)
     const view = await classes.deploy(name, { code })
     const opened = view.newMethods?.length ? `; clients can now call ${view.newMethods.join(', ')}` : ''
-    onDeployed(
-      printableLine(
-        `deployed ${file} as ${view.isWorkflow ? 'the workflow ' : ''}${name}, version ${latestVersion(view)}${opened}`
-      ),
-      file
-    )
+    const report = (line: string): void => onDeployed(printableLine(line), file)
+    const kind = view.isWorkflow ? 'the workflow ' : ''
+    report(`deployed ${file} as ${kind}${name}, version ${latestVersion(view)}${opened}`)
     if (view.queries !== undefined && !view.isWorkflow) {
       const queries = view.queries.map((one) => one.name).join(', ') || 'none'
-      onDeployed(printableLine(`  indexes: ${indexNames(view) ?? 'none'}; query functions: ${queries}`), file)
+      report(`  indexes: ${indexNames(view) ?? 'none'}; query functions: ${queries}`)
     }
     for (const line of showWarnings(view.warnings)) onDeployed(line, file)
   }

@@ -70,12 +70,8 @@ export class Saves {
 }
 
 function lost(file: string, error: Error): CliError {
-  return new CliError(
-    'FILE_UNREADABLE',
-    `${file} can no longer be watched: ${error.message}`,
-    { file },
-    error
-  )
+  const message = `${file} can no longer be watched: ${error.message}`
+  return new CliError('FILE_UNREADABLE', message, { file }, error)
 }
 
 function asResult(error: unknown): CliError {

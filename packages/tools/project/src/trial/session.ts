@@ -10,7 +10,6 @@ import {
   type ObjectLimits,
   parseDuration,
   showDot,
-  toJson,
   VALUE_BYTES,
   type Value
 } from '@halley/model'
@@ -22,7 +21,7 @@ import {
   type TestVersion
 } from '@halley/testing'
 import { createOperatorKey, signCode } from 'halley'
-import { errorIn } from './show.ts'
+import { errorIn, showValue } from './show.ts'
 
 const HELP = [
   ['get [PAYLOAD]', 'get the object'],
@@ -209,18 +208,17 @@ export class Session {
     if (!this.#options.ordered) throw invalid('only an ordered object has rows; start with --ordered')
     const { rows, count } = await this.#node.ordered.rows(this.#key, { prefix })
     return [
-      ...rows.map(({ key, value }) => `${text(key)}  ${text(value)}`),
+      ...rows.map(({ key, value }) => `${showValue(key)}  ${showValue(value)}`),
       `${rows.length} of ${plural(count, 'row')}`
     ].join('\n')
   }
 
   async #get(typed: string): Promise<string> {
-    const payload = typedValue(typed)
-    const result = await this.#objects().get(this.#key, payload === undefined ? {} : { payload })
+    const result = await this.#objects().get(this.#key, payloadIn(typed))
     this.#contexts.set(this.#currentNode, result.context)
     if (!result.found) throw absent()
     const { value = null, siblings = [{ value }] } = result
-    return siblings.map((one) => text(one.value)).join('\n')
+    return siblings.map((one) => showValue(one.value)).join('\n')
   }
 
   async #put(typed: string): Promise<string> {
@@ -228,12 +226,12 @@ export class Session {
     if (value === undefined) throw invalid('put needs a value, such as put {add: 2}')
     // An ordered object has no concurrent versions, so its puts need no context.
     const context = this.#options.ordered ? undefined : this.#contexts.get(this.#currentNode)
-    const result = await this.#objects().put(this.#key, {
-      value,
-      ...(context === undefined ? {} : { context })
-    })
+    const result = await this.#objects().put(
+      this.#key,
+      context === undefined ? { value } : { value, context }
+    )
     this.#contexts.set(this.#currentNode, result.context)
-    if (result.value !== undefined) return text(result.value)
+    if (result.value !== undefined) return showValue(result.value)
     const made = this.#versions().filter(({ version }) => result.versions.includes(version))
     if (made.length === 0) this.#options.notify('the object stays as it was')
     if (made.some(({ codeHash }) => codeHash === undefined))
@@ -242,11 +240,7 @@ export class Session {
   }
 
   async #delete(typed: string): Promise<string> {
-    const payload = typedValue(typed)
-    const { found, context } = await this.#objects().delete(
-      this.#key,
-      payload === undefined ? {} : { payload }
-    )
+    const { found, context } = await this.#objects().delete(this.#key, payloadIn(typed))
     this.#contexts.set(this.#currentNode, context)
     if (!found) throw absent()
     return ''
@@ -265,20 +259,18 @@ export class Session {
     this.#isWatching = !this.#isWatching
     // The present versions count as shown, so that only later ones are printed.
     this.#show(this.#versions())
-    if (this.#isWatching) return text((await this.#state()) ?? null)
+    if (this.#isWatching) return showValue((await this.#state()) ?? null)
     this.#options.notify('new states are not shown any more')
     return ''
   }
 
   #replicas(): string {
-    const rows = this.#views(this.#live)
-      .replicas(this.#key)
-      .flatMap(({ node, versions, local }) => {
-        return versions.map(({ version, state }, at) => {
-          const own = local === undefined || at > 0 ? '' : `, local ${text(local)}`
-          return `  ${node}  ${version}  ${state === undefined ? DELETED : text(state)}${own}`
-        })
+    const rows = this.#copies().flatMap(({ node, versions, local }) =>
+      versions.map(({ version, state }, at) => {
+        const own = local === undefined || at > 0 ? '' : `, local ${showValue(local)}`
+        return `  ${node}  ${version}  ${state === undefined ? DELETED : showValue(state)}${own}`
       })
+    )
     return rows.join('\n')
   }
 
@@ -294,9 +286,7 @@ export class Session {
   }
 
   #split(): string {
-    const holders = this.#views(this.#live)
-      .replicas(this.#key)
-      .map(({ node }) => node)
+    const holders = this.#copies().map(({ node }) => node)
     const up = this.#live.nodes.filter(({ id }) => !this.#down.has(id))
     const inOrder = up.toSorted((a, b) => Number(holders.includes(b.id)) - Number(holders.includes(a.id)))
     // The holders come first and the nodes are dealt out in turn, so both sides get copies.
@@ -415,6 +405,11 @@ export class Session {
     return held?.state
   }
 
+  /** What each node holds of the object. */
+  #copies() {
+    return this.#views(this.#live).replicas(this.#key)
+  }
+
   #lines(): ReturnType<TestNetwork['logs']> {
     return this.#network === undefined ? [] : this.#views(this.#network).logs(this.#key)
   }
@@ -422,9 +417,7 @@ export class Session {
   /** All versions that some node holds, each once. */
   #versions(): TestVersion[] {
     if (this.#network === undefined) return []
-    const held = this.#views(this.#network)
-      .replicas(this.#key)
-      .flatMap(({ versions }) => versions)
+    const held = this.#copies().flatMap(({ versions }) => versions)
     return [...new Map(held.map((one) => [one.version, one])).values()]
   }
 
@@ -435,7 +428,7 @@ export class Session {
       this.#options.notify(
         'warning: the state is above 100 KB. Each event reads all of it, and it cannot exceed 1 MiB'
       )
-    return versions.map(({ state }) => (state === undefined ? DELETED : text(state))).join('\n')
+    return versions.map(({ state }) => (state === undefined ? DELETED : showValue(state))).join('\n')
   }
 }
 
@@ -449,6 +442,7 @@ function invalid(message: string): CliError {
   return new CliError('REQUEST_INVALID', message)
 }
 
-function text(value: Value): string {
-  return printableLine(JSON.stringify(toJson(value)))
+function payloadIn(typed: string): { payload?: Value } {
+  const payload = typedValue(typed)
+  return payload === undefined ? {} : { payload }
 }

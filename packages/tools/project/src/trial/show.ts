@@ -32,10 +32,10 @@ export function show(
     `${method ?? event} of ${file}${ran}`,
     aligned([
       ['decision', method === undefined ? `${decision}: ${MEANINGS[decision]}` : undefined],
-      ['reply', reply === undefined ? undefined : text(reply)],
-      ['state', `${text(state)}${changed}`],
-      ['rows', rows && `${text(rows)} (changed)`],
-      ['local', method !== undefined && text(local) === '{}' ? undefined : text(local)],
+      ['reply', reply === undefined ? undefined : showValue(reply)],
+      ['state', `${showValue(state)}${changed}`],
+      ['rows', rows && `${showValue(rows)} (changed)`],
+      ['local', method !== undefined && showValue(local) === '{}' ? undefined : showValue(local)],
       ...calls.map((answered) => ['called', called(answered)] as const),
       ...actions.map((action) => ['action', asked(action)] as const),
       ...warnings.map((warning) => ['note', showWarning(file, warning)] as const),
@@ -52,12 +52,8 @@ export function failure(main: string, { error, logs, usage }: Failed): CliError 
   const { line, column } = details
   const file = fileOf(main, details.file)
   const place = line === undefined ? file : `${file}:${line}${column === undefined ? '' : `:${column}`}`
-  return new CliError(code, `${place}: ${withoutOrigin(message, details)}`, {
-    ...details,
-    file,
-    usage,
-    ...(logs && { logs })
-  })
+  const text = `${place}: ${withoutOrigin(message, details)}`
+  return new CliError(code, text, { ...details, file, usage, ...(logs && { logs }) })
 }
 
 /**
@@ -107,19 +103,20 @@ const MEANINGS = {
 
 function asked({ type, ...rest }: Finished['actions'][number]): string {
   if ('text' in rest) return `${type} ${printableLine(rest.text)}`
-  return Object.keys(rest).length === 0 ? type : `${type} ${text(rest)}`
+  return Object.keys(rest).length === 0 ? type : `${type} ${showValue(rest)}`
 }
 
 function called({ call, result }: AnsweredCall): string {
   const { id: _, type, key, ...rest } = call
-  const more = Object.keys(rest).length === 0 ? '' : `, ${text(rest)}`
+  const more = Object.keys(rest).length === 0 ? '' : `, ${showValue(rest)}`
   const answer = result.ok
-    ? text(result.value ?? null)
+    ? showValue(result.value ?? null)
     : `rejected with ${result.error.code}: ${result.error.message}`
   return `${type} ${JSON.stringify(key)}${more} → ${answer}`
 }
 
-function text(value: unknown): string {
+/** A value as one line of JSON that is safe to print. */
+export function showValue(value: unknown): string {
   return printableLine(JSON.stringify(toJson(value as Value)))
 }
 

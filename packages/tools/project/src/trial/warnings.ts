@@ -2,6 +2,7 @@
 import { dirname, join } from 'node:path'
 import { printableLine } from '@halley/cli-kit'
 import { HIGHEST_OBJECT_LIMITS } from '@halley/model'
+import type { Sandbox } from '@halley/sandbox'
 import { runEvent, TRIAL_SANDBOX, type Warning, warningsAbout } from '@halley/testing/trial'
 
 /** Loads the code in this process, because only that reveals all its handlers. Code that does not load is left to the node to refuse. */
@@ -12,15 +13,18 @@ export async function check(code: string): Promise<Warning[]> {
 
 /** Loads the code with the highest limits, so that it fails only if every node would refuse it. */
 export async function load(code: string) {
-  // The sandbox is loaded only here, so that the other commands start faster.
+  const trial = { event: 'load', deployed: true } as const
+  const { outcome } = await withSandbox((sandbox) =>
+    runEvent(sandbox, code, 'object.aso.js', trial, HIGHEST_OBJECT_LIMITS)
+  )
+  return outcome
+}
+
+/** Runs `work` with a sandbox in this process. The sandbox is loaded only here, so that the other commands start faster. */
+export async function withSandbox<T>(work: (sandbox: Sandbox) => Promise<T>): Promise<T> {
   const { createSandbox } = await import('@halley/sandbox')
   const sandbox = await createSandbox(TRIAL_SANDBOX)
-  try {
-    const trial = { event: 'load', deployed: true } as const
-    return (await runEvent(sandbox, code, 'object.aso.js', trial, HIGHEST_OBJECT_LIMITS)).outcome
-  } finally {
-    await sandbox.close()
-  }
+  return work(sandbox).finally(() => sandbox.close())
 }
 
 /** The path of a file in a bundle. Errors name it relative to the folder of the main file. */

@@ -80,11 +80,8 @@ export default function halley({ project = '.', flags = [], ...named }: HalleyOp
       // Other plugins add the style sheets.
       order: 'post',
       handler(options, bundle) {
-        this.emitFile({
-          type: 'asset',
-          fileName: HASHED_FILE,
-          source: hashedFilesOf(options, bundle).join('\n')
-        })
+        const source = hashedFilesOf(options, bundle).join('\n')
+        this.emitFile({ type: 'asset', fileName: HASHED_FILE, source })
       }
     },
     resolveId(source, importer, { ssr }) {
@@ -159,14 +156,11 @@ function overlayOf({ text, place }: { readonly text: string; readonly place?: Pl
   const { file, line, column = 1 } = place ?? {}
   const located = file !== undefined &&
     line !== undefined && { loc: { file, line, column }, frame: frameOf(file, line, column) }
-  const err = {
-    message: text.replace(/^halley: /, ''),
-    stack: '',
-    plugin: 'halley',
-    ...(file && { id: file }),
-    ...located
+  const message = text.replace(/^halley: /, '')
+  return {
+    type: 'error',
+    err: { message, stack: '', plugin: 'halley', ...(file && { id: file }), ...located }
   }
-  return { type: 'error', err }
 }
 
 /** The lines around a place, as Vite shows them. */
