@@ -1,7 +1,7 @@
 // Generates all reference pages in docs, from the same survey as the report.
 import { join } from 'node:path'
-import { Command } from 'commander'
 import { withStartFlags } from '../../../packages/tools/cli/src/commands/start.ts'
+import { Command } from '../../../packages/tools/cli-kit/src/input/command.ts'
 import { settingsSchema } from '../../../packages/tools/cli-kit/src/settings/settings.ts'
 import type { Survey } from '../report.ts'
 import { DECLARATIONS } from './declarations.ts'

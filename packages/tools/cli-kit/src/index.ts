@@ -41,7 +41,7 @@ export {
 } from './gateway/classes.ts'
 export { failoverOf, firstNode, oneNode } from './gateway/failover.ts'
 export { askObject, askUntilAnswered, keyPages, pagesOf } from './gateway/objects.ts'
-export { checkOwner, mayChange, OWNER_FILE, withOwnerKey } from './gateway/owner.ts'
+export { checkOwner, mayChange, OWNER_FILE } from './gateway/owner.ts'
 export { isTransient, Retries, resumable } from './gateway/retries.ts'
 export {
   checkContext,
@@ -64,33 +64,23 @@ export {
   refuseFileAsKey,
   tokenArgument
 } from './input/arguments.ts'
+export {
+  Command,
+  DEFAULT_NODE,
+  type NodeOptions,
+  type NodesOptions,
+  nodesOf,
+  type ObjectOptions
+} from './input/command.ts'
 export { readCode, readSecret, readText } from './input/files.ts'
 export {
   asTyped,
   definedOnly,
   millisArgument,
   readFlags,
-  readLimits,
-  withFlags,
-  withQuorum
+  readLimits
 } from './input/flags.ts'
 export { isNotText, linesOf, textOf } from './input/lines.ts'
-export {
-  DEFAULT_NODE,
-  example,
-  integerOption,
-  type NodeOptions,
-  type NodesOptions,
-  nodesOf,
-  type ObjectOptions,
-  refuseFlags,
-  withJson,
-  withNode,
-  withNodes,
-  withOrdered,
-  withSignIn,
-  withUser
-} from './input/options.ts'
 export {
   bytesOf,
   inputName,

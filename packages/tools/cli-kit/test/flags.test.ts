@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { HTTP_OPTIONS, LIMIT_OPTIONS, NODE_OPTIONS, type OptionTable, TUNING_OPTIONS } from '@halley/model'
-import { Command } from 'commander'
-import { readFlags, withFlags } from '../src/input/flags.ts'
+import { Command } from '../src/input/command.ts'
+import { readFlags } from '../src/input/flags.ts'
 
 const ALL: OptionTable = { ...NODE_OPTIONS, ...HTTP_OPTIONS, ...TUNING_OPTIONS, ...LIMIT_OPTIONS }
 
 function parse(...args: string[]): object {
-  const command = withFlags(new Command(), ALL)
+  const command = new Command().withFlags(ALL)
   command.exitOverride().configureOutput({ writeErr: () => {} })
   return readFlags(ALL, command.parse(args, { from: 'user' }).opts())
 }

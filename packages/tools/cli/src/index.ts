@@ -1,5 +1,4 @@
 // The command line as a library: `run` executes one `halley` command.
 
-export type { Terminal } from '@halley/cli-kit'
-export { CliError } from '@halley/cli-kit'
+export { CliError, type Terminal } from '@halley/cli-kit'
 export { run } from './program.ts'

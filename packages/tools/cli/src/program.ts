@@ -6,6 +6,7 @@
 //   3   a class refused a call: the method threw, is unknown, or has other parameters; one line on stderr has the error
 
 import {
+  Command,
   clientVariableWarnings,
   columns,
   ENVIRONMENT,
@@ -14,7 +15,7 @@ import {
   type Terminal
 } from '@halley/cli-kit'
 import { trimPasted } from '@halley/model'
-import { Command, CommanderError, type Option } from 'commander'
+import { CommanderError, type Option } from 'commander'
 import manifest from '../package.json' with { type: 'json' }
 import { addBackup } from './commands/backup.ts'
 import { addCall } from './commands/call.ts'

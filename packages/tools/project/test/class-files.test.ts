@@ -16,9 +16,9 @@ test('a class that was saved as Latin-1 is reported instead of being skipped', a
 
   const errors: string[] = []
   const reports = {
-    onDeployed: assert.fail,
-    onRemoved: assert.fail,
-    onError: (error: unknown) => errors.push(String(error))
+    deployed: assert.fail,
+    removed: assert.fail,
+    failed: (error: unknown) => errors.push(String(error))
   }
   const deployed = await keepDeployed({ folder, files: [] }, {} as Classes, reports)
   await deployed.stop()

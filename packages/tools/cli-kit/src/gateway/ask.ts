@@ -169,12 +169,12 @@ export function objectPath(key: string, rest = '', isOrdered = false): string {
 
 export type Query = Readonly<Record<string, string | number | boolean | undefined>>
 
-/** The path with these query parameters, except those that are undefined. */
+/** Adds these parameters to the path's query, except those that are undefined. */
 export function withQuery(path: string, query: Query): string {
   const given = Object.entries(query).flatMap(([name, value]) =>
     value === undefined ? [] : `${name}=${encodeURIComponent(value)}`
   )
-  return given.length === 0 ? path : `${path}?${given.join('&')}`
+  return given.length === 0 ? path : `${path}${path.includes('?') ? '&' : '?'}${given.join('&')}`
 }
 
 /** A value as a query parameter, such as the payload of a get. */
@@ -274,9 +274,7 @@ async function tokenIn(argument: string): Promise<string> {
 }
 
 function withActing(path: string, { user, claims }: Target): string {
-  if (user === undefined) return path
-  const query = withQuery('', { user, claims: jsonParameter(claims) }).slice(1)
-  return `${path}${path.includes('?') ? '&' : '?'}${query}`
+  return user === undefined ? path : withQuery(path, { user, claims: jsonParameter(claims) })
 }
 
 /** Throws unless the node reads JWTs. An older node would ignore the header, and run the request without its user. */

@@ -6,7 +6,7 @@ import { steadyMs } from '@halley/clock'
 import { causeOf, effectOf, isRemembered } from '@halley/model/retries'
 import type { KeysPage } from 'halley'
 import { CliError, hasCode, reworded } from '../errors.ts'
-import type { ObjectOptions } from '../input/options.ts'
+import type { ObjectOptions } from '../input/command.ts'
 import { type ApiRequest, ask, objectPath, type Reply, withQuery } from './ask.ts'
 import { Retries } from './retries.ts'
 

@@ -1,9 +1,8 @@
-// The flag `--owner-key`, and the checks that go with it. On an open network, a private key owns a project's classes and releases
+// The key of `--owner-key`, and the checks that go with it. On an open network, a private key owns a project's classes and releases
 // (docs/build/deploying.md). The key stays on this machine: requests carry only a proof of it.
 import { existsSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { CodedError } from '@halley/model'
-import { type Command, Option } from 'commander'
 import { CliError } from '../errors.ts'
 import { readText } from '../input/files.ts'
 
@@ -14,17 +13,10 @@ export interface OwnerOptions {
   readonly ownerKey?: string
 }
 
-/** Adds `--owner-key`. @param placeOf a file or folder of the project, if the command names one */
-export function withOwnerKey(command: Command, placeOf = (): string | undefined => undefined): Command {
-  const option = new Option(
-    '--owner-key <file>',
-    `private key that owns the classes on an open network, as keygen made it (default: the project's ${OWNER_FILE})`
-  )
-  return command.addOption(option.env('HALLEY_OWNER_KEY')).hook('preAction', () => {
-    if (command.opts().ownerKey) return
-    const folders = [resolve(placeOf() ?? '.'), resolve()].flatMap((place) => [place, projectAbove(place)])
-    command.setOptionValue('ownerKey', folders.map((folder) => join(folder, OWNER_FILE)).find(existsSync))
-  })
+/** The project's key file, if it has one. @param named a file or folder of the project */
+export function findOwnerKey(named = '.'): string | undefined {
+  const folders = [resolve(named), resolve()].flatMap((place) => [place, projectAbove(place)])
+  return folders.map((folder) => join(folder, OWNER_FILE)).find(existsSync)
 }
 
 /** The nearest folder with a package.json, or else the place itself. */

@@ -5,10 +5,9 @@ import {
   type OptionRow,
   type OptionTable,
   parseDuration,
-  QUORUM_OPTIONS,
   TTL_MS
 } from '@halley/model'
-import { type Command, Option } from 'commander'
+import { Option } from 'commander'
 import { collectValues, durationArgument, integerArgument, tokenArgument } from './arguments.ts'
 
 type ValueOf<Row extends OptionRow> = {
@@ -21,27 +20,14 @@ type ValueOf<Row extends OptionRow> = {
   duration: number
 }[Row['type']]
 
-/** Adds a flag for each row. @param unset text that replaces the defaults of all rows in the help */
-export function withFlags(command: Command, table: OptionTable, unset?: string): Command {
-  for (const row of Object.values(table)) command.addOption(flagOf(row, table, unset))
-  return command
-}
-
 /** The options that the user has set, under the names of their rows. @param parsed what commander passes to an action */
 export function readFlags<Table extends OptionTable>(
   table: Table,
   parsed: object
 ): { [Name in keyof Table]?: ValueOf<Table[Name]> } {
-  const values = Object.entries(table).map(([name, { flag }]) => [
-    name,
-    Reflect.get(parsed, new Option(flag).attributeName())
-  ])
+  const given = ({ flag }: OptionRow): unknown => Reflect.get(parsed, new Option(flag).attributeName())
+  const values = Object.entries(table).map(([name, row]) => [name, given(row)])
   return Object.fromEntries(values.filter(([, value]) => value !== undefined))
-}
-
-/** Adds `--n`, `--r` and `--w` to a command that writes through a node. */
-export function withQuorum(command: Command): Command {
-  return withFlags(command, QUORUM_OPTIONS, 'that of the node')
 }
 
 /** Only the limits that the user has set, because the defaults depend on whether code is deployed. */
@@ -61,7 +47,8 @@ export function millisArgument(text: string): number {
   return parseDuration(durationArgument(text))
 }
 
-function flagOf(row: OptionRow, table: OptionTable, unset = row.default): Option {
+/** @param unset text that replaces the row's default in the help */
+export function flagOf(row: OptionRow, table: OptionTable, unset = row.default): Option {
   // The allowed values and the default go in brackets at the end, where docs/reference/options.md looks for them.
   const flag = (text: string, allowed?: string, shown = unset) => {
     const notes = [allowed, shown && `default: ${shown}`].filter(Boolean).join('; ')

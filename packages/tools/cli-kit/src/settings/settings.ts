@@ -17,9 +17,9 @@ const NOT_SETTINGS = new Set(['config', 'lifeline'])
  * Adds `--config`. Flags and variables override the file.
  * @param only the names of the flags that the file may set. Default: all that the command has by now
  */
-export function withSettings(command: Command, option: Option, only?: readonly string[]): Command {
+export function withSettings(command: Command, option: Option, only?: readonly string[]): void {
   const flags = settingsOf(command).filter((flag) => only?.includes(flag.name()) ?? true)
-  return command.addOption(option).hook('preAction', async () => {
+  command.addOption(option).hook('preAction', async () => {
     const file: string | undefined = command.opts().config
     if (!file) return
     try {
@@ -138,7 +138,7 @@ export function settingsSchema(command: Command): string {
 function schemaOf(flag: Option): object {
   if (flag.isBoolean()) return { type: 'boolean' }
   if (flag.argChoices !== undefined) return { enum: flag.argChoices }
-  // A description ends with the allowed range in brackets (../input/options.ts).
+  // A description ends with the allowed range in brackets (../input/command.ts).
   const [, min, max, off] = /\((\d+) to (\d+)(, or off)?[;)]/.exec(flag.description) ?? []
   if (min === undefined) return { type: 'string' }
   const integer = { type: 'integer', minimum: Number(min), maximum: Number(max) }

@@ -19,10 +19,8 @@ export async function selfSigned(
   // RFC 5280 numbers the kinds of name: 2 is a host name, and 7 an address. A URL writes all groups of an IPv6 address in hex.
   const altNames = [...new Set([host, 'localhost', '127.0.0.1'])].map((value) => {
     if (isIP(value) === 0) return { type: 2, value } as const
-    return {
-      type: 7,
-      ip: isIP(value) === 4 ? value : new URL(`http://[${value}]`).hostname.slice(1, -1)
-    } as const
+    const ip = isIP(value) === 4 ? value : new URL(`http://[${value}]`).hostname.slice(1, -1)
+    return { type: 7, ip } as const
   })
   const { cert, private: key } = await generate([{ name: 'commonName', value: name }], {
     keyType: 'ec',

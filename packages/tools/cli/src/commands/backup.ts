@@ -10,8 +10,8 @@ import {
   type ApiRequest,
   ask,
   CliError,
+  type Command,
   download,
-  example,
   getJson,
   isStream,
   type NodesOptions,
@@ -21,11 +21,9 @@ import {
   resumable,
   type Target,
   type Terminal,
-  unwritable,
-  withNodes
+  unwritable
 } from '@halley/cli-kit'
 import { HeldCut } from '@halley/exports'
-import type { Command } from 'commander'
 import type { GroupView, PeerView, Status } from 'halley'
 
 interface BackupCommand extends NodesOptions {
@@ -38,15 +36,15 @@ export function addBackup(program: Command, terminal: Terminal): void {
     .description('Copy the databases of running nodes.')
     .argument('<folder>', 'where the copies go, each into a folder of its own')
     .option('--resume', 'continue a backup that failed: keep the copies that are whole')
+    .withNodes()
+    .examples(
+      'halley backup monday',
+      'halley backup monday --node http://127.0.0.1:7070 --node http://127.0.0.1:7071'
+    )
     .action(async (folder: string, options: BackupCommand) => {
       if (await isStream(folder)) command.error('error: a backup is a folder; halley export writes to pipes')
       await new Backup(folder, options, terminal).run()
     })
-  example(
-    withNodes(command),
-    'halley backup monday',
-    'halley backup monday --node http://127.0.0.1:7070 --node http://127.0.0.1:7071'
-  )
 }
 
 class Backup {

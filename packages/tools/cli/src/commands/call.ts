@@ -3,22 +3,19 @@
 
 import {
   askUntilAnswered,
+  type Command,
   classArgument,
   classPath,
-  example,
   isStream,
   keyArgument,
   methodArguments,
   type NodeOptions,
   printable,
-  refuseFlags,
   type Terminal,
-  withNode,
-  withQuery,
-  withSignIn
+  withQuery
 } from '@halley/cli-kit'
 import { toJson } from '@halley/model'
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { InvalidArgumentError, Option } from 'commander'
 import { fieldOf } from '../load/calls.ts'
 import { COLUMN_TYPES, type ColumnTypes } from '../load/csv.ts'
 import { type LoadOptions, load } from '../load/load.ts'
@@ -58,6 +55,13 @@ export function addCall(program: Command, terminal: Terminal): void {
       '--repeat-unknown',
       'with --each: repeat the calls of which an earlier load could not tell whether they ran'
     )
+    .withSignIn()
+    .withNode()
+    .examples(
+      'halley call seats concert-7 book 12 --user ann',
+      'halley call seats concert-7 free --watch',
+      "halley call products '{sku}' create --each products.csv --types price=number"
+    )
     .action(async (name: string, id: string, method: string, typed: string[], options: CallCommand) => {
       if (method === '') command.error("error: argument 'method' is empty")
       const { each } = options
@@ -73,19 +77,13 @@ export function addCall(program: Command, terminal: Terminal): void {
         })
         return load({ name, id, method, args }, { ...options, each }, terminal)
       }
-      refuseFlags(command, ['types', 'progress', 'repeatUnknown'], 'needs --each')
+      command.refuseFlags(['types', 'progress', 'repeatUnknown'], 'needs --each')
       const path = classPath(name, id, method)
       const args = toJson(methodArguments(command, typed))
       if (options.watch) return watch(withQuery(path, { args: JSON.stringify(args) }), options, terminal)
       const { body } = await askUntilAnswered(options, { method: 'POST', path, body: args })
       terminal.out(options.json ? JSON.stringify(body) : printable(JSON.stringify(body.value, null, 2)))
     })
-  example(
-    withNode(withSignIn(command)),
-    'halley call seats concert-7 book 12 --user ann',
-    'halley call seats concert-7 free --watch',
-    "halley call products '{sku}' create --each products.csv --types price=number"
-  )
 }
 
 function typesArgument(text: string, before: ColumnTypes = new Map()): ColumnTypes {

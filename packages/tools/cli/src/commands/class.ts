@@ -9,15 +9,14 @@ import {
   ask,
   type ClassList,
   CliError,
+  type Command,
   checkOwner,
   classArgument,
   classPath,
   columns,
-  example,
   grouped,
   indexNames,
   instancePages,
-  integerOption,
   joinPresent,
   LISTING_MS,
   latestVersion,
@@ -36,12 +35,9 @@ import {
   type Target,
   type Terminal,
   warnOfStall,
-  withNode,
-  withOwnerKey,
   withStall
 } from '@halley/cli-kit'
 import { confirm, honoursPauses, type SaveOptions, saveFirst, withSaveOptions } from '@halley/exports'
-import type { Command } from 'commander'
 import type { ClassStatus, ClassView, InstancesPage } from 'halley'
 import { countRuns } from '../runs/requests.ts'
 import { showCounts } from '../runs/show.ts'
@@ -54,14 +50,15 @@ export function addClass(program: Command, terminal: Terminal): void {
     .command('class')
     .description('Manage classes: their versions, rollouts and instances. "halley deploy FILE" deploys one.')
   for (const add of [addList, addStatus, addInstances, addPause, addResume, addRollback, addRemove])
-    withNode(add(parent, terminal))
-  example(parent, 'halley class list', 'halley class status seats')
+    add(parent, terminal).withNode()
+  parent.examples('halley class list', 'halley class status seats')
 }
 
 function addList(parent: Command, terminal: Terminal): Command {
-  const command = parent
+  return parent
     .command('list')
     .description('List the classes of the cluster.')
+    .examples('halley class list')
     .action(async (options: NodeOptions) => {
       const { classes } = await new Retries(options, terminal).get<ClassList>('/v1/classes')
       if (options.json) return terminal.out(JSON.stringify({ classes }))
@@ -70,11 +67,10 @@ function addList(parent: Command, terminal: Terminal): Command {
       terminal.out(columns([['class', 'kind', 'state', 'version'], ...rows]))
       for (const view of classes) warnOfStall(terminal, view)
     })
-  return example(command, 'halley class list')
 }
 
 function addStatus(parent: Command, terminal: Terminal): Command {
-  const command = parent
+  return parent
     .command('status')
     .description(
       'Count the instances of a class by version, name those whose upgrade or timers fail, and show the progress of its migrations and indexes. The exit code is 1 if an upgrade failed, or if nodes did not answer. On an open network, the answer may be marked as partial instead.'
@@ -84,6 +80,7 @@ function addStatus(parent: Command, terminal: Terminal): Command {
       '--wait',
       'first wait until the idle instances have been upgraded, their migrations have ended, and the indexes are built; the exit code is 1 if a migration fails'
     )
+    .examples('halley class status seats', 'halley deploy seats.ts && halley class status seats --wait')
     .action(async (name: string, options: NodeOptions & { wait?: boolean }) => {
       const status = await (options.wait ? finalStatusOf(options, name, terminal) : statusOf(options, name))
       terminal.out(options.json ? JSON.stringify(status) : showStatus(status))
@@ -101,21 +98,17 @@ function addStatus(parent: Command, terminal: Terminal): Command {
       }
       reportMissing(terminal, [status])
     })
-  return example(
-    command,
-    'halley class status seats',
-    'halley deploy seats.ts && halley class status seats --wait'
-  )
 }
 
 function addInstances(parent: Command, terminal: Terminal): Command {
-  const command = parent
+  return parent
     .command('instances')
     .description(
       'List the instances of a class in the whole cluster, with their versions. With --json, each is a line of JSON.'
     )
     .argument('<class>', 'name of the class', classArgument)
     .option('--outdated', 'only those that do not have the version that they should have')
+    .examples('halley class instances seats', 'halley class instances seats --outdated --json')
     .action(async (name: string, options: NodeOptions & { outdated?: boolean }) => {
       const pages = instancePages(new Retries(options, terminal), name, { outdated: options.outdated })
       const gaps: Omit<InstancesPage, 'instances'>[] = []
@@ -129,16 +122,17 @@ function addInstances(parent: Command, terminal: Terminal): Command {
       }
       reportMissing(terminal, gaps)
     })
-  return example(command, 'halley class instances seats', 'halley class instances seats --outdated --json')
 }
 
 function addPause(parent: Command, terminal: Terminal): Command {
-  const command = parent
+  return parent
     .command('pause')
     .description(
       'Stop a rollout where it is. Instances that have the new version keep it, and no other gets it.'
     )
     .argument('<class>', 'name of the class', classArgument)
+    .withOwnerKey()
+    .examples('halley class pause seats')
     .action(async (name: string, options: NodeOptions) => {
       const retries = new Retries(options, terminal)
       const view = await retries.post<ClassView>(classPath(name, 'pause'))
@@ -150,14 +144,15 @@ function addPause(parent: Command, terminal: Terminal): Command {
       if (!(await honoursPauses(retries)))
         terminal.err('note: some nodes run 0.3.0, and those continue the rollout; roll it back to stop them')
     })
-  return example(withOwnerKey(command), 'halley class pause seats')
 }
 
 function addResume(parent: Command, terminal: Terminal): Command {
-  const command = parent
+  return parent
     .command('resume')
     .description('Continue a rollout that was paused.')
     .argument('<class>', 'name of the class', classArgument)
+    .withOwnerKey()
+    .examples('halley class resume seats')
     .action(async (name: string, options: NodeOptions) => {
       const resumed = await new Retries(options, terminal).post<ClassView>(classPath(name, 'resume'))
       const view = await withStall(options, resumed)
@@ -165,22 +160,16 @@ function addResume(parent: Command, terminal: Terminal): Command {
       terminal.out(`the rollout of ${name} continues\n${showClass(view)}`)
       warnOfStall(terminal, view)
     })
-  return example(withOwnerKey(command), 'halley class resume seats')
 }
 
 function addRollback(parent: Command, terminal: Terminal): Command {
-  const command = parent
+  return parent
     .command('rollback')
     .description('Deploy earlier code again, as a new version for all instances. They keep their state.')
     .argument('<class>', 'name of the class', classArgument)
-    .addOption(
-      integerOption(
-        '--to <version>',
-        'version whose code is deployed',
-        [1, 1e9],
-        'the one before the rollout'
-      )
-    )
+    .integer('--to <version>', 'version whose code is deployed', [1, 1e9], 'the one before the rollout')
+    .withOwnerKey()
+    .examples('halley class rollback seats', 'halley class rollback seats --to 3')
     .action(async (name: string, options: NodeOptions & { to?: number }) => {
       // This is not retried, because a second rollback would go back further.
       const view = await postJson<ClassView>(options, classPath(name, 'rollback'), { version: options.to })
@@ -191,7 +180,6 @@ function addRollback(parent: Command, terminal: Terminal): Command {
       for (const line of showWarnings(view.warnings)) terminal.err(line)
       warnOfStall(terminal, await withStall(options, view))
     })
-  return example(withOwnerKey(command), 'halley class rollback seats', 'halley class rollback seats --to 3')
 }
 
 function addRemove(parent: Command, terminal: Terminal): Command {
@@ -216,11 +204,9 @@ function addRemove(parent: Command, terminal: Terminal): Command {
       await ask(options, { method: 'DELETE', path: classPath(name) })
       terminal.out(json ? summary(true) : `${name} takes no more calls; its instances are being deleted`)
     })
-  return example(
-    withOwnerKey(withSaveOptions(command)),
-    'halley class remove seats --dry-run',
-    'halley class remove seats'
-  )
+  return withSaveOptions(command)
+    .withOwnerKey()
+    .examples('halley class remove seats --dry-run', 'halley class remove seats')
 }
 
 /**
@@ -254,8 +240,8 @@ async function isBuilding(retries: Retries, view: ClassView): Promise<boolean> {
 }
 
 async function statusOf(target: Target, name: string): Promise<ClassStatus> {
-  return (await ask<ClassStatus>(target, { method: 'GET', path: classPath(name), silenceMs: LISTING_MS }))
-    .body
+  const request = { method: 'GET', path: classPath(name), silenceMs: LISTING_MS } as const
+  return (await ask<ClassStatus>(target, request)).body
 }
 
 function showStatus(status: ClassStatus): string {

@@ -1,9 +1,8 @@
 // halley cluster add [HOST]: prepares a further node for a cluster that `halley cluster init` made, and says what to copy and to restart.
 // ../cluster/addition.ts has the contents of the files.
 import { dirname, join } from 'node:path'
-import { example, integerOption, quoted, type Terminal } from '@halley/cli-kit'
+import { type Command, quoted, type Terminal } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
-import type { Command } from 'commander'
 import { type Addition, addition } from '../cluster/addition.ts'
 import { hostArgument, PORTS, type Ports } from '../cluster/files.ts'
 import { writeFolder } from '../cluster/write.ts'
@@ -11,7 +10,7 @@ import { writeFolder } from '../cluster/write.ts'
 const NEXT_FREE = 'that of the other nodes, or the next free one'
 
 export function addClusterAdd(parent: Command, terminal: Terminal): void {
-  const command = parent
+  parent
     .command('add')
     .description(
       'Prepare a further node: write its folder, and add it to the files of the other nodes, of your commands and of your page.'
@@ -22,18 +21,16 @@ export function addClusterAdd(parent: Command, terminal: Terminal): void {
       hostArgument
     )
     .option('--folder <folder>', 'folder that halley cluster init has made', 'cluster')
-    .addOption(integerOption('--port <port>', 'HTTP port of the node', PORTS, NEXT_FREE))
-    .addOption(integerOption('--peer-port <port>', 'port at which other nodes reach it', PORTS, NEXT_FREE))
-    .addOption(
-      integerOption('--page-port <port>', 'port of the page, if the nodes serve one', PORTS, NEXT_FREE)
-    )
+    .integer('--port <port>', 'HTTP port of the node', PORTS, NEXT_FREE)
+    .integer('--peer-port <port>', 'port at which other nodes reach it', PORTS, NEXT_FREE)
+    .integer('--page-port <port>', 'port of the page, if the nodes serve one', PORTS, NEXT_FREE)
+    .examples('halley cluster add', 'halley cluster add d.example.org')
     .action(async (host: string | undefined, { folder, ...ports }: { folder: string } & Partial<Ports>) => {
       const added = await addition(folder, host, ports, wallMs())
       const replaced = new Map([...added.changes].map(([path, text]) => [join(folder, path), text]))
       await writeFolder(join(folder, added.folder), added.files, replaced)
       terminal.out(showSteps(folder, added))
     })
-  example(command, 'halley cluster add', 'halley cluster add d.example.org')
 }
 
 function showSteps(cluster: string, { folder, host, changes, addresses, notes }: Addition): string {

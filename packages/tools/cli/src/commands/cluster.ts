@@ -2,22 +2,19 @@
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
 import {
+  Command,
   columns,
   eachArgument,
-  example,
-  integerOption,
   nameOfFile,
   plural,
   quoted,
   readText,
   settingsSchema,
-  type Terminal,
-  withFlags
+  type Terminal
 } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
 import { NODE_OPTIONS, TUNING_OPTIONS } from '@halley/model'
 import { codeFilesOf, settingsOf } from '@halley/project'
-import { Command } from 'commander'
 import { clusterFiles, hostArgument, LOOPBACK, PORTS } from '../cluster/files.ts'
 import { writeFolder } from '../cluster/write.ts'
 import { addClusterAdd } from './cluster-add.ts'
@@ -50,32 +47,19 @@ export function addCluster(program: Command, terminal: Terminal): void {
       eachArgument(hostArgument)
     )
     .option('--out <folder>', 'new folder for the files', 'cluster')
-    .addOption(
-      integerOption(
-        '--port <port>',
-        'HTTP port of a node; further nodes of one machine take the next ones',
-        PORTS,
-        7070
-      )
+    .integer(
+      '--port <port>',
+      'HTTP port of a node; further nodes of one machine take the next ones',
+      PORTS,
+      7070
     )
-    .addOption(
-      integerOption(
-        '--peer-port <port>',
-        'the same for the port at which nodes reach each other',
-        PORTS,
-        4001
-      )
-    )
-    .addOption(
-      integerOption('--page-port <port>', 'the same for the page, if the project has one', PORTS, 7080)
-    )
-    .addOption(
-      integerOption(
-        '--grow-to <nodes>',
-        'nodes that the cluster may grow to; this decides its number of Raft groups, which cannot change later',
-        [1, 100_000],
-        'the number of hosts'
-      )
+    .integer('--peer-port <port>', 'the same for the port at which nodes reach each other', PORTS, 4001)
+    .integer('--page-port <port>', 'the same for the page, if the project has one', PORTS, 7080)
+    .integer(
+      '--grow-to <nodes>',
+      'nodes that the cluster may grow to; this decides its number of Raft groups, which cannot change later',
+      [1, 100_000],
+      'the number of hosts'
     )
     .option('--no-tls', 'serve HTTP on loopback, for a proxy that has TLS')
     .action((hosts: readonly string[], options: InitCommand) => {
@@ -84,14 +68,15 @@ export function addCluster(program: Command, terminal: Terminal): void {
         command.error('error: an identity provider needs all of --jwt-keys, --jwt-issuer and --jwt-audience')
       return init(hosts.length === 0 ? [LOOPBACK, LOOPBACK, LOOPBACK] : hosts, options, terminal)
     })
-  withFlags(withPageFlags(command), { placement: NODE_OPTIONS.placement })
   const examples = [
     'halley cluster init',
     'halley cluster init a.example.org b.example.org c.example.org --allow-origin https://app.example'
   ]
-  example(command, ...examples)
+  withPageFlags(command)
+    .withFlags({ placement: NODE_OPTIONS.placement })
+    .examples(...examples)
   addClusterAdd(parent, terminal)
-  example(parent, ...examples, 'halley cluster add d.example.org')
+  parent.examples(...examples, 'halley cluster add d.example.org')
 }
 
 /** Only leaders run code, and five groups for each node spread them evenly (docs/operate/groups.md). */
@@ -117,13 +102,13 @@ async function init(hosts: readonly string[], options: InitCommand, terminal: Te
   }
   const name = `halley-${randomBytes(4).toString('hex')}`
   const schema = settingsSchema(withStartFlags(new Command()))
-  const origins = options.allowOrigin ?? []
-  const ports = { port, peerPort, pagePort }
   const files = await clusterFiles({
     name,
     hosts,
-    ...ports,
-    origins,
+    port,
+    peerPort,
+    pagePort,
+    origins: options.allowOrigin ?? [],
     tls,
     classes,
     settings,

@@ -3,8 +3,8 @@
 import {
   aligned,
   askObject,
+  type Command,
   checkContext,
-  example,
   jsonArgument,
   jsonParameter,
   keyArgument,
@@ -14,13 +14,9 @@ import {
   type Terminal,
   tokenArgument,
   versionRow,
-  withNode,
-  withOrdered,
-  withQuery,
-  withSignIn
+  withQuery
 } from '@halley/cli-kit'
 import type { Usage } from '@halley/model'
-import type { Command } from 'commander'
 
 interface DeleteCommand extends ObjectOptions {
   readonly payload?: OptionValue
@@ -36,6 +32,10 @@ export function addDelete(program: Command, terminal: Terminal): void {
     .option('--payload <json>', 'argument for onDelete, which reads it as caller.payload', jsonArgument)
     .option('--context <token>', 'context of a get: delete only the versions that it answered', tokenArgument)
     .option('--if-match <token>', 'delete only if the object is unchanged since this context', tokenArgument)
+    .withOrdered()
+    .withSignIn()
+    .withNode()
+    .examples('halley delete greeting', `halley delete safe --payload '"sesame"'`)
     .action(async (key: string, options: DeleteCommand) => {
       const { json, payload, context: seen, ifMatch } = options
       checkContext(command, key, seen)
@@ -51,9 +51,4 @@ export function addDelete(program: Command, terminal: Terminal): void {
       ] as const
       terminal.out(`deleted ${key}\n${aligned(rows)}`)
     })
-  example(
-    withNode(withSignIn(withOrdered(command))),
-    'halley delete greeting',
-    `halley delete safe --payload '"sesame"'`
-  )
 }

@@ -1,17 +1,8 @@
 // halley demo: starts a network on this machine, runs some objects in it, kills a node, and shows that they are still there. The network
 // then stays up for the user to try. The steps are in ../demo/story.ts.
 
-import {
-  example,
-  integerArgument,
-  type StopRequest,
-  stopRequest,
-  type Terminal,
-  withFlags,
-  withJson
-} from '@halley/cli-kit'
+import { type Command, integerArgument, type StopRequest, stopRequest, type Terminal } from '@halley/cli-kit'
 import { NODE_OPTIONS } from '@halley/model'
-import type { Command } from 'commander'
 import type { Child } from '../demo/child.ts'
 import { type Cluster, startCluster } from '../demo/cluster.ts'
 import { type Narrator, narratorFor } from '../demo/narrator.ts'
@@ -26,14 +17,15 @@ interface DemoCommand {
 }
 
 export function addDemo(program: Command, terminal: Terminal): void {
-  const command = program
+  program
     .command('demo')
     .description('Start a local network, and show how objects run in it and survive the loss of a node.')
     .option('--nodes <count>', 'number of nodes (4 to 20)', (text) => integerArgument(text, 4, 20), 5)
     .option('--once', 'stop the network after the demonstration')
+    .withFlags({ placement: NODE_OPTIONS.placement })
+    .withJson()
+    .examples('halley demo', 'halley demo --once')
     .action((options: DemoCommand) => demo(options, terminal))
-  withFlags(command, { placement: NODE_OPTIONS.placement })
-  example(withJson(command), 'halley demo', 'halley demo --once')
 }
 
 async function demo(

@@ -5,11 +5,10 @@ import { extname } from 'node:path'
 import {
   askObject,
   CliError,
+  type Command,
   checkOwner,
   classArgument,
-  example,
   hasCode,
-  integerOption,
   keyArgument,
   latestVersion,
   mayChange,
@@ -21,14 +20,10 @@ import {
   quoted,
   readCode,
   refuseFileAsKey,
-  refuseFlags,
   showClass,
   showWarnings,
   type Terminal,
   warnOfStall,
-  withNode,
-  withOrdered,
-  withOwnerKey,
   withStall
 } from '@halley/cli-kit'
 import { type SaveOptions, trySave, undoably, withSaveOptions } from '@halley/exports'
@@ -55,7 +50,6 @@ import {
   showWarning,
   upload
 } from '@halley/project'
-import type { Command } from 'commander'
 import type { ClassView } from 'halley'
 import { showWritten } from './put.ts'
 
@@ -90,21 +84,12 @@ export function addDeploy(program: Command, terminal: Terminal): void {
       'name of the class (default: that of the file, without its extension)',
       classArgument
     )
-    .addOption(
-      integerOption('--percent <share>', 'share of the instances that get this version', [1, 100], 100)
-    )
+    .integer('--percent <share>', 'share of the instances that get this version', [1, 100], 100)
     .option(
       '--dry-run',
       'change nothing, and show what the upgrade would do to the instances, or the state that a single object would have'
     )
-    .addOption(
-      integerOption(
-        '--sample <count>',
-        'with --dry-run: the most instances to try of each class',
-        [1, 1e9],
-        SAMPLE
-      )
-    )
+    .integer('--sample <count>', 'with --dry-run: the most instances to try of each class', [1, 1e9], SAMPLE)
     .option('--pin <hash>', 'with a key: deploy only over this code, as inspect shows it', pinArgument)
     .option('--update', 'with a key: deploy only over an existing object')
     .option(
@@ -122,20 +107,21 @@ export function addDeploy(program: Command, terminal: Terminal): void {
       if (SCRIPT.test(first) && first !== file && classNameOf(code) !== undefined)
         return deployFiles(command, [first, file], options, terminal)
       refuseFileAsKey(command, first, file)
-      refuseFlags(command, ['name', 'percent', 'sample'], 'is for a class: leave out the key')
+      command.refuseFlags(['name', 'percent', 'sample'], 'is for a class: leave out the key')
       return deployObject(first, file, code, options, terminal)
     })
-  withNode(withOwnerKey(withSaveOptions(withOrdered(command)), () => command.args[0]))
-  example(
-    command,
-    'halley deploy',
-    'halley deploy --dry-run',
-    'halley deploy seats.ts',
-    'halley deploy seats.ts wallet.ts',
-    'halley deploy seats.ts --percent 10',
-    'halley deploy tally tally.aso.ts --dry-run',
-    'halley deploy tally tally.aso.ts'
-  )
+  withSaveOptions(command.withOrdered())
+    .withOwnerKey(() => command.args[0])
+    .withNode()
+    .examples(
+      'halley deploy',
+      'halley deploy --dry-run',
+      'halley deploy seats.ts',
+      'halley deploy seats.ts wallet.ts',
+      'halley deploy seats.ts --percent 10',
+      'halley deploy tally tally.aso.ts --dry-run',
+      'halley deploy tally tally.aso.ts'
+    )
 }
 
 /**
@@ -148,7 +134,7 @@ async function deployProject(
   options: DeployCommand,
   terminal: Terminal
 ): Promise<void> {
-  refuseFlags(command, ['name'], 'is for one file, not for a project')
+  command.refuseFlags(['name'], 'is for one file, not for a project')
   refuseObjectFlags(command)
   const files = await codeFilesOf({ folder, files: [] })
   for (const { file, why } of await leftOutOf(folder, files))
@@ -211,7 +197,7 @@ async function deployFiles(
   options: DeployCommand,
   terminal: Terminal
 ): Promise<void> {
-  if (files.length > 1) refuseFlags(command, ['name'], 'is for one class, and there are several files')
+  if (files.length > 1) command.refuseFlags(['name'], 'is for one class, and there are several files')
   const [first = ''] = files
   if (command.args.length === 1 && extname(first) === '' && !existsSync(first))
     command.error("error: missing required argument 'file'")
@@ -258,9 +244,9 @@ function notePauses(
 }
 
 function refuseObjectFlags(command: Command): void {
-  refuseFlags(command, ['ordered'], 'is for a single object; a class says "static ordered = true"')
-  refuseFlags(command, ['pin', 'update', 'signature'], 'is for a single object, not for a class')
-  if (!command.opts().dryRun) refuseFlags(command, ['sample'], 'needs --dry-run')
+  command.refuseFlags(['ordered'], 'is for a single object; a class says "static ordered = true"')
+  command.refuseFlags(['pin', 'update', 'signature'], 'is for a single object, not for a class')
+  if (!command.opts().dryRun) command.refuseFlags(['sample'], 'needs --dry-run')
 }
 
 async function report(
@@ -298,14 +284,9 @@ async function deployObject(
   const warnings = await check(code)
   if (!options.json) for (const line of showWarnings(messagesIn(code))) terminal.err(line)
   if (!options.json) for (const warning of warnings) terminal.err(`note: ${showWarning(file, warning)}`)
-  const path = `/code${isDryRun ? '?dryRun=true' : ''}`
-  const reply = await askObject(options, key, {
-    method: 'POST',
-    path,
-    body: { code, signature },
-    pin,
-    update
-  })
+  const path = isDryRun ? '/code?dryRun=true' : '/code'
+  const request = { method: 'POST', path, body: { code, signature }, pin, update } as const
+  const reply = await askObject(options, key, request)
   const { body, context } = reply
   if (options.json)
     terminal.out(JSON.stringify({ ...body, context, ...(warnings.length === 0 ? {} : { warnings }) }))

@@ -9,9 +9,8 @@ import { clearLine, createInterface, cursorTo, type Interface } from 'node:readl
 import { Readable } from 'node:stream'
 import {
   CliError,
-  example,
+  type Command,
   explain,
-  integerOption,
   invalidInput,
   isNotText,
   linesOf,
@@ -19,13 +18,9 @@ import {
   readFlags,
   readLimits,
   readText,
-  refuseFlags,
   stopRequest,
   type Terminal,
-  webhooksOption,
-  withFlags,
-  withOrdered,
-  withUser
+  webhooksOption
 } from '@halley/cli-kit'
 import { LIMIT_OPTIONS } from '@halley/model'
 import type { AppOptions } from '@halley/project'
@@ -40,7 +35,7 @@ import {
   settingsOf,
   showWarning
 } from '@halley/project'
-import { type Command, Option } from 'commander'
+import { Option } from 'commander'
 import { originFault, SIGN_IN_OPTIONS, withPageFlags } from './start.ts'
 
 /** The step in which virtual time advances, in milliseconds. */
@@ -65,17 +60,8 @@ export function addDev(program: Command, terminal: Terminal): void {
       'folder of an application, whose classes and workflows are deployed; or the module of a class, a workflow or a single object (default: this folder)'
     )
     .argument('[more...]', 'modules of further classes and workflows')
-    .addOption(
-      integerOption(
-        '--port <port>',
-        'port of the page; 0 takes a free one',
-        [0, 65_535],
-        '7080, if it is free'
-      )
-    )
-    .addOption(
-      integerOption('--node-port <port>', 'HTTP port of the first node', [0, 65_535], '7070, if it is free')
-    )
+    .integer('--port <port>', 'port of the page; 0 takes a free one', [0, 65_535], '7080, if it is free')
+    .integer('--node-port <port>', 'HTTP port of the first node', [0, 65_535], '7070, if it is free')
     .option('--data <folder>', 'folder that keeps the state of an application between runs (default: none)')
     .addOption(webhooksOption())
     .option('--json', 'for an application: print each event as a line of JSON')
@@ -84,28 +70,30 @@ export function addDev(program: Command, terminal: Terminal): void {
     .action(async (file = '.', more: string[], options: DevCommand) => {
       const project = await projectOf(command, file, more)
       if (project !== undefined) {
-        refuseFlags(command, ['signed', 'ordered'], 'is for a single object, not for classes')
+        command.refuseFlags(['signed', 'ordered'], 'is for a single object, not for classes')
         if (originFault(options) !== undefined)
           command.error("error: with --allow-origin '*', every web page could use the nodes; name the origin")
         if (Object.keys(readFlags(SIGN_IN_OPTIONS, options)).length > 0)
-          refuseFlags(command, ['user'], 'needs the built-in identity provider, which --jwt-keys replaces')
+          command.refuseFlags(['user'], 'needs the built-in identity provider, which --jwt-keys replaces')
         return serve(project, options, terminal)
       }
-      refuseFlags(
-        command,
+      command.refuseFlags(
         ['port', 'nodePort', 'data', 'webhooks', 'json', 'allowOrigin', ...Object.keys(SIGN_IN_OPTIONS)],
         `is for an application, and ${file} exports no class`
       )
       return develop(file, options, terminal)
     })
-  example(
-    withFlags(withOrdered(withUser(withPageFlags(command)), 'run it as an ordered object'), LIMIT_OPTIONS),
-    'halley dev',
-    'halley dev src/seats.ts src/chat.ts --user ann',
-    'halley dev --allow-origin http://localhost:5173',
-    'halley dev counter.aso.ts',
-    "echo 'get' | halley dev counter.aso.ts"
-  )
+  withPageFlags(command)
+    .withUser()
+    .withOrdered('run it as an ordered object')
+    .withFlags(LIMIT_OPTIONS)
+    .examples(
+      'halley dev',
+      'halley dev src/seats.ts src/chat.ts --user ann',
+      'halley dev --allow-origin http://localhost:5173',
+      'halley dev counter.aso.ts',
+      "echo 'get' | halley dev counter.aso.ts"
+    )
 }
 
 /** The project that the arguments name. Undefined if they name the file of a single object. */

@@ -1,12 +1,11 @@
 // halley downgrade FOLDER: prepares the data folder of a stopped node for an earlier version.
 
-import { CliError, example, grouped, plural, printableLine, type Terminal } from '@halley/cli-kit'
-import type { Command } from 'commander'
+import { CliError, type Command, grouped, plural, printableLine, type Terminal } from '@halley/cli-kit'
 import type { Oversized } from 'halley'
 import { hasDatabase } from './backup.ts'
 
 export function addDowngrade(program: Command, terminal: Terminal): void {
-  const command = program
+  program
     .command('downgrade')
     .description('Prepare the data folder of a stopped node for an earlier version.')
     .argument('<folder>', 'data folder that no node uses')
@@ -14,6 +13,7 @@ export function addDowngrade(program: Command, terminal: Terminal): void {
       '--force',
       'continue although runs or classes may fail on the earlier release, or it may remove large objects'
     )
+    .examples('halley downgrade data')
     .action(async (folder: string, { force }: { force?: boolean }) => {
       if (!hasDatabase(folder))
         throw new CliError('FILE_UNREADABLE', `there is no database in ${folder}`, { file: folder })
@@ -47,7 +47,6 @@ export function addDowngrade(program: Command, terminal: Terminal): void {
       const copies = await downgradeFolder(folder)
       terminal.out(`version 0.3.0 can open ${folder}; copies that were rewritten: ${grouped(copies)}`)
     })
-  example(command, 'halley downgrade data')
 }
 
 /** What versions before 0.3.0 would lose or could not serve, as lines of text. They can open the folder, too. */

@@ -3,7 +3,7 @@
 
 import {
   CliError,
-  example,
+  type Command,
   isStandardOutput,
   isStream,
   type ObjectOptions,
@@ -11,9 +11,7 @@ import {
   Retries,
   resumable,
   type Terminal,
-  unwritable,
-  withNode,
-  withOrdered
+  unwritable
 } from '@halley/cli-kit'
 import {
   type Checkpoint,
@@ -23,7 +21,6 @@ import {
   openOutput,
   resumeOutput
 } from '@halley/exports'
-import type { Command } from 'commander'
 
 interface ExportCommand extends ObjectOptions {
   readonly resume?: boolean
@@ -35,6 +32,10 @@ export function addExport(program: Command, terminal: Terminal): void {
     .description('Write all objects of the network as JSON Lines. One node is asked, and asks the others.')
     .argument('[file]', 'file to write; default: the standard output')
     .option('--resume', 'continue an export to this file that failed or was interrupted')
+    .withOrdered('only ordered objects (default: both kinds)')
+    .option('--no-ordered', 'only always-writable objects')
+    .withNode()
+    .examples('halley export monday.jsonl', 'halley export | gzip > monday.jsonl.gz')
     .action(async (file = '-', options: ExportCommand) => {
       if (options.resume && (await isStream(file))) command.error('error: --resume needs a regular file')
       const { doubts, aside, ...found } = await exportTo(file, options, terminal)
@@ -50,11 +51,6 @@ export function addExport(program: Command, terminal: Terminal): void {
           `halley: no answer from ${found.silent.join(', ')}; objects with a lower W of their own may be missing`
         )
     })
-  withOrdered(command, 'only ordered objects (default: both kinds)').option(
-    '--no-ordered',
-    'only always-writable objects'
-  )
-  example(withNode(command), 'halley export monday.jsonl', 'halley export | gzip > monday.jsonl.gz')
 }
 
 async function exportTo(

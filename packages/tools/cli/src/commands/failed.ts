@@ -1,8 +1,8 @@
 // halley failed …: lists, resends and discards the sends (messages and webhooks of ordered objects) that have failed permanently.
 
 import {
+  type Command,
   columns,
-  example,
   getJson,
   joinPresent,
   keyArgument,
@@ -12,10 +12,8 @@ import {
   postJson,
   printableLine,
   type Terminal,
-  withNode,
   withQuery
 } from '@halley/cli-kit'
-import type { Command } from 'commander'
 import type { FailedPage, FailedSend, Resent } from 'halley'
 
 interface FailedCommand extends NodeOptions {
@@ -32,8 +30,8 @@ export function addFailed(program: Command, terminal: Terminal): void {
   const parent = program
     .command('failed')
     .description('List, resend or discard the webhooks and messages that have failed for good.')
-  for (const add of [addList, addResend, addDiscard]) withNode(add(parent, terminal))
-  example(parent, 'halley failed list', 'halley failed resend --to payments')
+  for (const add of [addList, addResend, addDiscard]) add(parent, terminal).withNode()
+  parent.examples('halley failed list', 'halley failed resend --to payments')
 }
 
 function withFilter(command: Command): Command {
@@ -44,8 +42,9 @@ function withFilter(command: Command): Command {
 }
 
 function addList(parent: Command, terminal: Terminal): Command {
-  const command = withFilter(parent.command('list'))
+  return withFilter(parent.command('list'))
     .description('List the sends that have failed in the last seven days. With --id, show what was sent.')
+    .examples('halley failed list --to payments', 'halley failed list order/7')
     .action(async (key: string | undefined, { id, to, json, ...target }: FailedCommand) => {
       const sends: FailedSend[] = []
       const read = (next?: string) => getJson<FailedPage>(target, withQuery(PATH, { key, id, to, next }))
@@ -53,7 +52,6 @@ function addList(parent: Command, terminal: Terminal): Command {
       sends.sort((a, b) => a.failedAt - b.failedAt)
       terminal.out(json ? JSON.stringify({ sends }) : show(sends))
     })
-  return example(command, 'halley failed list --to payments', 'halley failed list order/7')
 }
 
 function show(sends: readonly FailedSend[]): string {
@@ -79,6 +77,7 @@ function addResend(parent: Command, terminal: Terminal): Command {
       '--new-id',
       'give webhooks a new Idempotency-Key, if the destination repeats its error for the old one'
     )
+    .examples('halley failed resend --to payments', 'halley failed resend account/ann --force')
     .action(async (key: string | undefined, options: FailedCommand) => {
       const { json, force, newId } = options
       const body = await change<Resent>(command, key, options, { force, newId })
@@ -90,18 +89,19 @@ function addResend(parent: Command, terminal: Terminal): Command {
       ]
       terminal.out(json ? JSON.stringify(body) : joinPresent(parts, '; '))
     })
-  return example(command, 'halley failed resend --to payments', 'halley failed resend account/ann --force')
+  return command
 }
 
 function addDiscard(parent: Command, terminal: Terminal): Command {
   const command = withFilter(parent.command('discard'))
     .description('Remove failed sends, so that they can no longer be resent.')
     .option('--all', 'all of them')
+    .examples('halley failed discard order/7')
     .action(async (key: string | undefined, options: FailedCommand) => {
       const body = await change<{ discarded: number }>(command, key, options)
       terminal.out(options.json ? JSON.stringify(body) : `discarded ${plural(body.discarded, 'send')}`)
     })
-  return example(command, 'halley failed discard order/7')
+  return command
 }
 
 /** Posts the filter to the route that has the command's name. */

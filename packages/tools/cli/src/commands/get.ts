@@ -3,9 +3,9 @@
 import {
   aligned,
   askObject,
+  type Command,
   columns,
   durationArgument,
-  example,
   jsonArgument,
   jsonParameter,
   keyArgument,
@@ -18,13 +18,9 @@ import {
   showUsage,
   type Terminal,
   versionRow,
-  withNode,
-  withOrdered,
-  withQuery,
-  withSignIn
+  withQuery
 } from '@halley/cli-kit'
 import { parseDuration, type Usage } from '@halley/model'
-import type { Command } from 'commander'
 
 interface GetCommand extends ObjectOptions {
   readonly payload?: OptionValue
@@ -36,7 +32,7 @@ interface GetCommand extends ObjectOptions {
 const OWN_COPY = 'the node’s own copy, which may be stale'
 
 export function addGet(program: Command, terminal: Terminal): void {
-  const command = program
+  program
     .command('get')
     .description('Get an object: the result of its onGet, or its state if it has none.')
     .argument('<key>', 'name of the object', keyArgument)
@@ -48,6 +44,14 @@ export function addGet(program: Command, terminal: Terminal): void {
     )
     .option('--pin <hash>', 'get only an object with this code hash, as inspect shows it', pinArgument)
     .option('--own-copy', 'read only the copy of the node that is asked: needs no quorum, and may be stale')
+    .withOrdered()
+    .withSignIn()
+    .withNode()
+    .examples(
+      'halley get greeting',
+      `halley get tracker --payload '{"port": 6881}'`,
+      'halley get topic --wait 60s'
+    )
     .action(async (key: string, options: GetCommand) => {
       const { payload, wait, ownCopy, pin } = options
       const path = withQuery('', { payload: jsonParameter(payload?.value), wait, ownCopy })
@@ -58,12 +62,6 @@ export function addGet(program: Command, terminal: Terminal): void {
       const advice = ownCopy ? [`From ${OWN_COPY}.`] : await mergeAdvice(options, key, reply.context)
       terminal.out(showSiblings(reply, advice))
     })
-  example(
-    withNode(withSignIn(withOrdered(command))),
-    'halley get greeting',
-    `halley get tracker --payload '{"port": 6881}'`,
-    'halley get topic --wait 60s'
-  )
 }
 
 function showOne({ body, context }: Reply): string {

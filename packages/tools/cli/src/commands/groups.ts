@@ -1,29 +1,28 @@
 // halley groups: shows the Raft groups that hold the ordered (linearizable) objects, with their leaders and members.
 
 import {
+  type Command,
   columns,
-  example,
   getJson,
   grouped,
   joinPresent,
   type NodeOptions,
   printableLine,
   shortId,
-  type Terminal,
-  withNode
+  type Terminal
 } from '@halley/cli-kit'
-import type { Command } from 'commander'
 import type { GroupMember, GroupView } from 'halley'
 
 export function addGroups(program: Command, terminal: Terminal): void {
-  const command = program
+  program
     .command('groups')
     .description('Show the groups that hold ordered objects, with their leaders and members.')
+    .withNode()
+    .examples('halley groups')
     .action(async ({ json, ...target }: NodeOptions) => {
       const body = await getJson<{ groups: GroupView[] }>(target, '/v1/groups')
       terminal.out(json ? JSON.stringify(body) : show(body.groups))
     })
-  example(withNode(command), 'halley groups')
 }
 
 function show(groups: readonly GroupView[]): string {

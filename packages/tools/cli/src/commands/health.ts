@@ -3,15 +3,13 @@
 import {
   aligned,
   CliError,
-  example,
+  type Command,
   getJson,
   type NodeOptions,
   type Target,
-  type Terminal,
-  withNode
+  type Terminal
 } from '@halley/cli-kit'
 import { FORMS } from '@halley/model'
-import type { Command } from 'commander'
 import type { HealthView, ProgramsView } from 'halley'
 
 interface HealthOptions extends NodeOptions {
@@ -19,10 +17,12 @@ interface HealthOptions extends NodeOptions {
 }
 
 export function addHealth(program: Command, terminal: Terminal): void {
-  const command = program
+  program
     .command('health')
     .description('Say whether objects lack copies, and whether another node may be stopped.')
     .option('--before-stop', 'fail unless another node may be stopped now')
+    .withNode()
+    .examples('halley health', 'until halley health --before-stop; do sleep 5; done')
     .action(async ({ json, beforeStop, ...target }: HealthOptions) => {
       const answer = await getJson<HealthView>(target, '/v1/health')
       const reasons = [...answer.beforeStop, ...(answer.groups === undefined ? await blindness(target) : [])]
@@ -31,7 +31,6 @@ export function addHealth(program: Command, terminal: Terminal): void {
         throw new CliError('STOP_UNSAFE', `stop no other node now: ${reasons.join('; ')}`, { reasons })
       terminal.out(json ? JSON.stringify(health) : show(health))
     })
-  example(withNode(command), 'halley health', 'until halley health --before-stop; do sleep 5; done')
 }
 
 /**

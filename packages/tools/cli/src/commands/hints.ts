@@ -2,31 +2,30 @@
 // that replica is back.
 
 import {
+  type Command,
   columns,
-  example,
   getJson,
   grouped,
   joinPresent,
   type NodeOptions,
   oneNode,
   plural,
-  type Terminal,
-  withNode
+  type Terminal
 } from '@halley/cli-kit'
 import { showDuration } from '@halley/model'
-import type { Command } from 'commander'
 import type { HintsView } from 'halley'
 
 export function addHints(program: Command, terminal: Terminal): void {
-  const command = program
+  program
     .command('hints')
     .description('List the nodes for which a node keeps copies until they are back.')
+    .withNode()
+    .examples('halley hints', 'halley hints --json --node http://127.0.0.1:7070')
     .action(async (options: NodeOptions) => {
       const { json, ...target } = await oneNode(options, terminal)
       const body = await getJson<HintsView>(target, '/v1/hints')
       terminal.out(json ? JSON.stringify(body) : show(body))
     })
-  example(withNode(command), 'halley hints', 'halley hints --json --node http://127.0.0.1:7070')
 }
 
 function show({ copies, homes, allowed, kept }: HintsView): string {

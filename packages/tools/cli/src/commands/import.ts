@@ -1,7 +1,7 @@
 // halley import FILE [KEYS]: restores all objects of an export, or those with the given keys. A regular file is checked first, so that nothing
 // is written if it has an error. A pipe is imported as it arrives, and an error ends the import there.
 
-import { example, isStream, keysArgument, printable, Retries, type Terminal } from '@halley/cli-kit'
+import { type Command, isStream, keysArgument, printable, Retries, type Terminal } from '@halley/cli-kit'
 import {
   Contents,
   checkImport,
@@ -22,7 +22,6 @@ import {
   withSaveOptions,
   withStoreOptions
 } from '@halley/exports'
-import type { Command } from 'commander'
 
 export function addImport(program: Command, terminal: Terminal): void {
   const command = program
@@ -61,8 +60,7 @@ export function addImport(program: Command, terminal: Terminal): void {
       const noted = contents ? lines : noting(lines, () => save)
       await storeObjects(noted, { ...options, keys }, terminal, resumption)
     })
-  example(
-    withSaveOptions(withStoreOptions(command)),
+  withSaveOptions(withStoreOptions(command)).examples(
     'halley import monday.jsonl',
     'halley import monday.jsonl greeting colour --if-absent',
     'gunzip < monday.jsonl.gz | halley import -'

@@ -4,8 +4,8 @@
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { basename, dirname, join, relative, resolve, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { CliError, columns, example, OWNER_FILE, quoted, type Terminal, withJson } from '@halley/cli-kit'
-import { type Command, InvalidArgumentError } from 'commander'
+import { CliError, type Command, columns, OWNER_FILE, quoted, type Terminal } from '@halley/cli-kit'
+import { InvalidArgumentError } from 'commander'
 import { halleyFor, install, isInstalled } from './init-dependencies.ts'
 
 const NAME = /^[a-z][a-z0-9-]{0,40}$/
@@ -21,7 +21,7 @@ const SHARED = ['board.test.ts', 'board.ts']
 type Kind = 'app' | 'react' | 'object' | 'lab'
 
 export function addInit(program: Command, terminal: Terminal): void {
-  const command = program
+  program
     .command('init')
     .description(
       'Create an application: a class, a page and a test. With a name but without --app, create a single object and its test.'
@@ -33,24 +33,25 @@ export function addInit(program: Command, terminal: Terminal): void {
     )
     .option('--app', 'create an application in the named folder')
     .option('--react', 'create an application whose page uses React and Vite')
+    .withJson()
+    .examples('halley init', 'halley init shop --react', 'halley init shop --app', 'halley init counter')
     .action(async (path: string | undefined, { json = false, app, react }: Record<string, boolean>) => {
       await init(path ?? APP, react ? 'react' : app || path === undefined ? 'app' : 'object', json, terminal)
     })
-  withJson(command)
-  example(command, 'halley init', 'halley init shop --react', 'halley init shop --app', 'halley init counter')
 }
 
 export function addLabInit(lab: Command, terminal: Terminal): void {
-  const command = lab
+  lab
     .command('init')
     .description(
       'Create a project with a protocol of your own, an experiment for it, and Coral as an example.'
     )
     .argument('[name]', `folder to create (default: ${LAB})`, folderArgument)
+    .withJson()
+    .examples('halley lab init', 'halley lab init symphony')
     .action((path: string | undefined, { json = false }: { json?: boolean }) =>
       init(path ?? LAB, 'lab', json, terminal)
     )
-  example(withJson(command), 'halley lab init', 'halley lab init symphony')
 }
 
 async function init(path: string, kind: Kind, json: boolean, terminal: Terminal): Promise<void> {

@@ -4,8 +4,8 @@ import { OBJECT_ROWS_BYTES } from '@halley/class-model'
 import {
   aligned,
   askObject,
+  type Command,
   columns,
-  example,
   grouped,
   keyArgument,
   nearestLimit,
@@ -13,9 +13,7 @@ import {
   plural,
   printableLine,
   quoted,
-  type Terminal,
-  withNode,
-  withOrdered
+  type Terminal
 } from '@halley/cli-kit'
 import {
   type BudgetUsage,
@@ -26,7 +24,6 @@ import {
   type Timer,
   type VersionSummary
 } from '@halley/model'
-import type { Command } from 'commander'
 import type { ConnectionsPage } from 'halley'
 import { connectionsOf, showConnections } from './inspect-connections.ts'
 
@@ -51,17 +48,19 @@ export interface Inspected {
 }
 
 export function addInspect(program: Command, terminal: Terminal): void {
-  const command = program
+  program
     .command('inspect')
     .description('Show the versions of an object, its code hash, its size, and the nodes that hold it.')
     .argument('<key>', 'name of the object', keyArgument)
+    .withOrdered()
+    .withNode()
+    .examples('halley inspect greeting')
     .action(async (key: string, options: ObjectOptions) => {
       const { body, context } = await askObject(options, key, { method: 'GET', path: '/inspect' })
       const room = options.ordered ? await connectionsOf(options, key) : undefined
       const all = { ...body, context, ...(room && { room }) }
       terminal.out(options.json ? JSON.stringify(all) : show(key, all as unknown as Inspected))
     })
-  example(withNode(withOrdered(command)), 'halley inspect greeting')
 }
 
 function sizeLimit(

@@ -1,7 +1,7 @@
 // halley keys [PREFIX]: lists the objects that a node has copies of.
 
 import {
-  example,
+  type Command,
   grouped,
   keyArgument,
   keyPages,
@@ -13,11 +13,8 @@ import {
   quoted,
   Retries,
   resumable,
-  type Terminal,
-  withNode,
-  withOrdered
+  type Terminal
 } from '@halley/cli-kit'
-import type { Command } from 'commander'
 import type { KeysPage, ListedKey } from 'halley'
 
 interface KeysCommand extends ObjectOptions {
@@ -29,12 +26,15 @@ interface KeysCommand extends ObjectOptions {
 const DEFAULT_COUNT = 100
 
 export function addKeys(program: Command, terminal: Terminal): void {
-  const command = program
+  program
     .command('keys')
     .description('List the objects that a node has copies of. Other nodes may have more.')
     .argument('[prefix]', 'list only keys that begin with this text')
     .option('--after <key>', 'list only keys after this one, in byte order', keyArgument)
     .option('--all', `list all keys, not only the first ${DEFAULT_COUNT}`)
+    .withOrdered('list the ordered objects of the whole cluster instead')
+    .withNode()
+    .examples('halley keys', 'halley keys photos/ --all')
     .action(async (prefix = '', options: KeysCommand) => {
       const { after, all, json, ordered = false } = options
       const unread: string[] = []
@@ -56,11 +56,6 @@ export function addKeys(program: Command, terminal: Terminal): void {
           `halley: not listed, because ${ordered ? 'they' : 'their copies at this node'} are damaged: ${unread.map(printableLine).join(', ')}`
         )
     })
-  example(
-    withNode(withOrdered(command, 'list the ordered objects of the whole cluster instead')),
-    'halley keys',
-    'halley keys photos/ --all'
-  )
 }
 
 /** Adds to an error where the listing can be resumed. */

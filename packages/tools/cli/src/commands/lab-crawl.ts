@@ -3,18 +3,15 @@
 import { join } from 'node:path'
 import {
   CliError,
+  type Command,
   columns,
-  example,
-  integerOption,
   plural,
   printableLine,
   stopRequest,
-  type Terminal,
-  withJson
+  type Terminal
 } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
 import type * as Lab from '@halley/lab'
-import type { Command } from 'commander'
 import manifest from '../../package.json' with { type: 'json' }
 
 interface CrawlCommand {
@@ -41,14 +38,19 @@ export function addCrawl(lab: Command, terminal: Terminal): void {
     )
     .option('--bootstrap <multiaddr...>', 'nodes of a libp2p kad-dht where the crawl begins')
     .option('--mainline <host:port>', 'a node of the BitTorrent DHT where the crawl begins')
-    .addOption(integerOption('--rate <nodes>', 'most nodes visited per second', [1, 1_000], RATE))
-    .addOption(integerOption('--limit <nodes>', 'nodes visited altogether, at most', [1, 1_000_000], LIMIT))
+    .integer('--rate <nodes>', 'most nodes visited per second', [1, 1_000], RATE)
+    .integer('--limit <nodes>', 'nodes visited altogether, at most', [1, 1_000_000], LIMIT)
     .option('--protocol <name>', 'the protocol of the kad-dht (default: that of the first node)')
     .option(
       '--contact <text>',
       'who you are, for the operators of the nodes of a kad-dht: a page, or an e-mail address'
     )
     .option('--out <folder>', 'folder for the results (default: crawl-, and the time)')
+    .withJson()
+    .examples(
+      'halley lab crawl --bootstrap /ip4/127.0.0.1/tcp/4001/p2p/12D3Koo…',
+      'halley lab crawl --mainline 127.0.0.1:6881 --rate 5'
+    )
     .action(async (options: CrawlCommand) => {
       const { bootstrap = [], mainline, contact = '' } = options
       if ((bootstrap.length === 0) === (mainline === undefined))
@@ -57,11 +59,6 @@ export function addCrawl(lab: Command, terminal: Terminal): void {
         return command.error('error: --contact takes up to 100 printable ASCII characters')
       await crawl(options, terminal)
     })
-  example(
-    withJson(command),
-    'halley lab crawl --bootstrap /ip4/127.0.0.1/tcp/4001/p2p/12D3Koo…',
-    'halley lab crawl --mainline 127.0.0.1:6881 --rate 5'
-  )
 }
 
 async function crawl(options: CrawlCommand, terminal: Terminal): Promise<void> {

@@ -5,9 +5,9 @@ import { writeFile } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
 import {
   CliError,
+  type Command,
   columns,
   durationArgument,
-  example,
   isStandardOutput,
   joinPresent,
   keyArgument,
@@ -20,11 +20,9 @@ import {
   readText,
   type Terminal,
   unless,
-  unwritable,
-  withNode
+  unwritable
 } from '@halley/cli-kit'
 import { isPlainObject, parseDuration, REPLICAS, showDuration, type Timer } from '@halley/model'
-import type { Command } from 'commander'
 
 interface WatchCommand extends NodeOptions {
   readonly every: string
@@ -77,6 +75,8 @@ export function addLabWatch(lab: Command, terminal: Terminal): void {
       '600000ms'
     )
     .option('--out <file>', 'write the sessions there, as churn.trace of an experiment reads them')
+    .withNode()
+    .examples('halley lab watch north south', 'halley lab watch north south --out sessions.txt')
     .action(async (typed: string[], options: WatchCommand) => {
       const keys = [...new Set(typed.map((key) => keyArgument(key)))]
       const everyMs = parseDuration(options.every)
@@ -108,11 +108,6 @@ export function addLabWatch(lab: Command, terminal: Terminal): void {
           : show(sessions, found, made, options.out)
       )
     })
-  example(
-    withNode(command),
-    'halley lab watch north south',
-    'halley lab watch north south --out sessions.txt'
-  )
 }
 
 /** What the object at the key has collected. Undefined if there is none. @throws CliError OBJECT_FOREIGN */

@@ -3,21 +3,19 @@ import { stat } from 'node:fs/promises'
 import { basename, extname, join } from 'node:path'
 import {
   CliError,
+  type Command,
   columns,
-  example,
   integerArgument,
-  integerOption,
   isStream,
   joinPresent,
   plural,
   printableLine,
   readText,
   stopRequest,
-  type Terminal,
-  withJson
+  type Terminal
 } from '@halley/cli-kit'
 import type * as Lab from '@halley/lab'
-import { type Command, CommanderError, Option } from 'commander'
+import { CommanderError, Option } from 'commander'
 import { addLabInit } from './init.ts'
 import { addCrawl } from './lab-crawl.ts'
 import { addLabWatch } from './lab-watch.ts'
@@ -59,9 +57,9 @@ function addRun(lab: Command, terminal: Terminal): void {
       'folder for the results (default: the name of the experiment, and -results or -local-results)'
     )
     .option('--replace', 'replace the results in that folder, and measure again')
-    .addOption(
-      integerOption('--threads <count>', 'simulated runs at the same time', [1, 256], 'the number of cores')
-    )
+    .integer('--threads <count>', 'simulated runs at the same time', [1, 256], 'the number of cores')
+    .withJson()
+    .examples('halley lab run experiment.yaml', 'halley lab run experiment.yaml --out first')
     .action(async (typed: string | undefined, options: RunCommand) => {
       if (typed === undefined)
         return command.error(
@@ -69,7 +67,6 @@ function addRun(lab: Command, terminal: Terminal): void {
         )
       await runLab(command, typed, options, terminal)
     })
-  example(withJson(command), 'halley lab run experiment.yaml', 'halley lab run experiment.yaml --out first')
 }
 
 function addList(lab: Command, terminal: Terminal): void {
@@ -79,6 +76,8 @@ function addList(lab: Command, terminal: Terminal): void {
       'List the bundled experiments and which published results they meet, or print one as a template for your own.'
     )
     .argument('[name]', 'the experiment whose file is printed')
+    .withJson()
+    .examples('halley lab list', 'halley lab list rfm19.1 > experiment.yaml')
     .action(async (name: string | undefined, { json }: JsonOption) => {
       const all = await (await import('@halley/lab')).listExperiments()
       if (name === undefined)
@@ -88,7 +87,6 @@ function addList(lab: Command, terminal: Terminal): void {
         return command.error(`error: there is no experiment ${name}; there are ${namesOf(all)}`)
       terminal.out((await readText(found.file)).trimEnd())
     })
-  example(withJson(command), 'halley lab list', 'halley lab list rfm19.1 > experiment.yaml')
 }
 
 function namesOf(all: readonly Lab.Listed[]): string {
@@ -111,23 +109,24 @@ function showListed({ name, seconds, experiment: { title, source }, published }:
 }
 
 function addCompare(lab: Command, terminal: Terminal): void {
-  const command = lab
+  lab
     .command('compare')
     .description(
       'Compare two folders of results: runs with the same seed, and which differences are more than chance.'
     )
     .argument('<before>', 'folder of results')
     .argument('<after>', 'folder of results')
+    .withJson()
+    .examples('halley lab compare first second')
     .action(async (before: string, after: string, { json }: JsonOption) => {
       const lab = await import('@halley/lab')
       const comparison = await lab.compareFolders(before, after)
       terminal.out(json === true ? JSON.stringify(comparison) : showComparison(lab, comparison))
     })
-  example(withJson(command), 'halley lab compare first second')
 }
 
 function addWhy(lab: Command, terminal: Terminal): void {
-  const command = lab
+  lab
     .command('why')
     .description('Repeat a simulated lookup, and explain what it did and what it should have found.')
     .argument('<folder>', 'folder of results')
@@ -136,6 +135,8 @@ function addWhy(lab: Command, terminal: Terminal): void {
       'the line of the lookup in lookups.jsonl (default: the first one that failed)',
       (text) => integerArgument(text, 1, 1e12)
     )
+    .withJson()
+    .examples('halley lab why results', 'halley lab why results 12')
     .action(async (folder: string, number: number | undefined, { json }: JsonOption) => {
       const lab = await import('@halley/lab')
       // Ctrl-C simply ends the process, since this command writes nothing.
@@ -146,7 +147,6 @@ function addWhy(lab: Command, terminal: Terminal): void {
         terminal.out(json === true ? 'null' : 'No lookup failed. Name one by its line in lookups.jsonl.')
       else terminal.out(json === true ? JSON.stringify(story) : lab.explainLookup(story))
     })
-  example(withJson(command), 'halley lab why results', 'halley lab why results 12')
 }
 
 async function runLab(
@@ -158,7 +158,15 @@ async function runLab(
   const lab = await import('@halley/lab')
   const file = await findFile(command, lab, typed)
   const text = await readText(file).catch((error: Error) => command.error(`error: ${error.message}`))
-  const experiment = parse(lab, text, file, on, terminal)
+  let experiment: Lab.Experiment
+  try {
+    experiment = lab.readExperiment(text, file, lab.metricFault, on)
+  } catch (error) {
+    if (!(error instanceof lab.ExperimentError)) throw error
+    // An invalid file is a usage error. Each of its problems is printed on its own line.
+    for (const line of error.message.split('\n')) terminal.err(printableLine(`halley: ${line}`))
+    throw new CommanderError(2, 'halley.experiment', error.message)
+  }
   const folder =
     out ??
     `${file === '-' ? 'stdin' : basename(file, extname(file))}${on === 'local' ? '-local' : ''}-results`
@@ -199,23 +207,6 @@ async function findFile(command: Command, lab: typeof Lab, typed: string): Promi
   return command.error(
     `error: there is no file ${typed}, and no experiment of this name; there are ${namesOf(all)}`
   )
-}
-
-/** An invalid file is a usage error. Each of its problems is printed on its own line. */
-function parse(
-  lab: typeof Lab,
-  text: string,
-  file: string,
-  on: RunCommand['on'],
-  terminal: Terminal
-): Lab.Experiment {
-  try {
-    return lab.readExperiment(text, file, lab.metricFault, on)
-  } catch (error) {
-    if (!(error instanceof lab.ExperimentError)) throw error
-    for (const line of error.message.split('\n')) terminal.err(printableLine(`halley: ${line}`))
-    throw new CommanderError(2, 'halley.experiment', error.message)
-  }
 }
 
 async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {

@@ -7,7 +7,7 @@ import { setTimeout } from 'node:timers/promises'
 import {
   ask,
   CliError,
-  example,
+  type Command,
   firstNode,
   getJson,
   grouped,
@@ -16,10 +16,8 @@ import {
   oneNode,
   type Target,
   type Terminal,
-  tokenArgument,
-  withNode
+  tokenArgument
 } from '@halley/cli-kit'
-import type { Command } from 'commander'
 import type { RingView } from 'halley'
 
 interface LeaveCommand extends NodeOptions {
@@ -45,11 +43,12 @@ export function addLeave(program: Command, terminal: Terminal): void {
     .description('Take a node out of the ring for good, or remove a member that will never come back.')
     .argument('[member]', 'id of the member to remove', tokenArgument)
     .option('--self', 'take the node that is asked out of the ring')
+    .withNode()
+    .examples('halley leave --self --node http://127.0.0.1:7070', 'halley leave 12D3KooW…')
     .action((member: string | undefined, options: LeaveCommand) => {
       if (member !== undefined && options.self) command.error('error: give either a member or --self')
       return leave(member, options, terminal)
     })
-  example(withNode(command), 'halley leave --self --node http://127.0.0.1:7070', 'halley leave 12D3KooW…')
 }
 
 /** @param warningMs the time to abort after the warning, if there is no terminal */

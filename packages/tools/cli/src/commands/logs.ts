@@ -4,8 +4,8 @@ import { setTimeout } from 'node:timers/promises'
 import {
   ask,
   CliError,
+  type Command,
   classPath,
-  example,
   explain,
   failoverOf,
   keyArgument,
@@ -18,12 +18,9 @@ import {
   showLogged,
   type Target,
   type Terminal,
-  withNodes,
-  withOrdered,
   withQuery
 } from '@halley/cli-kit'
 import { isClassName } from '@halley/model'
-import type { Command } from 'commander'
 import type { ClassLogs, LogLine } from 'halley'
 
 interface LogsCommand extends NodesOptions {
@@ -37,21 +34,21 @@ const POLL_MS = 500
 const SILENCE_MS = 5_000
 
 export function addLogs(program: Command, terminal: Terminal): void {
-  const command = program
+  program
     .command('logs')
     .description(
       'Show what the instances of a class logged at all nodes, and why they failed. For a single object, each node has only the lines of the handlers that it ran.'
     )
     .argument('<key>', 'name of a class, CLASS/ID for one instance, or the name of an object', keyArgument)
     .option('--follow', 'keep printing new lines until interrupted')
+    .withOrdered()
+    .withNodes()
+    .examples(
+      'halley logs seats --follow',
+      'halley logs seats/concert-7',
+      'halley logs greeting --node http://127.0.0.1:7070 --node http://127.0.0.1:7071'
+    )
     .action((key: string, options: LogsCommand) => showLogs(key, options, terminal))
-  withNodes(withOrdered(command))
-  example(
-    command,
-    'halley logs seats --follow',
-    'halley logs seats/concert-7',
-    'halley logs greeting --node http://127.0.0.1:7070 --node http://127.0.0.1:7071'
-  )
 }
 
 async function showLogs(key: string, options: LogsCommand, terminal: Terminal): Promise<void> {

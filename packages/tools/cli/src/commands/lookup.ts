@@ -1,32 +1,26 @@
 // halley lookup KEY: lists the nodes that are responsible for a key, whether or not there is an object.
 
 import {
+  type Command,
   columns,
-  example,
   getJson,
   keyArgument,
   type ObjectOptions,
   type Terminal,
-  withNode,
-  withOrdered,
   withQuery
 } from '@halley/cli-kit'
-import type { Command } from 'commander'
 
 export function addLookup(program: Command, terminal: Terminal): void {
-  const command = program
+  program
     .command('lookup')
     .description('List the nodes responsible for a key, nearest first.')
     .argument('<key>', 'name of an object, which need not exist', keyArgument)
+    .withOrdered('list the members of the key’s group of ordered objects, its leader first')
+    .withNode()
+    .examples('halley lookup greeting')
     .action(async (key: string, { json, ordered, ...target }: ObjectOptions) => {
       const path = withQuery(`/v1/lookup/${encodeURIComponent(key)}`, { ordered })
       const body = await getJson<{ nodes: string[] }>(target, path)
       terminal.out(json ? JSON.stringify(body) : columns(body.nodes.map((id, at) => [String(at + 1), id])))
     })
-  example(
-    withNode(
-      withOrdered(command, 'list the members of the key’s group of ordered objects, its leader first')
-    ),
-    'halley lookup greeting'
-  )
 }

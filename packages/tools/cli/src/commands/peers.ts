@@ -1,27 +1,19 @@
 // halley peers: lists the other nodes that a node knows.
 
-import {
-  columns,
-  example,
-  getJson,
-  type NodeOptions,
-  oneNode,
-  type Terminal,
-  withNode
-} from '@halley/cli-kit'
-import type { Command } from 'commander'
+import { type Command, columns, getJson, type NodeOptions, oneNode, type Terminal } from '@halley/cli-kit'
 import type { PeerView } from 'halley'
 
 export function addPeers(program: Command, terminal: Terminal): void {
-  const command = program
+  program
     .command('peers')
     .description('List the other nodes that a node knows.')
+    .withNode()
+    .examples('halley peers')
     .action(async (options: NodeOptions) => {
       const { json, ...target } = await oneNode(options, terminal)
       const body = await getJson<{ peers: PeerView[] }>(target, '/v1/peers')
       terminal.out(json ? JSON.stringify(body) : show(body.peers))
     })
-  example(withNode(command), 'halley peers')
 }
 
 function show(peers: readonly PeerView[]): string {

@@ -4,11 +4,11 @@
 import {
   aligned,
   askObject,
+  type Command,
   type Condition,
   checkContext,
   conditionQuery,
   durationArgument,
-  example,
   jsonArgument,
   keyArgument,
   type ObjectOptions,
@@ -25,14 +25,10 @@ import {
   type Terminal,
   tokenArgument,
   versionRow,
-  withNode,
-  withOrdered,
-  withQuery,
-  withQuorum,
-  withSignIn
+  withQuery
 } from '@halley/cli-kit'
 import { parseJson, toJson, trimPasted, type Usage } from '@halley/model'
-import { type Command, Option } from 'commander'
+import { Option } from 'commander'
 
 interface PutCommand extends ObjectOptions, QuorumArguments, Condition {
   readonly code?: string
@@ -71,6 +67,17 @@ export function addPut(program: Command, terminal: Terminal): void {
         .conflicts('ifAbsent')
     )
     .option('--signature <text>', 'signature of the code by an operator, as sign prints it', trimPasted)
+    .withQuorum()
+    .withOrdered()
+    .withSignIn()
+    .withNode()
+    .examples(
+      'halley put greeting --code examples/greeting/greeting.aso.js',
+      `halley put config --value '{"colour": "blue"}' --ttl 8h`,
+      `halley put cart --value '{"add": "tea"}' --update`,
+      `halley put lock --value '"mine"' --if-absent --ttl 60s --ordered`,
+      `halley put note --value '"a string needs both kinds of quotes"'`
+    )
     .action(async (key: string, options: PutCommand) => {
       if (options.code === undefined && options.value === undefined && options.valueFile === undefined) {
         command.error('error: nothing to put: give --code FILE, --value JSON or --value-file FILE')
@@ -85,27 +92,10 @@ export function addPut(program: Command, terminal: Terminal): void {
       if (options.json) return terminal.out(JSON.stringify({ ...reply.body, context: reply.context }))
       terminal.out(showWritten(key, reply, { file: options.code }))
     })
-  withNode(withSignIn(withOrdered(withQuorum(command))))
-  example(
-    command,
-    'halley put greeting --code examples/greeting/greeting.aso.js',
-    `halley put config --value '{"colour": "blue"}' --ttl 8h`,
-    `halley put cart --value '{"add": "tea"}' --update`,
-    `halley put lock --value '"mine"' --if-absent --ttl 60s --ordered`,
-    `halley put note --value '"a string needs both kinds of quotes"'`
-  )
 }
 
-async function bodyOf({
-  code: file,
-  signature,
-  value,
-  valueFile,
-  n,
-  r,
-  w,
-  ttl
-}: PutCommand): Promise<object> {
+async function bodyOf(options: PutCommand): Promise<object> {
+  const { code: file, signature, value, valueFile, n, r, w, ttl } = options
   const given = valueFile === undefined ? value?.value : parseJson(await readText(valueFile), valueFile)
   const code = file === undefined ? undefined : await readCode(file)
   return { code, value: given === undefined ? undefined : toJson(given), signature, n, r, w, ttl }

@@ -5,10 +5,9 @@
 import type { IndexDefinition, IndexPage, IndexStatus } from '@halley/class-model'
 import {
   type ClassList,
+  type Command,
   classArgument,
   columns,
-  example,
-  integerOption,
   jsonParameter,
   methodArguments,
   type NodeOptions,
@@ -21,12 +20,9 @@ import {
   showIndexes,
   type Terminal,
   typedValue,
-  withNode,
-  withQuery,
-  withSignIn
+  withQuery
 } from '@halley/cli-kit'
 import { fromJson, ModelError, toJson, type Value } from '@halley/model'
-import type { Command } from 'commander'
 import { watch } from './watch.ts'
 
 const PROVISIONAL = 'note: until the instances are upgraded, this result may miss some'
@@ -43,6 +39,9 @@ export function addQuery(program: Command, terminal: Terminal): void {
     .argument('<function>', 'name of a query function')
     .argument('[arguments...]', `each JSON, or else text; '"12"' is the text 12`)
     .option('--watch', 'print the result, and each later one, until interrupted')
+    .withSignIn()
+    .withNode()
+    .examples('halley query lot endingSoon --watch', 'halley query lot myBids --user ann')
     .action(async (name: string, called: string, typed: string[], options: QueryCommand) => {
       if (called === '') command.error("error: argument 'function' is empty")
       const path = `/v1/queries/${name}/${encodeURIComponent(called)}`
@@ -52,11 +51,6 @@ export function addQuery(program: Command, terminal: Terminal): void {
       terminal.out(options.json ? JSON.stringify(body) : printable(JSON.stringify(body.value, null, 2)))
       if (body.isProvisional) terminal.err(PROVISIONAL)
     })
-  example(
-    withNode(withSignIn(command)),
-    'halley query lot endingSoon --watch',
-    'halley query lot myBids --user ann'
-  )
 }
 
 const BOUNDS = {
@@ -93,10 +87,17 @@ export function addIndex(program: Command, terminal: Terminal): void {
   command
     .option('--filter <json>', `only entries that meet these conditions, such as '{"price":{"lt":20}}'`)
     .option('--reverse', 'from the highest key to the lowest')
-    .addOption(integerOption('--limit <entries>', 'entries of a page', [1, 1_000], '100'))
+    .integer('--limit <entries>', 'entries of a page', [1, 1_000], '100')
     .option('--after <cursor>', 'continue after the page that printed this cursor')
     .option('--all', 'all entries, not only the first page')
     .option('--count', 'only count the entries')
+    .withNode()
+    .examples(
+      'halley index lot',
+      'halley index lot ending --lt 2026-02-01 --limit 20',
+      'halley index lot bids ann --count',
+      `halley index lot ending --filter '{"price":{"lt":20}}'`
+    )
     .action(async (name: string, index: string | undefined, values: string[], options: IndexCommand) => {
       const retries = new Retries(options, terminal)
       if (!index) {
@@ -140,13 +141,6 @@ export function addIndex(program: Command, terminal: Terminal): void {
         if (!(await outputDrained())) return
       }
     })
-  example(
-    withNode(command),
-    'halley index lot',
-    'halley index lot ending --lt 2026-02-01 --limit 20',
-    'halley index lot bids ann --count',
-    `halley index lot ending --filter '{"price":{"lt":20}}'`
-  )
 }
 
 function whereOf(

@@ -4,8 +4,8 @@
 
 import {
   CliError,
+  type Command,
   columns,
-  example,
   grouped,
   joinPresent,
   type NodeOptions,
@@ -14,11 +14,9 @@ import {
   postJson,
   shortId,
   type Target,
-  type Terminal,
-  withNode
+  type Terminal
 } from '@halley/cli-kit'
 import { confirm } from '@halley/exports'
-import type { Command } from 'commander'
 import type { Recovery } from 'halley'
 import { showMembers } from './groups.ts'
 
@@ -35,6 +33,8 @@ export function addRecover(program: Command, terminal: Terminal): void {
     )
     .option('--dry-run', 'change nothing, and show what would be done')
     .option('--yes', 'do not ask for confirmation')
+    .withNode()
+    .examples('halley recover --dry-run', 'halley recover')
     .action(async (options: RecoverCommand) => {
       // The node that has shown the plan has to carry it out.
       const { json, dryRun, yes, ...target } = await oneNode(options, terminal)
@@ -56,7 +56,6 @@ export function addRecover(program: Command, terminal: Terminal): void {
       const changed = changesAnything(done)
       terminal.out(json ? JSON.stringify({ ...done, changed }) : showDone(done))
     })
-  example(withNode(command), 'halley recover --dry-run', 'halley recover')
 }
 
 const NOT_NEEDED = 'all groups have a majority; there is nothing to recover'

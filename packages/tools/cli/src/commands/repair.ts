@@ -2,7 +2,7 @@
 // halley repair --all: makes a node run anti-entropy now, comparing all its copies with those of the other replicas.
 import { setTimeout } from 'node:timers/promises'
 import {
-  example,
+  type Command,
   getJson,
   keyArgument,
   type NodeOptions,
@@ -10,10 +10,8 @@ import {
   plural,
   postJson,
   type Target,
-  type Terminal,
-  withNode
+  type Terminal
 } from '@halley/cli-kit'
-import type { Command } from 'commander'
 import type { HealthView } from 'halley'
 
 interface RepairCommand extends NodeOptions {
@@ -31,6 +29,8 @@ export function addRepair(program: Command, terminal: Terminal): void {
     .argument('[key]', 'name of the object', keyArgument)
     .option('--all', 'compare all copies at the node with those of the other homes')
     .option('--wait', 'with --all: show the progress, and end when no object in the network lacks a copy')
+    .withNode()
+    .examples('halley repair greeting', 'halley repair --all --wait')
     .action(async (key: string | undefined, options: RepairCommand) => {
       const { json, all, wait } = options
       if ((key === undefined) === (all !== true)) command.error('error: give either a key or --all')
@@ -42,7 +42,6 @@ export function addRepair(program: Command, terminal: Terminal): void {
       else terminal.out(key === undefined ? describeAll(reply) : describeKey(key, reply))
       if (wait) await untilRepaired(options, json === true, terminal)
     })
-  example(withNode(command), 'halley repair greeting', 'halley repair --all --wait')
 }
 
 async function untilRepaired(target: Target, json: boolean, terminal: Terminal): Promise<void> {

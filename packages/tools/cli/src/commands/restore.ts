@@ -5,13 +5,12 @@ import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import {
   CliError,
+  type Command,
   classArgument,
   eachArgument,
-  example,
   keysArgument,
   printable,
   Retries,
-  refuseFlags,
   type Terminal
 } from '@halley/cli-kit'
 import {
@@ -37,7 +36,6 @@ import {
   withSaveOptions,
   withStoreOptions
 } from '@halley/exports'
-import type { Command } from 'commander'
 import { hasDatabase, isUnfinished, markerOf, readCut, readNeeded, TOO_FEW } from './backup.ts'
 
 interface RestoreCommand extends StoreOptions, BringBackOptions {
@@ -68,18 +66,16 @@ export function addRestore(program: Command, terminal: Terminal): void {
     .action(async (backup: string, keys: readonly string[] = [], options: RestoreCommand) => {
       const lines = await readerOf(backup, { keys, ordered: options.ordered })
       if (options.class === undefined) {
-        refuseFlags(command, ['dryRun', 'all', 'force'], 'needs --class')
+        command.refuseFlags(['dryRun', 'all', 'force'], 'needs --class')
         const readAll = keys.length > 0 ? await readerOf(backup, { keys: [] }) : undefined
         return restore(command, lines, readAll, { ...options, keys }, terminal)
       }
       if (keys.length > 0) command.error('error: name either keys or --class')
-      refuseFlags(command, ['keepCode', 'ifAbsent', 'after', 'ordered'], 'cannot be used with --class')
+      command.refuseFlags(['keepCode', 'ifAbsent', 'after', 'ordered'], 'cannot be used with --class')
       const title = `This restores from ${backup}`
       await bringBack(command, { action: 'restore', title, lines, classes: options.class }, options, terminal)
     })
-  withSaveOptions(withQuestion(withStoreOptions(command), 'with --class: '))
-  example(
-    command,
+  withSaveOptions(withQuestion(withStoreOptions(command), 'with --class: ')).examples(
     'halley restore monday',
     'halley restore monday --class wallet',
     'halley restore monday greeting colour'

@@ -2,29 +2,28 @@
 // the fraction of the keys that each holds.
 
 import {
+  type Command,
   columns,
-  example,
   getJson,
   grouped,
   joinPresent,
   type NodeOptions,
-  type Terminal,
-  withNode
+  type Terminal
 } from '@halley/cli-kit'
-import type { Command } from 'commander'
 import type { MemberView, RingView } from 'halley'
 
 export function addRing(program: Command, terminal: Terminal): void {
-  const command = program
+  program
     .command('ring')
     .description(
       'List the members of the ring: whether the node sees them up, their weights, zones and shares.'
     )
+    .withNode()
+    .examples('halley ring', 'halley ring --json --node http://127.0.0.1:7070')
     .action(async ({ json, ...target }: NodeOptions) => {
       const body = await getJson<RingView>(target, '/v1/ring')
       terminal.out(json ? JSON.stringify(body) : show(body))
     })
-  example(withNode(command), 'halley ring', 'halley ring --json --node http://127.0.0.1:7070')
 }
 
 function show({ partitions, copies, digest, leaving, copiesLeft, members }: RingView): string {

@@ -3,27 +3,27 @@
 
 import {
   CliError,
+  type Command,
   columns,
-  example,
   latestVersion,
   type NodeOptions,
   postJson,
   showWarnings,
-  type Terminal,
-  withNode,
-  withOwnerKey
+  type Terminal
 } from '@halley/cli-kit'
 import { currentOf, RELEASES_PATH, releasesAt, showPage } from '@halley/project'
-import type { Command } from 'commander'
 import type { ClassView, Release } from 'halley'
 
 export function addRollback(program: Command, terminal: Terminal): void {
-  const command = program
+  program
     .command('rollback')
     .description(
       'Take back the last deploy of the project: its classes and workflows get their earlier code, and the earlier page is served. The state stays as it is.'
     )
     .option('--list', 'show the last ten releases')
+    .withOwnerKey()
+    .withNode()
+    .examples('halley rollback', 'halley rollback --list')
     .action(async (options: NodeOptions & { readonly list?: boolean }) => {
       const releases = await releasesAt(options)
       if (releases === undefined)
@@ -54,7 +54,6 @@ export function addRollback(program: Command, terminal: Terminal): void {
       else if (classes.length === 0)
         terminal.out('  no code has changed; a class that was new stays until "halley class remove"')
     })
-  example(withNode(withOwnerKey(command)), 'halley rollback', 'halley rollback --list')
 }
 
 function show(releases: readonly Release[]): string {

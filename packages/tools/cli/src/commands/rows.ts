@@ -1,7 +1,7 @@
 // halley rows KEY [PREFIX]: lists the rows of an ordered object, without running a handler.
 
 import {
-  example,
+  type Command,
   grouped,
   keyArgument,
   type ObjectOptions,
@@ -12,10 +12,8 @@ import {
   printableLine,
   Retries,
   type Terminal,
-  withNode,
   withQuery
 } from '@halley/cli-kit'
-import type { Command } from 'commander'
 import type { ListedRows } from 'halley'
 
 interface RowsCommand extends ObjectOptions {
@@ -25,7 +23,7 @@ interface RowsCommand extends ObjectOptions {
 }
 
 export function addRows(program: Command, terminal: Terminal): void {
-  const command = program
+  program
     .command('rows')
     .description('List the rows of an ordered object or an instance.')
     .argument('<key>', 'name of the object; CLASS/ID for an instance', keyArgument)
@@ -33,6 +31,8 @@ export function addRows(program: Command, terminal: Terminal): void {
     .option('--after <key>', 'only the rows that follow this one')
     .option('--reverse', 'from the highest key to the lowest')
     .option('--all', 'all rows, not only the first page')
+    .withNode()
+    .examples('halley rows board/plans', 'halley rows board/plans card/ --all --json')
     .action(async (key: string, prefix = '', options: RowsCommand) => {
       const retries = new Retries(options, terminal)
       const path = objectPath(key, '/rows', true)
@@ -52,5 +52,4 @@ export function addRows(program: Command, terminal: Terminal): void {
         return options.json ? undefined : terminal.out(summary + more)
       }
     })
-  example(withNode(command), 'halley rows board/plans', 'halley rows board/plans card/ --all --json')
 }

@@ -4,14 +4,13 @@ import { endingError, RUN_STATES } from '@halley/aso/run'
 import {
   askUntilAnswered,
   CliError,
+  type Command,
   classArgument,
   columns,
   DEFAULT_NODE,
-  example,
   failoverOf,
   getJson,
   grouped,
-  integerOption,
   keyArgument,
   methodArguments,
   type NodeOptions,
@@ -25,15 +24,13 @@ import {
   type Reply,
   Retries,
   type Terminal,
-  withNode,
-  withNodes,
-  withQuery,
-  withSignIn
+  withQuery
 } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
 import { toJson } from '@halley/model'
-import { type Command, Option } from 'commander'
+import { Option } from 'commander'
 import type { ListedRun, RunState, RunStatus, RunsPage } from 'halley'
+import { replay } from '../runs/replay.ts'
 import { countRuns, readJournal, runPath } from '../runs/requests.ts'
 import {
   type ShownTimeline,
@@ -61,8 +58,7 @@ export function addRun(program: Command, terminal: Terminal): void {
     addReplay
   ])
     add(parent, terminal)
-  example(
-    parent,
+  parent.examples(
     'halley run start fulfil order-7 --follow',
     'halley run list fulfil --state failed',
     'halley run show fulfil order-7'
@@ -82,6 +78,7 @@ async function post<Body = Reply['body']>(options: NodeOptions, path: string, bo
   return (await askUntilAnswered(options, { method: 'POST', path, body })).body as Body
 }
 
+/** The flags of `start`, `resume` and `replay`. */
 interface RunCommand extends NodeOptions {
   readonly follow?: boolean
   readonly all?: boolean
@@ -95,6 +92,9 @@ function addStart(parent: Command, terminal: Terminal): void {
   const command = runCommand(parent, 'start', 'Start a run, unless this id has one already.')
     .argument('[arguments...]', `each ${JSON_OR_TEXT}`)
     .option('--follow', 'then follow the run, and print its result')
+    .withSignIn()
+    .withNode()
+    .examples(`halley run start fulfil order-7 '{"tea": 2}' --follow`)
     .action(async (name: string, id: string, typed: string[], options: RunCommand) => {
       const body = await post(options, runPath(name, id), toJson(methodArguments(command, typed)))
       const text = printableLine(
@@ -104,16 +104,18 @@ function addStart(parent: Command, terminal: Terminal): void {
       if (!options.json) terminal.err(text)
       await follow(name, id, options, terminal)
     })
-  example(withNode(withSignIn(command)), `halley run start fulfil order-7 '{"tea": 2}' --follow`)
 }
 
 function addFollow(parent: Command, terminal: Terminal): void {
-  const command = runCommand(
+  runCommand(
     parent,
     'follow',
     'Print the progress of a run until it ends, and then its result. Progress goes to standard error. The exit code is 3 if the run fails or is cancelled.'
-  ).action((name: string, id: string, options: NodesOptions) => follow(name, id, options, terminal))
-  example(withNodes(withSignIn(command), DEFAULT_NODE), 'halley run follow fulfil order-7')
+  )
+    .withSignIn()
+    .withNodes(DEFAULT_NODE)
+    .examples('halley run follow fulfil order-7')
+    .action((name: string, id: string, options: NodesOptions) => follow(name, id, options, terminal))
 }
 
 async function follow(name: string, id: string, options: NodesOptions, terminal: Terminal): Promise<void> {
@@ -151,27 +153,31 @@ function addSignal(parent: Command, terminal: Terminal): void {
   )
     .argument('<signal>', 'name of the signal', keyArgument)
     .argument('[value]', `${JSON_OR_TEXT} (default: null)`)
+    .withSignIn()
+    .withNode()
+    .examples('halley run signal fulfil order-7 rating 5')
     .action(async (name: string, id: string, signal: string, typed = 'null', options: NodeOptions) => {
       const body = toJson(methodArguments(command, [typed])[0] ?? null)
       await post(options, runPath(name, id, 'signals', signal), body)
       terminal.out(options.json ? '{}' : printableLine(`${name}/${id} has the signal ${signal}`))
     })
-  example(withNode(withSignIn(command)), 'halley run signal fulfil order-7 rating 5')
 }
 
 function addCancel(parent: Command, terminal: Terminal): void {
-  const command = runCommand(
+  runCommand(
     parent,
     'cancel',
     'Cancel a run: its current await throws, and its finally blocks run. A second cancel ends it once they have had ten seconds. Nothing that it has done is undone.'
   )
     .option('--reason <text>', 'text for the message of the run’s error (default: none)')
     .option('--force', 'end the run at once, without its finally blocks')
+    .withSignIn()
+    .withNode()
+    .examples("halley run cancel fulfil order-7 --reason 'a duplicate'")
     .action(async (name: string, id: string, options: NodeOptions & { reason?: string; force?: boolean }) => {
       await post(options, runPath(name, id, 'cancel'), { reason: options.reason, force: options.force })
       terminal.out(options.json ? '{}' : printableLine(`${name}/${id} is cancelled`))
     })
-  example(withNode(withSignIn(command)), "halley run cancel fulfil order-7 --reason 'a duplicate'")
 }
 
 function addResume(parent: Command, terminal: Terminal): void {
@@ -184,6 +190,8 @@ function addResume(parent: Command, terminal: Terminal): void {
     .argument('[id]', 'name of the run', keyArgument)
     .option('--all', 'all failed runs of the workflow')
     .option('--retry', 'first perform the step again on whose outcome the run has failed, such as a request')
+    .withNode()
+    .examples('halley run resume fulfil order-7', 'halley run resume fulfil --all')
     .action(async (name: string, id: string | undefined, options: RunCommand) => {
       if ((id === undefined) === !options.all) command.error('error: name either a run or --all')
       const resume = async (one: string): Promise<void> => {
@@ -212,7 +220,6 @@ function addResume(parent: Command, terminal: Terminal): void {
       const message = `${grouped(failed)} of ${grouped(tried)} runs did not continue`
       if (failed > 0) throw new CliError('COMMANDS_FAILED', message, { failed, method: 'resume' })
     })
-  example(withNode(command), 'halley run resume fulfil order-7', 'halley run resume fulfil --all')
 }
 
 const LISTED = 20
@@ -225,7 +232,9 @@ function addList(parent: Command, terminal: Terminal): void {
     )
     .argument('[workflow]', 'name of the workflow', classArgument)
     .addOption(new Option('--state <state>', 'only the runs in this state').choices(RUN_STATES))
-    .addOption(integerOption('--limit <count>', 'the most runs to list', [1, 1e9], LISTED))
+    .integer('--limit <count>', 'the most runs to list', [1, 1e9], LISTED)
+    .withNode()
+    .examples('halley run list', 'halley run list fulfil --state failed --limit 100')
     .action(async (name: string | undefined, options: NodeOptions & { state?: RunState; limit?: number }) => {
       const { state, limit = LISTED, json } = options
       if (name === undefined && (state ?? options.limit) !== undefined)
@@ -241,7 +250,6 @@ function addList(parent: Command, terminal: Terminal): void {
         if (!(await outputDrained())) return
       }
     })
-  example(withNode(command), 'halley run list', 'halley run list fulfil --state failed --limit 100')
 }
 
 async function listWorkflows(options: NodeOptions, terminal: Terminal): Promise<void> {
@@ -277,15 +285,15 @@ async function* runPages(name: string, state: RunState, limit: number, retries: 
 const SHOWN = 200
 
 function addShow(parent: Command, terminal: Terminal): void {
-  const command = runCommand(parent, 'show', 'Show a run as a timeline of its steps and signals.')
-    .addOption(
-      integerOption(
-        '--last <count>',
-        'the most lines to show, besides the start and the pending steps',
-        [1, 100_000],
-        SHOWN
-      )
+  runCommand(parent, 'show', 'Show a run as a timeline of its steps and signals.')
+    .integer(
+      '--last <count>',
+      'the most lines to show, besides the start and the pending steps',
+      [1, 100_000],
+      SHOWN
     )
+    .withNode()
+    .examples('halley run show fulfil order-7')
     .action(async (name: string, id: string, options: NodeOptions & { last?: number }) => {
       const path = `${runPath(name, id, 'timeline')}?limit=${options.last ?? SHOWN}`
       const timeline = await getJson<ShownTimeline>(options, path)
@@ -297,36 +305,35 @@ function addShow(parent: Command, terminal: Terminal): void {
           `"halley run replay ${run}" tries a fix here. After its deploy, "halley run resume ${run}" continues the run.`
         )
     })
-  example(withNode(command), 'halley run show fulfil order-7')
 }
 
 function addJournal(parent: Command, terminal: Terminal): void {
-  const command = runCommand(
+  runCommand(
     parent,
     'journal',
     'Print the status and the whole journal of a run as JSON, for "halley run replay --journal".'
-  ).action(async (name: string, id: string, options: NodeOptions) =>
-    terminal.out(JSON.stringify(toJson((await readJournal(options, name, id)) as never)))
   )
-  example(withNode(command), 'halley run journal fulfil order-7 > order-7.json')
+    .withNode()
+    .examples('halley run journal fulfil order-7 > order-7.json')
+    .action(async (name: string, id: string, options: NodeOptions) =>
+      terminal.out(JSON.stringify(toJson((await readJournal(options, name, id)) as never)))
+    )
 }
 
 function addReplay(parent: Command, terminal: Terminal): void {
-  const command = runCommand(
+  runCommand(
     parent,
     'replay',
     'Run the code on this machine against the journal of a run, and print what it logs. Nothing is sent or stored. The exit code is 3 if the code differs from the journal, or throws.'
   )
     .argument('[file]', 'module of the workflow (default: the one with its name in this project)')
     .option('--journal <file>', 'what "halley run journal" has printed (default: the node is asked)')
-    .action(async (name: string, id: string, file: string | undefined, options: RunCommand) => {
-      // The sandbox is loaded only here, so that the other commands start faster.
-      const { replay } = await import('../runs/replay.ts')
-      await replay(name, id, file, options, terminal)
-    })
-  example(
-    withNode(command),
-    'halley run replay fulfil order-7',
-    'halley run replay fulfil order-7 fixed.ts --journal order-7.json'
-  )
+    .withNode()
+    .examples(
+      'halley run replay fulfil order-7',
+      'halley run replay fulfil order-7 fixed.ts --journal order-7.json'
+    )
+    .action((name: string, id: string, file: string | undefined, options: RunCommand) =>
+      replay(name, id, file, options, terminal)
+    )
 }

@@ -1,8 +1,15 @@
 // halley serve NAME: runs one of the applications of packages/applications/servers on a node that has all options of `halley start`.
 import { lookup } from 'node:dns/promises'
 import { parseArgs } from 'node:util'
-import { CliError, columns, example, type HostPort, hostPortArgument, type Terminal } from '@halley/cli-kit'
-import { Argument, type Command } from 'commander'
+import {
+  CliError,
+  type Command,
+  columns,
+  type HostPort,
+  hostPortArgument,
+  type Terminal
+} from '@halley/cli-kit'
+import { Argument } from 'commander'
 import { type StartCommand, start, tlsOf, withStartFlags } from './start.ts'
 
 interface ServeCommand extends StartCommand {
@@ -51,8 +58,7 @@ export function addServe(program: Command, terminal: Terminal): void {
     own =
       rows.length === 0 ? `\n${name} has no options of its own.` : `\nOptions of ${name}:\n${columns(rows)}`
   })
-  example(
-    command,
+  command.examples(
     'halley serve archive --address 127.0.0.1:8000 --n 1 --append-only',
     'halley serve topics --address 10.0.0.1:443 --users users --secret-file secret --tls-cert cert.pem --tls-key key.pem',
     'halley serve web-cache --address 10.0.0.1:80 --site www.example.org=http://10.0.0.9:8080'

@@ -2,26 +2,22 @@
 
 import {
   askObject,
+  type Command,
   type Condition,
   checkContext,
   conditionQuery,
   durationArgument,
   exactJson,
-  example,
   keyArgument,
   type ObjectOptions,
   type QuorumArguments,
   type Terminal,
   tokenArgument,
   typedValue,
-  withNode,
-  withOrdered,
-  withQuery,
-  withQuorum,
-  withSignIn
+  withQuery
 } from '@halley/cli-kit'
 import { ModelError, toJson, type Value } from '@halley/model'
-import { type Command, Option } from 'commander'
+import { Option } from 'commander'
 import { showWritten } from './put.ts'
 
 interface SetCommand extends ObjectOptions, QuorumArguments, Condition {
@@ -54,30 +50,27 @@ export function addSet(program: Command, terminal: Terminal): void {
         .argParser(tokenArgument)
         .conflicts('ifAbsent')
     )
+    .withQuorum()
+    .withOrdered()
+    .withSignIn()
+    .withNode()
+    .examples(
+      'halley set colour blue',
+      `halley set config '{"colour": "blue"}' --ttl 8h`,
+      'halley set lock mine --if-absent --ttl 60s --ordered'
+    )
     .action(async (key: string, typed: string, options: SetCommand) => {
       const { n, r, w, ttl, update, ifMatch } = options
       checkContext(command, key, ifMatch, '--if-match')
       const value = toJson(readValue(command, typed, options))
       const path = withQuery('', { set: true, ...conditionQuery(options) })
-      const reply = await askObject(options, key, {
-        method: 'PUT',
-        path,
-        body: { value, n, r, w, ttl },
-        update
-      })
+      const body = { value, n, r, w, ttl }
+      const reply = await askObject(options, key, { method: 'PUT', path, body, update })
       if (options.json) return terminal.out(JSON.stringify({ ...reply.body, context: reply.context }))
       const isPlain = reply.body.code === undefined
-      terminal.out(
-        showWritten(key, reply, { title: isPlain ? `${key} is ${JSON.stringify(value)}` : undefined })
-      )
+      const title = isPlain ? `${key} is ${JSON.stringify(value)}` : undefined
+      terminal.out(showWritten(key, reply, { title }))
     })
-  withNode(withSignIn(withOrdered(withQuorum(command))))
-  example(
-    command,
-    'halley set colour blue',
-    `halley set config '{"colour": "blue"}' --ttl 8h`,
-    'halley set lock mine --if-absent --ttl 60s --ordered'
-  )
 }
 
 function readValue(command: Command, typed: string, { text, jsonValue }: SetCommand): Value {

@@ -3,16 +3,14 @@
 // instead, which an object can check with comet.verify.
 import { writeFile } from 'node:fs/promises'
 import {
-  example,
+  type Command,
   isStandardOutput,
   isStream,
   readCode,
   readText,
   type Terminal,
-  unwritable,
-  withJson
+  unwritable
 } from '@halley/cli-kit'
-import type { Command } from 'commander'
 
 interface SignCommand {
   readonly key: string
@@ -21,12 +19,18 @@ interface SignCommand {
 }
 
 export function addKeygen(program: Command, terminal: Terminal): void {
-  const command = program
+  program
     .command('keygen')
     .description(
       'Make a key for signing code or texts, or for owning classes, and print the public key, which nodes and objects need to check signatures.'
     )
     .argument('<file>', 'new file for the private key; an existing file is not overwritten')
+    .withJson()
+    .examples(
+      'halley keygen operator.pem',
+      'halley keygen owner.pem',
+      'halley start --operator-key $(halley keygen operator.pem)'
+    )
     .action(async (file: string, { json }: { json?: boolean }) => {
       const { createOperatorKey } = await import('halley')
       const { privateKey, publicKey } = createOperatorKey()
@@ -38,12 +42,6 @@ export function addKeygen(program: Command, terminal: Terminal): void {
       await writeNew(file, privateKey)
       terminal.out(shown)
     })
-  example(
-    withJson(command),
-    'halley keygen operator.pem',
-    'halley keygen owner.pem',
-    'halley start --operator-key $(halley keygen operator.pem)'
-  )
 }
 
 export function addSign(program: Command, terminal: Terminal): void {
@@ -55,6 +53,12 @@ export function addSign(program: Command, terminal: Terminal): void {
     .argument('[file]', 'JavaScript or TypeScript module whose default export is the object')
     .option('--text <text>', 'sign this text instead of a file; an object checks it with comet.verify')
     .requiredOption('--key <file>', 'file with the private key, as keygen made it')
+    .withJson()
+    .examples(
+      'halley sign index.aso.js --key operator.pem',
+      `halley sign --text '["news",1,"hello"]' --key maker.pem`,
+      'halley put index --code index.aso.js --signature $(halley sign index.aso.js --key operator.pem)'
+    )
     .action(async (file: string | undefined, { key, text, json }: SignCommand) => {
       const { signCode, signText } = await import('halley')
       if ((file === undefined) === (text === undefined))
@@ -64,12 +68,6 @@ export function addSign(program: Command, terminal: Terminal): void {
         text === undefined ? signCode(await readCode(file as string), privateKey) : signText(text, privateKey)
       terminal.out(json ? JSON.stringify({ file, signature }) : signature)
     })
-  example(
-    withJson(command),
-    'halley sign index.aso.js --key operator.pem',
-    `halley sign --text '["news",1,"hello"]' --key maker.pem`,
-    'halley put index --code index.aso.js --signature $(halley sign index.aso.js --key operator.pem)'
-  )
 }
 
 async function writeNew(file: string, text: string): Promise<void> {

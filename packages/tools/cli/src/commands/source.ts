@@ -2,15 +2,12 @@
 
 import {
   askObject,
-  example,
+  type Command,
   keyArgument,
   type ObjectOptions,
   printable,
-  type Terminal,
-  withNode,
-  withOrdered
+  type Terminal
 } from '@halley/cli-kit'
-import type { Command } from 'commander'
 
 interface Source {
   readonly version: string
@@ -19,19 +16,17 @@ interface Source {
 }
 
 export function addSource(program: Command, terminal: Terminal): void {
-  const command = program
+  program
     .command('source')
     .description("Print the code of an object whose state has source: 'public'.")
     .argument('<key>', 'name of the object', keyArgument)
+    .withOrdered()
+    .withNode()
+    .examples('halley source greeting', 'halley source greeting > greeting.aso.js')
     .action(async (key: string, options: ObjectOptions) => {
       const { body } = await askObject(options, key, { method: 'GET', path: '/source' })
       terminal.out(options.json ? JSON.stringify(body) : show(body.sources as Source[]))
     })
-  example(
-    withNode(withOrdered(command)),
-    'halley source greeting',
-    'halley source greeting > greeting.aso.js'
-  )
 }
 
 /** With one version, prints only its code, so that it can be saved to a file. With several, prints each under its name. */

@@ -2,9 +2,9 @@
 import { join } from 'node:path'
 import {
   asTyped,
+  type Command,
   collectValues,
   definedOnly,
-  example,
   type HostPort,
   hostPortArgument,
   millisArgument,
@@ -21,8 +21,6 @@ import {
   type Terminal,
   variableWarnings,
   webhooksOption,
-  withFlags,
-  withJson,
   withSettings
 } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
@@ -34,7 +32,7 @@ import {
   TUNING_OPTIONS,
   trimPasted
 } from '@halley/model'
-import { type Command, Option } from 'commander'
+import { Option } from 'commander'
 import type { CreateNodeOptions } from 'halley'
 import {
   type BittorrentArguments,
@@ -108,8 +106,7 @@ export function addStart(program: Command, terminal: Terminal): void {
     .description('Start a node with its HTTP interface; Ctrl-C stops it.')
     .action((options: StartCommand) => start(command, options, terminal))
   groupFlags(withStartFlags(command))
-  example(
-    command,
+  command.examples(
     'halley start',
     'halley start --config cluster/node-1/node.json',
     'halley start --data /tmp/second --http 127.0.0.1:0 --bootstrap /ip4/127.0.0.1/tcp/4001/p2p/12D3Koo…',
@@ -132,7 +129,7 @@ export function withStartFlags(command: Command): Command {
         .argParser(listed)
         .env('HALLEY_SECRET_FILE')
     )
-  withFlags(command, NODE_OPTIONS)
+    .withFlags(NODE_OPTIONS)
     .addOption(webhooksOption())
     .addOption(
       new Option('--http <host:port>', 'address of the HTTP interface; port 0 takes a free one')
@@ -202,8 +199,9 @@ export function withStartFlags(command: Command): Command {
       keepArgument
     )
     .addOption(new Option('--lifeline', 'stop when standard input ends').hideHelp())
-  withJson(withBittorrent(withFlags(command, { ...HTTP_OPTIONS, ...TUNING_OPTIONS, ...LIMIT_OPTIONS })))
-  return withSettings(command, nodeSettingsOption())
+    .withFlags({ ...HTTP_OPTIONS, ...TUNING_OPTIONS, ...LIMIT_OPTIONS })
+  withSettings(withBittorrent(command).withJson(), nodeSettingsOption())
+  return command
 }
 
 const { jwtKeys, jwtIssuer, jwtAudience } = NODE_OPTIONS
@@ -211,7 +209,7 @@ export const SIGN_IN_OPTIONS = { jwtKeys, jwtIssuer, jwtAudience }
 
 /** Adds the node's flags that concern a web page: its origin, and the identity provider of its users. */
 export function withPageFlags(command: Command): Command {
-  return withFlags(command.addOption(originOption()), SIGN_IN_OPTIONS)
+  return command.addOption(originOption()).withFlags(SIGN_IN_OPTIONS)
 }
 
 function originOption(note = ''): Option {

@@ -2,7 +2,7 @@
 
 import {
   aligned,
-  example,
+  type Command,
   getJson,
   grouped,
   joinPresent,
@@ -10,11 +10,9 @@ import {
   oneNode,
   plural,
   type Terminal,
-  withNode,
   wrapped
 } from '@halley/cli-kit'
 import { showDuration } from '@halley/model'
-import type { Command } from 'commander'
 import { type Status as NodeStatus, type ProgramsView, TROUBLE } from 'halley'
 
 const ROLES = {
@@ -35,15 +33,16 @@ type Reach = NonNullable<Status['reach']>
 type Row = readonly [label: string, text: string | undefined]
 
 export function addStatus(program: Command, terminal: Terminal): void {
-  const command = program
+  program
     .command('status')
     .description('Show the state of a node: addresses, peers, records, load and counters.')
+    .withNode()
+    .examples('halley status --node http://127.0.0.1:7070')
     .action(async (options: NodeOptions) => {
       const { json, ...target } = await oneNode(options, terminal)
       const body = await getJson<Status>(target, '/v1/status')
       terminal.out(json ? JSON.stringify(body) : show(target.node, body))
     })
-  example(withNode(command), 'halley status --node http://127.0.0.1:7070')
 }
 
 function show(url: string, status: Status): string {

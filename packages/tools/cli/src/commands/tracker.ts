@@ -6,12 +6,11 @@ import {
   ask,
   bytesOf,
   CliError,
+  type Command,
   columns,
   durationArgument,
-  example,
   grouped,
   inputName,
-  integerOption,
   linesOf,
   type NodeOptions,
   oneNode,
@@ -23,11 +22,10 @@ import {
   type Target,
   type Terminal,
   unless,
-  withNode,
   withQuery
 } from '@halley/cli-kit'
 import { ModelError, showDuration, trimPasted } from '@halley/model'
-import { Argument, type Command, InvalidArgumentError } from 'commander'
+import { Argument, InvalidArgumentError } from 'commander'
 
 /** The timeout for storing a list. The node is silent meanwhile: seconds for a million info-hashes, and longer on a slow network. */
 const STORING_MS = 600_000
@@ -44,17 +42,20 @@ export function addTracker(program: Command, terminal: Terminal): void {
   const forUsers = [addAddKey, addRevokeKey, addKeys, addFeed]
   // Some nodes may run no tracker, so all requests of a command go to one node.
   for (const add of [...forTorrents, ...forUsers])
-    withNode(add(parent, terminal)).hook('preAction', async (command) => {
-      const { node } = await oneNode(command.opts<NodeOptions>(), terminal)
-      command.setOptionValue('node', node).setOptionValue('failover', undefined)
-    })
-  example(parent, 'halley tracker status', 'halley tracker deny --file blacklist.txt')
+    add(parent, terminal)
+      .withNode()
+      .hook('preAction', async (command) => {
+        const { node } = await oneNode(command.opts<NodeOptions>(), terminal)
+        command.setOptionValue('node', node).setOptionValue('failover', undefined)
+      })
+  parent.examples('halley tracker status', 'halley tracker deny --file blacklist.txt')
 }
 
 function addStatus(parent: Command, terminal: Terminal): Command {
-  const command = parent
+  return parent
     .command('status')
     .description('Show how many swarms, seeds and leechers the network has, and its policy.')
+    .examples('halley tracker status')
     .action(async (options: NodeOptions) => {
       const overview = await overviewOf(options)
       if (options.json) return terminal.out(JSON.stringify(overview))
@@ -69,14 +70,14 @@ function addStatus(parent: Command, terminal: Terminal): Command {
       )
       terminal.out(aligned([...settingRows(settings), ...lists]))
     })
-  return example(command, 'halley tracker status')
 }
 
 function addSwarms(parent: Command, terminal: Terminal): Command {
-  const command = parent
+  return parent
     .command('swarms')
     .description('List the swarms with the most peers.')
-    .addOption(integerOption('--limit <number>', 'how many', [1, 10_000], '20'))
+    .integer('--limit <number>', 'how many', [1, 10_000], '20')
+    .examples('halley tracker swarms --limit 5')
     .action(async (options: NodeOptions & { limit?: number }) => {
       const body = await request(options, { method: 'GET', path: `/swarms?limit=${options.limit ?? 20}` })
       if (options.json) return terminal.out(JSON.stringify(body))
@@ -88,7 +89,6 @@ function addSwarms(parent: Command, terminal: Terminal): Command {
       if (rows.length === 0) return terminal.out('there are no swarms')
       terminal.out(columns([['info-hash', 'seeds', 'leechers', 'completed'], ...rows]))
     })
-  return example(command, 'halley tracker swarms --limit 5')
 }
 
 function addSet(parent: Command, terminal: Terminal): Command {
@@ -104,6 +104,7 @@ function addSet(parent: Command, terminal: Terminal): Command {
     .option('--allowed-only <on|off>', 'serve only the torrents of the allow list', switchArgument)
     .option('--join-dht <on|off>', 'the DHT and the trackers serve the same swarms', switchArgument)
     .option('--full-scrape <on|off>', 'a scrape without an info-hash lists all swarms', switchArgument)
+    .examples('halley tracker set --interval 15m', 'halley tracker set --private on --allowed-only on')
     .action(async (options: NodeOptions & Partial<Record<keyof Settings, unknown>>) => {
       const { interval, private: isPrivate, allowedOnly, joinDht, fullScrape } = options
       const body = { interval, private: isPrivate, allowedOnly, joinDht, fullScrape }
@@ -112,11 +113,7 @@ function addSet(parent: Command, terminal: Terminal): Command {
       const settings = await request<Settings>(options, { method: 'POST', path: '/settings', body })
       terminal.out(options.json ? JSON.stringify(settings) : aligned(settingRows(settings)))
     })
-  return example(
-    command,
-    'halley tracker set --interval 15m',
-    'halley tracker set --private on --allowed-only on'
-  )
+  return command
 }
 
 interface ChangeOptions extends NodeOptions {
@@ -145,6 +142,10 @@ function addChange(parent: Command, terminal: Terminal, list: keyof typeof CHANG
     .option('--allow-empty', 'with --replace: accept a file without any info-hash')
     .option('--remove', 'remove these torrents from the list')
     .option('--skip-invalid', 'skip other lines of the file, as opentracker does, instead of refusing it')
+    .examples(
+      `halley tracker ${list} 08ada5a7a6183aae1e09d831df6748d566095a10`,
+      `halley tracker ${list} --file list.txt --replace`
+    )
     .action(async (torrents: string[], options: ChangeOptions) => {
       const { file, replace, remove, skipInvalid = false } = options
       if (replace && remove) command.error('--replace and --remove exclude each other')
@@ -172,57 +173,54 @@ function addChange(parent: Command, terminal: Terminal, list: keyof typeof CHANG
       if (list === 'allow' && !(await overviewOf(options)).settings.allowedOnly)
         terminal.out('other torrents are still served; "halley tracker set --allowed-only on" ends that')
     })
-  return example(
-    command,
-    `halley tracker ${list} 08ada5a7a6183aae1e09d831df6748d566095a10`,
-    `halley tracker ${list} --file list.txt --replace`
-  )
+  return command
 }
 
 function addList(parent: Command, terminal: Terminal): Command {
-  const command = parent
+  return parent
     .command('list')
     .description('Print the info-hashes of a list, one in each line.')
     .addArgument(new Argument('<list>', 'which one').choices(['allow', 'deny']))
+    .examples('halley tracker list deny > blacklist.txt')
     .action(async (list: string, options: NodeOptions) => {
       for await (const hashes of itemsOf<string>(options, `/lists/${list}`, 'hashes'))
         terminal.out(hashes.map((hash) => (options.json ? `"${hash}"` : hash)).join('\n'))
     })
-  return example(command, 'halley tracker list deny > blacklist.txt')
 }
 
 function addAddKey(parent: Command, terminal: Terminal): Command {
-  const command = parent
+  return parent
     .command('add-key')
     .description('Make a key for a user, and print it. The user announces to /KEY/announce.')
     .argument('[key]', 'a key to import or renew, in place of a random one', trimPasted)
     .option('--ttl <duration>', 'when it expires (default: never)', durationArgument)
+    .examples('halley tracker add-key --ttl 30d')
     .action(async (key: string | undefined, options: NodeOptions & { ttl?: string }) => {
       const view = await request(options, { method: 'POST', path: '/keys', body: { key, ttl: options.ttl } })
       terminal.out(options.json ? JSON.stringify(view) : String(view.key))
     })
-  return example(command, 'halley tracker add-key --ttl 30d')
 }
 
 function addRevokeKey(parent: Command, terminal: Terminal): Command {
-  const command = parent
+  return parent
     .command('revoke-key')
     .description('Revoke a key. Its bytes are kept.')
     .argument('<key>', 'the key', trimPasted)
+    .examples('halley tracker revoke-key 5f1c0e7a9b3d48c2a6e4d0b8f7391c55')
     .action(async (key: string, options: NodeOptions) => {
       const view = await request<KeyView>(options, { method: 'DELETE', path: keyPath(key) })
       terminal.out(options.json ? JSON.stringify(view) : showKeys([view]))
     })
-  return example(command, 'halley tracker revoke-key 5f1c0e7a9b3d48c2a6e4d0b8f7391c55')
 }
 
 function addKeys(parent: Command, terminal: Terminal): Command {
-  const command = parent
+  return parent
     .command('keys')
     .description(
       'List the keys, with the bytes that each has uploaded and downloaded. With --json, each is a line of JSON.'
     )
     .argument('[key]', 'only this one', trimPasted)
+    .examples('halley tracker keys', 'halley tracker keys --json')
     .action(async (key: string | undefined, options: NodeOptions) => {
       const keys: KeyView[] = []
       if (key === undefined)
@@ -232,23 +230,21 @@ function addKeys(parent: Command, terminal: Terminal): Command {
       else if (keys.length === 0) terminal.out('there are no keys; "halley tracker add-key" makes one')
       else terminal.out(showKeys(keys))
     })
-  return example(command, 'halley tracker keys', 'halley tracker keys --json')
 }
 
 function addFeed(parent: Command, terminal: Terminal): Command {
-  const command = parent
+  return parent
     .command('feed')
     .description(
       'Print the bytes, seeding time and completed downloads of each key and torrent, in order, as lines of JSON.'
     )
-    .addOption(
-      integerOption(
-        '--after <position>',
-        'begin after this entry',
-        [0, 999_999_999_999_999],
-        'the oldest that is kept'
-      )
+    .integer(
+      '--after <position>',
+      'begin after this entry',
+      [0, 999_999_999_999_999],
+      'the oldest that is kept'
     )
+    .examples('halley tracker feed --after 1200')
     .action(async (options: NodeOptions & { after?: number }) => {
       for (let { after } = options; ; ) {
         const path = withQuery('/feed', { limit: PAGE, after })
@@ -258,7 +254,6 @@ function addFeed(parent: Command, terminal: Terminal): Command {
         after = next
       }
     })
-  return example(command, 'halley tracker feed --after 1200')
 }
 
 function keyPath(key: string): string {
@@ -297,9 +292,8 @@ async function readList(file: string, list: HashList): Promise<void> {
 }
 
 async function request<Body = Reply['body']>(target: Target, { path, ...rest }: ApiRequest): Promise<Body> {
-  const reply = await ask<Body>(target, { ...rest, path: `/v1/tracker${path}` }).catch(
-    unless('ROUTE_UNKNOWN')
-  )
+  const apiRequest = { ...rest, path: `/v1/tracker${path}` }
+  const reply = await ask<Body>(target, apiRequest).catch(unless('ROUTE_UNKNOWN'))
   if (reply !== undefined) return reply.body
   const message = `the node at ${target.node} runs a version without these commands; update it`
   throw new CliError('TRACKER_ABSENT', message)

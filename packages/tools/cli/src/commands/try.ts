@@ -4,8 +4,8 @@ import { basename } from 'node:path'
 import {
   aligned,
   CliError,
+  type Command,
   definedOnly,
-  example,
   explain,
   jsonArgument,
   keyArgument,
@@ -15,13 +15,8 @@ import {
   printableLine,
   readCode,
   readLimits,
-  refuseFlags,
   showKind,
-  type Terminal,
-  withFlags,
-  withJson,
-  withOrdered,
-  withUser
+  type Terminal
 } from '@halley/cli-kit'
 import { classNameOf, isPlainObject, LIMIT_OPTIONS, limitsByAuthor, toJson, type Value } from '@halley/model'
 import { failure, methodFailure, newInstance, savedCode, show, showValue, withSandbox } from '@halley/project'
@@ -35,7 +30,7 @@ import {
   trialLimits,
   warningsAbout
 } from '@halley/testing/trial'
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { InvalidArgumentError, Option } from 'commander'
 
 interface TryCommand extends Omit<Trial, 'payload' | 'incoming' | 'previous'> {
   readonly payload?: OptionValue
@@ -96,30 +91,27 @@ export function addTry(program: Command, terminal: Terminal): void {
     .option('--signed', 'let the object address other keys, as if an operator had signed its code')
     .option('--deployed', 'give a single object the limits of deployed code, which a class always has')
     .option('--watch', 'run the handler again each time the file is saved, until interrupted')
+    .withUser()
+    .withOrdered('run it as an ordered object, and show what such an object cannot do')
+    .withFlags(LIMIT_OPTIONS)
+    .withJson()
+    .examples(
+      'halley try seats.ts book 12 --user ann',
+      `halley try seats.ts free --state '{"taken": {"12": "ann"}}'`,
+      'halley try examples/greeting/greeting.aso.js',
+      `halley try counter.aso.ts --event merge --siblings '[{"n": 1}, {"n": 2}]'`,
+      'halley try counter.aso.ts --watch'
+    )
     .action(async (file: string, method: string | undefined, typed: string[], options: TryCommand) => {
       if (options.event === 'merge' && options.siblings === undefined)
         command.error('error: nothing to merge: give --siblings, such as \'[{"n": 1}, {"n": 2}]\'')
-      if (method !== undefined) refuseFlags(command, ['event', 'payload'], 'cannot be used with a method')
-      else refuseFlags(command, ['from'], 'needs a method')
+      if (method !== undefined) command.refuseFlags(['event', 'payload'], 'cannot be used with a method')
+      else command.refuseFlags(['from'], 'needs a method')
       const isBare =
         (method ?? options.payload) === undefined && command.getOptionValueSource('event') === 'default'
       const call = method === undefined ? {} : { call: [method, ...methodArguments(command, typed)] as const }
       await tryFile(file, { ...options, ...call, isBare }, terminal)
     })
-  withJson(
-    withFlags(
-      withOrdered(withUser(command), 'run it as an ordered object, and show what such an object cannot do'),
-      LIMIT_OPTIONS
-    )
-  )
-  example(
-    command,
-    'halley try seats.ts book 12 --user ann',
-    `halley try seats.ts free --state '{"taken": {"12": "ann"}}'`,
-    'halley try examples/greeting/greeting.aso.js',
-    `halley try counter.aso.ts --event merge --siblings '[{"n": 1}, {"n": 2}]'`,
-    'halley try counter.aso.ts --watch'
-  )
 }
 
 function objectArgument(text: string): Value {

@@ -1,16 +1,7 @@
 // halley undo [SAVE]: takes back a deploy, a removal, an import or a restore. Each of these first writes a save, a file with the objects and
 // code that it replaces, and this command restores that (packages/tools/exports/src/undo).
 
-import {
-  CliError,
-  columns,
-  example,
-  grouped,
-  Retries,
-  type Terminal,
-  withNode,
-  withOwnerKey
-} from '@halley/cli-kit'
+import { CliError, type Command, columns, grouped, Retries, type Terminal } from '@halley/cli-kit'
 import {
   type BringBackOptions,
   bringBack,
@@ -20,7 +11,6 @@ import {
   withQuestion,
   withSaveOptions
 } from '@halley/exports'
-import type { Command } from 'commander'
 
 export function addUndo(program: Command, terminal: Terminal): void {
   const command = program
@@ -51,13 +41,10 @@ export function addUndo(program: Command, terminal: Terminal): void {
       if (!(await bringBack(command, { action: 'undo', ...wanted }, options, terminal))) return
       await save.describe({ ...save.about, isUndone: true })
     })
-  withNode(withOwnerKey(withSaveOptions(withQuestion(command))))
-  example(
-    command,
-    'halley undo',
-    'halley undo --list',
-    'halley undo 2026-05-01T03-00-00-000Z-deploy --dry-run'
-  )
+  withSaveOptions(withQuestion(command))
+    .withOwnerKey()
+    .withNode()
+    .examples('halley undo', 'halley undo --list', 'halley undo 2026-05-01T03-00-00-000Z-deploy --dry-run')
 }
 
 function show(saves: readonly Save[], folder: string): string {

@@ -3,9 +3,9 @@
 import { setTimeout } from 'node:timers/promises'
 import {
   CliError,
+  type Command,
   DEFAULT_NODE,
   download,
-  example,
   explain,
   isMisaddressed,
   isNotText,
@@ -23,13 +23,9 @@ import {
   pinArgument,
   printableLine,
   type Terminal,
-  withNodes,
-  withOrdered,
-  withQuery,
-  withSignIn
+  withQuery
 } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
-import type { Command } from 'commander'
 
 interface WatchCommand extends NodesOptions {
   readonly payload?: OptionValue
@@ -45,21 +41,20 @@ const FIRST_STATE_MS = 3_000
 const LONGEST_FIRST_STATE_MS = 30_000
 
 export function addWatch(program: Command, terminal: Terminal): void {
-  const command = program
+  program
     .command('watch')
     .description('Watch an object: print its state, and each later one, until interrupted.')
     .argument('<key>', 'name of the object', keyArgument)
     .option('--payload <json>', 'argument for onGet, which reads it as caller.payload', jsonArgument)
     .option('--pin <hash>', 'watch only an object with this code hash, as inspect shows it', pinArgument)
+    .withOrdered()
+    .withSignIn()
+    .withNodes(DEFAULT_NODE)
+    .examples('halley watch greeting', `halley watch room --payload '{"name": "Ann"}'`)
     .action((key: string, options: WatchCommand) => {
       const query = { payload: jsonParameter(options.payload?.value) }
       return watch(withQuery(objectPath(key, '/watch', options.ordered), query), options, terminal)
     })
-  example(
-    withNodes(withSignIn(withOrdered(command)), DEFAULT_NODE),
-    'halley watch greeting',
-    `halley watch room --payload '{"name": "Ann"}'`
-  )
 }
 
 /** Prints the events of a stream: the states of an object, or the results of a method. */

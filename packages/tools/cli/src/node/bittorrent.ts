@@ -1,16 +1,13 @@
-// The BitTorrent options of `halley start`, and the start of the BitTorrent gateway. The code of the gateway is loaded only if an option
-// asks for it.
-import type { Bittorrent, BittorrentOptions } from '@halley/bittorrent'
+// The BitTorrent options of `halley start`. process.ts loads the code of the gateway only if one of them asks for it.
+import type { BittorrentOptions } from '@halley/bittorrent'
 import {
+  type Command,
   definedOnly,
   eachArgument,
   hostPortArgument,
-  integerOption,
   proxiesArgument,
   readCode
 } from '@halley/cli-kit'
-import type { Command } from 'commander'
-import type { HalleyNode } from 'halley'
 
 export interface BittorrentArguments {
   readonly bittorrent?: readonly string[]
@@ -55,21 +52,17 @@ export function withBittorrent(command: Command): Command {
       'code of an object that keeps each swarm, in place of the built-in stores'
     )
     .option('--pkarr <host:port>', 'be a relay for pkarr clients at this HTTP address', hostPort)
-    .addOption(
-      integerOption(
-        '--announce-rate <number>',
-        'BitTorrent announcements per second from one address',
-        [1, 1_000_000],
-        '20 by the DHT, 50 to the trackers'
-      )
+    .integer(
+      '--announce-rate <number>',
+      'BitTorrent announcements per second from one address',
+      [1, 1_000_000],
+      '20 by the DHT, 50 to the trackers'
     )
-    .addOption(
-      integerOption(
-        '--announce-rate-all <number>',
-        'BitTorrent announcements per second from all addresses together',
-        [1, 1_000_000],
-        '20000 by the DHT, 50000 to the trackers'
-      )
+    .integer(
+      '--announce-rate-all <number>',
+      'BitTorrent announcements per second from all addresses together',
+      [1, 1_000_000],
+      '20000 by the DHT, 50000 to the trackers'
     )
 }
 
@@ -103,12 +96,6 @@ export async function bittorrentOptions(
     ...{ tracker, trackerProxies, pkarr, rates: definedOnly({ address, all }) },
     trackerObject: trackerObject === undefined ? undefined : await readCode(trackerObject)
   })
-}
-
-/** @throws BittorrentError ADDRESS_INVALID, PORT_IN_USE, LISTEN_FAILED */
-export async function beginBittorrent(node: HalleyNode, options: BittorrentOptions): Promise<Bittorrent> {
-  const { startBittorrent } = await import('@halley/bittorrent')
-  return startBittorrent(node, options)
 }
 
 function hostPort(text: string): string {

@@ -10,7 +10,6 @@ import { type Gateway, type GatewayOptions, startGateway } from '@halley/gateway
 import { HANDOVER_AT_MOST_MS, NODE_OPTIONS } from '@halley/model'
 import { type CreateNodeOptions, createNode, type HalleyNode, type LogEvent } from 'halley'
 import { NO_TOKENS_WARNING } from '../commands/status.ts'
-import { beginBittorrent } from './bittorrent.ts'
 import { tuneHeap } from './heap.ts'
 import { type LogFormat, logLine } from './log-line.ts'
 import { remoteFolder } from './remote-folder.ts'
@@ -64,10 +63,12 @@ export async function runNode(options: NodeProcess, stop: StopRequest, terminal:
     const gateway = await startGateway(running, { ...http, onNotice: (line) => warn('http', line), onFault })
     try {
       if (gateway.openUrl !== undefined) warn('http-open', `${gateway.openUrl}: ${NO_TOKENS_WARNING}`)
-      const onNotice = (line: string): void => warn('tracker', line)
-      const torrents =
-        bittorrent &&
-        (await beginBittorrent(running, { ...bittorrent, folder: options.data, onFault, onNotice }))
+      let torrents: Bittorrent | undefined
+      if (bittorrent !== undefined) {
+        const { startBittorrent } = await import('@halley/bittorrent')
+        const onNotice = (line: string): void => warn('tracker', line)
+        torrents = await startBittorrent(running, { ...bittorrent, folder: options.data, onFault, onNotice })
+      }
       gateway.show(torrents?.metrics ?? [])
       if (torrents !== undefined) gateway.serveTracker(torrents.admin)
       const schedule = backups && new ScheduledBackups(backups, running, gateway, logNow)

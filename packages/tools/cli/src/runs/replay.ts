@@ -12,9 +12,8 @@ import {
   type Terminal
 } from '@halley/cli-kit'
 import { fromJson, isWorkflow, ModelError, parseJsonText, toJson, type Value } from '@halley/model'
-import { codeFilesOf, methodFailure } from '@halley/project'
-import { createSandbox } from '@halley/sandbox'
-import { type Replayed, replayJournal, TRIAL_SANDBOX } from '@halley/testing/trial'
+import { codeFilesOf, methodFailure, withSandbox } from '@halley/project'
+import { type Replayed, replayJournal } from '@halley/testing/trial'
 import type { JournalEntry } from 'halley'
 import { readJournal, type SavedRun } from './requests.ts'
 
@@ -42,9 +41,8 @@ export async function replay(
   const print = (line: string) => options.json || terminal.out(printableLine(line))
   const logs: string[] = []
   const added: Step[] = []
-  let last: Replayed | undefined
-  const sandbox = await createSandbox(TRIAL_SANDBOX)
-  try {
+  const end = await withSandbox(async (sandbox) => {
+    let last: Replayed | undefined
     for await (const replayed of replayJournal(sandbox, code, `${name}/${id}`, entries)) {
       last = replayed
       const { entry, failed } = replayed
@@ -57,10 +55,8 @@ export async function replay(
       for (const step of replayed.added) print(`  ${showStep(step)} (new)`)
       added.push(...replayed.added)
     }
-  } finally {
-    await sandbox.close()
-  }
-  const end = last?.end
+    return last?.end
+  })
   const json = (value: unknown) => JSON.stringify(toJson((value ?? null) as Value))
   if (status.state === 'completed' && !isDeepStrictEqual(end?.result ?? null, status.result ?? null)) {
     const message = `the steps are the same, but the result was ${json(status.result)}, and is now ${json(end?.result)}`

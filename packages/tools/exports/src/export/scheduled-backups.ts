@@ -22,6 +22,8 @@ export interface BackupOptions {
   readonly sparedBefore?: number
 }
 
+type Log = (entry: Omit<LogEvent, 'at'>) => void
+
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
 
@@ -61,7 +63,7 @@ export class ScheduledBackups {
   readonly #options: BackupOptions
   readonly #node: HalleyNode
   readonly #retries: Retries
-  readonly #log: (entry: Omit<LogEvent, 'at'>) => void
+  readonly #log: Log
   readonly #end = new AbortController()
   readonly #running: Promise<void>
   #lastAt = 0
@@ -70,12 +72,7 @@ export class ScheduledBackups {
   /** Why the last attempt has failed. */
   #failure: string | undefined
 
-  constructor(
-    options: BackupOptions,
-    node: HalleyNode,
-    gateway: Gateway,
-    log: (entry: Omit<LogEvent, 'at'>) => void
-  ) {
+  constructor(options: BackupOptions, node: HalleyNode, gateway: Gateway, log: Log) {
     this.#options = options
     this.#node = node
     this.#retries = new OwnNode(gateway, this.#end.signal)

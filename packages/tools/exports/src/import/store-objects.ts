@@ -3,6 +3,7 @@
 
 import {
   CliError,
+  type Command,
   joinPresent,
   keyArgument,
   type ObjectOptions,
@@ -13,12 +14,8 @@ import {
   reworded,
   stopRequest,
   type Terminal,
-  unless,
-  withNode,
-  withOrdered,
-  withOwnerKey
+  unless
 } from '@halley/cli-kit'
-import { type Command, Option } from 'commander'
 import { Batches, type Imported } from './batches.ts'
 import { type Remark, type Resumption, SendsImport, type SendToStore } from './sends.ts'
 
@@ -54,15 +51,16 @@ export interface StoreOptions extends ObjectOptions {
 
 /** Adds the options of `storeObjects`. */
 export function withStoreOptions(command: Command): Command {
-  const after = new Option(
-    '--after <key>',
-    'resume: skip the objects up to this key, which the error has named'
-  )
-  withOrdered(command, 'only ordered objects (default: both kinds, each to its own key space)')
-  withOwnerKey(command)
-  return withNode(
-    command.option('--if-absent', 'skip objects that already exist').addOption(after.argParser(keyArgument))
-  )
+  return command
+    .withOrdered('only ordered objects (default: both kinds, each to its own key space)')
+    .withOwnerKey()
+    .option('--if-absent', 'skip objects that already exist')
+    .option(
+      '--after <key>',
+      'resume: skip the objects up to this key, which the error has named',
+      keyArgument
+    )
+    .withNode()
 }
 
 interface StoreCounts {

@@ -8,6 +8,7 @@
 
 import {
   CliError,
+  type Command,
   classPath,
   grouped,
   plural,
@@ -19,7 +20,6 @@ import {
 } from '@halley/cli-kit'
 import { bareKey, FORMS, orderedKey } from '@halley/model'
 import { returnToRelease } from '@halley/project'
-import type { Command } from 'commander'
 import type { ClassView, Disks, Status } from 'halley'
 import { HeldCut } from '../export/cut.ts'
 import { levelOf } from '../export/revisions.ts'

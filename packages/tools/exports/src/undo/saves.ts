@@ -12,6 +12,7 @@ import { dirname, join, resolve, sep } from 'node:path'
 import {
   bytesOf,
   CliError,
+  type Command,
   hasCode,
   linesOf,
   type NodeOptions,
@@ -25,7 +26,7 @@ import {
 } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
 import { bareKey, isOrdered, sha256 } from '@halley/model'
-import { type Command, Option } from 'commander'
+import { Option } from 'commander'
 import type { ClassView, Status } from 'halley'
 import { Collector, type Part } from '../export/collect.ts'
 import { openOutput } from '../export/write.ts'

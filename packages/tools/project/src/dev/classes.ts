@@ -6,30 +6,25 @@ import { CliError, indexNames, latestVersion, nameOfFile, printableLine, showWar
 import type { Classes } from 'halley'
 import { codeFilesOf, type Project, placesOf } from '../files.ts'
 import { Saves, savedCode } from '../trial/saved-code.ts'
-
-interface Reports {
-  onDeployed(line: string, file: string): void
-  onRemoved(line: string, file: string): void
-  /** @param file absent if the error concerns the project */
-  onError(error: unknown, file?: string): void
-}
+import type { DevEvents } from './reports.ts'
 
 /** Resolves when each class has been deployed once, or its error has been reported. */
 export async function keepDeployed(
   project: Project,
   classes: Classes,
-  { onDeployed, onRemoved, onError }: Reports
+  events: Pick<DevEvents, 'deployed' | 'removed' | 'failed'>
 ): Promise<{ stop(): Promise<void> }> {
   const end = new AbortController()
   const saves = new Saves(end.signal)
   const followed = new Set<string>()
   const fileByName = new Map<string, string>()
   const running: Promise<void>[] = []
+  const onError = (error: unknown): void => events.failed(error)
 
   const deploy = async (file: string, code: string | CliError): Promise<void> => {
     if (code instanceof CliError) {
       if (existsSync(file)) throw code
-      return onRemoved(printableLine(`${file} is gone; what it has deployed keeps running`), file)
+      return events.removed(printableLine(`${file} is gone; what it has deployed keeps running`), file)
     }
     const name = nameOfFile(file)
     const holder = fileByName.get(name ?? '') ?? file
@@ -41,20 +36,20 @@ export async function keepDeployed(
     fileByName.set(name, file)
     const view = await classes.deploy(name, { code })
     const opened = view.newMethods?.length ? `; clients can now call ${view.newMethods.join(', ')}` : ''
-    const report = (line: string): void => onDeployed(printableLine(line), file)
+    const report = (line: string): void => events.deployed(printableLine(line), file)
     const kind = view.isWorkflow ? 'the workflow ' : ''
     report(`deployed ${file} as ${kind}${name}, version ${latestVersion(view)}${opened}`)
     if (view.queries !== undefined && !view.isWorkflow) {
       const queries = view.queries.map((one) => one.name).join(', ') || 'none'
       report(`  indexes: ${indexNames(view) ?? 'none'}; query functions: ${queries}`)
     }
-    for (const line of showWarnings(view.warnings)) onDeployed(line, file)
+    for (const line of showWarnings(view.warnings)) events.deployed(line, file)
   }
   const follow = (file: string): Promise<void> => {
     const first = Promise.withResolvers<void>()
     const redeploy = async (): Promise<void> => {
       for await (const code of savedCode(file, end.signal)) {
-        await deploy(file, code).catch((error) => onError(error, file))
+        await deploy(file, code).catch((error) => events.failed(error, file))
         first.resolve()
       }
     }

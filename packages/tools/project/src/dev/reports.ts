@@ -23,6 +23,7 @@ export class DevEvents {
     this.#report({ event: 'removed', text, source: resolve(file) })
   }
 
+  /** @param file absent if the error concerns the project */
   failed(error: unknown, file?: string): void {
     const about = file && { source: resolve(file), place: placeIn(file, Object(error).details ?? {}) }
     this.#report({ event: 'failed', text: explain(error, false), ...about })

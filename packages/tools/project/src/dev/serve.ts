@@ -50,7 +50,7 @@ export async function serveApp(
     else terminal[event.event === 'failed' ? 'err' : 'out'](event.text)
   }
   const events = new DevEvents(report)
-  const onError = (error: unknown, file?: string): void => events.failed(error, file)
+  const onError = (error: unknown): void => events.failed(error)
   const signIn = new SignIn(options)
   const pages = new PageServer(project.folder, await settingsOf(project.folder), signIn, onError)
   const closers: (() => Promise<void>)[] = [() => pages.close()]
@@ -68,11 +68,7 @@ export async function serveApp(
     closers.unshift(() => node.stop())
     const gateway = await openGateway(node, options, port)
     closers.unshift(() => gateway.stop())
-    const classes = await keepDeployed(project, node.classes, {
-      onDeployed: (text, file) => events.deployed(text, file),
-      onRemoved: (text, file) => events.removed(text, file),
-      onError
-    })
+    const classes = await keepDeployed(project, node.classes, events)
     closers.unshift(classes.stop)
     pages.open(gateway.url)
     const page = `http://localhost:${port}`
