@@ -21,19 +21,19 @@ import { namedProxies } from './admission/proxies.ts'
 import { readReloaded } from './admission/reloaded.ts'
 import { ParsedValues } from './admission/sizes.ts'
 import { parseTokens } from './admission/tokens.ts'
-import { Visits } from './admission/visits.ts'
+import { VISIT_METRICS, Visits } from './admission/visits.ts'
 import { type Answer, splitUrl } from './call.ts'
 import { type ConnectionCounts, Connections } from './connections/connections.ts'
 import { Incidents } from './connections/incidents.ts'
 import { serveInOrder } from './connections/pipelining.ts'
-import { connectionMetrics } from './connections/request-limits.ts'
+import { CONNECTION_METRICS } from './connections/request-limits.ts'
 import { type Address, answerClientErrors, createServer, listen } from './connections/server.ts'
 import { errorAnswer, kindOf } from './errors/error-answers.ts'
 import { GATEWAY_LIMITS } from './limits.ts'
 import { checkOptions } from './mistakes.ts'
 import { LastHour } from './monitoring/last-hour.ts'
-import { createMetrics, type ExternalMetric } from './monitoring/metrics.ts'
-import { type BackupState, backupMetrics, expiryMetric, Warnings } from './monitoring/warnings.ts'
+import { type ExternalMetric, Metrics } from './monitoring/metrics.ts'
+import { BACKUP_METRICS, type BackupState, CERTIFICATE_METRICS, Warnings } from './monitoring/warnings.ts'
 import { parsePageOptions, servePage } from './page/serve.ts'
 import { requestIds } from './parsing/request-ids.ts'
 import { allRoutes } from './routes/all.ts'
@@ -104,18 +104,16 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
   const { tokens, certificate, pageOptions } = await readFiles(options, onNotice)
   const isProxy = namedProxies(options.proxies ?? [])
   const hour = new LastHour(node)
-  const metrics = createMetrics(node, hour)
+  const metrics = new Metrics(node, hour)
   let isStopping = false
   const watches = new AbortController()
   const http = { connections: 0, allowed, refused: 0, open: false }
   const incidents = { errors: new Incidents(onNotice), drops: new Incidents(onNotice) }
   const visits = new Visits(node.id)
-  metrics.show([
-    ...visits.metrics,
-    ...connectionMetrics({ counts: http, ...incidents }),
-    ...backupMetrics(() => warnings.backups()),
-    expiryMetric(() => certificate?.current)
-  ])
+  metrics.add(VISIT_METRICS, () => visits.counts)
+  metrics.add(CONNECTION_METRICS, () => ({ counts: http, ...incidents }))
+  metrics.add(BACKUP_METRICS, () => warnings.backups())
+  metrics.add(CERTIFICATE_METRICS, () => certificate?.current)
   const warnings = new Warnings(node, tokens, certificate)
   let tracker: TrackerControl | undefined
   const parsed = new ParsedValues()
@@ -246,7 +244,7 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
     ...(pageUrl === undefined ? {} : { pageUrl }),
     ...(openApp === undefined ? {} : { openUrl: toUrl(protocol, boundAddress(openApp)) }),
     reload,
-    show: metrics.show,
+    show: (external) => metrics.addExternal(external),
     showBackups: (state) => {
       warnings.backups = state
     },

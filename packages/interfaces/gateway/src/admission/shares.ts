@@ -57,12 +57,6 @@ const DECAY = 0.8
 /** Stands for all clients that are not visitors. */
 const TRUSTED: Visitor = ''
 
-export const SHARE_COUNTS = {
-  delayed: 'requests of visitors that waited for their [share](../reference/fair-shares.md) of the CPU',
-  refused:
-    'requests and watches of visitors that got `BUSY`, and their emits that were dropped, because they had used up their [share](../reference/fair-shares.md) of the CPU'
-}
-
 export interface Visit {
   readonly visitor: Visitor
   readonly connection: object
@@ -102,7 +96,6 @@ class Account {
 }
 
 export class Shares {
-  readonly counts = { delayed: 0, refused: 0 }
   readonly #accounts = new LruMap<Visitor, Account>(ACCOUNTS)
   readonly #heavyConnections = new WeakSet<object>()
   /** The client that made the latest request. */

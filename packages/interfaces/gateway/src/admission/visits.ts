@@ -17,10 +17,10 @@ import {
 } from '@halley/model'
 import { type CallResult, HalleyError } from 'halley'
 import type { Answer, Call, State } from '../call.ts'
-import type { ExternalMetric } from '../monitoring/metrics.ts'
+import type { MetricTable } from '../monitoring/metrics.ts'
 import { JWT_HEADER } from '../parsing/read-request.ts'
 import { isWrongRequest, priceOfFailure, priceOfInput, priceOfOutput, priceOfUsage } from './prices.ts'
-import { MAX_WAIT_MS, SHARE_COUNTS, Shares, type Visit } from './shares.ts'
+import { type Decision, MAX_WAIT_MS, Shares, type Visit } from './shares.ts'
 
 /** A refusal is delayed by this much for each refusal that the visitor has waiting. Otherwise the visitor would send its next request at once. */
 const HOLD_MS = 100
@@ -45,7 +45,19 @@ type Run = (call: Call) => Answer | Promise<Answer>
 /** Is told the price of each run of a method. */
 type Meter = (ms: number) => void
 
+export const VISIT_METRICS: MetricTable<Visits['counts']> = {
+  halley_visitors_delayed_total: {
+    help: 'requests of visitors that waited for their [share](../reference/fair-shares.md) of the CPU',
+    read: ({ delayed }) => delayed
+  },
+  halley_visitors_refused_total: {
+    help: 'requests and watches of visitors that got `BUSY`, and their emits that were dropped, because they had used up their [share](../reference/fair-shares.md) of the CPU',
+    read: ({ refused }) => refused
+  }
+}
+
 export class Visits {
+  readonly counts = { delayed: 0, refused: 0 }
   readonly #node: string
   readonly #now: () => Millis
   readonly #shares = new Shares()
@@ -60,15 +72,6 @@ export class Visits {
   constructor(node: string, now = steadyMs) {
     this.#now = now
     this.#node = node
-  }
-
-  get metrics(): ExternalMetric[] {
-    return (['delayed', 'refused'] as const).map((name) => ({
-      name: `visitors_${name}`,
-      help: SHARE_COUNTS[name],
-      kind: 'counter',
-      read: () => this.#shares.counts[name]
-    }))
   }
 
   /** Subscribes to the prices that the node publishes. Returns a function that unsubscribes. */
@@ -126,7 +129,7 @@ export class Visits {
   }
 
   /** Waits out a delay. After a refusal it waits too, and then decides once more. Returns what was paid. @throws HalleyError BUSY */
-  async #wait(call: Call, visit: Visit, first: ReturnType<Shares['decide']>): Promise<number> {
+  async #wait(call: Call, visit: Visit, first: Decision): Promise<number> {
     const [gone, { visitor }] = [call.signal(), visit]
     let decision = first
     if ('retryAfterMs' in decision) {
@@ -140,7 +143,7 @@ export class Visits {
       if (!gone.aborted) decision = this.#shares.decide(visit, this.#now())
     }
     if ('retryAfterMs' in decision) throw this.#busy(decision.retryAfterMs)
-    this.#shares.counts.delayed++
+    this.counts.delayed++
     if (decision.waitMs > 0) await pause(call, decision.waitMs)
     // The client may have sent the request to another node since.
     if (gone.aborted) throw this.#busy(0)
@@ -172,7 +175,7 @@ export class Visits {
   async #emit(call: Call, send: () => Promise<CallResult>): Promise<void> {
     const { visit } = this.#arrive(call, 0)
     const decision = this.#shares.decide(visit, this.#now())
-    if ('retryAfterMs' in decision) return void this.#shares.counts.refused++
+    if ('retryAfterMs' in decision) return void this.counts.refused++
     let handlerMs = 0
     const unmeter = this.#addMeter(call, (ms) => {
       handlerMs += ms
@@ -262,7 +265,7 @@ export class Visits {
   }
 
   #busy(retryAfterMs: Millis): HalleyError {
-    this.#shares.counts.refused++
+    this.counts.refused++
     const message = 'this visitor has used up its share of the CPU of this node; nothing was done'
     return new HalleyError('BUSY', message, { retryAfterMs })
   }

@@ -2,7 +2,7 @@
 // and exposes the connection limits as metrics.
 import type { FastifyInstance } from 'fastify'
 import { GATEWAY_LIMITS } from '../limits.ts'
-import type { ExternalMetric } from '../monitoring/metrics.ts'
+import type { MetricTable } from '../monitoring/metrics.ts'
 import type { ConnectionOptions, Connections } from './connections.ts'
 
 export function chargeMemory(app: FastifyInstance, connections: Connections): void {
@@ -33,39 +33,22 @@ export function chargeMemory(app: FastifyInstance, connections: Connections): vo
   })
 }
 
-type Counted = Pick<ConnectionOptions, 'counts' | 'errors' | 'drops'>
-
-export function connectionMetrics({ counts, errors, drops }: Counted): readonly ExternalMetric[] {
-  return [
-    {
-      name: 'http_connections',
-      help: 'open HTTP connections',
-      kind: 'gauge',
-      read: () => counts.connections
-    },
-    {
-      name: 'http_connections_allowed',
-      help: 'HTTP connections that may be open at once (`--http-connections`)',
-      kind: 'gauge',
-      read: () => counts.allowed
-    },
-    {
-      name: 'http_connections_refused',
-      help: 'HTTP clients that were refused because too many were connected',
-      kind: 'counter',
-      read: () => counts.refused
-    },
-    {
-      name: 'http_connections_dropped',
-      help: 'HTTP connections that were closed because they showed no token in time, or held more than their share of connections or memory',
-      kind: 'counter',
-      read: () => drops.count
-    },
-    {
-      name: 'http_connection_errors',
-      help: 'HTTP connections and WebSockets that ended with an error, such as a failed TLS handshake or bytes that are not HTTP',
-      kind: 'counter',
-      read: () => errors.count
-    }
-  ]
+export const CONNECTION_METRICS: MetricTable<Pick<ConnectionOptions, 'counts' | 'errors' | 'drops'>> = {
+  halley_http_connections: { help: 'open HTTP connections', read: ({ counts }) => counts.connections },
+  halley_http_connections_allowed: {
+    help: 'HTTP connections that may be open at once (`--http-connections`)',
+    read: ({ counts }) => counts.allowed
+  },
+  halley_http_connections_refused_total: {
+    help: 'HTTP clients that were refused because too many were connected',
+    read: ({ counts }) => counts.refused
+  },
+  halley_http_connections_dropped_total: {
+    help: 'HTTP connections that were closed because they showed no token in time, or held more than their share of connections or memory',
+    read: ({ drops }) => drops.count
+  },
+  halley_http_connection_errors_total: {
+    help: 'HTTP connections and WebSockets that ended with an error, such as a failed TLS handshake or bytes that are not HTTP',
+    read: ({ errors }) => errors.count
+  }
 }

@@ -5,9 +5,7 @@ import type { HalleyNode } from 'halley'
 import type { Certificate } from '../admission/certificate.ts'
 import type { Reloaded } from '../admission/reloaded.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
-import type { ExternalMetric } from './metrics.ts'
-
-type Current = () => Certificate | undefined
+import type { MetricTable } from './metrics.ts'
 
 /** How the scheduled backups of a node are doing. */
 export interface BackupState {
@@ -77,28 +75,20 @@ function expiryWarning(certificate: Certificate | undefined): string | undefined
   return `the TLS certificate ${leftMs > 0 ? 'expires' : 'expired'} on ${at}; replace the file of --tls-cert, which needs no restart`
 }
 
-export function backupMetrics(state: () => BackupState): ExternalMetric[] {
-  return [
-    {
-      name: 'backup_last_success_timestamp_seconds',
-      help: 'when the last scheduled backup of this node began, in seconds since 1970; 0 without one',
-      kind: 'gauge',
-      read: () => state().lastAt / 1_000
-    },
-    {
-      name: 'backup_interval_seconds',
-      help: 'the interval of `--backup-every`; 0 without a schedule',
-      kind: 'gauge',
-      read: () => state().everyMs / 1_000
-    }
-  ]
+export const BACKUP_METRICS: MetricTable<BackupState> = {
+  halley_backup_last_success_timestamp_seconds: {
+    help: 'when the last scheduled backup of this node began, in seconds since 1970; 0 without one',
+    read: ({ lastAt }) => lastAt / 1_000
+  },
+  halley_backup_interval_seconds: {
+    help: 'the interval of `--backup-every`; 0 without a schedule',
+    read: ({ everyMs }) => everyMs / 1_000
+  }
 }
 
-export function expiryMetric(certificate: Current): ExternalMetric {
-  return {
-    name: 'tls_certificate_expiry_timestamp_seconds',
+export const CERTIFICATE_METRICS: MetricTable<Certificate | undefined> = {
+  halley_tls_certificate_expiry_timestamp_seconds: {
     help: 'when the certificate of `--tls-cert` expires, in seconds since 1970; 0 without one',
-    kind: 'gauge',
-    read: () => (certificate()?.expiresAt ?? 0) / 1_000
+    read: (certificate) => (certificate?.expiresAt ?? 0) / 1_000
   }
 }

@@ -119,16 +119,7 @@ export function operatorRoutes(node: HalleyNode, { metrics, hour, warnings, http
       const store = readFlag(query, 'ordered') ? node.ordered : node
       return { key, nodes: await store.lookup(key) }
     }),
-    {
-      method: 'GET',
-      path: '/metrics',
-      about: METRICS,
-      answer: async () => ({
-        status: 200,
-        headers: { 'content-type': metrics.contentType },
-        content: await metrics.text()
-      })
-    },
+    { method: 'GET', path: '/metrics', about: METRICS, answer: () => metrics.scrape() },
     jsonRoute('GET', '/v1/figures', LAST_HOUR, () => hour.columns())
   ]
 }
