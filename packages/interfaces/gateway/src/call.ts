@@ -13,7 +13,6 @@ import type { IncomingHttpHeaders } from 'node:http'
 import type { Readable } from 'node:stream'
 import type { JoinOptions, RoomConnection, RoomListener } from 'halley'
 import type { Right } from './admission/tokens.ts'
-import type { BodyLimit } from './limits.ts'
 import type { RouteDescription } from './routes/description.ts'
 
 export interface Route {
@@ -22,16 +21,6 @@ export interface Route {
   readonly path: string
   readonly about: RouteDescription
   readonly answer: (call: Call) => Answer | Promise<Answer>
-  /** The route handles HEAD itself. Otherwise HEAD runs the GET and discards the body. */
-  readonly handlesHead?: true
-  /** Simple requests may take the fast path. The answer must be JSON. */
-  readonly isFast?: true
-  /** A WebSocket carries this route whatever right it needs. Without this, it only carries routes that need `read` or no right. */
-  readonly isOnSockets?: true
-  /** The request lasts as long as a connection to a room, and needs its right all that time. */
-  readonly isJoin?: true
-  /** Default: BODY_LIMITS.usual. */
-  readonly bodyLimit?: BodyLimit
 }
 
 export interface Call {

@@ -244,7 +244,7 @@ test('routes', async (t) => {
     const agent = new Agent({ keepAlive: true, maxSockets: 1 })
     t.after(() => agent.destroy())
     const rights = { monitor: 'monitor', read: 'read', owned: 'owned', call: 'call:x', other: 'call:y' }
-    for (const route of nonEmpty(ALL_ROUTES.filter(({ isFast }) => isFast)))
+    for (const route of nonEmpty(ALL_ROUTES.filter(({ about }) => about.isFast)))
       for (const [holder, right] of Object.entries(rights)) {
         const { method } = route
         const asked = { token: 'lowered', method, path: pathOf(route), ...(method !== 'GET' && { body: {} }) }

@@ -20,7 +20,7 @@ test('every route refuses a body by its own limits, over HTTP and WebSockets', a
   const socket = await opened(gateway.url)
   for (const route of allRoutes(node, {} as Monitoring, t.signal)) {
     // The body for a class is not JSON (incoming.test.ts).
-    if (route.about.isForClass || (route.method === 'GET' && !route.isOnSockets)) continue
+    if (route.about.isForClass || (route.method === 'GET' && !route.about.isOnSockets)) continue
     const [{ method }, { bytes, values }] = [route, bodyLimitOf(route)]
     const path = route.path.replaceAll(':', '')
     const refusals = []
@@ -33,7 +33,7 @@ test('every route refuses a body by its own limits, over HTTP and WebSockets', a
       const sized = { ...JSON_BODY, 'content-length': String(body.length) }
       refusals.push([(await ask(method, path, { headers: sized, body })).json, 'VALUE_TOO_LARGE', values])
     }
-    if (route.isOnSockets) {
+    if (route.about.isOnSockets) {
       const send = async (body: string) => {
         socket.send(`{"body":${body},"id":1,"method":"${method}","path":"${path}"}`)
         return (await socket.next()).body
@@ -77,7 +77,7 @@ test('the values of requests and watches in flight share a part of the heap', as
   const states = async function* () {}
   const answer = ({ query }: Call) => (query === '' ? promise : { status: 200, changes: states() })
   const route = limited(
-    { bodyLimit: BODY_LIMITS.call, answer } as Route,
+    { about: { bodyLimit: BODY_LIMITS.call }, answer } as Route,
     new ParsedValues(1_000_000),
     new Visits('')
   )

@@ -176,7 +176,7 @@ test('a user who has signed in has a share of its own, and a JWT that was refuse
     return { status: 200 }
   }
   const send = visiting(t, [
-    { method: 'POST', path: '', about, answer, bodyLimit: { bytes: 1e6, values: 1e6 } }
+    { method: 'POST', path: '', about: { ...about, bodyLimit: { bytes: 1e6, values: 1e6 } }, answer }
   ])
   const call = (address: string, jwt: string, text = WRONG) =>
     send(address, 'POST', ['seats', 'a', 'book'], text, { headers: { 'halley-jwt': jwt } })

@@ -54,7 +54,7 @@ const USUAL_HEADERS = `cache-control ${REQUEST_ID_HEADER}`
 /** @returns a listener for all requests, which passes those that are not simple to fastify */
 export function serveFastPath(app: FastifyInstance, endpoint: Endpoint): RequestListener {
   const { connections, routes } = endpoint
-  const fastRoutes = routes.all.filter(({ isFast }) => isFast).map(toFastRoute)
+  const fastRoutes = routes.all.filter(({ about }) => about.isFast).map(toFastRoute)
   const fastRouteOf = ({ method, url = '' }: IncomingMessage) =>
     fastRoutes.find(({ route, pattern }) => route.method === method && pattern.test(url))
   app.addHook('preHandler', (request, reply, done) => {

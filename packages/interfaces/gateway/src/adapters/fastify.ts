@@ -83,9 +83,9 @@ function serveRoutes(app: FastifyInstance, endpoint: Endpoint, sockets: Sockets)
     send(reply, changes ? await asEventStream(changes, request.raw, endpoint) : answered)
   }
   for (const route of endpoint.routes.all) {
-    const { method, path, about, handlesHead } = route
+    const { method, path, about } = route
     const options: RouteOptions = {
-      method: handlesHead ? [method, 'HEAD'] : method,
+      method: about.handlesHead ? [method, 'HEAD'] : method,
       url: path,
       config: { about },
       // A HEAD request for an endless answer would never finish.

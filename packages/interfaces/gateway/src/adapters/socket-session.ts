@@ -171,7 +171,7 @@ export class Session {
     const match = routes.find(method, path)
     // The name of a class never needs percent-encoding.
     const need = needOf(match?.route.about, query, match?.encoded ?? [])
-    const isLasting = match?.route.about.isEndless || match?.route.isJoin
+    const isLasting = match?.route.about.isEndless || match?.route.about.isJoin
     const pending = new Pending(
       id,
       method === 'GET' || need.isWaiting || isLasting ? need : { right: 'none' }
@@ -223,8 +223,8 @@ export class Session {
       throw new HalleyError('BUSY', `${allowed} requests are in flight on this connection`, { allowed })
     endpoint.connections.checkMemory(this.#connection)
     if (route === undefined) throw endpoint.routes.missing(method, path)
-    const { right } = route.about
-    if (!route.isOnSockets && right !== 'read' && right !== 'none')
+    const { right, isOnSockets } = route.about
+    if (!isOnSockets && right !== 'read' && right !== 'none')
       throw new GatewayError(
         'ROUTE_UNKNOWN',
         'a WebSocket carries requests for objects only; send this one by HTTP'

@@ -10,7 +10,11 @@ export function limited(route: Route, parsed: ParsedValues, visits: Visits): Rou
     return release === undefined ? route.answer(call) : answerThen(route, call, release)
   }
   const answer = (call: Call): Answer | Promise<Answer> =>
-    visits.serve(route.isJoin ? { ...call, meter: visits.meterOf(call) } : call, valuesOf(route, call), run)
+    visits.serve(
+      route.about.isJoin ? { ...call, meter: visits.meterOf(call) } : call,
+      valuesOf(route, call),
+      run
+    )
   return { ...route, answer }
 }
 

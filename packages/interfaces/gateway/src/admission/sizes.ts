@@ -17,8 +17,8 @@ const VALUE_HEAP_BYTES = 128
 /** A request with no more values is not charged. They take about as much as the request itself. */
 const UNCHARGED_VALUES = 64
 
-export function bodyLimitOf(route: Pick<Route, 'bodyLimit'> | undefined): BodyLimit {
-  return route?.bodyLimit ?? BODY_LIMITS.usual
+export function bodyLimitOf({ about }: Route): BodyLimit {
+  return about.bodyLimit ?? BODY_LIMITS.usual
 }
 
 /** The largest body that any route accepts from a visitor with this right. For other rights, the WebSocket's own limit is enough. */

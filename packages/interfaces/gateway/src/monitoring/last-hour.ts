@@ -1,8 +1,8 @@
 // Keeps the last hour of metrics in memory, for the console and for operators without Prometheus: one sample every ten seconds.
 import { steadyMs, wallMs } from '@halley/clock'
 import type { HalleyNode } from 'halley'
-import { OBJECT_PATH, ORDERED_PATH } from '../routes/key-spaces.ts'
 import { METHOD_PATH } from '../routes/methods.ts'
+import { OBJECT_PATH, ORDERED_PATH } from '../routes/objects.ts'
 
 const EVERY_MS = 10_000
 const SAMPLES = 360

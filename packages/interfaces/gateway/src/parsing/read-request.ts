@@ -10,8 +10,10 @@
 import {
   boxedFromJson,
   decodeContext,
+  isPlainObject,
   KEY_BYTES,
   ModelError,
+  type Mutable,
   orderedKey,
   parseJsonText,
   parseKey,
@@ -43,7 +45,7 @@ export function readKey({ params: [key = ''] }: Call): string {
 export function readGet(call: Call): GetOptions {
   const query = readQuery(call)
   const pin = call.headers[PIN_HEADER]
-  const options: { -readonly [Name in keyof GetOptions]: GetOptions[Name] } = requestIdOptions(call)
+  const options: Mutable<GetOptions> = requestIdOptions(call)
   if (typeof pin === 'string') options.pin = pin
   if (query.wait !== undefined) options.wait = query.wait
   if (readFlag(query, 'ownCopy')) options.ownCopy = true
@@ -52,11 +54,7 @@ export function readGet(call: Call): GetOptions {
 
 export function readWatch(call: Call): WatchOptions {
   const query = readQuery(call)
-  return {
-    ...callerOptions(call, query),
-    ...pinOption(call),
-    ...payloadOption(query)
-  }
+  return { ...callerOptions(call, query), ...pinOption(call), ...payloadOption(query) }
 }
 
 /** The `after` parameter for logs: the number of the last line that the client has. @throws ModelError REQUEST_INVALID */
@@ -111,10 +109,10 @@ export function readDeploy(call: Call): DeployOptions {
   const { body } = call
   const { code, signature } =
     body?.type === 'code' ? { code: body.text } : body === undefined ? {} : checkProperties(call, body)
-  if (!isString(code)) throw invalid('the body is the code as text/javascript, or JSON such as {"code": "…"}')
+  if (!TEXT.is(code)) throw invalid('the body is the code as text/javascript, or JSON such as {"code": "…"}')
   return {
     code,
-    ...optional('signature', signature, 'a string', isString),
+    ...optional('signature', signature, TEXT),
     ...(readFlag(query, 'dryRun') ? { dryRun: true } : {}),
     ...callerOptions(call, query),
     ...requestIdOptions(call),
@@ -134,24 +132,16 @@ export function readFlag(query: Record<string, string>, name: string): boolean |
 }
 
 function readPutJson(call: Call, body: Body): PutOptions {
-  const { code, signature, value, n, r, w, ttl } = checkProperties(
-    call,
-    body,
-    '; to store a value, wrap it: {"value": …}'
-  )
+  const advice = '; to store a value, wrap it: {"value": …}'
+  const { code, signature, value, n, r, w, ttl } = checkProperties(call, body, advice)
   return {
-    ...optional('code', code, 'a string', isString),
-    ...optional('signature', signature, 'a string', isString),
+    ...optional('code', code, TEXT),
+    ...optional('signature', signature, TEXT),
     ...(value === undefined ? {} : { value: boxedFromJson(value) }),
-    ...optional('n', n, 'a number', isNumber),
-    ...optional('r', r, 'a number', isNumber),
-    ...optional('w', w, 'a number', isNumber),
-    ...optional(
-      'ttl',
-      ttl,
-      'a number of milliseconds, or a string such as "8h"',
-      (thing) => isNumber(thing) || isString(thing)
-    )
+    ...optional('n', n, NUMBER),
+    ...optional('r', r, NUMBER),
+    ...optional('w', w, NUMBER),
+    ...optional('ttl', ttl, DURATION)
   }
 }
 
@@ -171,17 +161,21 @@ export function readProperties(call: Call, wanted: string): Record<string, unkno
 
 export function checkProperties(call: Call, body: Body, advice = ''): Record<string, unknown> {
   const json = jsonOf(body)
-  if (typeof json !== 'object' || json === null || Array.isArray(json))
-    throw invalid(`the body is JSON, but not an object${advice}`)
+  if (!isPlainObject(json)) throw invalid(`the body is JSON, but not an object${advice}`)
   const allowed = Object.keys(call.about.body ?? {})
   const unknown = Object.keys(json).find((name) => !allowed.includes(name))
-  if (unknown === undefined) return json as Record<string, unknown>
+  if (unknown === undefined) return json
   const name = JSON.stringify(unknown.slice(0, 100))
   throw invalid(`the body has an unknown property ${name}; allowed: ${allowed.join(', ')}`)
 }
 
 export function jsonOf(body: Body): unknown {
   return parseStrictJson(body.text, 'the body')
+}
+
+/** The value in a query parameter. */
+export function parseValue(text: string, what: string): Value {
+  return boxedFromJson(parseStrictJson(text, what))
 }
 
 // A repeated name or a number that would be rounded is an error, so that nothing is lost silently. `boxedFromJson` limits the nesting.
@@ -201,10 +195,10 @@ export function readQuery(call: Call): Record<string, string> {
   const allowed = Object.keys(call.about.query ?? {})
   for (const part of call.query.split('&')) {
     if (part === '') continue
-    const [name, value] = (part.includes('=') ? part : `${part}=`).split(/=(.*)/s).map(decodeQuery)
-    if (name === undefined || value === undefined || !allowed.includes(name)) {
+    const [name = '', value = ''] = part.split(/=(.*)/s).map(decodeQuery)
+    if (!allowed.includes(name)) {
       const names = allowed.length === 0 ? 'none are allowed here' : `allowed: ${allowed.join(', ')}`
-      throw invalid(`unknown query parameter ${JSON.stringify((name ?? '').slice(0, 100))}; ${names}`)
+      throw invalid(`unknown query parameter ${JSON.stringify(name.slice(0, 100))}; ${names}`)
     }
     if (found[name] !== undefined) throw invalid(`the query gives ${name} twice`)
     found[name] = value
@@ -230,19 +224,17 @@ export function callerOptions(
   if (address !== undefined) options.address = address
   if (typeof proof === 'string') options.proof = proof
   if (typeof jwt === 'string') options.jwt = jwt.replace(/^Bearer +/i, '')
+  if (user === undefined && claims !== undefined) throw invalid('the parameter "claims" needs a "user"')
   // The request was admitted with the right `operate` (`needOf`).
   if (user !== undefined)
     options.actAs =
       claims === undefined
         ? { user }
-        : { user, claims: boxedFromJson(parseStrictJson(claims, 'the parameter "claims"')) as object }
-  else if (claims !== undefined) throw invalid('the parameter "claims" needs a "user"')
+        : { user, claims: parseValue(claims, 'the parameter "claims"') as object }
   return options
 }
 
-type CallerOptions = {
-  -readonly [Name in 'address' | 'proof' | 'jwt' | 'actAs']?: NonNullable<GetOptions[Name]>
-}
+type CallerOptions = Mutable<Pick<GetOptions, 'address' | 'proof' | 'jwt' | 'actAs'>>
 
 function contextOption(call: Call): { context?: string } {
   const context = call.headers[CONTEXT_HEADER]
@@ -305,7 +297,7 @@ function decodeHeader({ headers }: Call, name: 'if-match' | 'if-none-match'): st
 }
 
 function payloadOption({ payload }: Record<string, string>): { payload?: Value } {
-  return payload === undefined ? {} : { payload: boxedFromJson(parseStrictJson(payload, 'the payload')) }
+  return payload === undefined ? {} : { payload: parseValue(payload, 'the payload') }
 }
 
 function pinOption(call: Call): { pin?: string } {
@@ -320,23 +312,23 @@ function updateOption(call: Call): { update?: true } {
   throw invalid('the header Halley-Update has to be "true", or absent')
 }
 
-function optional<N extends string, T>(
-  name: N,
-  thing: unknown,
-  wanted: string,
-  is: (thing: unknown) => thing is T
-): { [K in N]?: T } {
+/** The type of a property, with its name for an error message. */
+interface PropertyType<T> {
+  readonly wanted: string
+  is(thing: unknown): thing is T
+}
+
+const TEXT: PropertyType<string> = { wanted: 'a string', is: (thing) => typeof thing === 'string' }
+const NUMBER: PropertyType<number> = { wanted: 'a number', is: (thing) => typeof thing === 'number' }
+const DURATION: PropertyType<number | string> = {
+  wanted: 'a number of milliseconds, or a string such as "8h"',
+  is: (thing) => NUMBER.is(thing) || TEXT.is(thing)
+}
+
+function optional<N extends string, T>(name: N, thing: unknown, type: PropertyType<T>): { [K in N]?: T } {
   if (thing === undefined) return {}
-  if (!is(thing)) throw invalid(`"${name}" has to be ${wanted}`)
+  if (!type.is(thing)) throw invalid(`"${name}" has to be ${type.wanted}`)
   return { [name]: thing } as { [K in N]?: T }
-}
-
-function isString(thing: unknown): thing is string {
-  return typeof thing === 'string'
-}
-
-function isNumber(thing: unknown): thing is number {
-  return typeof thing === 'number'
 }
 
 export function invalid(message: string): ModelError {

@@ -3,15 +3,15 @@ import type { HalleyNode } from 'halley'
 import type { Route } from '../call.ts'
 import { activityRoutes } from './activity.ts'
 import { classRoutes } from './classes.ts'
-import { CLIENT_ROUTE } from './client-file.ts'
+import { clientRoutes } from './clients.ts'
 import { CONSOLE_ROUTES } from './console.ts'
 import { exportRoutes } from './exports.ts'
 import { groupRoutes } from './groups.ts'
 import { healthRoutes } from './health.ts'
 import { incomingRoute } from './incoming.ts'
-import { keySpaceRoutes } from './key-spaces.ts'
 import { keysRoutes } from './keys.ts'
 import { methodRoutes } from './methods.ts'
+import { keySpaceRoutes } from './objects.ts'
 import { type Monitoring, operatorRoutes } from './operators.ts'
 import { outboxRoutes } from './outbox.ts'
 import { ownedRoutes } from './owned.ts'
@@ -20,11 +20,8 @@ import { releaseRoutes } from './releases.ts'
 import { repairRoutes } from './repair.ts'
 import { ringRoutes } from './ring.ts'
 import { roomRoutes } from './rooms.ts'
-import { rowsRoute } from './rows.ts'
 import { runRoutes } from './runs.ts'
-import { SOCKET_ROUTE } from './socket.ts'
 import { type TrackerControl, trackerRoutes } from './tracker.ts'
-import { userRoute } from './user.ts'
 
 /** @param stopping ends all watches */
 export function allRoutes(
@@ -37,7 +34,6 @@ export function allRoutes(
     ...keySpaceRoutes(node, stopping),
     ...ownedRoutes(node.owned, stopping),
     ...keysRoutes(node),
-    rowsRoute(node.ordered),
     ...outboxRoutes(node.ordered),
     ...methodRoutes(node.classes, stopping),
     ...queryRoutes(node.classes, stopping),
@@ -47,9 +43,7 @@ export function allRoutes(
     ...runRoutes(node.classes, stopping),
     incomingRoute(node.classes),
     ...releaseRoutes(node.releases),
-    userRoute(node),
-    SOCKET_ROUTE,
-    CLIENT_ROUTE,
+    ...clientRoutes(node),
     ...CONSOLE_ROUTES,
     ...operatorRoutes(node, monitoring),
     ...healthRoutes(node, monitoring.warnings),

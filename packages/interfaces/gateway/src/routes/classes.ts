@@ -39,12 +39,14 @@ const DEPLOYED = {
 
 const PERCENT = { percent: 'the share of the instances that get this version, 1 to 100. Default: 100' }
 
+/** A change of a class needs an operator's token, and the proof of its owner if it has one. */
+const OWNERS_CHANGE = { right: 'operate', path: PATH, headers: OWNER_HEADER } as const
+
 const DEPLOY: RouteDescription = {
   does: 'Creates a class, or gives it a new version. The body is the compiled class as `text/javascript`, or JSON with the property below. `halley deploy` compiles and sends it.',
-  right: 'operate',
-  path: PATH,
+  ...OWNERS_CHANGE,
+  bodyLimit: BODY_LIMITS.code,
   query: { ...PERCENT, dryRun: '`true`: store nothing, but fail or answer as the deploy would' },
-  headers: OWNER_HEADER,
   body: {
     code: `what \`readObject\` gives for the file of the class, at most ${DEPLOYED_CLASS_BYTES} bytes`
   },
@@ -84,9 +86,7 @@ const TRY_UPGRADE: RouteDescription = {
 
 const ROLLBACK: RouteDescription = {
   does: 'Deploys earlier code of a class again, as a new version for all instances.',
-  right: 'operate',
-  path: PATH,
-  headers: OWNER_HEADER,
+  ...OWNERS_CHANGE,
   body: {
     version: 'the version whose code is deployed. Default: the one before the latest change of the code'
   },
@@ -98,9 +98,7 @@ const ROLLBACK: RouteDescription = {
 
 const PAUSE: RouteDescription = {
   does: 'Stops the rollout of a class where it is. Instances that have the new version keep it, and no other gets it.',
-  right: 'operate',
-  path: PATH,
-  headers: OWNER_HEADER,
+  ...OWNERS_CHANGE,
   statuses: { 200: 'the rollout is paused', 400: 'no rollout is in progress' },
   answer: VIEW,
   errors: ['a class', 'NOT_OWNER'],
@@ -116,9 +114,7 @@ const RESUME: RouteDescription = {
 
 const HOLD: RouteDescription = {
   does: 'Holds back the calls of a class, as [`halley undo`](../operate/undo.md#what-is-lost) does. They wait a few seconds, and then fail with `BUSY`.',
-  right: 'operate',
-  path: PATH,
-  headers: OWNER_HEADER,
+  ...OWNERS_CHANGE,
   body: {
     leaseMs: 'the hold ends after this time, unless it is renewed. At most an hour; 0 ends it',
     isRenewal: '`true`: fail if the hold has run out'
@@ -182,9 +178,7 @@ const INSTANCES: RouteDescription = {
 
 const REMOVE: RouteDescription = {
   does: 'Removes a class, and deletes all its instances in the background, without asking their `onDelete`.',
-  right: 'operate',
-  path: PATH,
-  headers: OWNER_HEADER,
+  ...OWNERS_CHANGE,
   statuses: { 200: 'further calls are refused' },
   errors: ['a class', 'NOT_OWNER'],
   example: '-X DELETE http://127.0.0.1:7070/v1/classes/seats'
@@ -201,8 +195,8 @@ export function classRoutes(classes: Classes): Route[] {
       ...(limit !== undefined && { limit: Number(limit) })
     })
   return [
-    jsonRoute('PUT', path, DEPLOY, deploy, BODY_LIMITS.code),
-    jsonRoute('POST', `${path}/try-upgrade`, TRY_UPGRADE, tryUpgrade, BODY_LIMITS.code),
+    jsonRoute('PUT', path, DEPLOY, deploy),
+    jsonRoute('POST', `${path}/try-upgrade`, TRY_UPGRADE, tryUpgrade),
     jsonRoute('POST', `${path}/rollback`, ROLLBACK, ({ name, call }) =>
       classes.rollback(name, readVersion(call), readOwner(call))
     ),

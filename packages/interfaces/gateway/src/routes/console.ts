@@ -1,9 +1,9 @@
 // Serves the console (packages/tools/console): a page, and the files that it loads. The console uses the same routes as any other client.
 import { readdir, readFile } from 'node:fs/promises'
-import { extname } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import type { Answer, Call, Route } from '../call.ts'
 import { GatewayError } from '../errors/errors.ts'
+import { mediaTypeOf } from '../page/media-types.ts'
 import { readQuery } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
 
@@ -23,14 +23,6 @@ const FILE: RouteDescription = {
   right: 'none',
   statuses: { 200: 'the file', 404: 'there is none with this name' },
   example: 'http://127.0.0.1:7070/console/main.js'
-}
-
-const TYPES: Readonly<Record<string, string>> = {
-  '.html': 'text/html; charset=utf-8',
-  '.js': 'text/javascript; charset=utf-8',
-  '.css': 'text/css; charset=utf-8',
-  '.svg': 'image/svg+xml',
-  '.wasm': 'application/wasm'
 }
 
 /** The page displays untrusted data. If it ever treats some as HTML, the browser still runs no script and contacts no other host. */
@@ -71,7 +63,7 @@ async function serveFile(name: string, call: Call): Promise<Answer> {
       // Every file but the page has a name that changes with its contents, so it can be cached forever.
       ...(name === 'index.html' ? {} : { 'cache-control': 'public, max-age=31536000, immutable' }),
       vary: 'Accept-Encoding',
-      'content-type': TYPES[extname(name)] ?? 'application/octet-stream'
+      'content-type': mediaTypeOf(name)
     },
     content: acceptsGzip ? compressed : gunzipSync(compressed)
   }

@@ -1,9 +1,10 @@
-// The type of a route's description: its parameters, headers, answers and errors. The gateway refuses query parameters and body properties
+// The type of a route's description: its rights, limits, parameters, answers and errors. The gateway refuses query parameters and body properties
 // that are not described, and docs/reference/http-api.md is generated from the descriptions.
 import { unescape as percentDecoded } from 'node:querystring'
 import { TRACKER_PREFIX } from '@halley/model'
 import type { Need } from '../admission/tokens.ts'
 import type { STATUSES } from '../errors/statuses.ts'
+import type { BodyLimit } from '../limits.ts'
 
 /** Maps names to their documentation. */
 type Texts = Readonly<Record<string, string>>
@@ -20,6 +21,16 @@ export interface RouteDescription extends Omit<Need, 'className'> {
   readonly isForAllPages?: true
   /** A class answers the request. It may come from anybody and from any page, and the class decides about CORS. */
   readonly isForClass?: true
+  /** The route handles HEAD itself. Otherwise HEAD runs the GET and discards the body. */
+  readonly handlesHead?: true
+  /** Simple requests may take the fast path. The answer must be JSON. */
+  readonly isFast?: true
+  /** A WebSocket carries this route whatever right it needs. Without this, it only carries routes that need `read` or no right. */
+  readonly isOnSockets?: true
+  /** The request lasts as long as a connection to a room, and needs its right all that time. */
+  readonly isJoin?: true
+  /** Default: BODY_LIMITS.usual. */
+  readonly bodyLimit?: BodyLimit
   /** Parameters in the path, except `key`. */
   readonly path?: Texts
   /** Query parameters. */

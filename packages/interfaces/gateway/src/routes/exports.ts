@@ -63,6 +63,8 @@ const BATCH_OBJECTS = 128
 const IMPORT: RouteDescription = {
   does: 'Stores an object from an export in place of the current one. No handler runs. A value without an `owner` under the key of an instance [becomes that instance](../build/loading.md#importing-values).',
   right: 'operate',
+  // With concurrent versions, an object can be four times the maximum size.
+  bodyLimit: { bytes: 4 * BODY_LIMITS.object.bytes, values: 4 * BODY_LIMITS.object.values },
   query: {
     ifNoneMatch: '`*`: only if there is no object',
     whileHeld: '`true`: replace an instance only while its class is held for at least another 15 seconds',
@@ -112,9 +114,6 @@ const IMPORT: RouteDescription = {
   example: `-X POST http://127.0.0.1:7070/v1/import -H 'content-type: application/json' -d '{"key": "colour", "value": "blue"}'`
 }
 
-/** With concurrent versions, an object can be four times the maximum size. */
-const BODY_LIMIT = { bytes: 4 * BODY_LIMITS.object.bytes, values: 4 * BODY_LIMITS.object.values }
-
 const COPY: RouteDescription = {
   does: 'Copies the database of this node, while it is in use. [`halley backup`](../operate/backup.md) turns the answer into a data folder.',
   right: 'operate',
@@ -138,28 +137,20 @@ export function exportRoutes(node: HalleyNode): Route[] {
       const { objects, ...page } = await exportPage(node, query)
       return { objects: objects.map(exportLine), ...page }
     }),
-    {
-      method: 'POST',
-      path: '/v1/import',
-      about: IMPORT,
-      bodyLimit: BODY_LIMIT,
-      answer: async (call) => {
-        const query = readQuery(call)
-        const { ifNoneMatch } = query
-        if (ifNoneMatch !== undefined && ifNoneMatch !== '*')
-          throw invalid('here, "ifNoneMatch" can only be *')
-        const options = {
-          ifAbsent: ifNoneMatch === '*',
-          ...(readFlag(query, 'dryRun') && { dryRun: true }),
-          ...(readFlag(query, 'whileHeld') && { whileHeld: true }),
-          ...readOwner(call),
-          keepRevisions: call.headers['halley-keep-revisions'] === 'true'
-        }
-        const { objects, ...one } = readProperties(call, 'an import needs a body: {"key": …, "value": …}')
-        if (objects === undefined) return { status: 200, body: await importOne(node, one, options) }
-        return { status: 200, body: { results: await importAll(node, objects, one, options) } }
+    jsonRoute('POST', '/v1/import', IMPORT, async ({ call, query }) => {
+      const { ifNoneMatch } = query
+      if (ifNoneMatch !== undefined && ifNoneMatch !== '*') throw invalid('here, "ifNoneMatch" can only be *')
+      const options = {
+        ifAbsent: ifNoneMatch === '*',
+        ...(readFlag(query, 'dryRun') && { dryRun: true }),
+        ...(readFlag(query, 'whileHeld') && { whileHeld: true }),
+        ...readOwner(call),
+        keepRevisions: call.headers['halley-keep-revisions'] === 'true'
       }
-    }
+      const { objects, ...one } = readProperties(call, 'an import needs a body: {"key": …, "value": …}')
+      if (objects === undefined) return importOne(node, one, options)
+      return { results: await importAll(node, objects, one, options) }
+    })
   ]
 }
 
@@ -180,11 +171,10 @@ async function exportPage(
 ): Promise<ExportPage & { readonly ordered?: true }> {
   const ordered = readFlag(query, 'ordered')
   if (query.key !== undefined) {
-    if (ordered)
-      return {
-        ...(await node.ordered.exportOne(query.key, { next: query.next, withRows: readFlag(query, 'rows') })),
-        ordered
-      }
+    if (ordered) {
+      const options = { next: query.next, withRows: readFlag(query, 'rows') }
+      return { ...(await node.ordered.exportOne(query.key, options)), ordered }
+    }
     if (query.next !== undefined) throw invalid('with "key" there is only one page')
     return node.exportOne(query.key)
   }

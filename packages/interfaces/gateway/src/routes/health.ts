@@ -1,10 +1,10 @@
 // The routes for load balancers, monitors and connecting clients: whether the process is alive, whether it should get requests, and
 // whether objects have all their copies.
 import type { HalleyNode } from 'halley'
-import type { Route } from '../call.ts'
+import type { Answer, Call, Route } from '../call.ts'
 import type { Warnings } from '../monitoring/warnings.ts'
 import type { RouteDescription } from './description.ts'
-import { jsonRoute } from './json-route.ts'
+import { jsonRoute, probeRoute } from './json-route.ts'
 
 const ALIVE: RouteDescription = {
   does: 'Answers as long as the process runs. Restart it if there is no answer.',
@@ -51,25 +51,14 @@ const COPIES: RouteDescription = {
 }
 
 export function healthRoutes(node: HalleyNode, warnings: Warnings): Route[] {
+  const ready = ({ query }: Call): Answer => {
+    // Other parameters are ignored, because some probes add their own.
+    const readiness = node.readiness({ ordered: new URLSearchParams(query).get('ordered') === 'true' })
+    return { status: readiness.ready ? 200 : 503, body: readiness }
+  }
   return [
-    {
-      method: 'GET',
-      path: '/healthz',
-      about: ALIVE,
-      answer: () => ({ status: 200, body: { status: 'ok', id: node.id } })
-    },
-    {
-      method: 'GET',
-      path: '/readyz',
-      about: READY,
-      answer: (call) => {
-        // Other parameters are ignored, because some probes add their own.
-        const readiness = node.readiness({
-          ordered: new URLSearchParams(call.query).get('ordered') === 'true'
-        })
-        return { status: readiness.ready ? 200 : 503, body: readiness }
-      }
-    },
+    probeRoute('/healthz', ALIVE, () => ({ status: 'ok', id: node.id })),
+    { method: 'GET', path: '/readyz', about: READY, answer: ready },
     jsonRoute('GET', '/v1/hello', HELLO, () => ({ audience: node.status().audience, readsJwt: true })),
     jsonRoute('GET', '/v1/health', COPIES, async () => warnings.addTo(await node.health()))
   ]

@@ -9,6 +9,7 @@ import { shown } from './methods.ts'
 const INCOMING: RouteDescription = {
   does: `Hands the request to \`onRequest\` of an instance, if its class [answers HTTP](../build/http.md). The path may continue after the id. Any query and any body of up to ${BODY_BYTES} bytes are allowed, and so are GET, HEAD, PUT, PATCH, DELETE and OPTIONS.`,
   right: 'none',
+  bodyLimit: { bytes: BODY_BYTES, values: 0 },
   isForClass: true,
   path: { class: 'name of the class', id: 'name of the instance' },
   statuses: { 200: 'or whatever the class has answered. Its changes are durable' },
@@ -26,13 +27,8 @@ const INCOMING: RouteDescription = {
 }
 
 export function incomingRoute(classes: Classes): Route {
-  return {
-    method: 'POST',
-    path: '/v1/http/:class/:id',
-    about: INCOMING,
-    bodyLimit: { bytes: BODY_BYTES, values: 0 },
-    answer: (call) => answer(classes, call)
-  }
+  const path = '/v1/http/:class/:id'
+  return { method: 'POST', path, about: INCOMING, answer: (call) => answer(classes, call) }
 }
 
 async function answer(classes: Classes, call: Call): Promise<Answer> {

@@ -1,6 +1,5 @@
 // The most common kind of route: it refuses unknown query parameters, and answers 200 with JSON.
 import type { Call, Route } from '../call.ts'
-import type { BodyLimit } from '../limits.ts'
 import { readQuery } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
 
@@ -15,12 +14,16 @@ export function jsonRoute(
   method: Route['method'],
   path: string,
   about: RouteDescription,
-  bodyOf: (asked: Asked) => object | Promise<object>,
-  bodyLimit?: BodyLimit
+  bodyOf: (asked: Asked) => object | Promise<object>
 ): Route {
   const answer = async (call: Call) => ({
     status: 200,
     body: await bodyOf({ call, query: readQuery(call), name: call.params[0] ?? '' })
   })
-  return { method, path, about, answer, ...(bodyLimit && { bodyLimit }) }
+  return { method, path, about, answer }
+}
+
+/** A GET that ignores its query, because some monitors add parameters of their own. */
+export function probeRoute(path: string, about: RouteDescription, bodyOf: () => object): Route {
+  return { method: 'GET', path, about, answer: () => ({ status: 200, body: bodyOf() }) }
 }

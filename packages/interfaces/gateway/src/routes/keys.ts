@@ -1,10 +1,12 @@
-// The routes that list keys. They need the right `operate`, because clients may keep an object secret by giving it
-// a key that nobody can guess.
+// The routes that list keys, and the rows of an ordered object. They need the right `operate`, because clients may keep an object secret by giving
+// it a key that nobody can guess, and because they bypass the handlers, which decide what clients see.
 import type { HalleyNode, ObjectStore } from 'halley'
 import type { Route } from '../call.ts'
-import { readFlag } from '../parsing/read-request.ts'
+import { readFlag, readKey } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
+import { jsonWriterFor, TYPES_HEADER } from './json-forms.ts'
 import { jsonRoute } from './json-route.ts'
+import { ORDERED_PATH } from './objects.ts'
 
 const PAGE = {
   prefix: 'only keys that begin with this text. Default: all',
@@ -45,12 +47,44 @@ const ORDERED_KEYS: RouteDescription = {
   example: "'http://127.0.0.1:7070/v1/ordered?prefix=seat'"
 }
 
+const ROWS: RouteDescription = {
+  does: 'Lists the [rows](../build/rows.md) of an ordered object, a page at a time. No handler runs.',
+  right: 'operate',
+  query: {
+    prefix: 'only keys that begin with this text',
+    start: 'the lowest key',
+    end: 'only keys below this one',
+    after: 'the `next` of the previous page',
+    reverse: '`true`: from the highest key to the lowest',
+    limit: 'maximum number of rows on the page, 1 to 1,000. Default: 100'
+  },
+  headers: TYPES_HEADER,
+  statuses: { 200: 'there is an object', 404: 'there is none' },
+  answer: {
+    rows: 'of each: `key` and `value`',
+    count: 'of all rows of the object',
+    bytes: 'of all its rows',
+    revision: 'of the object',
+    next: 'present if there are more rows'
+  },
+  errors: ['KEY_INVALID', 'NOT_FOUND', 'NO_MAJORITY'],
+  example: "'http://127.0.0.1:7070/v1/ordered/board%2Fplans/rows?prefix=card/'"
+}
+
 export function keysRoutes(node: HalleyNode): Route[] {
   return [
     jsonRoute('GET', '/v1/keys', KEYS, ({ query }) =>
       list(readFlag(query, 'ordered') ? node.ordered : node, query)
     ),
-    jsonRoute('GET', '/v1/ordered', ORDERED_KEYS, ({ query }) => list(node.ordered, query))
+    jsonRoute('GET', '/v1/ordered', ORDERED_KEYS, ({ query }) => list(node.ordered, query)),
+    jsonRoute('GET', `${ORDERED_PATH}/rows`, ROWS, async ({ call, query }) => {
+      const toJson = jsonWriterFor(call)
+      const limit = query.limit === undefined ? undefined : Number(query.limit)
+      const key = readKey(call)
+      const range = { ...query, reverse: readFlag(query, 'reverse'), limit }
+      const { rows, ...page } = await node.ordered.rows(key, range)
+      return { rows: rows.map(({ key, value }) => ({ key, value: toJson(value) })), ...page }
+    })
   ]
 }
 

@@ -34,6 +34,9 @@ export const UNDEFINED_QUERY = {
 const CALL: RouteDescription = {
   does: `Calls a method of an instance of a class. The body is a JSON array of the arguments, of at most ${PAYLOAD_BYTES} bytes; without a body there are none. An error that the method throws has the status 422, its own \`code\` and \`message\`, and the name of the \`method\`.`,
   right: 'write',
+  bodyLimit: BODY_LIMITS.call,
+  isOnSockets: true,
+  isFast: true,
   isForVisitors: true,
   path: PATH,
   query: {
@@ -100,27 +103,8 @@ export const WATCH_METHOD: RouteDescription = {
 export function methodRoutes(classes: Classes, stopping: AbortSignal): Route[] {
   const path = METHOD_PATH
   return [
-    {
-      method: 'POST',
-      path,
-      about: CALL,
-      bodyLimit: BODY_LIMITS.call,
-      isOnSockets: true,
-      isFast: true,
-      answer: (call) => callMethod(classes, call)
-    },
-    {
-      method: 'GET',
-      path,
-      about: WATCH_METHOD,
-      answer: (call) => {
-        const [name = '', id = '', method = ''] = call.params
-        checkCallable(method)
-        return watchAnswer(call, stopping, (args, options) =>
-          classes.watch(name, id, method, args, { ...options, ...runRights(call, method) })
-        )
-      }
-    }
+    { method: 'POST', path, about: CALL, answer: (call) => callMethod(classes, call) },
+    { method: 'GET', path, about: WATCH_METHOD, answer: (call) => watchMethod(classes, call, stopping) }
   ]
 }
 
@@ -154,7 +138,7 @@ async function callMethod(classes: Classes, call: Call): Promise<Answer> {
   checkCallable(method)
   const query = readQuery(call)
   const options = resultsAsJson(call, readCall(call, query))
-  const args = argumentsOf(call.body === undefined ? [] : jsonOf(call.body), query)
+  const args = readArguments(call, query)
   const joined = call.headers['halley-connection']
   try {
     const { value, revision, usage, coordinator } = await (joined === undefined
@@ -172,6 +156,14 @@ async function callMethod(classes: Classes, call: Call): Promise<Answer> {
 function roomsOf({ socket }: Call): JoinedRooms {
   if (socket === undefined) throw invalid('Halley-Connection is for the WebSocket that has joined the room')
   return socket.rooms
+}
+
+export function watchMethod(classes: Classes, call: Call, stopping: AbortSignal): Answer {
+  const [name = '', id = '', method = call.about.calls ?? ''] = call.params
+  checkCallable(method)
+  return watchAnswer(call, stopping, (args, options) =>
+    classes.watch(name, id, method, args, { ...options, ...runRights(call, method) })
+  )
 }
 
 /** Begins the watch of a method or a query function. */
@@ -207,29 +199,27 @@ export function readCall(call: Call, query: Record<string, string>): CallOptions
   if ((call.headers['if-match'] ?? call.headers['if-none-match']) !== undefined)
     throw invalid('a call has no If-Match or If-None-Match; let the method check its condition, and throw')
   const { wait } = query
-  const {
-    onWaiting,
-    headers: { 'halley-after': after }
-  } = call
+  const after = call.headers['halley-after']
   const options: Mutable<CallOptions> = Object.assign(callerOptions(call, query), retryOptions(call))
   if (typeof after === 'string') options.after = unquoted(after)
   if (wait !== undefined) options.wait = wait
-  if (wait !== undefined && onWaiting) options.onWaiting = onWaiting
+  if (wait !== undefined && call.onWaiting) options.onWaiting = call.onWaiting
   if (!call.isVisitor()) return Object.assign(options, requestIdOptions(call))
   // Ids are scoped by token and user, so anonymous visitors share a scope: one who guessed another's id would get that answer. The address
   // cannot be part of the scope, because a retry may come from a new one.
   const { idempotencyKey, proof, jwt } = options
-  if (
-    idempotencyKey !== undefined &&
-    proof === undefined &&
-    jwt === undefined &&
-    !UNGUESSABLE.test(idempotencyKey)
-  )
+  const isAnonymous = proof === undefined && jwt === undefined
+  if (isAnonymous && idempotencyKey !== undefined && !UNGUESSABLE.test(idempotencyKey))
     throw invalid(
       'other visitors have this token too, so the Idempotency-Key has to be a random UUID, or 32 random hex digits'
     )
   // A visitor's requests are not traced, or any of them could fill the logs.
   return { ...options, requestId: call.id, isVisitor: true }
+}
+
+/** The arguments in the body of a call. Without a body there are none. */
+export function readArguments({ body }: Call, query: Record<string, string>): readonly (Value | undefined)[] {
+  return argumentsOf(body === undefined ? [] : jsonOf(body), query)
 }
 
 export function argumentsOf(json: unknown, query: Record<string, string>): readonly (Value | undefined)[] {

@@ -3,7 +3,6 @@
 // ETag. If there are concurrent versions (siblings), the body lists them.
 
 import {
-  type Dot,
   OBJECT_LIMITS,
   PAYLOAD_BYTES,
   PLAIN_VALUE_BYTES,
@@ -12,7 +11,14 @@ import {
   VALUE_BYTES,
   WAIT_MS
 } from '@halley/model'
-import { type GetResult, type Inspection, type ObjectStore, showDot, type WriteResult } from 'halley'
+import {
+  type GetResult,
+  type HalleyNode,
+  type Inspection,
+  type ObjectStore,
+  showDot,
+  type WriteResult
+} from 'halley'
 import type { Answer, Call, Route } from '../call.ts'
 import { ObjectNotFound } from '../errors/errors.ts'
 import { endOfRound } from '../event-loop.ts'
@@ -32,6 +38,7 @@ import { tagOf, type Versioned, versionHeaders } from '../parsing/tags.ts'
 import { ACTING_QUERY, JWT_HEADER, type RouteDescription } from './description.ts'
 import { type JsonWriter, jsonWriterFor, resultsAsJson, TYPES_HEADER } from './json-forms.ts'
 import { peek } from './peek.ts'
+import { watchRoute } from './watching.ts'
 
 // Descriptions that several routes share.
 const PAYLOAD = `JSON of at most ${PAYLOAD_BYTES} bytes, which handlers read as \`caller.payload\``
@@ -57,6 +64,7 @@ export const RETRY_HEADERS = {
   'Halley-Elapsed':
     'with that id: milliseconds since the first attempt, `0` for that one. A retry with this header is not run if an earlier attempt may have been'
 }
+const CALLER_HEADERS = { 'Halley-Proof': PROOF, ...JWT_HEADER, ...TYPES_HEADER, ...RETRY_HEADERS }
 const ANSWER_HEADERS = {
   'Halley-Context':
     'names the versions in this answer: send it with the PUT or DELETE that is to supersede them',
@@ -85,15 +93,19 @@ const UPDATE = '`true`: only change an existing object; if there is none, the er
 const CODE = `JavaScript of at most ${OBJECT_LIMITS.codeBytes} bytes (\`--max-code\`): a module whose default export is the object`
 const SIGNATURE = 'signature of the code, as `halley sign` prints it'
 
-const PUT_ERRORS: RouteDescription['errors'] = [
-  'a body',
+const WRITE_ERRORS = [
   'a key',
   'the nodes that hold the object',
   'a write',
   'a context or a condition',
   'a handler',
   'a user who signs in',
-  'NOT_FOUND',
+  'NOT_FOUND'
+] as const
+
+const PUT_ERRORS: RouteDescription['errors'] = [
+  'a body',
+  ...WRITE_ERRORS,
   'PIN_MISMATCH',
   'CODE_INVALID',
   'CODE_TOO_LARGE',
@@ -104,6 +116,8 @@ const PUT_ERRORS: RouteDescription['errors'] = [
 const PUT: RouteDescription = {
   does: 'Stores a value, or an object with code. The body is JSON with the properties below, or the code itself as `text/javascript`.',
   right: 'write',
+  bodyLimit: BODY_LIMITS.object,
+  isFast: true,
   query: {
     set: '`true`: the value replaces all versions without code, whether the client has seen them or not. An `onUpdate` decides as always',
     ...CONDITIONS,
@@ -113,10 +127,7 @@ const PUT: RouteDescription = {
     ...CONDITION_HEADERS,
     'Halley-Context': CONTEXT,
     'Halley-Pin': PIN,
-    'Halley-Proof': PROOF,
-    ...JWT_HEADER,
-    ...TYPES_HEADER,
-    ...RETRY_HEADERS,
+    ...CALLER_HEADERS,
     'Halley-Update': UPDATE
   },
   body: {
@@ -138,20 +149,13 @@ const PUT: RouteDescription = {
 const DEPLOY: RouteDescription = {
   does: 'Gives an object new code, and keeps its state ([objects.md](../build/objects.md#new-code)). If there is no object, it is created. The body is the code as `text/javascript`, or JSON with the properties below.',
   right: 'operate',
+  bodyLimit: BODY_LIMITS.code,
   query: {
     dryRun: '`true`: write nothing, and answer with the state that the object would have as `value`',
     ...CONDITIONS,
     ...ACTING_QUERY
   },
-  headers: {
-    ...CONDITION_HEADERS,
-    'Halley-Pin': PIN,
-    'Halley-Proof': PROOF,
-    ...JWT_HEADER,
-    ...TYPES_HEADER,
-    ...RETRY_HEADERS,
-    'Halley-Update': UPDATE
-  },
+  headers: { ...CONDITION_HEADERS, 'Halley-Pin': PIN, ...CALLER_HEADERS, 'Halley-Update': UPDATE },
   body: { code: CODE, signature: SIGNATURE },
   statuses: { 200: 'the object has the new code, durable at `w` nodes' },
   answerHeaders: ANSWER_HEADERS,
@@ -163,6 +167,9 @@ const DEPLOY: RouteDescription = {
 const GET: RouteDescription = {
   does: 'Gets an object. The answer is the result of its `onGet`, or its state if it has none. HEAD never runs `onGet`: for such an object it only reports that it exists, and its context.',
   right: 'read',
+  isFast: true,
+  // HEAD must not run `onGet`, and fastify's own HEAD route would send `Content-Length: 0` where the length is unknown.
+  handlesHead: true,
   query: {
     payload: PAYLOAD,
     wait: `how long to wait if the object replies later, such as \`60s\`, at most ${WAIT_MS / 60_000} minutes`,
@@ -172,10 +179,7 @@ const GET: RouteDescription = {
   },
   headers: {
     'Halley-Pin': PIN,
-    'Halley-Proof': PROOF,
-    ...JWT_HEADER,
-    ...TYPES_HEADER,
-    ...RETRY_HEADERS,
+    ...CALLER_HEADERS,
     'If-None-Match':
       'the `ETag` of an earlier answer: the status is 304 if the value is unchanged and no handler ran'
   },
@@ -264,54 +268,40 @@ const DELETE: RouteDescription = {
     ...CONDITION_HEADERS,
     'Halley-Context': CONTEXT,
     'Halley-Pin': 'refused, because a delete cannot be pinned: use `If-Match`',
-    'Halley-Proof': PROOF,
-    ...JWT_HEADER,
-    ...TYPES_HEADER,
-    ...RETRY_HEADERS
+    ...CALLER_HEADERS
   },
   statuses: { 200: 'the deletion is durable at `w` nodes' },
   answerHeaders: ANSWER_HEADERS,
   answer: WRITTEN,
-  errors: [
-    'a key',
-    'the nodes that hold the object',
-    'a write',
-    'a context or a condition',
-    'a handler',
-    'a user who signs in',
-    'NOT_FOUND',
-    'CONFLICT',
-    'JSON_INVALID'
-  ],
+  errors: [...WRITE_ERRORS, 'CONFLICT', 'JSON_INVALID'],
   example: '-X DELETE http://127.0.0.1:7070/v1/objects/colour'
+}
+
+export const OBJECT_PATH = '/v1/objects/:key'
+export const ORDERED_PATH = '/v1/ordered/:key'
+
+/** Always-writable objects and ordered (linearizable) ones have the same routes. @param stopping ends all watches */
+export function keySpaceRoutes(node: HalleyNode, stopping: AbortSignal): Route[] {
+  const routesOf = (path: string, store: ObjectStore): Route[] => [
+    ...objectRoutes(path, store, node.id),
+    watchRoute(`${path}/watch`, store, stopping)
+  ]
+  const asOrdered = (route: Route): Route => ({ ...route, about: { ...route.about, isOrdered: true } })
+  return [...routesOf(OBJECT_PATH, node), ...routesOf(ORDERED_PATH, node.ordered).map(asOrdered)]
 }
 
 /** @param path of one object, such as `/v1/objects/:key` */
 export function objectRoutes(path: string, store: ObjectStore, nodeId: string): Route[] {
   const routes: Route[] = [
-    {
-      method: 'PUT',
-      path,
-      about: PUT,
-      bodyLimit: BODY_LIMITS.object,
-      isFast: true,
-      answer: (call) => put(store, call)
-    },
-    {
-      method: 'POST',
-      path: `${path}/code`,
-      about: DEPLOY,
-      bodyLimit: BODY_LIMITS.code,
-      answer: (call) => deploy(store, call)
-    },
-    // HEAD must not run `onGet`, and fastify's own HEAD route would send `Content-Length: 0` where the length is unknown.
-    { method: 'GET', path, about: GET, handlesHead: true, isFast: true, answer: (call) => get(store, call) },
+    { method: 'PUT', path, about: PUT, answer: (call) => put(store, call) },
+    { method: 'POST', path: `${path}/code`, about: DEPLOY, answer: (call) => deploy(store, call) },
+    { method: 'GET', path, about: GET, answer: (call) => get(store, call) },
     { method: 'GET', path: `${path}/inspect`, about: INSPECT, answer: (call) => inspect(store, call) },
     { method: 'GET', path: `${path}/logs`, about: LOGS, answer: (call) => logs(store, call, nodeId) },
     { method: 'GET', path: `${path}/source`, about: SOURCE, answer: (call) => source(store, call) },
     { method: 'DELETE', path, about: DELETE, answer: (call) => remove(store, call) }
   ]
-  return routes.map((route) => ({ ...route, isOnSockets: true }))
+  return routes.map((route) => ({ ...route, about: { ...route.about, isOnSockets: true } }))
 }
 
 async function put(store: ObjectStore, call: Call): Promise<Answer> {
@@ -322,12 +312,12 @@ async function put(store: ObjectStore, call: Call): Promise<Answer> {
     : await store.put(key, value === undefined ? options : { ...options, value })
   // If a handler ran, the client does not know the stored value. The tag then differs from that of a get, which has to send the value.
   const tag = tagOf(written.context, ranHandler(written) ? 0 : 1)
-  return { status: 200, headers: tagged(written, tag), body: writtenBody(written, jsonWriterFor(call)) }
+  return writeAnswer(call, written, tagged(written, tag))
 }
 
 async function deploy(store: ObjectStore, call: Call): Promise<Answer> {
   const written = await store.deploy(readKey(call), { ...readDeploy(call), signal: call.signal() })
-  return withContext(written, writtenBody(written, jsonWriterFor(call)))
+  return writeAnswer(call, written)
 }
 
 async function get(store: ObjectStore, call: Call): Promise<Answer> {
@@ -341,9 +331,8 @@ async function get(store: ObjectStore, call: Call): Promise<Answer> {
   if ('isWithheld' in result) return { status: 200, headers: tagged(result, tagOf(context)) }
   const tag = tagOf(context, result.siblings?.length)
   const headers = tagged(result, tag)
-  const toJson = jsonWriterFor(call)
-  const [status, body] =
-    result.siblings === undefined ? [200, oneBody(result, toJson)] : [300, siblingsBody(result, toJson)]
+  const status = result.siblings === undefined ? 200 : 300
+  const body = gotBody(result, jsonWriterFor(call))
   // A handler may answer differently each time, so its answers are always sent.
   if (ranHandler(result) || !hasTag(call, tag)) return { status, headers, body }
   // The body of a HEAD answer is not sent, but it determines Content-Length.
@@ -356,7 +345,7 @@ async function inspect(store: ObjectStore, call: Call): Promise<Answer> {
   const inspection = await store.inspect(key)
   // The sends of a deleted object are still delivered.
   if (inspection.versions.length === 0 && !inspection.outbox?.size) throw new ObjectNotFound(key)
-  return withContext(inspection, inspectBody(inspection))
+  return { status: 200, headers: versionHeaders(inspection), body: inspectBody(inspection) }
 }
 
 function logs(store: ObjectStore, call: Call, node: string): Answer {
@@ -375,45 +364,30 @@ async function remove(store: ObjectStore, call: Call): Promise<Answer> {
   const key = readKey(call)
   const { found, ...written } = await store.delete(key, { ...readDelete(call), signal: call.signal() })
   if (!found) throw new ObjectNotFound(key)
-  return withContext(written, writtenBody(written, jsonWriterFor(call)))
+  return writeAnswer(call, written)
 }
 
-function writtenBody({ context: _, value, ...written }: WriteResult, toJson: JsonWriter): object {
-  return { ...written, ...(value === undefined ? {} : { value: toJson(value) }) }
+function writeAnswer(call: Call, written: WriteResult, headers = versionHeaders(written)): Answer {
+  const { context: _, value, ...rest } = written
+  const body = value === undefined ? rest : { ...rest, value: jsonWriterFor(call)(value) }
+  return { status: 200, headers, body }
 }
 
-function oneBody(
-  { value, version, revision, usage, coordinator, mayBeStale }: GetResult,
-  toJson: JsonWriter
-): object {
-  return { value: toJson(value ?? null), version, revision, usage, coordinator, mayBeStale }
-}
-
-function siblingsBody(
-  { siblings, context, usage, coordinator, mayBeStale }: GetResult,
-  toJson: JsonWriter
-): object {
-  const all = siblings?.map(({ value, version }) => ({ value: toJson(value), version }))
+function gotBody(result: GetResult, toJson: JsonWriter): object {
+  const { value, version, siblings, context, revision, usage, coordinator, mayBeStale } = result
+  if (siblings === undefined)
+    return { value: toJson(value ?? null), version, revision, usage, coordinator, mayBeStale }
+  const all = siblings.map(({ value, version }) => ({ value: toJson(value), version }))
   return { siblings: all, context, usage, coordinator, mayBeStale }
 }
 
-function inspectBody({
-  versions,
-  replicas,
-  quorum,
-  spent,
-  outbox,
-  revision,
-  coordinator,
-  limits = OBJECT_LIMITS
-}: Inspection): object {
+function inspectBody({ limits = OBJECT_LIMITS, ...inspection }: Inspection): object {
+  const { versions, replicas, quorum, spent, outbox, revision, coordinator } = inspection
   return {
     versions: versions.map(({ dot, ...version }) => ({ version: showDot(dot), ...version })),
     replicas: replicas.map((replica) => ({
       ...replica,
-      ...(replica.versions === undefined
-        ? {}
-        : { versions: replica.versions.map((dot: Dot) => showDot(dot)) })
+      ...(replica.versions && { versions: replica.versions.map((dot) => showDot(dot)) })
     })),
     quorum,
     spent,
@@ -428,11 +402,7 @@ function ranHandler({ usage }: Pick<GetResult, 'usage'>): boolean {
   return usage.instructions > 0
 }
 
-function withContext(result: Versioned, body: object): Answer {
-  return { status: 200, headers: versionHeaders(result), body }
-}
-
-function tagged(result: Versioned, tag: string): Answer['headers'] {
+function tagged(result: Versioned, tag: string): Record<string, string> {
   const headers = versionHeaders(result)
   headers.etag = `"${tag}"`
   return headers

@@ -7,7 +7,7 @@ import type { Metrics } from '../monitoring/metrics.ts'
 import type { Warnings } from '../monitoring/warnings.ts'
 import { readFlag, readKey } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
-import { jsonRoute } from './json-route.ts'
+import { jsonRoute, probeRoute } from './json-route.ts'
 
 const STATUS: RouteDescription = {
   does: 'Shows the state of the node.',
@@ -101,18 +101,8 @@ export interface Monitoring {
 
 export function operatorRoutes(node: HalleyNode, { metrics, hour, warnings, http }: Monitoring): Route[] {
   return [
-    {
-      method: 'GET',
-      path: '/v1/status',
-      about: STATUS,
-      answer: () => ({ status: 200, body: { ...warnings.addTo(node.status()), http } })
-    },
-    {
-      method: 'GET',
-      path: '/v1/peers',
-      about: PEERS,
-      answer: () => ({ status: 200, body: { peers: node.peers() } })
-    },
+    probeRoute('/v1/status', STATUS, () => ({ ...warnings.addTo(node.status()), http })),
+    probeRoute('/v1/peers', PEERS, () => ({ peers: node.peers() })),
     jsonRoute('GET', '/v1/hints', HINTS, () => node.hints()),
     jsonRoute('GET', '/v1/lookup/:key', LOOKUP, async ({ call, query }) => {
       const key = readKey(call)

@@ -4,8 +4,8 @@ import type { Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
 import { readKey, readProperties } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
-import { type Asked, jsonRoute } from './json-route.ts'
-import { ORDERED_PATH } from './key-spaces.ts'
+import { jsonRoute } from './json-route.ts'
+import { ORDERED_PATH } from './objects.ts'
 
 const JSON_POST = "-X POST -H 'content-type: application/json'"
 
@@ -100,6 +100,7 @@ const TRAFFIC: RouteDescription = {
 const SENDS: RouteDescription = {
   does: 'Puts the `sends` of an export back into the outboxes, after its objects. One that waits already is skipped.',
   right: 'operate',
+  bodyLimit: BODY_LIMITS.object,
   body: {
     sends: 'as `GET /v1/export` has them, in that order',
     dryRun: '`true`: only check them, and store nothing'
@@ -111,11 +112,6 @@ const SENDS: RouteDescription = {
 
 // The node checks the types of the properties.
 export function outboxRoutes(ordered: OrderedObjects): Route[] {
-  const importSends = async ({ call }: Asked) => {
-    const { sends, dryRun = false } = readProperties(call, 'an import needs a body: {"sends": […]}')
-    await ordered.importSends(sends as ExportedSend[], { dryRun: dryRun !== false })
-    return {}
-  }
   return [
     jsonRoute('POST', `${ORDERED_PATH}/cancel`, CANCEL, async ({ call }) => {
       const options = readProperties(call, 'cancelling needs a body: {}, or {"id": …}') as CancelOptions
@@ -134,6 +130,10 @@ export function outboxRoutes(ordered: OrderedObjects): Route[] {
       const options = readProperties(call, 'a consistent snapshot needs a body: {"leaseMs": …}')
       return ordered.cut(options as unknown as CutOptions)
     }),
-    jsonRoute('POST', '/v1/sends', SENDS, importSends, BODY_LIMITS.object)
+    jsonRoute('POST', '/v1/sends', SENDS, async ({ call }) => {
+      const { sends, dryRun = false } = readProperties(call, 'an import needs a body: {"sends": […]}')
+      await ordered.importSends(sends as ExportedSend[], { dryRun: dryRun !== false })
+      return {}
+    })
   ]
 }

@@ -6,9 +6,8 @@ import type { Answer, Call, Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
 import { readFlag, readKey, readProperties, readQuery } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
-import { withPatches } from './differences.ts'
-import { jsonWriterFor } from './json-forms.ts'
-import { PATCH, statesOf, WATCH, WATCH_HEADERS } from './watching.ts'
+import { jsonRoute } from './json-route.ts'
+import { changesAnswer, PATCH, WATCH, WATCH_HEADERS } from './watching.ts'
 
 const PATH = '/v1/owned/:key'
 /** The public key of the examples in RFC 8037. */
@@ -39,6 +38,8 @@ const GET: RouteDescription = {
 const PUT: RouteDescription = {
   does: 'Adds signed entries to an owned key, all or none. It is idempotent.',
   right: 'write',
+  isOnSockets: true,
+  bodyLimit: BODY_LIMITS.entries,
   isForOwnedKeys: true,
   body: {
     entries: `of each: \`author\`, \`name\` (at most ${ENTRY_NAME_BYTES} bytes), \`seq\`, \`kind\`, \`body\` (at most ${ENTRY_BODY_BYTES} bytes) and \`signature\``
@@ -83,42 +84,24 @@ const WATCH_OWNED: RouteDescription = {
 
 /** @param stopping ends all watches */
 export function ownedRoutes(owned: OwnedEntries, stopping: AbortSignal): Route[] {
+  const watch = (call: Call): Answer => {
+    readQuery(call)
+    const key = readKey(call)
+    const signal = AbortSignal.any([stopping, call.signal()])
+    return changesAnswer(call, owned.watch(key, { address: call.address, signal }))
+  }
   return [
-    { method: 'GET', path: PATH, about: GET, answer: (call) => get(owned, call) },
-    {
-      method: 'PUT',
-      path: PATH,
-      about: PUT,
-      bodyLimit: BODY_LIMITS.entries,
-      isOnSockets: true,
-      answer: (call) => put(owned, call)
-    },
-    {
-      method: 'GET',
-      path: `${PATH}/watch`,
-      about: WATCH_OWNED,
-      answer: (call) => watch(owned, call, stopping)
-    }
+    jsonRoute('GET', PATH, GET, async ({ call, query }) => {
+      const options = { address: call.address, everyHome: readFlag(query, 'everyHome') }
+      return { entries: await owned.read(readKey(call), options) }
+    }),
+    jsonRoute('PUT', PATH, PUT, async ({ call }) => {
+      const { entries = [] } = readProperties(call, 'the body is JSON such as {"entries": […]}')
+      // The node checks their form, and counts what it refuses.
+      return {
+        entries: await owned.write(readKey(call), entries as SignedEntry[], { address: call.address })
+      }
+    }),
+    { method: 'GET', path: `${PATH}/watch`, about: WATCH_OWNED, answer: watch }
   ]
-}
-
-async function get(owned: OwnedEntries, call: Call): Promise<Answer> {
-  const options = { address: call.address, everyHome: readFlag(readQuery(call), 'everyHome') }
-  return { status: 200, body: { entries: await owned.read(readKey(call), options) } }
-}
-
-async function put(owned: OwnedEntries, call: Call): Promise<Answer> {
-  const { entries = [] } = readProperties(call, 'the body is JSON such as {"entries": […]}')
-  // The node checks their form, and counts what it refuses.
-  const written = await owned.write(readKey(call), entries as SignedEntry[], { address: call.address })
-  return { status: 200, body: { entries: written } }
-}
-
-function watch(owned: OwnedEntries, call: Call, stopping: AbortSignal): Answer {
-  readQuery(call)
-  const changes = owned.watch(readKey(call), {
-    address: call.address,
-    signal: AbortSignal.any([stopping, call.signal()])
-  })
-  return { status: 200, changes: withPatches(call, 'version', statesOf(changes, jsonWriterFor(call))) }
 }

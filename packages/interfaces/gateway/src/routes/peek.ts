@@ -37,14 +37,8 @@ export async function peek(
     throw new HalleyError('PIN_MISMATCH', `the object does not have the code ${pin}`, { pin })
   const [hash] = hashes
   const isOpen = hash !== undefined && !live.some(({ handlers }) => handlers.includes('onGet'))
-  return (
-    (isOpen ? await getPinned(hash) : undefined) ?? {
-      isWithheld: true,
-      found: live.length > 0,
-      context,
-      revision
-    }
-  )
+  const open = isOpen ? await getPinned(hash) : undefined
+  return open ?? { isWithheld: true, found: live.length > 0, context, revision }
 }
 
 function ignoreMismatch(error: unknown): undefined {

@@ -2,22 +2,15 @@
 // operators read any index directly.
 
 import { dateOfText, type IndexDefinition, type IndexFilter, type IndexQuery } from '@halley/class-model'
-import { boxedFromJson, isPlainObject, PAYLOAD_BYTES, type Value } from '@halley/model'
+import { isPlainObject, PAYLOAD_BYTES, type Value } from '@halley/model'
 import type { Classes } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
-import {
-  callerOptions,
-  invalid,
-  jsonOf,
-  parseStrictJson,
-  readFlag,
-  readQuery
-} from '../parsing/read-request.ts'
+import { callerOptions, invalid, parseValue, readFlag, readQuery } from '../parsing/read-request.ts'
 import { ACTING_QUERY, JWT_HEADER, type RouteDescription } from './description.ts'
 import { jsonWriterFor, resultsAsJson, TYPES_HEADER } from './json-forms.ts'
-import { jsonRoute } from './json-route.ts'
-import { argumentsOf, shown, UNDEFINED_QUERY, WATCH_METHOD, watchAnswer } from './methods.ts'
+import { type Asked, jsonRoute } from './json-route.ts'
+import { readArguments, shown, UNDEFINED_QUERY, WATCH_METHOD, watchAnswer } from './methods.ts'
 import { WORK } from './objects.ts'
 import { PATCH } from './watching.ts'
 
@@ -29,6 +22,7 @@ const PROVISIONAL =
 const CALL: RouteDescription = {
   does: `Calls a [query function](../build/indexes.md) of a class. The body is a JSON array of the arguments, of at most ${PAYLOAD_BYTES} bytes; without a body there are none. An error that the function throws has the status 422, its own \`code\` and \`message\`, and its name as \`method\`.`,
   right: 'read',
+  bodyLimit: BODY_LIMITS.call,
   isForVisitors: true,
   path: FUNCTION,
   query: { ...UNDEFINED_QUERY, ...ACTING_QUERY },
@@ -131,22 +125,8 @@ export function queryRoutes(classes: Classes, stopping: AbortSignal): Route[] {
   const path = '/v1/queries/:class/:function'
   const indexes = '/v1/indexes/:class'
   return [
-    {
-      method: 'POST',
-      path,
-      about: CALL,
-      bodyLimit: BODY_LIMITS.call,
-      answer: (call) => callQuery(classes, call)
-    },
-    {
-      method: 'GET',
-      path,
-      about: WATCH,
-      answer: (call) => {
-        const [name = '', called = ''] = call.params
-        return watchAnswer(call, stopping, (args, options) => classes.watchQuery(name, called, args, options))
-      }
-    },
+    jsonRoute('POST', path, CALL, (asked) => callQuery(classes, asked)),
+    { method: 'GET', path, about: WATCH, answer: (call) => watchQuery(classes, call, stopping) },
     jsonRoute('GET', indexes, STATUS, async ({ name }) => ({ indexes: await classes.indexes(name) })),
     jsonRoute('GET', `${indexes}/:index`, PAGE, async ({ name, call }) => {
       const page = await classes.query(name, call.params[1] ?? '', await readIndexQuery(classes, call))
@@ -158,17 +138,21 @@ export function queryRoutes(classes: Classes, stopping: AbortSignal): Route[] {
   ]
 }
 
-async function callQuery(classes: Classes, call: Call): Promise<Answer> {
+async function callQuery(classes: Classes, { call, query }: Asked): Promise<object> {
   const [name = '', called = ''] = call.params
-  const query = readQuery(call)
-  const args = argumentsOf(call.body === undefined ? [] : jsonOf(call.body), query)
+  const args = readArguments(call, query)
   try {
     const options = resultsAsJson(call, callerOptions(call, query))
     const { value, ...rest } = await classes.callQuery(name, called, args, options)
-    return { status: 200, body: { value: jsonWriterFor(call)(value), ...rest } }
+    return { value: jsonWriterFor(call)(value), ...rest }
   } catch (error) {
     throw shown(error, call)
   }
+}
+
+function watchQuery(classes: Classes, call: Call, stopping: AbortSignal): Answer {
+  const [name = '', called = ''] = call.params
+  return watchAnswer(call, stopping, (args, options) => classes.watchQuery(name, called, args, options))
 }
 
 async function readIndexQuery(classes: Classes, call: Call): Promise<IndexQuery> {
@@ -176,7 +160,7 @@ async function readIndexQuery(classes: Classes, call: Call): Promise<IndexQuery>
   const query = readQuery(call)
   const { limit, after, filter } = query
   if (limit !== undefined && !/^\d{1,9}$/.test(limit)) throw invalid('"limit" has to be a whole number')
-  const where = boxedFromJson(parseStrictJson(query.where ?? '{}', 'the parameter "where"'))
+  const where = parseValue(query.where ?? '{}', 'the parameter "where"')
   if (!isPlainObject(where)) throw invalid('"where" has to be an object, such as {"seller":"ann"}')
   const { versions = [] } = (await classes.list()).find((view) => view.name === name) ?? {}
   const { types = {} } = versions.findLast(({ indexes }) => indexes?.[index])?.indexes?.[index] ?? {}
@@ -187,10 +171,7 @@ async function readIndexQuery(classes: Classes, call: Call): Promise<IndexQuery>
   return {
     where: Object.fromEntries(entries),
     ...(filter !== undefined && {
-      filter: filterWithDates(
-        boxedFromJson(parseStrictJson(filter, 'the parameter "filter"')),
-        types
-      ) as IndexFilter
+      filter: filterWithDates(parseValue(filter, 'the parameter "filter"'), types) as IndexFilter
     }),
     ...(readFlag(query, 'reverse') && { reverse: true }),
     ...(limit !== undefined && { limit: Number(limit) }),

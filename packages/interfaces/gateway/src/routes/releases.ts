@@ -34,6 +34,7 @@ const LIST: RouteDescription = {
 const MISSING: RouteDescription = {
   does: 'Checks the files of a page, and says which of their pieces have to be uploaded.',
   right: 'operate',
+  bodyLimit: BODY_LIMITS.object,
   body: { page: FILES },
   statuses: { 200: 'the page is within the limits' },
   answer: { missing: 'the hashes of those pieces' },
@@ -44,6 +45,7 @@ const MISSING: RouteDescription = {
 const UPLOAD: RouteDescription = {
   does: 'Stores a piece of a file of a page.',
   right: 'operate',
+  bodyLimit: BODY_LIMITS.object,
   body: { piece: 'its bytes in base64' },
   statuses: { 200: 'it is durable' },
   answer: { hash: 'its SHA-256' },
@@ -54,6 +56,7 @@ const UPLOAD: RouteDescription = {
 const ADD: RouteDescription = {
   does: 'Makes a page the current one, and records which code goes with it.',
   right: 'operate',
+  bodyLimit: BODY_LIMITS.object,
   query: {
     returnTo:
       'the number of an earlier release, whose page becomes the current one. The later releases count as rolled back'
@@ -82,15 +85,15 @@ const ROLLBACK: RouteDescription = {
 export function releaseRoutes(releases: Releases): Route[] {
   const path = '/v1/releases'
   return [
-    route('GET', path, LIST, async () => ({ releases: await releases.list() })),
-    route('POST', `${path}/missing`, MISSING, async ({ call }) => {
+    jsonRoute('GET', path, LIST, async () => ({ releases: await releases.list() })),
+    jsonRoute('POST', `${path}/missing`, MISSING, async ({ call }) => {
       const { page } = readProperties(call, 'the body is JSON such as {"page": […]}')
       return { missing: await releases.missing(page as PageFile[]) }
     }),
-    route('POST', `${path}/pieces`, UPLOAD, async ({ call }) => ({
+    jsonRoute('POST', `${path}/pieces`, UPLOAD, async ({ call }) => ({
       hash: await releases.upload(readPiece(call))
     })),
-    route('POST', path, ADD, ({ call, query: { returnTo } }) => {
+    jsonRoute('POST', path, ADD, ({ call, query: { returnTo } }) => {
       const { classes = [], page } = readProperties(call, 'the body is JSON such as {"classes": ["seats"]}')
       if (!Array.isArray(classes) || classes.some((name) => typeof name !== 'string'))
         throw invalid('"classes" has to be a list of names')
@@ -103,12 +106,9 @@ export function releaseRoutes(releases: Releases): Route[] {
         ...(returnTo !== undefined && { returnTo: Number(returnTo) })
       })
     }),
-    route('POST', `${path}/rollback`, ROLLBACK, ({ call }) => releases.rollback(readOwner(call)))
+    jsonRoute('POST', `${path}/rollback`, ROLLBACK, ({ call }) => releases.rollback(readOwner(call)))
   ]
 }
-
-const route: typeof jsonRoute = (method, path, about, bodyOf) =>
-  jsonRoute(method, path, about, bodyOf, about.body && BODY_LIMITS.object)
 
 function readPiece(call: Call): Uint8Array {
   const wanted = 'the body is JSON with the bytes in base64, such as {"piece": "SGVsbG8="}'

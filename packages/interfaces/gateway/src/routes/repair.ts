@@ -2,7 +2,7 @@
 // otherwise do later. /v1/compact shrinks the database.
 import { parseKey } from '@halley/model'
 import type { HalleyNode } from 'halley'
-import type { Call, Route } from '../call.ts'
+import type { Answer, Call, Route } from '../call.ts'
 import { invalid, readProperties } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
 import { jsonRoute } from './json-route.ts'
@@ -38,22 +38,13 @@ const COMPACT: RouteDescription = {
 export function repairRoutes(node: HalleyNode): Route[] {
   return [
     jsonRoute('POST', '/v1/compact', COMPACT, () => node.compact()),
-    {
-      method: 'POST',
-      path: '/v1/repair',
-      about: REPAIR,
-      answer: async (call) => {
-        const { key } = readRepair(call)
-        const report = await node.repair(key)
-        return key === undefined ? { status: 202, body: report } : { status: 200, body: { key, ...report } }
-      }
-    }
+    { method: 'POST', path: '/v1/repair', about: REPAIR, answer: (call) => repair(node, call) }
   ]
 }
 
-function readRepair(call: Call): { readonly key?: string } {
+async function repair(node: HalleyNode, call: Call): Promise<Answer> {
   const { key, all } = readProperties(call, 'a repair needs a body: {"key": KEY}, or {"all": true}')
-  if (all === true && key === undefined) return {}
+  if (all === true && key === undefined) return { status: 202, body: await node.repair() }
   if (all !== undefined || key === undefined) throw invalid('send either {"key": KEY} or {"all": true}')
-  return { key: parseKey(key) }
+  return { status: 200, body: { key, ...(await node.repair(parseKey(key))) } }
 }

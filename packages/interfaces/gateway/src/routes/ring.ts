@@ -1,7 +1,7 @@
 // The routes for a cluster with ring placement (docs/operate/ring.md): one shows the members as this node knows them, and one removes a member
 // permanently.
 import { HalleyError, type HalleyNode, type RingView } from 'halley'
-import type { Call, Route } from '../call.ts'
+import type { Answer, Call, Route } from '../call.ts'
 import { invalid, readProperties } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
 import { jsonRoute } from './json-route.ts'
@@ -41,21 +41,7 @@ const LEAVE: RouteDescription = {
 export function ringRoutes(node: HalleyNode): Route[] {
   return [
     jsonRoute('GET', '/v1/ring', RING, () => requireRing(node)),
-    {
-      method: 'POST',
-      path: '/v1/leave',
-      about: LEAVE,
-      answer: async (call) => {
-        const { member } = readLeave(call)
-        requireRing(node)
-        if (member !== undefined && member !== node.id) {
-          await node.leave(member)
-          return { status: 200, body: { member } }
-        }
-        await started(node.leave())
-        return { status: 202, body: { member: node.id, leaving: requireRing(node).leaving } }
-      }
-    }
+    { method: 'POST', path: '/v1/leave', about: LEAVE, answer: (call) => leave(node, call) }
   ]
 }
 
@@ -68,17 +54,16 @@ function requireRing(node: HalleyNode): RingView {
   )
 }
 
-/** Rejects if the node refuses to leave, which it does immediately. Otherwise resolves without waiting until the node has left. */
-function started(leaving: Promise<void>): Promise<void> {
-  return Promise.race([leaving, new Promise<void>((resolve) => setImmediate(resolve))])
-}
-
-function readLeave(call: Call): { readonly member?: string } {
-  const { member } = readProperties(
-    call,
-    'this request needs a body: {} for this node, or {"member": ID} for another member'
-  )
-  if (member === undefined) return {}
+async function leave(node: HalleyNode, call: Call): Promise<Answer> {
+  const wanted = 'this request needs a body: {} for this node, or {"member": ID} for another member'
+  const { member = node.id } = readProperties(call, wanted)
   if (typeof member !== 'string') throw invalid('"member" has to be a string')
-  return { member }
+  requireRing(node)
+  if (member !== node.id) {
+    await node.leave(member)
+    return { status: 200, body: { member } }
+  }
+  // If the node refuses to leave, it does so immediately. Otherwise the answer does not wait until it has left.
+  await Promise.race([node.leave(), new Promise((resolve) => setImmediate(resolve))])
+  return { status: 202, body: { member, leaving: requireRing(node).leaving } }
 }

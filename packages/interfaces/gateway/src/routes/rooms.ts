@@ -19,6 +19,9 @@ const PATH = { class: 'name of a class that extends `Room`', id: 'name of the in
 const JOIN: RouteDescription = {
   does: 'Joins a [room](../build/rooms.md). Only a WebSocket carries this request, which stays in flight until the client has left: see [Rooms on a WebSocket](#rooms-on-a-websocket).',
   right: 'write',
+  bodyLimit: BODY_LIMITS.call,
+  isOnSockets: true,
+  isJoin: true,
   isForVisitors: true,
   path: PATH,
   query: { ...UNDEFINED_QUERY, ...ACTING_QUERY },
@@ -58,15 +61,7 @@ const CONNECTIONS: RouteDescription = {
 
 export function roomRoutes(classes: Classes): Route[] {
   return [
-    {
-      method: 'POST',
-      path: ROOM_PATH,
-      about: JOIN,
-      bodyLimit: BODY_LIMITS.call,
-      isOnSockets: true,
-      isJoin: true,
-      answer: (call) => join(classes, call)
-    },
+    { method: 'POST', path: ROOM_PATH, about: JOIN, answer: (call) => join(classes, call) },
     jsonRoute('GET', ROOM_PATH, CONNECTIONS, async ({ name, call }) => {
       const { count, connections } = await classes.connections(name, call.params[1] ?? '')
       return { count, connections: connections.map((one) => jsonWriterFor(call)({ ...one })) }
@@ -77,12 +72,8 @@ export function roomRoutes(classes: Classes): Route[] {
 function join(classes: Classes, call: Call): Promise<Answer> {
   const [name = '', id = ''] = call.params
   const query = readQuery(call)
-  const {
-    args = [],
-    presence = null,
-    session,
-    waits
-  } = call.body === undefined ? {} : checkProperties(call, call.body)
+  const properties = call.body === undefined ? {} : checkProperties(call, call.body)
+  const { args = [], presence = null, session, waits } = properties
   if (session !== undefined && (typeof session !== 'string' || session.length < SECRET_CHARACTERS))
     throw invalid(`session is random text of at least ${SECRET_CHARACTERS} characters`)
   const options = {

@@ -8,7 +8,7 @@ import { callerOptions, invalid, jsonOf, readProperties, readQuery } from '../pa
 import { ACTING_QUERY, JWT_HEADER, type RouteDescription } from './description.ts'
 import { jsonWriterFor, TYPES_HEADER } from './json-forms.ts'
 import { jsonRoute } from './json-route.ts'
-import { argumentsOf, readCall, runRights, shown, watchAnswer } from './methods.ts'
+import { readArguments, readCall, runRights, shown, watchMethod } from './methods.ts'
 import { RETRY_HEADERS } from './objects.ts'
 import { Timeline } from './timeline.ts'
 import { PATCH, WATCH, WATCH_HEADERS } from './watching.ts'
@@ -75,6 +75,7 @@ const COMMAND = {
     'If-None-Match': 'refused'
   },
   assumedType: 'application/json',
+  bodyLimit: BODY_LIMITS.call,
   errors: ['a body', 'a key', 'a class', 'a method', 'a handler', 'a user who signs in']
 } as const
 
@@ -249,8 +250,9 @@ export function runRoutes(classes: Classes, stopping: AbortSignal): Route[] {
     about: RouteDescription,
     answer: (run: AskedRun) => Promise<Answer>
   ): Route => ({
-    ...{ method, path: path + rest, about },
-    ...(method === 'POST' && { bodyLimit: BODY_LIMITS.call }),
+    method,
+    path: path + rest,
+    about,
     answer: (call) =>
       answer(new AskedRun(classes, call, stopping)).catch((error) => refusalOf(shown(error, call)))
   })
@@ -261,7 +263,7 @@ export function runRoutes(classes: Classes, stopping: AbortSignal): Route[] {
       method: 'GET',
       path: `${path}/watch`,
       about: WATCH_STATUS,
-      answer: (call) => watch(classes, call, stopping)
+      answer: (call) => watchMethod(classes, call, stopping)
     },
     route('POST', '/signals/:signal', SIGNAL, async (run) => {
       const { params, body } = run.call
@@ -270,26 +272,22 @@ export function runRoutes(classes: Classes, stopping: AbortSignal): Route[] {
     }),
     route('POST', '/cancel', CANCEL, async (run) => {
       const wanted = 'the body is empty, or JSON such as {"reason": "a duplicate", "force": true}'
-      const { reason = '', force = false } =
-        run.call.body === undefined ? {} : readProperties(run.call, wanted)
+      const { reason = '', force = false } = run.call.body ? readProperties(run.call, wanted) : {}
       if (typeof reason !== 'string' || typeof force !== 'boolean') throw invalid(wanted)
       await run.invoke('cancel', force ? [reason, { force }] : [reason])
       return run.answer({})
     }),
     route('POST', '/resume', RESUME, async (run) => {
       const wanted = 'the body is empty, or {"retry": true}'
-      const { retry = false } = run.call.body === undefined ? {} : readProperties(run.call, wanted)
+      const { retry = false } = run.call.body ? readProperties(run.call, wanted) : {}
       if (typeof retry !== 'boolean') throw invalid(wanted)
       return run.answer(await run.invoke('resume', [{ retry }]))
     }),
     route('GET', '/timeline', TIMELINE, timeline),
     route('GET', '/journal', JOURNAL, async (run) => {
-      const { next, offset } = run.query
-      return run.answer(
-        await run.invoke('journal', [
-          { next: wholeNumber('next', next), offset: wholeNumber('offset', offset) }
-        ])
-      )
+      const next = wholeNumber('next', run.query.next)
+      const offset = wholeNumber('offset', run.query.offset)
+      return run.answer(await run.invoke('journal', [{ next, offset }]))
     }),
     jsonRoute('GET', '/v1/workflows/:workflow', LIST, ({ name, query: { state, limit = '100', next } }) =>
       classes.runs(name, { state: state as RunState | undefined, limit: wholeNumber('limit', limit), next })
@@ -344,7 +342,8 @@ class AskedRun {
       isVisitor: call.isVisitor(),
       signal
     }
-    let [status, error]: [RunStatus?, Error?] = []
+    let status: RunStatus | undefined
+    let error: Error | undefined
     let timer: NodeJS.Timeout | undefined
     try {
       for await (const seen of this.#classes.watch(name, id, 'status', [], options)) {
@@ -353,12 +352,11 @@ class AskedRun {
         // The timer starts with the first result, and again with the first status, because a run that is unknown at first gets a shorter wait.
         if (status === undefined && (seen.value !== undefined || timer === undefined)) {
           clearTimeout(timer)
-          timer = setTimeout(
-            () => over.abort(),
-            Math.min(this.#waitMs, isUnknown ? UNKNOWN_RUN_MS : Infinity)
-          )
+          const waitMs = isUnknown ? Math.min(this.#waitMs, UNKNOWN_RUN_MS) : this.#waitMs
+          timer = setTimeout(() => over.abort(), waitMs)
         }
-        ;[status, error] = [seen.value as RunStatus | undefined, seen.error]
+        status = seen.value as RunStatus | undefined
+        error = seen.error
         if (status?.endedAt !== undefined || !this.isWaiting) break
       }
     } finally {
@@ -374,19 +372,8 @@ class AskedRun {
 }
 
 async function start(run: AskedRun): Promise<Answer> {
-  const { body } = run.call
-  const { isNew } = await run.invoke<{ isNew: boolean }>(
-    'start',
-    argumentsOf(body === undefined ? [] : jsonOf(body), {})
-  )
+  const { isNew } = await run.invoke<{ isNew: boolean }>('start', readArguments(run.call, run.query))
   return run.answer({ isNew, ...(run.isWaiting && (await run.status())) }, isNew ? 201 : 200)
-}
-
-function watch(classes: Classes, call: Call, stopping: AbortSignal): Answer {
-  const [name = '', id = ''] = call.params
-  return watchAnswer(call, stopping, (args, options) =>
-    classes.watch(name, id, 'status', args, { ...options, ...runRights(call, 'status') })
-  )
 }
 
 async function timeline(run: AskedRun): Promise<Answer> {
@@ -402,11 +389,7 @@ async function timeline(run: AskedRun): Promise<Answer> {
     next = page.offset === undefined ? page.next : Number(page.next) + 1
   }
   const isOver = status.state === 'completed' || status.state === 'cancelled'
-  return run.answer({
-    status,
-    items: items.finish(isOver ? status.endedAt : undefined),
-    omitted: items.omitted
-  })
+  return run.answer({ status, ...items.finish(isOver ? status.endedAt : undefined) })
 }
 
 async function count(classes: Classes, only: string | undefined): Promise<object> {

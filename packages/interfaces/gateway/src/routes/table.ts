@@ -21,7 +21,7 @@ interface Entry {
 export class RouteTable {
   readonly all: readonly Route[]
   readonly #entries: readonly Entry[]
-  readonly #byMethod = new Map<string, Entry[]>()
+  readonly #byMethod: ReadonlyMap<string, readonly Entry[]>
 
   constructor(routes: readonly Route[]) {
     this.all = routes
@@ -31,8 +31,7 @@ export class RouteTable {
       const paramsAt = parts.flatMap((part, at) => (part.startsWith(':') ? [at] : []))
       return methods.map((method) => ({ method, parts, paramsAt, route }))
     })
-    for (const entry of this.#entries)
-      this.#byMethod.set(entry.method, [...(this.#byMethod.get(entry.method) ?? []), entry])
+    this.#byMethod = Map.groupBy(this.#entries, ({ method }) => method)
   }
 
   /** @param path without a query */

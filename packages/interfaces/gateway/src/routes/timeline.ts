@@ -3,6 +3,9 @@
 import { toPlainJson, type Value } from '@halley/model'
 import type { JournalEntry } from 'halley'
 
+/** `aborted`: the run has stopped waiting for the step. */
+type StepState = 'pending' | 'done' | 'failed' | 'timed out' | 'aborted'
+
 export interface TimelineItem {
   /** The kind of a step, or `start`, `signal` or `cancel` for an input from outside. */
   readonly kind: string
@@ -11,8 +14,7 @@ export interface TimelineItem {
   readonly at: number
   /** The number of a step. Inputs have none, and no `state`. */
   readonly step?: number
-  /** `aborted`: the run has stopped waiting for it. */
-  readonly state?: 'pending' | 'done' | 'failed' | 'timed out' | 'aborted'
+  readonly state?: StepState
   readonly endedAt?: number
   /** When a sleep ends, or a wait for a signal times out. */
   readonly until?: number
@@ -25,8 +27,6 @@ export interface TimelineItem {
 const DETAIL_CHARACTERS = 200
 
 export class Timeline {
-  /** Items that were left out at the beginning. */
-  omitted = 0
   readonly #limit: number
   readonly #items: TimelineItem[] = []
   readonly #pending = new Map<number, TimelineItem>()
@@ -43,19 +43,21 @@ export class Timeline {
     else if (type !== 'timer')
       this.#items.push({ kind: type, name, at, ...detailOf(value), ...(by !== undefined && { by }) })
     for (const step of began) this.#begin(step, at)
-    for (const step of ended) this.#end(step, at, (item) => ({ state: stateAfter(item, entry) }))
+    for (const step of ended) this.#end(step, at, (item) => stateAfter(item, entry))
   }
 
-  /** @param endedAt when the run has completed or was cancelled, which ends the steps that it no longer waits for */
-  finish(endedAt: number | undefined): TimelineItem[] {
+  /**
+   * @param endedAt when the run has completed or was cancelled, which ends the steps that it no longer waits for
+   * @returns the items, and how many were left out at the beginning
+   */
+  finish(endedAt: number | undefined): { items: TimelineItem[]; omitted: number } {
     if (endedAt !== undefined)
-      for (const step of this.#pending.keys()) this.#end(step, endedAt, () => ({ state: 'aborted' }))
+      for (const step of this.#pending.keys()) this.#end(step, endedAt, () => 'aborted')
     const from = this.#items.length - this.#limit
     const kept = this.#items.filter(
       ({ kind, state }, at) => at >= from || kind === 'start' || state === 'pending'
     )
-    this.omitted = this.#items.length - kept.length
-    return kept
+    return { items: kept, omitted: this.#items.length - kept.length }
   }
 
   #takeOutcome({ step = 0, at, value, body, error, more, isRetried }: JournalEntry): void {
@@ -66,14 +68,10 @@ export class Timeline {
     else if (value !== undefined) Object.assign(item, { detail: showResponse(value as Head, body) })
     if (error !== undefined) Object.assign(item, { detail: shortened(`${error.message} (${error.code})`) })
     const isRefused = item.kind === 'fetch' && /^[45]/.test(item.detail ?? '')
-    if (isRetried) return this.#retry(item, at)
-    if (!more) this.#end(step, at, () => ({ state: error !== undefined || isRefused ? 'failed' : 'done' }))
-  }
-
-  /** An operator has discarded the outcome. The attempt keeps its line, and the step gets another. */
-  #retry({ step = 0, kind, name }: TimelineItem, at: number): void {
-    this.#end(step, at, () => ({ state: 'failed' }))
-    this.#begin({ step, kind, name }, at)
+    const hasFailed = isRetried || error !== undefined || isRefused
+    if (isRetried || !more) this.#end(step, at, () => (hasFailed ? 'failed' : 'done'))
+    // An operator has discarded the outcome. The attempt keeps its line, and the step gets another.
+    if (isRetried) this.#begin({ step, kind: item.kind, name: item.name }, at)
   }
 
   #begin({ step, kind, name, until }: Omit<JournalEntry['began'][number], 'digest'>, at: number): void {
@@ -89,18 +87,15 @@ export class Timeline {
     this.#pending.set(step, item)
   }
 
-  #end(step: number, endedAt: number, change: (item: TimelineItem) => Partial<TimelineItem>): void {
+  #end(step: number, endedAt: number, stateOf: (item: TimelineItem) => StepState): void {
     const item = this.#pending.get(step)
-    if (item !== undefined) Object.assign(item, { endedAt }, change(item))
+    if (item !== undefined) Object.assign(item, { endedAt, state: stateOf(item) })
     this.#pending.delete(step)
   }
 }
 
 /** The state of a step that has ended without an outcome of its own, judged by the entry that ended it. */
-function stateAfter(
-  { kind, until = Infinity }: TimelineItem,
-  { type, at }: JournalEntry
-): NonNullable<TimelineItem['state']> {
+function stateAfter({ kind, until = Infinity }: TimelineItem, { type, at }: JournalEntry): StepState {
   const isDue = type === 'timer' && until <= at
   if (kind === 'sleep') return isDue ? 'done' : 'aborted'
   if (kind !== 'receive' || type === 'cancel') return 'aborted'

@@ -1,9 +1,9 @@
 // The operator's routes for the BitTorrent trackers of the whole network. See docs/more/bittorrent.md.
 import type { Call, Route } from '../call.ts'
 import { GatewayError } from '../errors/errors.ts'
-import { invalid, readProperties, readQuery } from '../parsing/read-request.ts'
+import { invalid, readProperties } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
-import { type Asked, jsonRoute } from './json-route.ts'
+import { jsonRoute } from './json-route.ts'
 
 type Input = Readonly<Record<string, unknown>>
 
@@ -36,6 +36,7 @@ const JSON_BODY = "-H 'content-type: application/json' -d"
 const HASH = '08ada5a7a6183aae1e09d831df6748d566095a10'
 const ERRORS = ['TRACKER_ABSENT', 'the nodes that hold the object'] as const
 const WRITE_ERRORS = ['a body', 'a write', ...ERRORS] as const
+const OPERATORS_READ = { right: 'operate', statuses: { 200: 'always' }, errors: ERRORS } as const
 const WRITTEN = {
   200: 'the change is durable, and in force at this gateway. The others follow within moments'
 }
@@ -85,11 +86,9 @@ const OVERVIEW: RouteDescription = {
 
 const SWARMS: RouteDescription = {
   does: 'Lists the trackers’ swarms with the most peers.',
-  right: 'operate',
+  ...OPERATORS_READ,
   query: { limit: 'how many, 1 to 10,000. Default: 20' },
-  statuses: { 200: 'always' },
   answer: { swarms: 'of each: `infoHash`, `seeds`, `leechers`, and `completed` downloads' },
-  errors: ERRORS,
   example: `${URL}/swarms`
 }
 
@@ -105,18 +104,17 @@ const CONFIGURE: RouteDescription = {
 
 const HASHES: RouteDescription = {
   does: 'Lists the allowed or the denied torrents, a page at a time.',
-  right: 'operate',
+  ...OPERATORS_READ,
   path: LIST,
   query: PAGE,
-  statuses: { 200: 'always' },
   answer: { hashes: 'info-hashes in hex', next: NEXT },
-  errors: ERRORS,
   example: `${URL}/lists/deny`
 }
 
 const REPLACE: RouteDescription = {
   does: 'Replaces a list of torrents as a whole. The body is JSON, or the list’s file, of up to 96 MiB.',
   right: 'operate',
+  bodyLimit: LIST_LIMIT,
   path: LIST,
   body: { hashes: LINES },
   assumedType: 'text/javascript',
@@ -129,6 +127,7 @@ const REPLACE: RouteDescription = {
 const CHANGE: RouteDescription = {
   does: 'Adds torrents to a list, or removes them. A denied torrent’s swarm ends.',
   right: 'operate',
+  bodyLimit: LIST_LIMIT,
   path: LIST,
   body: { add: LINES, remove: 'the same' },
   statuses: WRITTEN,
@@ -139,11 +138,9 @@ const CHANGE: RouteDescription = {
 
 const KEYS: RouteDescription = {
   does: 'Lists the trackers’ keys with their bytes, a page at a time.',
-  right: 'operate',
+  ...OPERATORS_READ,
   query: PAGE,
-  statuses: { 200: 'always' },
   answer: { keys: 'each as in `GET /v1/tracker/keys/{passkey}`', next: NEXT },
-  errors: ERRORS,
   example: `${URL}/keys`
 }
 
@@ -197,57 +194,49 @@ const FEED: RouteDescription = {
 
 /** @param control returns undefined if the node is no BitTorrent gateway */
 export function trackerRoutes(control: () => TrackerControl | undefined): Route[] {
-  const route = (
-    method: Route['method'],
-    path: string,
-    about: RouteDescription,
-    answer: (tracker: TrackerControl, call: Call, parameter: string) => Promise<object>
-  ): Route => {
-    const bodyOf = ({ call, name }: Asked) => {
-      const tracker = control()
-      if (tracker === undefined)
-        throw new GatewayError(
-          'TRACKER_ABSENT',
-          'this node is not a tracker; ask one that was started with --tracker'
-        )
-      return answer(tracker, call, name)
-    }
-    const bodyLimit = about === REPLACE || about === CHANGE ? LIST_LIMIT : undefined
-    return jsonRoute(method, `/v1/tracker/${path}`, about, bodyOf, bodyLimit)
+  const path = '/v1/tracker'
+  const list = `${path}/lists/:list`
+  const tracker = (): TrackerControl => {
+    const running = control()
+    if (running !== undefined) return running
+    throw new GatewayError(
+      'TRACKER_ABSENT',
+      'this node is not a tracker; ask one that was started with --tracker'
+    )
   }
-  const json = (call: Call, example: string) =>
-    readProperties(call, `this needs a JSON body, such as ${example}`)
   return [
-    jsonRoute('GET', '/v1/tracker', OVERVIEW, async () => {
+    jsonRoute('GET', path, OVERVIEW, async () => {
       const figures = await control()?.overview()
       return { running: figures !== undefined, ...figures }
     }),
-    route('GET', 'swarms', SWARMS, (tracker, call) => tracker.busiest(readPaging(call, 20).limit)),
-    route('POST', 'settings', CONFIGURE, (tracker, call) =>
-      tracker.configure(json(call, '{"private": true}'))
+    jsonRoute('GET', `${path}/swarms`, SWARMS, ({ query }) => tracker().busiest(readPaging(query, 20).limit)),
+    jsonRoute('POST', `${path}/settings`, CONFIGURE, ({ call }) =>
+      tracker().configure(readInput(call, '{"private": true}'))
     ),
-    route('GET', 'lists/:list', HASHES, (tracker, call, list) => tracker.listHashes(list, readPaging(call))),
-    route('PUT', 'lists/:list', REPLACE, (tracker, call, list) =>
-      tracker.replaceList(
-        list,
-        call.body?.type === 'code'
-          ? call.body.text
-          : readProperties(call, 'the body is empty; to empty the list, send {"hashes": []} as JSON').hashes
-      )
+    jsonRoute('GET', list, HASHES, ({ name, query }) => tracker().listHashes(name, readPaging(query))),
+    jsonRoute('PUT', list, REPLACE, ({ name, call }) => tracker().replaceList(name, readHashes(call))),
+    jsonRoute('POST', list, CHANGE, ({ name, call }) =>
+      tracker().changeList(name, readInput(call, '{"add": ["…"]}'))
     ),
-    route('POST', 'lists/:list', CHANGE, (tracker, call, list) =>
-      tracker.changeList(list, json(call, '{"add": ["…"]}'))
-    ),
-    route('GET', 'keys', KEYS, (tracker, call) => tracker.listKeys(readPaging(call))),
-    route('POST', 'keys', ADD_KEY, (tracker, call) => tracker.addKey(json(call, '{}'))),
-    route('GET', 'keys/:passkey', SHOW_KEY, (tracker, _, key) => tracker.showKey(key)),
-    route('DELETE', 'keys/:passkey', REVOKE_KEY, (tracker, _, key) => tracker.revokeKey(key)),
-    route('GET', 'feed', FEED, (tracker, call) => tracker.readFeed(readPaging(call)))
+    jsonRoute('GET', `${path}/keys`, KEYS, ({ query }) => tracker().listKeys(readPaging(query))),
+    jsonRoute('POST', `${path}/keys`, ADD_KEY, ({ call }) => tracker().addKey(readInput(call, '{}'))),
+    jsonRoute('GET', `${path}/keys/:passkey`, SHOW_KEY, ({ name }) => tracker().showKey(name)),
+    jsonRoute('DELETE', `${path}/keys/:passkey`, REVOKE_KEY, ({ name }) => tracker().revokeKey(name)),
+    jsonRoute('GET', `${path}/feed`, FEED, ({ query }) => tracker().readFeed(readPaging(query)))
   ]
 }
 
-function readPaging(call: Call, unset = 1_000): Paging {
-  const { after, limit = String(unset) } = readQuery(call)
+function readInput(call: Call, example: string): Input {
+  return readProperties(call, `this needs a JSON body, such as ${example}`)
+}
+
+function readHashes(call: Call): unknown {
+  if (call.body?.type === 'code') return call.body.text
+  return readProperties(call, 'the body is empty; to empty the list, send {"hashes": []} as JSON').hashes
+}
+
+function readPaging(query: Record<string, string>, unset = 1_000): Paging {
+  const { after, limit = String(unset) } = query
   if (/^[1-9]\d*$/.test(limit) && Number(limit) <= MAX_LIMIT) return { after, limit: Number(limit) }
   throw invalid(`"limit" has to be 1 to ${MAX_LIMIT}`)
 }

@@ -3,7 +3,7 @@
 
 import { PAYLOAD_BYTES } from '@halley/model'
 import type { Change, HalleyNode } from 'halley'
-import type { Route, State } from '../call.ts'
+import type { Answer, Call, Route, State } from '../call.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
 import { readKey, readWatch } from '../parsing/read-request.ts'
 import { tagOf } from '../parsing/tags.ts'
@@ -60,37 +60,31 @@ export function watchRoute(path: string, store: Pick<HalleyNode, 'watch'>, stopp
       ...resultsAsJson(call, readWatch(call)),
       signal: AbortSignal.any([stopping, call.signal()])
     })
-    return { status: 200, changes: withPatches(call, 'version', statesOf(changes, jsonWriterFor(call))) }
+    return changesAnswer(call, changes)
   }
   return { method: 'GET', path, about: WATCH, answer }
 }
 
-export async function* statesOf(
+export function changesAnswer(call: Call, changes: AsyncIterable<Change>): Answer {
+  return { status: 200, changes: withPatches(call, 'version', statesOf(changes, jsonWriterFor(call))) }
+}
+
+async function* statesOf(
   changes: AsyncIterable<Change>,
   toJson: JsonWriter
 ): AsyncGenerator<State, void, void> {
   for await (const change of changes)
-    yield change.error === undefined
-      ? { tag: stateTag(change), body: stateBody(change, toJson) }
-      : { error: change.error }
+    yield change.error === undefined ? stateOf(change, toJson) : { error: change.error }
 }
 
-function stateBody(
-  { found, value, version, siblings, context, revision }: Change,
-  toJson: JsonWriter
-): object {
-  return {
+/** The state's tag equals the ETag of a get. */
+function stateOf({ found, value, version, siblings, context, revision }: Change, toJson: JsonWriter): State {
+  const body = {
     found,
-    ...(found ? { value: toJson(value ?? null), version } : {}),
-    ...(siblings === undefined
-      ? {}
-      : { siblings: siblings.map(({ value, version }) => ({ value: toJson(value), version })) }),
+    ...(found && { value: toJson(value ?? null), version }),
+    ...(siblings && { siblings: siblings.map(({ value, version }) => ({ value: toJson(value), version })) }),
     context,
     revision
   }
-}
-
-/** The id of a state, which equals the ETag of a get. */
-function stateTag({ found, siblings, context }: Change): string {
-  return tagOf(context, found ? siblings?.length : 0)
+  return { tag: tagOf(context, found ? siblings?.length : 0), body }
 }
