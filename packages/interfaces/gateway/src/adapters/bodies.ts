@@ -38,10 +38,8 @@ export function bodyOf(headers: IncomingHttpHeaders, bytes: Buffer | null): Body
   if (bytes === null || bytes.length === 0) return undefined
   const { kind, unicode } = formatOf(headers)
   const text = decodeText(bytes, unicode)
-  if (text === undefined) {
-    const message = 'the body is not UTF-8; PowerShell sends UTF-8 if Content-Type says charset=utf-8'
-    throw new GatewayError('MEDIA_TYPE_UNSUPPORTED', message)
-  }
+  if (text === undefined)
+    throw unsupported('the body is not UTF-8; PowerShell sends UTF-8 if Content-Type says charset=utf-8')
   // A route that expects JSON parses the text whatever its type. So the values of "code" are counted too, if it begins like JSON.
   return { type: kind, text, values: kind === 'code' && !/^\s*[[{]/.test(text) ? 0 : outlineOf(text).values }
 }
@@ -57,20 +55,11 @@ function formatOf(headers: IncomingHttpHeaders): Format {
   if (headers['content-type'] === 'application/json' && headers['content-encoding'] === undefined)
     return USUAL_FORMAT
   const encoding = headers['content-encoding'] ?? 'identity'
-  if (encoding.toLowerCase() !== 'identity') {
-    throw new GatewayError(
-      'MEDIA_TYPE_UNSUPPORTED',
-      `the body has the Content-Encoding ${encoding.slice(0, 40)}; send it without one`
-    )
-  }
+  if (encoding.toLowerCase() !== 'identity')
+    throw unsupported(`the body has the Content-Encoding ${encoding.slice(0, 40)}; send it without one`)
   const charset = headers['content-type']?.split('charset=')[1] ?? 'utf-8'
   const unicode = unicodeEncoding(charset)
-  if (unicode === undefined) {
-    throw new GatewayError(
-      'MEDIA_TYPE_UNSUPPORTED',
-      `the body is in ${charset.slice(0, 40)}; send it in UTF-8`
-    )
-  }
+  if (unicode === undefined) throw unsupported(`the body is in ${charset.slice(0, 40)}; send it in UTF-8`)
   const [type = ''] = headers['content-type']?.split(';') ?? []
   return { kind: TYPES[type.trim().toLowerCase() as keyof typeof TYPES], unicode }
 }
@@ -87,4 +76,8 @@ function unicodeEncoding(charset: string): string | undefined {
   } catch {
     return undefined
   }
+}
+
+function unsupported(message: string): GatewayError {
+  return new GatewayError('MEDIA_TYPE_UNSUPPORTED', message)
 }

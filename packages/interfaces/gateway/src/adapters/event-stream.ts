@@ -75,27 +75,23 @@ async function* withHeartbeats(
 ): AsyncGenerator<State | undefined, void, void> {
   for (;;) {
     // The wait for the next change or the next heartbeat is built by hand, because Promise.race would leak memory for each timer until the next change.
-    const waiting: { take?: () => IteratorResult<State, void>; wake(): void } = { wake: () => {} }
-    const arrived = (take: () => IteratorResult<State, void>): void => {
-      waiting.take = take
-      waiting.wake()
+    const next = changes.next()
+    let hasArrived = false
+    let wake = (): void => {}
+    const arrived = (): void => {
+      hasArrived = true
+      wake()
     }
-    changes.next().then(
-      (result) => arrived(() => result),
-      (error) =>
-        arrived(() => {
-          throw error
-        })
-    )
-    while (waiting.take === undefined) {
+    next.then(arrived, arrived)
+    while (!hasArrived) {
       const { promise, resolve } = Promise.withResolvers<void>()
-      waiting.wake = resolve
+      wake = resolve
       const timer = setTimeout(resolve, ms)
       await promise
       clearTimeout(timer)
-      if (waiting.take === undefined) yield undefined
+      if (!hasArrived) yield undefined
     }
-    const { done, value } = waiting.take()
+    const { done, value } = await next
     if (done) return
     yield value
   }

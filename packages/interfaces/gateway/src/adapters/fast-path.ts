@@ -11,7 +11,7 @@ import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { admit } from '../admission/admit.ts'
 import { clientAddress } from '../admission/proxies.ts'
 import { Credential } from '../admission/tokens.ts'
-import type { Answer, Call, Route } from '../call.ts'
+import type { Answer, Route } from '../call.ts'
 import { afterDisconnects, isGone } from '../event-loop.ts'
 import { stringify } from '../json-text.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
@@ -29,7 +29,7 @@ interface FastRoute {
 }
 
 /** The last simple request for a route that fastify served on a connection. */
-interface Template extends Pick<Call, 'isVisitor' | 'requireRight'> {
+interface Template {
   readonly route: Route
   /** Names and values, alternating, as they arrived. */
   readonly rawHeaders: readonly string[]
@@ -60,7 +60,7 @@ export function serveFastPath(app: FastifyInstance, endpoint: Endpoint): Request
   app.addHook('preHandler', (request, reply, done) => {
     const fast = fastRouteOf(request.raw)
     if (fast !== undefined && Object.keys(reply.getHeaders()).join(' ') === USUAL_HEADERS) {
-      const template = toTemplate(endpoint, fast.route, request, connections.of(request.socket).source)
+      const template = toTemplate(endpoint, fast.route, request)
       if (template !== undefined) fast.templates.set(request.socket, template)
     }
     done()
@@ -99,10 +99,9 @@ function toFastRoute(route: Route): FastRoute {
 }
 
 function toTemplate(
-  { tokens }: Endpoint,
+  { tokens, connections }: Endpoint,
   route: Route,
-  request: FastifyRequest,
-  source: Source
+  request: FastifyRequest
 ): Template | undefined {
   const { headers, raw, body } = request
   if (SPECIAL_HEADERS.some((name) => headers[name] !== undefined)) return undefined
@@ -110,10 +109,10 @@ function toTemplate(
   if (raw.rawHeaders.join('').length >= GATEWAY_LIMITS.unchargedBytes) return undefined
   // Fastify checks the Content-Type only if there is a body, so a request with an empty body proves nothing about its type.
   if (body === undefined && headers['content-length'] !== undefined) return undefined
-  const [credential, address] = [Credential.from(headers), clientAddress(request.ip)]
-  const isVisitor = () => credential.isVisitor(tokens?.())
-  const requireRight: Call['requireRight'] = (right) => credential.require(right, tokens?.())
-  return { route, rawHeaders: raw.rawHeaders, headers, credential, address, source, isVisitor, requireRight }
+  const credential = Credential.from(headers, tokens)
+  const address = clientAddress(request.ip)
+  const { source } = connections.of(request.socket)
+  return { route, rawHeaders: raw.rawHeaders, headers, credential, address, source }
 }
 
 function fits({ rawHeaders: known }: Template, { rawHeaders, headers }: IncomingMessage): boolean {
@@ -143,7 +142,7 @@ async function serve(
   response: ServerResponse
 ): Promise<void> {
   const { connections, metrics, nextId, failed } = endpoint
-  const { route, headers, address, isVisitor, requireRight } = template
+  const { route, headers, address, credential } = template
   const { req: request } = response
   const { socket } = request
   const { method, about } = route
@@ -163,8 +162,8 @@ async function serve(
         body,
         address,
         connection: socket,
-        isVisitor,
-        requireRight,
+        isVisitor: credential.isVisitor,
+        requireRight: credential.requireRight,
         signal
       }
       send(endpoint, response, id, await route.answer(call))

@@ -46,7 +46,7 @@ function admitRequests(app: FastifyInstance, endpoint: Endpoint): void {
     reply.header('cache-control', 'no-store')
     if (!endpoint.isStopping()) reply.header(REQUEST_ID_HEADER, id)
     const need = needOf(routeOptions.config.about, splitUrl(request.url).query, paramsOf(request))
-    const preflight = admit(endpoint, need, Credential.from(headers), {
+    const preflight = admit(endpoint, need, Credential.from(headers, endpoint.tokens), {
       request: raw,
       response: reply.raw,
       ip: () => request.ip,
@@ -72,8 +72,8 @@ function dropAbandonedWrites(app: FastifyInstance): void {
 function serveRoutes(app: FastifyInstance, endpoint: Endpoint, sockets: Sockets): void {
   const { connections } = endpoint
   const serve = async ({ about, answer }: Route, request: FastifyRequest, reply: FastifyReply) => {
-    const base = toCall(request, reply, about, endpoint)
-    const call = about.isForClass ? withOriginal(base, request, endpoint.tokens?.()) : base
+    const base = toCall(reply, about, endpoint)
+    const call = about.isForClass ? withOriginal(base, request, endpoint.tokens) : base
     if (opensSocket(request.raw)) {
       readQuery(call)
       return sockets.open(reply, call)
@@ -107,13 +107,9 @@ function paramsOf({ params }: FastifyRequest): string[] {
   return Object.values(params as Record<string, string>)
 }
 
-function toCall(
-  request: FastifyRequest,
-  reply: FastifyReply,
-  about: RouteDescription,
-  { tokens }: Endpoint
-): Call {
-  const credential = Credential.from(request.headers)
+function toCall(reply: FastifyReply, about: RouteDescription, { tokens }: Endpoint): Call {
+  const { request } = reply
+  const { isVisitor, requireRight } = Credential.from(request.headers, tokens)
   return {
     id: request.id,
     method: request.method,
@@ -124,8 +120,8 @@ function toCall(
     body: request.body as Body | undefined,
     address: clientAddress(request.ip),
     connection: request.socket,
-    isVisitor: () => credential.isVisitor(tokens?.()),
-    requireRight: (right) => credential.require(right, tokens?.()),
+    isVisitor,
+    requireRight,
     signal: () => disconnectSignal(reply.raw)
   }
 }
@@ -156,14 +152,11 @@ function answerErrors(app: FastifyInstance, endpoint: Endpoint, sockets: Sockets
 }
 
 function finishAnswers(app: FastifyInstance, { connections, metrics, isStopping }: Endpoint): void {
-  app.addHook('onSend', (_, reply, _payload, done) => {
-    // An idle keep-alive connection would delay the shutdown until it times out.
-    if (isStopping()) reply.header('connection', 'close')
-    done()
-  })
   deliverEarlyAnswers(app, connections)
   chargeMemory(app, connections)
   app.addHook('onSend', (_, reply, _payload, done) => {
+    // An idle keep-alive connection would delay the shutdown until it times out.
+    if (isStopping()) reply.header('connection', 'close')
     const seconds = defaultRetryAfter(reply.statusCode)
     if (seconds !== undefined && !reply.hasHeader('retry-after')) reply.header('retry-after', seconds)
     done()

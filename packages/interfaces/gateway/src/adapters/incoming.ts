@@ -2,7 +2,7 @@
 // method, below any path, and with a body of any type, which is not decoded.
 import { HTTP_METHOD, REQUEST_METHODS } from '@halley/model'
 import type { FastifyInstance, FastifyRequest, RouteOptions } from 'fastify'
-import { Credential, type Tokens } from '../admission/tokens.ts'
+import { Credential, type CurrentTokens } from '../admission/tokens.ts'
 import type { Body, Call } from '../call.ts'
 
 export function serveIncoming(app: FastifyInstance, options: RouteOptions): void {
@@ -27,12 +27,10 @@ export function serveIncoming(app: FastifyInstance, options: RouteOptions): void
 }
 
 /** The call with the URL and the headers that the client sent, except those that hold one of the gateway's tokens. */
-export function withOriginal(call: Call, request: FastifyRequest, tokens: Tokens | undefined): Call {
+export function withOriginal(call: Call, request: FastifyRequest, tokens: CurrentTokens): Call {
   const { protocol, host, url, raw } = request
   const isOurs = (name: string, authorization: string): boolean =>
-    name === 'authorization' &&
-    tokens !== undefined &&
-    Credential.from({ authorization }).grant(tokens) !== undefined
+    name === 'authorization' && Credential.from({ authorization }, tokens).grant !== undefined
   const headers = raw.rawHeaders.flatMap((name, at): [string, string][] => {
     const value = raw.rawHeaders[at + 1] as string
     return at % 2 === 0 && !isOurs(name.toLowerCase(), value) ? [[name, value]] : []

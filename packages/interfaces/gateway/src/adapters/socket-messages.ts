@@ -1,9 +1,10 @@
 // Parses the messages that a client sends on a WebSocket. socket-session.ts shows the protocol.
-import { isPlainObject, ModelError } from '@halley/model'
+import { isPlainObject } from '@halley/model'
 import type { Body } from '../call.ts'
 import { GatewayError } from '../errors/errors.ts'
 import { BODY_LIMITS, GATEWAY_LIMITS } from '../limits.ts'
 import { outlineOf, startOfProperty } from '../parsing/outline.ts'
+import { invalid } from '../parsing/read-request.ts'
 import type { RouteDescription } from '../routes/description.ts'
 
 export interface Message {
@@ -71,14 +72,11 @@ function readEnvelope(text: string): Message {
   } catch (error) {
     throw new GatewayError('JSON_INVALID', `the message is not JSON: ${(error as Error).message}`)
   }
-  if (!isPlainObject(json)) throw new ModelError('REQUEST_INVALID', 'a message has to be a JSON object')
+  if (!isPlainObject(json)) throw invalid('a message has to be a JSON object')
   for (const name of Object.keys(json)) {
     const isValid = Object.hasOwn(IS_VALID, name) ? IS_VALID[name as Property] : undefined
     if (isValid?.(json[name]) !== true)
-      throw new ModelError(
-        'REQUEST_INVALID',
-        `the message has a wrong property ${JSON.stringify(name.slice(0, 100))}`
-      )
+      throw invalid(`the message has a wrong property ${JSON.stringify(name.slice(0, 100))}`)
   }
   return json
 }
@@ -99,12 +97,9 @@ export function readHeaders(
   const headers: Record<string, string> = {}
   for (const name in given) {
     const [lower, value] = [name.toLowerCase(), given[name]]
-    if (!names.has(lower) || typeof value !== 'string') {
-      const message = names.has(lower)
-        ? `the header ${lower} is not text`
-        : `unknown header ${JSON.stringify(name.slice(0, 100))}; allowed: ${[...names].join(', ')}`
-      throw new ModelError('REQUEST_INVALID', message)
-    }
+    if (!names.has(lower))
+      throw invalid(`unknown header ${JSON.stringify(name.slice(0, 100))}; allowed: ${[...names].join(', ')}`)
+    if (typeof value !== 'string') throw invalid(`the header ${lower} is not text`)
     headers[lower] = value
   }
   return headers

@@ -118,15 +118,14 @@ export class SocketRooms implements JoinedRooms {
     if (pauseMs === 0 || this.#isPaused) return
     this.#isPaused = true
     const resume = this.#socket.pauseReading()
-    const end = (): void => {
+    setImmediate(() => {
       // The other messages of the last read have been charged since, so the pause is computed again.
       const leftMs = this.#socket.limits.charge(request, 0)
       setTimeout(() => {
         this.#isPaused = false
         resume()
       }, leftMs)
-    }
-    setImmediate(end)
+    })
   }
 }
 

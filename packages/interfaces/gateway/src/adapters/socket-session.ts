@@ -16,7 +16,6 @@
 // If tokens are required, a connection lasts only while it has a valid one. It has a few seconds and kilobytes to send the first.
 import type { Socket } from 'node:net'
 import { steadyMs } from '@halley/clock'
-import { ModelError } from '@halley/model'
 import { HalleyError } from 'halley'
 import type { WebSocket } from 'ws'
 import { admit, checkPublic } from '../admission/admit.ts'
@@ -29,7 +28,7 @@ import { withUnknownOutcome } from '../errors/error-answers.ts'
 import { GatewayError } from '../errors/errors.ts'
 import { pendingDisconnects } from '../event-loop.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
-import { parseStrictJson } from '../parsing/read-request.ts'
+import { invalid, parseStrictJson } from '../parsing/read-request.ts'
 import { chooseRequestId } from '../parsing/request-ids.ts'
 import { needOf } from '../routes/description.ts'
 import { decodeParams, type Match } from '../routes/table.ts'
@@ -82,7 +81,7 @@ export class Session {
   readonly #outbox: Outbox
   readonly #inFlight = new Map<number, Pending>()
   readonly #rooms: SocketRooms
-  #credential = new Credential(undefined)
+  #credential: Credential
   /** Bytes received of the current message. Until there is a valid token: of all messages. */
   #arrivingBytes = 0
   /** The largest body that the token may send on any route. */
@@ -106,6 +105,7 @@ export class Session {
     this.#opening = opening
     this.#endpoint = endpoint
     this.#connection = connection
+    this.#credential = new Credential(undefined, endpoint.tokens)
     this.#outbox = new Outbox(socket, transport, connections)
     this.#rooms = new SocketRooms({
       rooms,
@@ -147,10 +147,7 @@ export class Session {
       const earlier = id === undefined ? undefined : this.#inFlight.get(id)
       // Older clients give all their pings one id, and a link that stalls delivers two at once.
       if (earlier !== undefined && !(earlier.isPing && message.path === PING_PATH))
-        throw new ModelError(
-          'REQUEST_INVALID',
-          `the request ${id} is still in flight; give each one its own id`
-        )
+        throw invalid(`the request ${id} is still in flight; give each one its own id`)
       if (token !== undefined) this.#useToken(token)
       if (cancel !== undefined) this.#inFlight.get(cancel)?.cancel()
       if (to !== undefined) this.#rooms.receive(to, message.body)
@@ -172,10 +169,8 @@ export class Session {
     // The name of a class never needs percent-encoding.
     const need = needOf(match?.route.about, query, match?.encoded ?? [])
     const isLasting = match?.route.about.isEndless || match?.route.about.isJoin
-    const pending = new Pending(
-      id,
-      method === 'GET' || need.isWaiting || isLasting ? need : { right: 'none' }
-    )
+    const keepsNeed = method === 'GET' || need.isWaiting || isLasting
+    const pending = new Pending(id, keepsNeed ? need : { right: 'none' })
     pending.isPing = path === PING_PATH
     this.#inFlight.set(id, pending)
     this.#connection.requests = this.#inFlight.size
@@ -210,7 +205,7 @@ export class Session {
         metrics.answered(match?.route.path ?? 'unknown', match ? method : 'unknown', status, seconds)
       this.#outbox.send({ id, status, headers, body })
     }
-    this.closeIfDue()
+    this.#closeIfDue()
   }
 
   /** Checks the limits that only a WebSocket has. */
@@ -257,7 +252,7 @@ export class Session {
       pauseReading: this.#pauseReading,
       socket: { request: id, rooms: this.#rooms },
       isVisitor: this.#isVisitor,
-      requireRight: (right) => this.#credential.require(right, this.#endpoint.tokens?.()),
+      requireRight: (right) => this.#credential.requireRight(right),
       signal,
       onWaiting: this.#outbox.sendsPieces
         ? () => this.#outbox.send({ id, status: 202, more: true })
@@ -265,7 +260,7 @@ export class Session {
     }
   }
 
-  readonly #isVisitor = (): boolean => this.#credential.isVisitor(this.#endpoint.tokens?.())
+  readonly #isVisitor = (): boolean => this.#credential.isVisitor()
 
   readonly #pauseReading = (): (() => void) => {
     if (this.#pauses++ === 0) this.#socket.pause()
@@ -306,8 +301,8 @@ export class Session {
   #useToken(token: string): void {
     const { tokens, connections } = this.#endpoint
     if (tokens === undefined) return
-    if (token !== this.#credential.token) this.#credential = new Credential(token)
-    if (this.#credential.grant(tokens()) !== undefined) {
+    if (token !== this.#credential.token) this.#credential = new Credential(token, tokens)
+    if (this.#credential.grant !== undefined) {
       connections.takeSlot(this.#connection)
       connections.trust(this.#connection)
     }
@@ -316,14 +311,14 @@ export class Session {
 
   /** Ends the reads and the waiting calls that the token no longer allows. */
   #recheck(): void {
-    const { tokens, connections, failed } = this.#endpoint
+    const { connections, failed } = this.#endpoint
     const credential = this.#credential
-    if (tokens === undefined || credential.token === undefined || !connections.isTrusted(this.#connection))
-      return
-    this.#bodyBytes = largestBodyOf(credential.grant(tokens())?.right)
-    this.#revoked = credential.grant(tokens()) === undefined ? credential.invalid() : undefined
+    // If clients need no token, `#useToken` keeps none.
+    if (credential.token === undefined || !connections.isTrusted(this.#connection)) return
+    this.#bodyBytes = largestBodyOf(credential.grant?.right)
+    this.#revoked = credential.grant === undefined ? credential.invalid() : undefined
     for (const pending of this.#inFlight.values()) {
-      const refusal = pending.isCancelled ? undefined : credential.refusal(pending.needs, tokens())
+      const refusal = pending.isCancelled ? undefined : credential.refusal(pending.needs)
       if (refusal === undefined) continue
       const { status, body } = pending.mayHaveActed ? withUnknownOutcome(failed(refusal)) : failed(refusal)
       this.#outbox.send({ id: pending.id, status, body })
@@ -332,7 +327,7 @@ export class Session {
       // A get can wait for minutes, and must not keep the connection open meanwhile.
       this.#forget(pending)
     }
-    this.closeIfDue()
+    this.#closeIfDue()
   }
 
   // ── the connection ──
@@ -383,11 +378,11 @@ export class Session {
   /** The gateway is stopping. */
   finish(): void {
     this.#rooms.stop()
-    this.closeIfDue()
+    this.#closeIfDue()
   }
 
   /** Closes the connection if nothing is in flight, and either its token was revoked or the gateway is stopping. */
-  closeIfDue(): void {
+  #closeIfDue(): void {
     if (this.#inFlight.size > 0) return
     if (this.#revoked !== undefined) this.#fail(this.#revoked)
     else if (this.#endpoint.isStopping()) this.#outbox.close(1001, 'STOPPING')

@@ -9,14 +9,13 @@ import { opensSocket } from '../connections/upgrades.ts'
 import { GatewayError } from '../errors/errors.ts'
 import type { RequestNeed } from '../routes/description.ts'
 import type { CheckPage, SetHeader } from './foreign-pages.ts'
-import type { Credential, Right, Tokens } from './tokens.ts'
+import type { Credential, CurrentTokens, Right, Tokens } from './tokens.ts'
 
 /** The rules of one listening address. */
 export interface AdmissionRules {
   readonly isStopping: () => boolean
   readonly checkPage: CheckPage
-  /** The current tokens. Undefined if clients need none. */
-  readonly tokens: (() => Tokens) | undefined
+  readonly tokens: CurrentTokens
   /** True if operators have to use another address (`--http-admin`). */
   readonly isPublic: boolean
   readonly connections: Connections
@@ -49,11 +48,9 @@ export function admit(
     throw new HalleyError('STOPPING', 'this node is shutting down', http ? {} : { retryAfterMs: 0 })
   const preflight = http && gate.checkPage(http.request, need, http.setHeader)
   if (preflight !== undefined) return preflight
-  if (tokens !== undefined) {
-    if (http) bindToToken(connections, http, need, credential, tokens)
-    const refusal = credential.refusal(need, tokens())
-    if (refusal !== undefined) throw refusal
-  }
+  if (http && tokens) bindToToken(connections, http, need, credential, tokens)
+  const refusal = credential.refusal(need)
+  if (refusal !== undefined) throw refusal
   // The slot is checked after the token, so that a client without a token cannot take another client's slot.
   if (http) requireSlot(connections, http, need.isForClass ? 'write' : need.right)
   checkPublic(gate, need.right)
@@ -76,30 +73,25 @@ function bindToToken(
 ): void {
   const before = tokens()
   const connection = connections.of(request.socket)
-  if (credential.grant(before) === undefined) setHeader('connection', 'close')
+  if (credential.grant === undefined) setHeader('connection', 'close')
   // A class that answers HTTP needs no token, and may take longer than a connection without one may stay. So its client counts as trusted.
-  if (credential.grant(before) !== undefined || need.isForClass) connections.trust(connection)
+  if (credential.grant !== undefined || need.isForClass) connections.trust(connection)
   connection.recheck = () => {
     // A write that has started cannot be undone, so its client is told the outcome.
     const isWriting =
       request.method !== 'GET' && request.method !== 'HEAD' && request.complete && !need.isWaiting
-    if (!isWriting && credential.refusal(need, tokens()) !== undefined) connections.close(connection)
+    if (!isWriting && credential.refusal(need) !== undefined) connections.close(connection)
   }
   response.once('finish', () => {
-    connection.recheck = idleRecheck(connections, connection, credential, tokens)
+    connection.recheck = idleRecheck(connections, connection, credential)
     if (tokens() !== before) connection.recheck()
   })
 }
 
 // A separate function, so that the closure does not keep the last request of an idle connection in memory.
-function idleRecheck(
-  connections: Connections,
-  connection: Connection,
-  credential: Credential,
-  tokens: () => Tokens
-): () => void {
+function idleRecheck(connections: Connections, connection: Connection, credential: Credential): () => void {
   return () => {
-    if (credential.grant(tokens()) === undefined) connections.distrust(connection)
+    if (credential.grant === undefined) connections.distrust(connection)
   }
 }
 

@@ -3,7 +3,7 @@
 // Contents are compared instead of modification times, because a mounted secret can change without a newer time. If the new contents are
 // invalid, the last valid ones stay in use. The problem is logged once, and remains a warning until it is fixed.
 import { readFile, stat } from 'node:fs/promises'
-import { decodeText } from '@halley/model'
+import { decodeText, type Mutable } from '@halley/model'
 import { GatewayError } from '../errors/errors.ts'
 
 export interface Reloaded<T> {
@@ -45,35 +45,30 @@ export async function readReloaded<T>(
     }
   }
   let text = await read()
-  let current = use(text)
-  let problem: string | undefined
-  return {
-    get current() {
-      return current
-    },
-    get problem() {
-      return problem
-    },
+  const reloaded: Mutable<Reloaded<T>> = {
+    current: use(text),
+    problem: undefined,
     async reload() {
       try {
         const found = await read()
         const isNew = found !== text
         if (isNew) {
-          current = use(found)
+          reloaded.current = use(found)
           text = found
           notice(`${names} changed, and the new contents are in use`)
-        } else if (problem !== undefined) notice(`${names} can be used again`)
-        problem = undefined
+        } else if (reloaded.problem !== undefined) notice(`${names} can be used again`)
+        reloaded.problem = undefined
         refused = undefined
         return isNew
       } catch (error) {
         const message = `${(error as Error).message}; what was read before stays in use`
-        if (message !== problem) notice(message)
-        problem = message
+        if (message !== reloaded.problem) notice(message)
+        reloaded.problem = message
         return false
       }
     }
   }
+  return reloaded
 }
 
 /** A pipe can be read only once, so its text is cached. */
@@ -86,13 +81,13 @@ async function createReader(code: Code, file: string): Promise<() => Promise<str
 }
 
 async function readText(code: Code, file: string): Promise<string> {
-  let reasonOf = 'it is not text'
+  let reason = 'it is not text'
   try {
     const text = decodeText(await readFile(file))
     if (text !== undefined) return text
   } catch (error) {
     // `ENOENT: no such file or directory, open 'tokens'`
-    reasonOf = (error as Error).message.replace(/^\w+: (.*?), \w+(?: '.*')?$/s, '$1')
+    reason = (error as Error).message.replace(/^\w+: (.*?), \w+(?: '.*')?$/s, '$1')
   }
-  throw new GatewayError(code, `cannot read ${file}: ${reasonOf}`, { file })
+  throw new GatewayError(code, `cannot read ${file}: ${reason}`, { file })
 }

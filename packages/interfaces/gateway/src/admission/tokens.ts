@@ -28,6 +28,9 @@ type Grant =
 /** Looks up what a token grants. Undefined if the token is unknown. */
 export type Tokens = (token: string) => Grant | undefined
 
+/** Returns the tokens as of their last reload. Undefined if clients need none. */
+export type CurrentTokens = (() => Tokens) | undefined
+
 export interface Need {
   /** The right that the client's token must grant. */
   readonly right: Right | 'none'
@@ -79,38 +82,37 @@ function parseGrant(text: string): Grant | undefined {
 /** The token that a client presented, if any. Its right is cached until the tokens are reloaded, because each lookup computes an HMAC. */
 export class Credential {
   readonly token: string | undefined
+  readonly #currentTokens: CurrentTokens
   #tokens: Tokens | undefined
   #grant: Grant | undefined
 
-  constructor(token: string | undefined) {
+  constructor(token: string | undefined, tokens: CurrentTokens) {
     this.token = token
+    this.#currentTokens = tokens
   }
 
-  static from({ authorization = '' }: IncomingHttpHeaders): Credential {
-    return new Credential(/^Bearer +(\S+)\s*$/i.exec(authorization)?.[1])
+  static from({ authorization = '' }: IncomingHttpHeaders, tokens: CurrentTokens): Credential {
+    return new Credential(/^Bearer +(\S+)\s*$/i.exec(authorization)?.[1], tokens)
   }
 
-  /** Undefined if the token is missing or unknown. */
-  grant(tokens: Tokens): Grant | undefined {
+  /** What the token grants now. Undefined if it is missing or unknown, or if clients need none. */
+  get grant(): Grant | undefined {
+    const tokens = this.#currentTokens?.()
     if (tokens !== this.#tokens) {
       this.#tokens = tokens
-      this.#grant = this.token === undefined ? undefined : tokens(this.token)
+      this.#grant = this.token === undefined ? undefined : tokens?.(this.token)
     }
     return this.#grant
   }
 
-  /** Whether the token has only the right `call` or `owned`. One that has just been removed counts as such. @param tokens undefined if clients need none */
-  isVisitor(tokens: Tokens | undefined): boolean {
-    return tokens !== undefined && /^(?:call|owned)$/.test(this.grant(tokens)?.right ?? 'call')
-  }
+  /** Whether the token has only the right `call` or `owned`. One that has just been removed counts as such. */
+  readonly isVisitor = (): boolean =>
+    this.#currentTokens !== undefined && /^(?:call|owned)$/.test(this.grant?.right ?? 'call')
 
   /** TOKEN_INVALID or RIGHT_MISSING, or undefined if the token grants what is needed. */
-  refusal(
-    { right: needed, isForVisitors, isForOwnedKeys, className }: Need,
-    tokens: Tokens
-  ): GatewayError | undefined {
-    if (needed === 'none') return undefined
-    const grant = this.grant(tokens)
+  refusal({ right: needed, isForVisitors, isForOwnedKeys, className }: Need): GatewayError | undefined {
+    if (needed === 'none' || this.#currentTokens === undefined) return undefined
+    const { grant } = this
     if (grant === undefined) return this.invalid()
     const { right } = grant
     if (right === 'call' && isForVisitors) {
@@ -125,9 +127,9 @@ export class Credential {
     return new GatewayError('RIGHT_MISSING', message, { right, needed })
   }
 
-  /** @param tokens undefined if clients need none @throws GatewayError TOKEN_INVALID, RIGHT_MISSING */
-  require(right: Right, tokens: Tokens | undefined): void {
-    const refusal = tokens && this.refusal({ right }, tokens)
+  /** @throws GatewayError TOKEN_INVALID, RIGHT_MISSING */
+  readonly requireRight = (right: Right): void => {
+    const refusal = this.refusal({ right })
     if (refusal !== undefined) throw refusal
   }
 

@@ -18,13 +18,10 @@ export interface ErrorAnswer extends Answer {
 
 /** @param report receives each unexpected error */
 export function errorAnswer(thrown: unknown, report: (fault: unknown) => void): ErrorAnswer {
-  const error = knownError(thrown)
+  let error = knownError(thrown)
   if (error === undefined) {
     report(thrown)
-    return errorAnswer(
-      new GatewayError('INTERNAL', 'something went wrong inside this node; its log says more'),
-      report
-    )
+    error = new GatewayError('INTERNAL', 'something went wrong inside this node; its log says more')
   }
   const { code, message, details } = error
   const kind = kindOf({ ...details, code })
@@ -56,14 +53,10 @@ function errorHeaders(error: { readonly code: string }, { retryAfterMs }: ErrorD
     : undefined
 }
 
+/** Passes Halley's own errors, and translates those of fastify and of Node's HTTP parser, both of which identify them by `code`. */
 function knownError(thrown: unknown): HalleyError | GatewayError | ModelError | undefined {
   if (thrown instanceof HalleyError || thrown instanceof GatewayError || thrown instanceof ModelError)
     return thrown
-  return fromFramework(thrown)
-}
-
-// Translates the errors of fastify and of Node's HTTP parser, both of which identify them by `code`.
-function fromFramework(thrown: unknown): GatewayError | undefined {
   const { code, statusCode } = thrown as { code?: unknown; statusCode?: unknown }
   switch (code) {
     case 'FST_ERR_CTP_INVALID_MEDIA_TYPE':
@@ -86,11 +79,10 @@ function fromFramework(thrown: unknown): GatewayError | undefined {
       return new GatewayError('REQUEST_SLOW', 'the request did not arrive in time', { allowed })
     }
   }
-  if (typeof code === 'string' && code.startsWith('HPE_')) {
-    return new GatewayError('HTTP_INVALID', `this is not HTTP/1.1: ${(thrown as Error).message}`)
-  }
-  if (typeof code === 'string' && code.startsWith('FST_ERR_') && Number(statusCode) < 500) {
-    return new GatewayError('HTTP_INVALID', (thrown as Error).message)
-  }
+  if (typeof code !== 'string') return undefined
+  const { message } = thrown as Error
+  if (code.startsWith('HPE_')) return new GatewayError('HTTP_INVALID', `this is not HTTP/1.1: ${message}`)
+  if (code.startsWith('FST_ERR_') && Number(statusCode) < 500)
+    return new GatewayError('HTTP_INVALID', message)
   return undefined
 }
