@@ -26,6 +26,7 @@ interface Reading<Source> {
   readonly read: (source: Source) => number | Readonly<Record<string, number>>
 }
 
+/** The node's place in the network, its objects and their budgets. */
 const STATE: MetricTable<Status> = {
   halley_peers: { help: 'connected nodes', read: ({ peers }) => peers },
   halley_reachable: {
@@ -99,6 +100,7 @@ const DISK: MetricTable<Status> = {
   }
 }
 
+/** The outbox, the load, and the groups of ordered objects. */
 const WORK: MetricTable<Status> = {
   halley_outbox_waiting: {
     help: 'messages and webhooks that wait in the groups which this node leads',

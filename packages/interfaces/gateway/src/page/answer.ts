@@ -1,15 +1,11 @@
 // Answers a browser's request for a file of the application's page (docs/build/pages.md), with the caching, compression and ranges of
 // RFC 9110.
 import type { IncomingHttpHeaders } from 'node:http'
+import type { FastifyRequest } from 'fastify'
 import { type Answer, splitUrl } from '../call.ts'
 import { isCompressible, mediaTypeOf } from './media-types.ts'
 import type { Page, Resource } from './page.ts'
 import { type Encoding, type Site, tagOf } from './site.ts'
-
-export interface PageRequest {
-  readonly url: string
-  readonly headers: IncomingHttpHeaders
-}
 
 /** The JSON of `halley.json`, the options of the page's client: `given` by the operator, or `assumed` for a page that has no such file of its own. */
 export interface ClientOptions {
@@ -26,7 +22,11 @@ const COMPRESSED_BYTES = 1_024
 const REVALIDATE = 'no-cache'
 
 /** Answers with the first that applies: the client's options, a file of the current page, a redirect to a folder, a file of an earlier page, the fallback. */
-export async function answerPage(site: Site, request: PageRequest, options: ClientOptions): Promise<Answer> {
+export async function answerPage(
+  site: Site,
+  request: FastifyRequest,
+  options: ClientOptions
+): Promise<Answer> {
   const { path: encoded, query } = splitUrl(request.url)
   const path = decoded(encoded)
   if (path === undefined) return plain(400, 'The path is not valid.')

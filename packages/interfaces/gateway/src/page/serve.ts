@@ -24,7 +24,7 @@ export function servePage(app: FastifyInstance, parts: PageParts): void {
   const { connections, options, port, answered, onFault } = parts
   const site = new Site(parts.releases)
   const answer = async (request: FastifyRequest): Promise<Answer> => {
-    const { method, url, headers, socket, ip, protocol, hostname } = request
+    const { method, socket, ip, protocol, hostname } = request
     if (method !== 'GET' && method !== 'HEAD')
       return plain(405, 'This address only serves the page.', { allow: 'GET, HEAD', connection: 'close' })
     try {
@@ -32,7 +32,7 @@ export function servePage(app: FastifyInstance, parts: PageParts): void {
       if (connection.isProxied) connections.move(connection, sourceAt(ip))
       connections.takeSlot(connection)
       const assumed = JSON.stringify({ nodes: [`${protocol}://${hostname}:${port()}`] })
-      return await answerPage(site, { url, headers }, { given: options(), assumed })
+      return await answerPage(site, request, { given: options(), assumed })
     } catch (error) {
       if (!(error instanceof CodedError)) onFault(error)
       const why = error instanceof CodedError ? error.code : 'INTERNAL'

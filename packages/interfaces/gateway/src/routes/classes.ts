@@ -220,23 +220,12 @@ export function classRoutes(classes: Classes): Route[] {
 }
 
 function readVersionToDeploy(call: Call, { percent }: Record<string, string>): ClassOptions {
-  return {
-    code: readCode(call),
-    ...readOwner(call),
-    ...(percent !== undefined && { percent: readPercent(percent) })
-  }
-}
-
-function readCode(call: Call): string {
   const wanted = 'the body is the compiled class as text/javascript, or JSON such as {"code": "…"}'
   const { code } = call.body?.type === 'code' ? { code: call.body.text } : readProperties(call, wanted)
-  if (typeof code === 'string') return code
-  throw invalid(wanted)
-}
-
-function readPercent(text: string): number {
-  if (/^\d{1,3}$/.test(text)) return Number(text)
-  throw invalid('"percent" has to be a whole number from 1 to 100')
+  if (typeof code !== 'string') throw invalid(wanted)
+  if (percent === undefined) return { code, ...readOwner(call) }
+  if (!/^\d{1,3}$/.test(percent)) throw invalid('"percent" has to be a whole number from 1 to 100')
+  return { code, ...readOwner(call), percent: Number(percent) }
 }
 
 function readVersion(call: Call): number | undefined {

@@ -186,10 +186,8 @@ async function exportPage(
     return (await node.ordered.groups()).length === 0 ? page : { ...page, next: orderedCursor(page.silent) }
   }
   const silent = names === '' ? [] : names.split('~')
-  const page = await node.ordered.export(
-    cursor || undefined,
-    ...(query.classes === undefined ? [] : [{ classes: query.classes.match(/[^,]+/g) ?? [] }])
-  )
+  const only = query.classes === undefined ? [] : [{ classes: query.classes.match(/[^,]+/g) ?? [] }]
+  const page = await node.ordered.export(cursor || undefined, ...only)
   return {
     ...page,
     silent,

@@ -23,7 +23,7 @@ export function jsonRoute(
   return { method, path, about, answer }
 }
 
-/** A GET that ignores its query, because some monitors add parameters of their own. */
+/** A GET for probes and monitors. Unlike `jsonRoute`, it ignores the query. */
 export function probeRoute(path: string, about: RouteDescription, bodyOf: () => object): Route {
   return { method: 'GET', path, about, answer: () => ({ status: 200, body: bodyOf() }) }
 }

@@ -369,8 +369,8 @@ async function remove(store: ObjectStore, call: Call): Promise<Answer> {
 
 function writeAnswer(call: Call, written: WriteResult, headers = versionHeaders(written)): Answer {
   const { context: _, value, ...rest } = written
-  const body = value === undefined ? rest : { ...rest, value: jsonWriterFor(call)(value) }
-  return { status: 200, headers, body }
+  const toJson = jsonWriterFor(call)
+  return { status: 200, headers, body: value === undefined ? rest : { ...rest, value: toJson(value) } }
 }
 
 function gotBody(result: GetResult, toJson: JsonWriter): object {
