@@ -41,12 +41,8 @@ interface Post {
 type Headers = HttpRequest['headers']
 
 export class Caller {
-  readonly #connection: Transport
-  readonly #timeoutMs: number
-  readonly #user: User | undefined
+  readonly #init: CallerInit
   readonly #jwts: Jwts | undefined
-  readonly #closed: AbortSignal | undefined
-  readonly #cluster: string | undefined
   /** The cluster's names as a node reported them, and how long they are cached. */
   #audience: { readonly names: Promise<Claims['aud']>; untilMs: number } | undefined
   /** The calls in flight, by the key of their instance. */
@@ -54,23 +50,19 @@ export class Caller {
   /** For each object's key: a promise that resolves when its latest request has its credentials. */
   readonly #preparing = new Map<string, Promise<unknown>>()
 
-  constructor({ connection, user, jwt, closed, cluster, timeoutMs }: CallerInit) {
-    this.#connection = connection
-    this.#user = user
-    this.#jwts = Jwts.of(jwt)
-    this.#closed = closed
-    this.#cluster = cluster
-    this.#timeoutMs = timeoutMs
+  constructor(init: CallerInit) {
+    this.#init = init
+    this.#jwts = Jwts.of(init.jwt)
   }
 
   /** Starts a watch. It continues at another node if its node fails, and ends when the signal is aborted or the client is closed. */
   watch<State extends { readonly error?: HalleyError }>(watched: Watched<State>): States<State> {
     return new Watch(watched, {
       ask: async (http, signed, terms) => foundOrNot(await this.#askSigned(http, signed, terms)),
-      isSigned: this.#user !== undefined,
+      isSigned: this.#init.user !== undefined,
       jwts: this.#jwts,
-      timeoutMs: this.#timeoutMs,
-      closed: this.#closed
+      timeoutMs: this.#init.timeoutMs,
+      closed: this.#init.closed
     }).states
   }
 
@@ -119,7 +111,8 @@ export class Caller {
   #limitWait(http: HttpRequest, { wait, signal }: RequestOptions) {
     const [, count, unit] = /^(\d+)(ms|s|m|)$/.exec(String(wait)) ?? []
     const waitMs = Number(count ?? Infinity) * (unit === 'm' ? 60_000 : unit === 's' ? 1_000 : 1)
-    const limitMs = Math.min(waitMs, LONGEST_WAIT_MS) + Math.min(this.#timeoutMs, 2 ** 30) + WAIT_MARGIN_MS
+    const timeoutMs = Math.min(this.#init.timeoutMs, 2 ** 30)
+    const limitMs = Math.min(waitMs, LONGEST_WAIT_MS) + timeoutMs + WAIT_MARGIN_MS
     const late = new AbortController()
     const timer = setTimeout(() => late.abort(unknownOutcome(http)), limitMs)
     return { timer, signal: signal === undefined ? late.signal : AbortSignal.any([signal, late.signal]) }
@@ -131,11 +124,11 @@ export class Caller {
     terms: RequestOptions,
     claims?: Claims
   ): Promise<Reply> {
-    const user = this.#user
-    if (user === undefined) return this.#connection.ask(http, terms)
+    const { user, cluster, connection } = this.#init
+    if (user === undefined) return connection.ask(http, terms)
     const leftMs = countdown(terms)
     const sign = async () => {
-      const aud = this.#cluster === undefined ? await this.#namesOfCluster() : [this.#cluster]
+      const aud = cluster === undefined ? await this.#namesOfCluster() : [cluster]
       return { 'halley-proof': await prove(user, signed, { ...claims, aud }) }
     }
     const reply = await this.#send(http, signed.key, sign(), terms, leftMs)
@@ -174,7 +167,7 @@ export class Caller {
       await prepared
     }
     const headers = { ...http.headers, ...(await credentials) }
-    return this.#connection.ask({ ...http, headers }, { ...terms, timeoutMs: leftMs() })
+    return this.#init.connection.ask({ ...http, headers }, { ...terms, timeoutMs: leftMs() })
   }
 
   /**
@@ -183,8 +176,8 @@ export class Caller {
    */
   #namesOfCluster(): Promise<Claims['aud']> {
     if (this.#audience !== undefined && steadyMs() < this.#audience.untilMs) return this.#audience.names
-    const terms = { isRepeatable: true, timeoutMs: this.#timeoutMs, signal: undefined }
-    const names = this.#connection
+    const terms = { isRepeatable: true, timeoutMs: this.#init.timeoutMs, signal: undefined }
+    const names = this.#init.connection
       .ask({ method: 'GET', path: '/v1/hello' }, terms)
       .then((reply) => (reply.status === 404 ? undefined : (checked(reply).body.audience as Claims['aud'])))
     const audience = { names, untilMs: Infinity }

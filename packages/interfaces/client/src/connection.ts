@@ -33,6 +33,14 @@ export function isForClass({ path }: HttpRequest): boolean {
   return path.startsWith(CLASSES_PATH)
 }
 
+/** A parameter that is undefined is left out. */
+export function withQuery(path: string, query: Readonly<Record<string, unknown>>): string {
+  const parts = Object.entries(query).flatMap(([name, value]) =>
+    value === undefined ? [] : `${name}=${encodeURIComponent(String(value))}`
+  )
+  return parts.length === 0 ? path : `${path}?${parts.join('&')}`
+}
+
 export interface RequestOptions extends Pick<LinkRequestOptions, 'onPart'> {
   /** Called when the request has been sent. */
   readonly onSent?: (channel: Channel) => void
@@ -135,8 +143,10 @@ export class Connection implements Transport {
       if (this.isClosed) throw new HalleyError('STOPPING', 'this client is closed')
       signal?.throwIfAborted()
       const abort = () => {
-        request.mayHaveRun ||= [...this.#links].some(({ sent }) => sent.has(request.id))
-        this.#drop(request)
+        const link = [...this.#links].find(({ sent }) => sent.has(request.id))
+        request.mayHaveRun ||= link !== undefined
+        this.#waiting.delete(request)
+        link?.cancel(request)
         reject(withOutcome(request, signal?.reason))
       }
       const request: Request = {
@@ -320,11 +330,6 @@ export class Connection implements Transport {
     if (this.#waiting.size > 0 || [...this.#links].some(({ sent }) => sent.size > 0)) return
     clearInterval(this.#timer)
     this.#timer = undefined
-  }
-
-  #drop(request: Request): void {
-    this.#waiting.delete(request)
-    for (const link of this.#links) if (link.sent.has(request.id)) link.cancel(request)
   }
 
   #unreachable(): HalleyError {

@@ -98,8 +98,7 @@ class Call {
   readonly #attempts = new Map<number, AbortController>()
   /** Nodes of a version without ordered objects, or without classes. */
   readonly #outdated = new Set<number>()
-  #resolve = (_: Reply) => {}
-  #reject = (_: unknown) => {}
+  readonly #outcome = Promise.withResolvers<Reply>()
   #next: number
   #failures = 0
   /** How often a node has refused the call because its predecessor had not run. */
@@ -122,19 +121,18 @@ class Call {
   }
 
   start(): Promise<Reply> {
-    return new Promise((resolve, reject) => {
-      this.#resolve = resolve
-      this.#reject = reject
-      const { timeoutMs, turn } = this.#terms
-      this.#expireIn(timeoutMs)
-      if (turn === undefined) return this.#send()
+    const { timeoutMs, turn } = this.#terms
+    this.#expireIn(timeoutMs)
+    if (turn === undefined) this.#send()
+    else {
       turn.proceed = () => this.#proceed(turn)
       // Deferred, so that all calls which the program makes in the same task are in the queue first.
       queueMicrotask(() => {
         turn.proceed?.()
         turn.queue.advance()
       })
-    })
+    }
+    return this.#outcome.promise
   }
 
   /** Sets the deadline. That of a call moves while the calls in front of it keep running. */
@@ -188,7 +186,7 @@ class Call {
 
   #fail(error: unknown): void {
     this.#stop()
-    this.#reject(error)
+    this.#outcome.reject(error)
   }
 
   /** A query function changes nothing, so its outcome is never in doubt. */
@@ -284,7 +282,6 @@ class Call {
       return isLost && !this.#nodes.isClosed ? this.#retry(at, outcome) : this.#giveUp(outcome)
     }
     const error = ownError(outcome)
-    const isCall = isForClass(this.#http)
     // The node cannot pipeline, or the predecessor has not run there. After the latter, `#proceed` sends the call again when the queue moves.
     if (error !== undefined && hasFollowed) {
       const isOlder = refusesHeader(error, 'halley-after')
@@ -298,12 +295,10 @@ class Call {
       }
     }
     if (error !== undefined) {
-      if (
-        error.code === 'ROUTE_UNKNOWN' &&
-        (isCall || this.#isQuery || this.#http.path.startsWith('/v1/ordered/'))
-      ) {
+      const absent = error.code === 'ROUTE_UNKNOWN' ? absentFeature(this.#http) : undefined
+      if (absent !== undefined) {
         this.#outdated.add(at)
-        return this.#retry(at, outdated(isCall ? 'classes' : this.#isQuery ? 'indexes' : 'ordered objects'))
+        return this.#retry(at, absent)
       }
       // The write has missed its quorum, but an always-writable instance keeps the change.
       if (error.code === 'WRITE_QUORUM_UNMET') return this.#fail(inDoubt(error))
@@ -318,7 +313,7 @@ class Call {
     }
     // Nodes keep no receipt for a first attempt of a call or a get that changes nothing. Another attempt may then have changed something, and its
     // result would reach nobody. So the request is sent again as a retry, whose answer counts.
-    if (isFirst && (isCall || this.#http.method === 'GET') && this.#isInDoubt) {
+    if (isFirst && (isForClass(this.#http) || this.#http.method === 'GET') && this.#isInDoubt) {
       this.#mayHaveRun = true
       this.#next = at
       return this.#sendIn(0)
@@ -326,7 +321,7 @@ class Call {
     this.#nodes.preferred = at
     if (error === undefined) turn?.queue.ran(turn)
     this.#stop()
-    this.#resolve(outcome)
+    this.#outcome.resolve(outcome)
   }
 
   #retry(at: number, error: HalleyError): void {
@@ -398,7 +393,11 @@ function isLeaderless(reply: Reply): boolean {
   return reply.status >= 400 && causeOf(errorOf(reply)) === 'leader'
 }
 
-function outdated(what: 'classes' | 'indexes' | 'ordered objects'): HalleyError {
-  const code = what === 'ordered objects' ? 'ORDERED_ABSENT' : 'CLASSES_ABSENT'
-  return new HalleyError(code, `the node runs a version of Halley without ${what}; update it`)
+/** The error for a node that does not know the request's path, if a later release has added that path. */
+function absentFeature(http: HttpRequest): HalleyError | undefined {
+  const lacks = (code: string, what: string) =>
+    new HalleyError(code, `the node runs a version of Halley without ${what}; update it`)
+  if (isForClass(http)) return lacks('CLASSES_ABSENT', 'classes')
+  if (http.path.startsWith(QUERIES_PATH)) return lacks('CLASSES_ABSENT', 'indexes')
+  return http.path.startsWith('/v1/ordered/') ? lacks('ORDERED_ABSENT', 'ordered objects') : undefined
 }

@@ -5,11 +5,11 @@ import { type Remote, type RemoteQueries, remote, type Watched } from '@halley/a
 import { markUndefined, withoutUndefined } from '@halley/model/arguments'
 import { Numbering } from '@halley/model/sessions'
 import { Caller, type CallerInit } from './caller.ts'
-import { CLASSES_PATH, QUERIES_PATH, type Reply } from './connection.ts'
+import { CLASSES_PATH, QUERIES_PATH, type Reply, withQuery } from './connection.ts'
 import { decoded, HalleyError, invalidAnswer } from './errors.ts'
 import { checkGuards, checkKey } from './limits.ts'
 import type { ObjectOptions, QueryOptions } from './types.ts'
-import { hexOf } from './user.ts'
+import { randomId } from './user.ts'
 import { fromJson, toJson } from './values.ts'
 
 export class Instances {
@@ -107,11 +107,6 @@ export class Instances {
   }
 }
 
-/** Anonymous visitors share a token, so nodes require ids that the others cannot guess. */
-export function randomId(): string {
-  return hexOf(crypto.getRandomValues(new Uint8Array(16)))
-}
-
 /** A node sends `null` for a method that returns nothing. */
 function resultOf(json: unknown): unknown {
   if (json === undefined) throw invalidAnswer('it lacks the result of the method')
@@ -163,11 +158,4 @@ export function requestOf(
 
 function watchOf({ path, query, body, signed }: CallRequest) {
   return { path: withQuery(path, { args: JSON.stringify(body), ...query }), signed }
-}
-
-export function withQuery(path: string, query: Record<string, string | undefined>): string {
-  const parts = Object.entries(query).flatMap(([name, value]) =>
-    value === undefined ? [] : `${name}=${encodeURIComponent(value)}`
-  )
-  return parts.length === 0 ? path : `${path}?${parts.join('&')}`
 }

@@ -4,7 +4,7 @@
 // Each request is built twice: as `http`, which is sent, and as `signed`, the parts that a user's signature covers (user.ts).
 import { steadyMs } from '@halley/clock'
 import { Caller, type CallerInit } from './caller.ts'
-import type { HttpRequest, Reply, RequestOptions, Transport } from './connection.ts'
+import { type HttpRequest, type Reply, type RequestOptions, type Transport, withQuery } from './connection.ts'
 import { checked, decoded, errorOf, foundOrNot, HalleyError, inDoubt, invalidAnswer } from './errors.ts'
 import { checkGuards, checkKey, checkText } from './limits.ts'
 import type {
@@ -159,11 +159,8 @@ export class KeySpace {
     const payload = payloadOf(options)
     // The conditions of the write. They go into the headers, and the signature covers them too.
     const bound = { context, ifMatch, ifNoneMatch }
-    const http = {
-      method: 'DELETE',
-      path: this.#pathOf(key, { payload }),
-      headers: headersOf(bound)
-    } as const
+    const path = this.#pathOf(key, { payload })
+    const http = { method: 'DELETE', path, headers: headersOf(bound) } as const
     const reply = await this.#ask(http, { op: 'delete', key, payload, ...bound }, this.#termsOf(options))
     return reply.status === 404
       ? { found: false, versions: [], context: '' }
@@ -205,12 +202,8 @@ export class KeySpace {
 
   #pathOf(key: string, { payload, ...query }: Readonly<Record<string, unknown>> = {}, rest = ''): string {
     checkKey(key)
-    const texts = { ...query, ...(payload !== undefined && { payload: JSON.stringify(payload) }) }
-    const parameters = Object.entries(texts)
-      .filter(([, text]) => text !== undefined)
-      .map(([name, text]) => `${name}=${encodeURIComponent(String(text))}`)
     const path = `/v1/${this.#isOrdered ? 'ordered' : 'objects'}/${encodeURIComponent(key)}${rest}`
-    return parameters.length === 0 ? path : `${path}?${parameters.join('&')}`
+    return withQuery(path, { ...query, payload: JSON.stringify(payload) })
   }
 
   #nextId(): string {

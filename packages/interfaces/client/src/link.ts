@@ -209,22 +209,13 @@ export class Link<Request extends LinkRequestOptions> {
     if (this.#isClosed) return
     this.#isClosed = true
     this.isOpen = false
+    const unreachable = (why: string) => this.#events.closed(new HalleyError('NODE_UNREACHABLE', why), false)
     const reason = this.#reason
-    if (reason === undefined)
-      this.#events.closed(
-        new HalleyError('NODE_UNREACHABLE', `the connection to ${this.#node} failed`),
-        false
-      )
+    if (reason === undefined) return unreachable(`the connection to ${this.#node} failed`)
+    const error = errorOf(reason)
     // A protocol error belongs to this connection, so the next one may work.
-    else if (reason.status <= 400)
-      this.#events.closed(
-        new HalleyError(
-          'NODE_UNREACHABLE',
-          `${this.#node} closed the connection: ${errorOf(reason).message}`
-        ),
-        false
-      )
-    else this.#events.closed(errorOf(reason), reason.status < 500 && reason.status !== 429)
+    if (reason.status <= 400) return unreachable(`${this.#node} closed the connection: ${error.message}`)
+    this.#events.closed(error, reason.status < 500 && reason.status !== 429)
   }
 }
 

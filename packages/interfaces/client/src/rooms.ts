@@ -19,15 +19,16 @@ import {
 import { steadyMs } from '@halley/clock'
 import { recoveryOf } from '@halley/model/recovery'
 import { Caller, type CallerInit } from './caller.ts'
-import { backoffMs, type Reply, sleep, type Transport } from './connection.ts'
+import { backoffMs, type Reply, sleep, type Transport, withQuery } from './connection.ts'
 import { checked, decoded, errorOf, HalleyError, invalidAnswer, retryAfterMs } from './errors.ts'
 import type { Hedging, Node } from './hedging.ts'
-import { randomId, requestOf, withQuery } from './instances.ts'
+import { requestOf } from './instances.ts'
 import { hasSignedOut, identityOf, Jwts, type Login } from './jwt.ts'
 import { checkGuards } from './limits.ts'
 import type { Channel } from './link.ts'
 import { pauseAfter } from './recovery.ts'
 import { RoomCalls } from './room-calls.ts'
+import { randomId } from './user.ts'
 import { fromJson, presenceToJson } from './values.ts'
 
 /** A presence is sent at most this often, in milliseconds. Pointers report several moves for each frame. */
@@ -97,6 +98,8 @@ export class Rooms {
     const { key } = request.signed
     const earlier = this.#departures.get(key)
     const target: Target = {
+      init: this.#init,
+      jwts: Jwts.of(this.#init.jwt),
       name,
       id,
       request,
@@ -106,7 +109,7 @@ export class Rooms {
     }
     const leaving = (ended: Promise<void>): void =>
       this.#depart(key, { session: target.session, ended: ended.then(() => target.after) })
-    const joins = new Joins(this.#gateways, this.#nodes.preferred, this.#init, target, leaving)
+    const joins = new Joins(this.#gateways, this.#nodes.preferred, target, leaving)
     const room = roomHandle<T>(joins, options)
     this.#departures.delete(key)
     room.onStatus((status) => status === 'left' && target.calls.close())
@@ -121,7 +124,10 @@ export class Rooms {
   }
 }
 
+/** What all connections of one handle share. */
 interface Target {
+  readonly init: Init
+  readonly jwts: Jwts | undefined
   readonly name: string
   readonly id: string
   readonly request: ReturnType<typeof requestOf>
@@ -138,9 +144,7 @@ class Joins implements RoomTransport {
   readonly check = presenceToJson
   readonly leaving: (ended: Promise<void>) => void
   readonly #gateways: readonly Gateway[]
-  readonly #init: Init
   readonly #target: Target
-  readonly #jwts: Jwts | undefined
   readonly #startMs = steadyMs()
   /** The nodes of a version without rooms, since the last join. */
   readonly #outdated = new Set<number>()
@@ -151,25 +155,17 @@ class Joins implements RoomTransport {
   #sent: Login | undefined
   #admitted: Login | undefined
 
-  constructor(
-    gateways: readonly Gateway[],
-    at: number,
-    init: Init,
-    target: Target,
-    leaving: Joins['leaving']
-  ) {
+  constructor(gateways: readonly Gateway[], at: number, target: Target, leaving: Joins['leaving']) {
     this.#gateways = gateways
     this.#at = at
-    this.#init = init
     this.#target = target
-    this.#jwts = Jwts.of(init.jwt)
     this.leaving = leaving
   }
 
   join(presence: unknown, hear: (update: RoomUpdate) => void, dropCalls: () => void, waits?: true): RoomLink {
     const target = this.#target
-    if (target.calls.isClosed) target.calls = new RoomCalls(this.#init, target.name, target.id)
-    return new Joined(this.#gateways[this.#at] as Gateway, this.#init, target, presence, {
+    if (target.calls.isClosed) target.calls = new RoomCalls(target.init, target.name, target.id)
+    return new Joined(this.#gateways[this.#at] as Gateway, target, presence, {
       waits,
       sent: (jwt) => {
         if (hasSignedOut(this.#sent?.jwt, jwt)) dropCalls()
@@ -189,19 +185,20 @@ class Joins implements RoomTransport {
 
   /** Whether the handle should keep trying after this refusal, because the user may sign in or the JWT may be renewed. */
   awaitsLogin(error: RoomError): boolean {
-    if (!this.#jwts?.isRenewable) return false
+    const { init, jwts } = this.#target
+    if (!jwts?.isRenewable) return false
     const isOfJwt = recoveryOf(error) === 'login'
     // A first join waits only as long as a request would, so that a program with a wrong JWT fails.
     if (this.#admitted === undefined)
-      return isOfJwt && error.code === 'JWT_EXPIRED' && steadyMs() - this.#startMs < this.#init.timeoutMs
+      return isOfJwt && error.code === 'JWT_EXPIRED' && steadyMs() - this.#startMs < init.timeoutMs
     const isSignedOut = this.#admitted.jwt !== undefined && this.#sent?.jwt === undefined
     return isOfJwt || isSignedOut
   }
 
   async backOff(failures: number, { reason, error }: Left, signal: AbortSignal): Promise<boolean> {
-    const { closed } = this.#init
+    const { init, jwts } = this.#target
     const { length } = this.#gateways
-    const ending = AbortSignal.any([signal, closed])
+    const ending = AbortSignal.any([signal, init.closed])
     if (ending.aborted) return false
     // The class would answer the same at any node.
     const isOfClass = error instanceof HalleyError && error.details.method !== undefined
@@ -211,7 +208,7 @@ class Joins implements RoomTransport {
     if (reason !== 'expired' && !isOfClass) this.#at = this.#nextNode()
     if (error !== undefined && (reason === 'refused' || (failures > 0 && recoveryOf(error) !== 'now'))) {
       const login = error.code === 'JWT_UNAVAILABLE' ? { identity: undefined } : this.#sent
-      await pauseAfter({ error, failures, jwts: this.#jwts, login }, ending)
+      await pauseAfter({ error, failures, jwts, login }, ending)
     } else {
       // All nodes are tried without delay, and then again with backoff.
       const rounds = Math.floor(failures / length)
@@ -219,7 +216,7 @@ class Joins implements RoomTransport {
         failures > 0 && failures % length === 0 ? backoffMs(Math.min(rounds, BACKOFF_ROUNDS)) : 0
       await sleep(Math.max(pauseMs, this.#busyMs(this.#at)), ending)
     }
-    return !closed.aborted
+    return !init.closed.aborted
   }
 
   /** The node that is available soonest. One node may ask for a pause of half a minute, which must not keep the client from the others. */
@@ -245,11 +242,9 @@ interface Listener {
 /** One connection of a room. */
 class Joined implements RoomLink {
   readonly #gateway: Gateway
-  readonly #init: Init
   readonly #target: Target
   readonly #calls: RoomCalls
   readonly #listener: Listener
-  readonly #jwts: Jwts | undefined
   /** Ends the request. Its reason is a HalleyError. */
   readonly #ending = new AbortController()
   #channel: Channel | undefined
@@ -263,13 +258,11 @@ class Joined implements RoomLink {
   /** The JWT that the node has. */
   #jwt: string | undefined
 
-  constructor(gateway: Gateway, init: Init, target: Target, presence: unknown, listener: Listener) {
+  constructor(gateway: Gateway, target: Target, presence: unknown, listener: Listener) {
     this.#gateway = gateway
-    this.#init = init
     this.#target = target
     this.#calls = target.calls
     this.#listener = listener
-    this.#jwts = Jwts.of(init.jwt)
     this.#presence = this.#sentPresence = presenceToJson(presence)
     void this.#run().then(listener.hear)
   }
@@ -296,16 +289,16 @@ class Joined implements RoomLink {
   }
 
   async #run(): Promise<Left> {
-    const { name, id, request, session, after } = this.#target
+    const { init, jwts, name, id, request, session, after } = this.#target
     const path = withQuery(`/v1/rooms/${encodeURIComponent(name)}/${encodeURIComponent(id)}`, request.query)
     const { waits } = this.#listener
     const body = { args: request.body, presence: this.#presence, session, waits }
     const http = { method: 'POST', path, body } as const
     if (after !== undefined) await after
     const late = () => !this.#hasJoined && !waits && this.#end('TIMEOUT', 'the node did not answer the join')
-    const deadline = setTimeout(late, Math.min(this.#init.timeoutMs, 2 ** 30))
+    const deadline = setTimeout(late, Math.min(init.timeoutMs, 2 ** 30))
     const ticking = setInterval(() => this.#tick(), TICK_MS)
-    const unfollow = this.#jwts?.follow(() => this.#followUser())
+    const unfollow = jwts?.follow(() => this.#followUser())
     try {
       const reply = await this.#gateway.joins.ask(http, request.signed, {
         isRepeatable: true,
@@ -342,7 +335,7 @@ class Joined implements RoomLink {
         ? cause
         : new HalleyError('JWT_UNAVAILABLE', `the function \`jwt\` has failed: ${why}`)
     const { code, details } = error
-    if (this.#init.closed.aborted) return { type: 'left', reason: 'left' }
+    if (this.#target.init.closed.aborted) return { type: 'left', reason: 'left' }
     if (code === 'ROUTE_UNKNOWN' && details.reason === undefined) {
       const message = 'the node runs a version of Halley without rooms; update it'
       return { type: 'left', reason: 'refused', error: new HalleyError('ROOMS_ABSENT', message) }
@@ -390,7 +383,7 @@ class Joined implements RoomLink {
   /** Sends a renewed JWT over the connection. For another user, or other claims, the connection ends instead, because `onJoin` has to accept them. */
   #followUser(): void {
     if (this.#ending.signal.aborted) return
-    const { jwt, identity } = this.#jwts?.latest ?? {}
+    const { jwt, identity } = this.#target.jwts?.latest ?? {}
     if (!this.#hasJoined || this.#isLeaving || identity === undefined || jwt === this.#jwt) return
     if (identity !== identityOf(this.#jwt)) {
       // The calls of one user must not be retried as another.

@@ -72,7 +72,12 @@ export function newId(): string {
   return toBase64Url(crypto.getRandomValues(new Uint8Array(12)))
 }
 
-export function hexOf(bytes: Uint8Array): string {
+/** 128 random bits in hex. Anonymous visitors share a token, so nodes require ids that the others cannot guess. */
+export function randomId(): string {
+  return hexOf(crypto.getRandomValues(new Uint8Array(16)))
+}
+
+function hexOf(bytes: Uint8Array): string {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('')
 }
 

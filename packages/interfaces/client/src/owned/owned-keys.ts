@@ -182,11 +182,12 @@ export class OwnedKeys {
    * @throws HalleyError NOT_A_WRITER, REFUSED, RECORD_FULL, …
    */
   put<T = Value>(key: string, value: Sent<T>, options: OwnedPutOptions = {}): Promise<OwnedWrite> {
-    return this.#write(key, options, async (place, cipher) => {
+    const contentOf: ContentOf = async (place, cipher) => {
       const json = JSON.stringify(toJson(value, 'the value'))
       if (cipher === undefined) return { kind: 'value', body: json }
       return { kind: 'encrypted', body: await cipher.encrypt(key, place, json) }
-    })
+    }
+    return this.#inTurn(key, () => this.#write(key, options, contentOf))
   }
 
   /** Writes an entry with a new, random name. */
@@ -196,7 +197,7 @@ export class OwnedKeys {
 
   /** Deletes the value, or with `name` one of the user's entries. The deletion is signed, and is kept. */
   delete(key: string, options: OwnedPutOptions = {}): Promise<OwnedWrite> {
-    return this.#write(key, options, async () => ({ kind: 'deleted', body: '' }))
+    return this.#inTurn(key, () => this.#write(key, options, async () => ({ kind: 'deleted', body: '' })))
   }
 
   /** The owner replaces the rules. Entries that the new ones do not permit are removed. */
@@ -224,7 +225,7 @@ export class OwnedKeys {
         return { kind: 'rules', body: JSON.stringify(next.rules), seq }
       }
       for (;;) {
-        const written = await this.#writeNow(key, { signal }, contentOf)
+        const written = await this.#write(key, { signal }, contentOf)
         if (isComplete) return written
       }
     })
@@ -235,10 +236,6 @@ export class OwnedKeys {
     this.#history.forget(key)
   }
 
-  #write(key: string, options: OwnedPutOptions, contentOf: ContentOf): Promise<OwnedWrite> {
-    return this.#inTurn(key, () => this.#writeNow(key, options, contentOf))
-  }
-
   #inTurn(key: string, write: () => Promise<OwnedWrite>): Promise<OwnedWrite> {
     const written = (this.#writes.get(key) ?? Promise.resolve()).then(write, write)
     const forget = () => this.#writes.get(key) === written && this.#writes.delete(key)
@@ -247,7 +244,7 @@ export class OwnedKeys {
     return written
   }
 
-  async #writeNow(key: string, options: OwnedPutOptions, contentOf: ContentOf): Promise<OwnedWrite> {
+  async #write(key: string, options: OwnedPutOptions, contentOf: ContentOf): Promise<OwnedWrite> {
     const cipher = await prepare(key, options, 'name')
     const { name = '' } = options
     if (this.#user === undefined)

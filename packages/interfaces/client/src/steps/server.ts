@@ -21,10 +21,10 @@ export interface StepServer {
   readonly fetch: (request: Request) => Promise<Response>
 }
 
-interface Incoming {
-  readonly header: (name: string) => string | null | undefined
-  readonly body: AsyncIterable<Uint8Array> | Iterable<Uint8Array>
-}
+/** Looks up a header of the request. */
+type Header = (name: string) => string | null | undefined
+
+type Body = AsyncIterable<Uint8Array> | Iterable<Uint8Array>
 
 interface Reply {
   readonly status: number
@@ -67,7 +67,7 @@ export function serveSteps(
   { secret, onError = console.error }: ServeStepsOptions
 ): StepServer {
   const secrets = signingKeysOf(secret)
-  const serve = async ({ header, body }: Incoming): Promise<Reply> => {
+  const serve = async (header: Header, body: Body): Promise<Reply> => {
     try {
       const bytes = await readBody(body)
       verify(secrets, header, bytes)
@@ -79,18 +79,13 @@ export function serveSteps(
     }
   }
   const listener = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
-    const { status, text } = await serve({
-      header: (name) => request.headers[name]?.toString(),
-      // A body that is too large still gets its answer.
-      body: request.iterator({ destroyOnReturn: false })
-    })
+    // A body that is too large still gets its answer.
+    const body = request.iterator({ destroyOnReturn: false })
+    const { status, text } = await serve((name) => request.headers[name]?.toString(), body)
     response.writeHead(status, request.complete ? HEADERS : { ...HEADERS, connection: 'close' }).end(text)
   }
   const fetch = async (request: Request): Promise<Response> => {
-    const { status, text } = await serve({
-      header: (name) => request.headers.get(name),
-      body: request.body ?? []
-    })
+    const { status, text } = await serve((name) => request.headers.get(name), request.body ?? [])
     return new Response(text, { status, headers: HEADERS })
   }
   return Object.assign(listener, { fetch })
@@ -108,7 +103,7 @@ function signingKeysOf(secret: ServeStepsOptions['secret']): Buffer[] {
   )
 }
 
-async function readBody(body: Incoming['body']): Promise<Buffer> {
+async function readBody(body: Body): Promise<Buffer> {
   const chunks: Uint8Array[] = []
   let bytes = 0
   for await (const chunk of body) {
@@ -120,7 +115,7 @@ async function readBody(body: Incoming['body']): Promise<Buffer> {
   return Buffer.concat(chunks)
 }
 
-function verify(secrets: readonly Buffer[], header: Incoming['header'], body: Buffer): void {
+function verify(secrets: readonly Buffer[], header: Header, body: Buffer): void {
   const unverified = (why: string) => new Rejection(401, 'STEP_UNVERIFIED', `the server of steps ${why}`)
   const [id, timestamp, signatures] = ['id', 'timestamp', 'signature'].map((name) =>
     header(`webhook-${name}`)

@@ -9,7 +9,7 @@ import type { RoomHandle } from '@halley/aso/room'
 import { steadyMs } from '@halley/clock'
 import * as Y from 'yjs'
 import { HalleyError } from '../errors.ts'
-import { hexOf } from '../user.ts'
+import { randomId } from '../user.ts'
 import type { YDocument } from './document.ts'
 import { cut, inWindows, joined, PART_BYTES, UPLOAD_PARTS } from './protocol.ts'
 
@@ -87,7 +87,7 @@ export class Unsent {
     const update = Y.mergeUpdates(this.#updates.splice(0))
     this.#bytes = update.length
     if (update.length > PART_BYTES) {
-      this.lastUpload = hexOf(crypto.getRandomValues(new Uint8Array(16)))
+      this.lastUpload = randomId()
       this.#upload = { id: this.lastUpload, update, startMs: steadyMs(), sent: 0 }
       return this.#continue(call, this.#upload)
     }
