@@ -16,7 +16,7 @@
 import { renameSync, statfsSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { messageOf, StorageError } from './errors.ts'
-import { PRIVATE_FILE, removeFile, removeHidden, renameFile } from './folder/files.ts'
+import { draftOf, PRIVATE_FILE, type Rename, removeFile, removeHidden, renameFile } from './folder/files.ts'
 import { isCopied, stampFile } from './folder/stamp.ts'
 import { noteFormat } from './format.ts'
 import { toText } from './keys.ts'
@@ -36,15 +36,10 @@ const LOCK_BYTES = 16 * 1024
 
 const BUSY = 'clients write too much at present; try it again at a quieter time'
 
-/** The copy has this name until it is complete. */
-function draftPath(file: string): string {
-  return `${file}.new`
-}
-
 /** Removes the files that a crash during a compaction has left. */
 export async function removeDraft(file: string): Promise<void> {
-  for (const name of [draftPath(file), `${draftPath(file)}-lock`]) await removeFile(name)
-  await removeHidden(draftPath(file))
+  for (const name of [draftOf(file), `${draftOf(file)}-lock`]) await removeFile(name)
+  await removeHidden(draftOf(file))
 }
 
 /**
@@ -57,12 +52,12 @@ export async function compactFile(file: string, open: () => Promise<LmdbEngine>)
     const copy = await checkedCopy(engine)
     try {
       // The copy replaces the original, so the next start must not mistake it for a restored backup (folder/stamp.ts).
-      if (!isCopied(engine, file)) await stampFile(copy, draftPath(file))
+      if (!isCopied(engine, file)) await stampFile(copy, draftOf(file))
       compareCounts(engine, copy)
     } finally {
       await copy.close()
     }
-    await removeFile(`${draftPath(file)}-lock`)
+    await removeFile(`${draftOf(file)}-lock`)
   } catch (error) {
     await removeDraft(file)
     const message = `cannot compact ${file}: ${messageOf(error)}; make room, or start without --compact`
@@ -71,13 +66,13 @@ export async function compactFile(file: string, open: () => Promise<LmdbEngine>)
     await engine.close()
   }
   await removeFile(`${file}-lock`)
-  await renameFile(draftPath(file), file)
+  await renameFile(draftOf(file), file)
 }
 
 /** Makes the copy (the draft), checks it, and opens it. */
 async function checkedCopy(original: LmdbEngine): Promise<LmdbEngine> {
   const { file } = original
-  const draft = draftPath(file)
+  const draft = draftOf(file)
   const snapshot = original.snapshot()
   await checkInBackground(file).finally(() => snapshot.close())
   await original.copyTo(draft)
@@ -124,15 +119,12 @@ export class Compaction {
       throw refused(
         `it needs ${megabytes(needed)} MB of the disk for a while, and ${megabytes(free)} MB are free`
       )
-    const noted = async (changes: readonly Change[], committed: Promise<void>): Promise<void> => {
-      // The keys are recorded only after the commit. Otherwise the copy could get the old value, and miss the new one.
-      await committed.finally(() => this.#note(changes))
-    }
     this.#file = file
+    // The keys are recorded only after the commit. Otherwise the copy could get the old value, and miss the new one.
     this.source = {
       ...old,
-      commit: (changes) => noted(changes, old.commit(changes)),
-      commitReserved: (changes, note) => noted(changes, old.commitReserved(changes, note))
+      commit: (changes) => old.commit(changes).finally(() => this.#note(changes)),
+      commitReserved: (changes, note) => old.commitReserved(changes, note).finally(() => this.#note(changes))
     }
   }
 
@@ -165,7 +157,7 @@ export class Compaction {
     compareCounts(this.source, copy)
     await closeLog(copy)
     await noteFormat(copy)
-    await stampFile(copy, draftPath(this.#file))
+    await stampFile(copy, draftOf(this.#file))
     return copy
   }
 
@@ -182,12 +174,9 @@ export class Compaction {
     for (const batch of commitBatches(changes)) await copy.commit(batch)
   }
 
-  /**
-   * Renames the complete copy over the old file. That is durable when the folder is synced.
-   * @param rename replaces `fs.renameSync` in tests
-   */
-  rename(rename: (from: string, to: string) => void = renameSync): void {
-    const draft = draftPath(this.#file)
+  /** Renames the complete copy over the old file. That is durable when the folder is synced. */
+  rename(rename: Rename = renameSync): void {
+    const draft = draftOf(this.#file)
     rename(`${draft}-lock`, `${this.#file}-lock`)
     rename(draft, this.#file)
   }

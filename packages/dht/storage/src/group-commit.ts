@@ -21,20 +21,6 @@ interface Waiting {
   readonly reject: (error: StorageError) => void
 }
 
-export interface GroupCommit {
-  /**
-   * Commits a batch of `bytes` bytes, which was checked and has its checksums. Resolves when it is durable, and rejects if it is not
-   * written.
-   */
-  write(changes: readonly Change[], bytes: number): Promise<void>
-  /** Resolves when writing is possible again after a failure. Rejects if the disk still fails. */
-  recover(): Promise<void>
-  /** Runs a task while no commit is in progress. Writes wait for its end. */
-  readonly exclusively: RunExclusive
-  /** Resolves when no write or task waits or is in progress. */
-  idle(): Promise<void>
-}
-
 /** A commit gathers writes for this many iterations of the event loop, but starts no new one after GATHER_MS. */
 const GATHER_ITERATIONS = 4
 const GATHER_MS = 2
@@ -51,7 +37,7 @@ function gather(): Promise<void> {
   })
 }
 
-export function createGroupCommit(engine: Engine): GroupCommit {
+export function createGroupCommit(engine: Engine) {
   const waiting: Waiting[] = []
   let waitingBytes = 0
   let running: Promise<void> | undefined
@@ -109,7 +95,8 @@ export function createGroupCommit(engine: Engine): GroupCommit {
     })
 
   return {
-    write(changes, bytes) {
+    /** Commits a batch of `bytes` bytes, which was checked and has its checksums. Resolves when it is durable, and rejects if it is not written. */
+    write(changes: readonly Change[], bytes: number): Promise<void> {
       if (broken !== undefined) return Promise.reject(broken)
       if (waitingBytes + bytes > QUEUE_MAX_BYTES) return Promise.reject(queueFull(waitingBytes))
       return new Promise((resolve, reject) => {
@@ -118,9 +105,12 @@ export function createGroupCommit(engine: Engine): GroupCommit {
         running ??= run()
       })
     },
+    /** Resolves when writing is possible again after a failure. Rejects if the disk still fails. */
     recover: () => exclusively(recover),
+    /** Runs a task while no commit is in progress. Writes wait for its end. */
     exclusively,
-    async idle() {
+    /** Resolves when no write or task waits or is in progress. */
+    async idle(): Promise<void> {
       while (running !== undefined) await running
     }
   }

@@ -6,19 +6,17 @@
 //   storage.faults.holdSyncs()                   // commits wait: nothing is durable or acknowledged
 //   storage.crash()                              // a power cut: what was not acknowledged is lost
 //   const again = createMemoryStorage({ disk })  // the same node after a restart
-import { createHash } from 'node:crypto'
-import { SortedMap } from '@halley/model'
+import { SortedMap, sha256 } from '@halley/model'
 import { type Engine, type Span, spanAsText } from './engine.ts'
 import { StorageError } from './errors.ts'
 import { toText } from './keys.ts'
-import { type Change, type Entry, SPACES, type Space, type Storage } from './port.ts'
+import { bySpace, type Entry, type Space, type Storage } from './port.ts'
 import { createStorage } from './storage.ts'
 
 /** What survives a crash. */
 export interface MemoryDisk {
   readonly spaces: Record<Space, SortedMap<Uint8Array>>
   actor: string | undefined
-  nodeId: string | undefined
 }
 
 export interface MemoryOptions {
@@ -26,8 +24,6 @@ export interface MemoryOptions {
   readonly disk?: MemoryDisk
   /** The actor of a new disk, 16 hex digits. Default: made from a counter. */
   readonly actor?: string
-  /** The node's id. A disk that belongs to another node is refused, as by the storage on a disk. */
-  readonly nodeId?: string
 }
 
 export interface MemoryFaults {
@@ -45,38 +41,23 @@ export interface MemoryFaults {
 
 export interface MemoryStorage extends Storage {
   readonly faults: MemoryFaults
-  /**
-   * A power cut. Promises of writes that were not acknowledged never settle, and every later call fails with CLOSED. A commit that waits
-   * because of `holdSyncs` is lost; with `keepUnsynced` it is stored completely. A real disk may do either.
-   */
-  crash(options?: { keepUnsynced?: boolean }): MemoryDisk
+  /** A power cut. Writes that were not acknowledged are lost, and their promises never settle. Every later call fails with CLOSED. */
+  crash(): MemoryDisk
 }
 
 export function createMemoryDisk(): MemoryDisk {
-  const spaces = Object.fromEntries(
-    SPACES.map((space) => [space, new SortedMap<Uint8Array>()])
-  ) as MemoryDisk['spaces']
-  return { spaces, actor: undefined, nodeId: undefined }
+  return { spaces: bySpace(() => new SortedMap()), actor: undefined }
 }
 
 let actors = 0
 
 export function createMemoryStorage(options: MemoryOptions = {}): MemoryStorage {
   const disk = options.disk ?? createMemoryDisk()
-  disk.actor ??= options.actor ?? createHash('sha256').update(`memory ${++actors}`).digest('hex').slice(0, 16)
-  if (disk.nodeId !== undefined && options.nodeId !== undefined && disk.nodeId !== options.nodeId) {
-    const message = `the disk belongs to node ${disk.nodeId}, not to ${options.nodeId}`
-    throw new StorageError('FOLDER_OF_ANOTHER_NODE', message, {
-      owner: disk.nodeId,
-      expected: options.nodeId
-    })
-  }
-  disk.nodeId ??= options.nodeId
+  disk.actor ??= options.actor ?? sha256(`memory ${++actors}`).slice(0, 16)
 
   const failures = new Map<number, 'DISK_FULL' | 'WRITE_FAILED'>()
   let commits = 0
   let held: PromiseWithResolvers<void> | undefined
-  let unsynced: readonly Change[] = []
   let crashed = false
 
   const engine: Engine = {
@@ -88,17 +69,16 @@ export function createMemoryStorage(options: MemoryOptions = {}): MemoryStorage 
       const code = failures.get(++commits)
       failures.delete(commits)
       if (code !== undefined) throw new StorageError(code, `commit ${commits} was told to fail with ${code}`)
-      unsynced = changes
       if (held !== undefined) await held.promise
       if (crashed) return new Promise(() => {})
-      apply(disk, changes)
-      unsynced = []
+      for (const { space, key, value } of changes) {
+        if (value === null) disk.spaces[space].delete(toText(key))
+        else disk.spaces[space].set(toText(key), new Uint8Array(value))
+      }
     },
     chunk: (space, span, entries, bytes) => readChunk(disk.spaces[space], span, entries, bytes),
     snapshot() {
-      const spaces = Object.fromEntries(
-        SPACES.map((space) => [space, disk.spaces[space].copy()])
-      ) as MemoryDisk['spaces']
+      const spaces = bySpace((space) => disk.spaces[space].copy())
       return {
         chunk: (space, span, entries, bytes) => readChunk(spaces[space], span, entries, bytes),
         close() {}
@@ -148,18 +128,10 @@ export function createMemoryStorage(options: MemoryOptions = {}): MemoryStorage 
         return commits
       }
     },
-    crash({ keepUnsynced = false } = {}) {
+    crash() {
       crashed = true
-      if (keepUnsynced) apply(disk, unsynced)
       return disk
     }
-  }
-}
-
-function apply(disk: MemoryDisk, changes: readonly Change[]): void {
-  for (const { space, key, value } of changes) {
-    if (value === null) disk.spaces[space].delete(toText(key))
-    else disk.spaces[space].set(toText(key), new Uint8Array(value))
   }
 }
 

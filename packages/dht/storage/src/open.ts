@@ -18,8 +18,8 @@ import { compactFile, removeDraft } from './compaction.ts'
 import { unpackCopy } from './copy.ts'
 import type { Engine } from './engine.ts'
 import { messageOf, REMEDY, StorageError, type StorageErrorCode } from './errors.ts'
-import { type Claim, claimFolder } from './folder/claim.ts'
-import { prepareFolder, removeFile, renameFile } from './folder/files.ts'
+import { claimFolder } from './folder/claim.ts'
+import { draftOf, prepareFolder, removeFile, renameFile } from './folder/files.ts'
 import { isBackup, isCopied, stampAsBackup, stampFile } from './folder/stamp.ts'
 import { FORMAT, FORMAT_WITHOUT_LOG, LATEST_FORMAT, noteFormat } from './format.ts'
 import { MAP_BYTES } from './limits.ts'
@@ -60,24 +60,24 @@ export async function openLmdbStorage(options: LmdbOptions): Promise<Storage> {
   const { folder, replaceDamaged = false } = options
   const file = join(folder, FILE)
   prepareFolder(folder)
-  const claim = await claimFolder(folder)
+  const release = await claimFolder(folder)
   try {
     if (!existsSync(file)) await create(options, file)
-    return await openExisting(options, claim).catch(async (error: unknown) => {
+    return await openExisting(options, release).catch(async (error: unknown) => {
       const isDamaged = error instanceof StorageError && DAMAGED.has(error.code)
       if (!replaceDamaged || !isDamaged) throw error
       await moveAside(file)
       await create(options, file)
-      return openExisting(options, claim)
+      return openExisting(options, release)
     })
   } catch (error) {
-    await claim.release()
+    await release()
     throw error
   }
 }
 
 /** Opens an existing database. Throws if something is wrong with it. */
-async function openExisting(options: LmdbOptions, claim: Claim): Promise<Storage> {
+async function openExisting(options: LmdbOptions, release: () => Promise<void>): Promise<Storage> {
   const { folder, nodeId, mapSizeBytes = MAP_BYTES, walk = false, vital = [], compact = false } = options
   const file = join(folder, FILE)
   checkDatabaseFile(file, walk)
@@ -90,7 +90,7 @@ async function openExisting(options: LmdbOptions, claim: Claim): Promise<Storage
     const actor = await checkFormat(file, base)
     await checkNodeId(folder, base, nodeId)
     engine = await createLoggedEngine(base, join(folder, LOG_FILE))
-    const storage = createStorage(engine, actor, claim.release)
+    const storage = createStorage(engine, actor, release)
     for (const key of vital) checkVital(file, storage, key)
     if (nodeId !== undefined)
       await adopt(base, file, async () => options.whenCopied?.(storage, isBackup(base)))
@@ -161,7 +161,7 @@ async function createDatabase(
   actor = randomBytes(8).toString('hex'),
   fill?: (engine: Engine) => Promise<void>
 ): Promise<void> {
-  const draft = `${file}.new`
+  const draft = draftOf(file)
   await removeDraft(file)
   await checkFreeSpace(draft)
   const engine = await openEngine(draft, mapSizeBytes)

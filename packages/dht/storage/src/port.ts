@@ -19,6 +19,11 @@ export const SPACES = ['record', 'index', 'timer', 'local', 'hint', 'meta'] as c
 
 export type Space = (typeof SPACES)[number]
 
+/** Makes one value for each space. */
+export function bySpace<T>(make: (space: Space) => T): Record<Space, T> {
+  return Object.fromEntries(SPACES.map((space) => [space, make(space)])) as Record<Space, T>
+}
+
 /** A key in `meta`. While it exists, records may name their code by its hash, and releases that cannot read that refuse the database. */
 export const SHARED_CODE_MARK: Uint8Array = new TextEncoder().encode('shared-code')
 
@@ -52,7 +57,7 @@ export interface Entry {
 
 export interface ScanOptions {
   /** Only keys greater than this one. Default: from the first key on. */
-  readonly after?: Uint8Array
+  readonly after?: Uint8Array | undefined
   /** Only keys smaller than this one. Default: up to the last key. */
   readonly before?: Uint8Array
   /** From the last key to the first. */

@@ -45,17 +45,6 @@ describe('memory: crashes', () => {
     assert.equal(again.actor, storage.actor)
   })
 
-  it('may keep an unacknowledged batch, but only as a whole', async () => {
-    const storage = createMemoryStorage()
-    storage.faults.holdSyncs()
-    void storage.write([put('a', '1'), put('b', '2')])
-    await settle()
-    assert.equal(
-      scanned(createMemoryStorage({ disk: storage.crash({ keepUnsynced: true }) }), 'record'),
-      'a b'
-    )
-  })
-
   it('acknowledges the writes that waited when syncs are released', async () => {
     const storage = createMemoryStorage()
     storage.faults.holdSyncs()
@@ -89,15 +78,10 @@ describe('memory: crashes', () => {
     assert.equal(storage.faults.commits, 2)
   })
 
-  it('gives a new disk a new actor unless one is given, and refuses a disk of another node', () => {
+  it('gives a new disk a new actor unless one is given', () => {
     assert.notEqual(createMemoryStorage().actor, createMemoryStorage().actor)
-    const storage = createMemoryStorage({ actor: '0123456789abcdef', nodeId: 'us' })
+    const storage = createMemoryStorage({ actor: '0123456789abcdef' })
     assert.equal(storage.actor, '0123456789abcdef')
-    const disk = storage.crash()
-    assert.throws(() => createMemoryStorage({ disk, nodeId: 'them' }), {
-      code: 'FOLDER_OF_ANOTHER_NODE',
-      details: { owner: 'us', expected: 'them' }
-    })
   })
 })
 

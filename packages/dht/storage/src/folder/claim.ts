@@ -36,13 +36,11 @@ interface HeldLock {
 /** The folders that this process uses. This also keeps the tables and entries from garbage collection, which would end the claims. */
 const claims = new Map<string, HeldLock>()
 
-export interface Claim {
-  /** Releases the folder. May be called again. */
-  release(): Promise<void>
-}
-
-/** Claims the folder until `release` or the end of this process. Rejects with FOLDER_IN_USE. */
-export async function claimFolder(folder: string): Promise<Claim> {
+/**
+ * Claims the folder, at most until the end of this process. Rejects with FOLDER_IN_USE.
+ * @returns a function that releases the folder, and may be called again
+ */
+export async function claimFolder(folder: string): Promise<() => Promise<void>> {
   const { dev, ino } = statSync(folder, { bigint: true })
   const id = `${dev}:${ino}`
   if (claims.has(id)) throw inUse(folder, process.pid)
@@ -62,11 +60,9 @@ export async function claimFolder(folder: string): Promise<Claim> {
     throw error
   }
   noteHolder(folder)
-  return {
-    release() {
-      if (claims.get(id) === held) forgetHolder(folder)
-      return release()
-    }
+  return () => {
+    if (claims.get(id) === held) forgetHolder(folder)
+    return release()
   }
 }
 

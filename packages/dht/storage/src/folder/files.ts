@@ -49,12 +49,16 @@ function notAFolder(folder: string, cause?: unknown): StorageError {
   return new StorageError('NOT_A_FOLDER', `${folder} is not a folder`, {}, cause)
 }
 
-/** Renames a file within its folder. Resolves when that is durable. @param rename replaces `fs.renameSync` in tests */
-export async function renameFile(
-  from: string,
-  to: string,
-  rename: (from: string, to: string) => void = renameSync
-): Promise<void> {
+/** `fs.renameSync`, or a replacement in tests. */
+export type Rename = (from: string, to: string) => void
+
+/** The name that a new database or log has until it is complete. */
+export function draftOf(file: string): string {
+  return `${file}.new`
+}
+
+/** Renames a file within its folder. Resolves when that is durable. */
+export async function renameFile(from: string, to: string, rename: Rename = renameSync): Promise<void> {
   await retry(() => rename(from, to))
   syncFolder(dirname(to))
 }

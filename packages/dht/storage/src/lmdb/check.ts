@@ -45,9 +45,9 @@ function* checkPages(file: string, walk: boolean): Generator<void> {
     const { size } = fstatSync(descriptor)
     const pages = Math.floor(size / pageSize)
     // A file that is too short may still be complete: LMDB does not always write free pages at the end. Checking all pages decides.
-    if (walk || size <= WALK_BYTES || pages <= lastPage) {
-      yield* walkTrees({ descriptor, pageSize, pages, transaction }, trees)
-    }
+    const waiting = walk || size <= WALK_BYTES || pages <= lastPage ? [...trees] : []
+    for (let tree = waiting.pop(); tree !== undefined; tree = waiting.pop())
+      yield* walkTree({ descriptor, pageSize, pages, transaction }, tree, waiting)
   } catch (error) {
     if (!(error instanceof BadPage)) throw error
     const what = error.reason === 'TRUNCATED' ? 'was cut short' : 'is damaged'
@@ -160,17 +160,8 @@ class BadPage extends Error {
   }
 }
 
-/** Checks all pages of all trees. Throws BadPage at the first one that is wrong. */
-function* walkTrees(file: PagedFile, roots: readonly Tree[]): Generator<void> {
-  const waiting = [...roots]
-  for (let tree = waiting.pop(); tree !== undefined; tree = waiting.pop()) {
-    for (const sub of yield* walkTree(file, tree)) waiting.push(sub)
-  }
-}
-
-/** Checks one tree, and returns the heads of the trees in its leaves. */
-function* walkTree(file: PagedFile, tree: Tree): Generator<void, Tree[]> {
-  const subTrees: Tree[] = []
+/** Checks one tree, and adds the heads of the trees in its leaves to `waiting`. Throws BadPage at the first page that is wrong. */
+function* walkTree(file: PagedFile, tree: Tree, waiting: Tree[]): Generator<void> {
   const open = tree.root === NO_PAGE ? [] : [tree.root]
   let [branches, leaves, overflow, entries] = [0n, 0n, 0n, 0n]
   for (let number = open.pop(); number !== undefined; number = open.pop()) {
@@ -190,7 +181,7 @@ function* walkTree(file: PagedFile, tree: Tree): Generator<void, Tree[]> {
       entries++
       const data = node + NODE_HEADER + page.readUInt16LE(node + 6)
       const kind = page.readUInt16LE(node + 4)
-      if ((kind & SUB_TREE) !== 0) subTrees.push(readTree(page, data, true))
+      if ((kind & SUB_TREE) !== 0) waiting.push(readTree(page, data, true))
       else if ((kind & BIG_DATA) !== 0) overflow += checkOverflow(file, page, data)
     }
     yield
@@ -199,7 +190,6 @@ function* walkTree(file: PagedFile, tree: Tree): Generator<void, Tree[]> {
     branches === tree.branchPages && leaves === tree.leafPages && overflow === tree.overflowPages
   if (!counted || entries !== tree.entries)
     throw new BadPage('DAMAGED', tree.root, 'is the root of a tree with parts missing')
-  return subTrees
 }
 
 /** Reads `length` bytes of a page, and checks that the page is in the file and has the right number. */

@@ -31,7 +31,7 @@ import { messageOf, StorageError } from '../errors.ts'
 import { createPrivately, PRIVATE_DATABASE } from '../folder/files.ts'
 import { borrowBytes } from '../keys.ts'
 import { MAP_BYTES, PAGE_BYTES } from '../limits.ts'
-import { type Change, type Entry, SPACES, type Space } from '../port.ts'
+import { bySpace, type Change, type Entry, SPACES, type Space } from '../port.ts'
 import { type DatabaseSize, SpaceReserve, type WriteSize } from './room.ts'
 
 type Tree = Database<Uint8Array, Uint8Array>
@@ -97,13 +97,11 @@ export async function openLmdbEngine(
     ...BYTES
   })
   silenceFailedCommits(root)
-  const trees = Object.fromEntries(
-    SPACES.map((space) => [space, root.openDB({ name: space, ...BYTES })])
-  ) as Record<Space, Tree>
+  const trees = bySpace((space): Tree => root.openDB({ name: space, ...BYTES }))
   const own: Tree = root.openDB({ name: 'halley', ...BYTES })
 
   const pageBytes = (own.getStats() as unknown as Stats).pageSize
-  const room = await SpaceReserve.open(path, pageBytes)
+  const room = new SpaceReserve(path, await openFile(path, 'r+'), pageBytes)
 
   /** Set while a commit is readable but may not be durable yet. */
   let unsynced: StorageError | undefined
@@ -197,17 +195,13 @@ export async function openLmdbEngine(
     // Otherwise the transaction could be older than the last commit.
     root.resetReadTxn()
     const transaction = root.useReadTransaction()
-    let isOpen = true
     const opened: Snapshot = {
       chunk(space, span, entries, bytes) {
-        if (!isOpen) throw new StorageError('CLOSED', 'the storage is closed')
+        if (!snapshots.has(opened)) throw new StorageError('CLOSED', 'the storage is closed')
         return reading(file, () => readChunk(trees[space], span, entries, bytes, transaction))
       },
       close() {
-        if (!isOpen) return
-        isOpen = false
-        snapshots.delete(opened)
-        transaction.done()
+        if (snapshots.delete(opened)) transaction.done()
       }
     }
     snapshots.add(opened)

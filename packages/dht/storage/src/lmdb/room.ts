@@ -15,8 +15,8 @@
 //
 // There are two cases in which LMDB may still find the disk full: file systems that never overwrite in place (btrfs, ZFS), and a file that
 // was copied with holes instead of zeros. Then nothing is written until `recover` succeeds.
-import { writeFileSync } from 'node:fs'
-import { type FileHandle, open } from 'node:fs/promises'
+import { fstatSync, writeFileSync } from 'node:fs'
+import type { FileHandle } from 'node:fs/promises'
 import { constants } from 'node:os'
 import { messageOf, StorageError } from '../errors.ts'
 import { removeFile } from '../folder/files.ts'
@@ -89,17 +89,12 @@ export class SpaceReserve {
   /** The disk has refused the last extension. */
   #isCapped = false
 
-  private constructor(file: string, handle: FileHandle, pageBytes: number, pages: number) {
+  /** @param pageBytes the size of a page in the database */
+  constructor(file: string, handle: FileHandle, pageBytes: number) {
     this.#file = file
     this.handle = handle
     this.#pageBytes = pageBytes
-    this.#pages = pages
-  }
-
-  /** @param pageBytes the size of a page in the database */
-  static async open(file: string, pageBytes: number): Promise<SpaceReserve> {
-    const handle = await open(file, 'r+')
-    return new SpaceReserve(file, handle, pageBytes, Math.floor((await handle.stat()).size / pageBytes))
+    this.#pages = Math.floor(fstatSync(handle.fd).size / pageBytes)
   }
 
   /**

@@ -15,7 +15,7 @@ import { type Frame, readFrame, writeFrame } from './frame.ts'
 
 export class Log {
   readonly #file: LogFile
-  readonly #salt: Uint8Array
+  readonly salt: Uint8Array
   #segment = 0
   /** Where in the segment the next frame begins. */
   #at = 0
@@ -25,17 +25,13 @@ export class Log {
   /** @param last the highest number that a frame has had so far */
   constructor(file: LogFile, salt: Uint8Array, last: number) {
     this.#file = file
-    this.#salt = salt
+    this.salt = salt
     this.#last = last
   }
 
   /** The number of the last frame. */
   get last(): number {
     return this.#last
-  }
-
-  get salt(): Uint8Array {
-    return this.#salt
   }
 
   fits(length: number): boolean {
@@ -50,7 +46,7 @@ export class Log {
   async append(changes: readonly Change[], length: number): Promise<void> {
     const blocks = Math.ceil(length / LOG_BLOCK_BYTES) * LOG_BLOCK_BYTES
     if (this.#buffer.length < blocks) this.#buffer = Buffer.alloc(2 * blocks)
-    writeFrame(this.#buffer, length, this.#salt, this.#last + 1, changes)
+    writeFrame(this.#buffer, length, this.salt, this.#last + 1, changes)
     const start = LOG_BLOCK_BYTES + this.#segment * LOG_SEGMENT_BYTES + this.#at
     // Only whole blocks are written. To write a part of one, the system would have to read the rest first.
     await this.#file.write(this.#buffer.subarray(0, blocks), start)
@@ -69,22 +65,12 @@ export class Log {
   }
 }
 
-/** An acknowledged frame is missing. */
-export class MissingFrame extends Error {
-  constructor(expected: number, found: number) {
-    super(`frame ${expected} is missing, and frame ${found} is there`)
-  }
-}
-
-/** The frames with a higher number than `applied`, in order. Throws MissingFrame. */
+/** The frames with a higher number than `applied`, in order. */
 export function framesAfter(segments: readonly Buffer[], salt: Uint8Array, applied: number): Frame[] {
-  const frames = segments
+  return segments
     .flatMap((segment) => framesOf(segment, salt))
     .filter(({ sequence }) => sequence > applied)
     .sort((a, b) => a.sequence - b.sequence)
-  for (const [index, { sequence }] of frames.entries())
-    if (sequence !== applied + 1 + index) throw new MissingFrame(applied + 1 + index, sequence)
-  return frames
 }
 
 /** All complete frames in a segment, also obsolete ones. */

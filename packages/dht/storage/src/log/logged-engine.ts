@@ -21,9 +21,9 @@
 import { dirname } from 'node:path'
 import { steadyMs } from '@halley/clock'
 import { Compaction, refused } from '../compaction.ts'
-import type { Engine, RunExclusive, Span } from '../engine.ts'
+import type { Engine, RunExclusive, Snapshot, Span } from '../engine.ts'
 import { messageOf, StorageError } from '../errors.ts'
-import { removeFile, renameFile, syncFolder } from '../folder/files.ts'
+import { draftOf, type Rename, removeFile, renameFile, syncFolder } from '../folder/files.ts'
 import { isMark, noteFormat } from '../format.ts'
 import { toBytes } from '../keys.ts'
 import {
@@ -34,22 +34,19 @@ import {
   LOG_SERIES_PAUSE_MS,
   LOG_WAIT_MS
 } from '../limits.ts'
-import type { LmdbEngine } from '../lmdb/engine.ts'
+import type { LmdbEngine, Note } from '../lmdb/engine.ts'
 import { addWriteSize, isDiskFull, type WriteSize } from '../lmdb/room.ts'
 import type { Change, Space } from '../port.ts'
 import { createLogFile, openLogFile } from './file.ts'
 import { frameLength } from './frame.ts'
 import { Log } from './log.ts'
 import { type Generation, mergedChunk, PendingChanges } from './pending.ts'
-import { closeLog, commitBatches, logNote, recoverLog, temporaryName } from './recovery.ts'
-
-type Rename = (from: string, to: string) => void
+import { closeLog, commitBatches, logNote, recoverLog } from './recovery.ts'
 
 /**
  * Puts a log in front of the database. If there is a log already, its changes are written to the database first; see `recoverLog` for the
  * errors.
  * @param file the path of the log
- * @param rename replaces `fs.renameSync` in tests
  */
 export async function createLoggedEngine(
   database: LmdbEngine,
@@ -195,7 +192,7 @@ class LoggedEngine implements Engine {
   }
 
   // The note of the last applied frame (recovery.ts) goes with the last batch, so the database records the checkpoint only when all of it is written.
-  async #writeToDatabase(generation: Generation, note: ReturnType<typeof logNote>): Promise<void> {
+  async #writeToDatabase(generation: Generation, note: Note): Promise<void> {
     let last: Change[] = []
     for (const batch of commitBatches(generation.ordered())) {
       if (last.length > 0) await this.#base.commitReserved(last)
@@ -232,13 +229,13 @@ class LoggedEngine implements Engine {
       this.#draftSalt = salt
       return undefined
     }
-    await renameFile(temporaryName(this.#file), this.#file, this.#rename)
+    await renameFile(draftOf(this.#file), this.#file, this.#rename)
     return new Log(await openLogFile(this.#file), salt, 0)
   }
 
   async #makeDraft(): Promise<void> {
     try {
-      this.#draftSalt = await createLogFile(temporaryName(this.#file))
+      this.#draftSalt = await createLogFile(draftOf(this.#file))
     } catch {
       // There is no room for a log. Commits continue without it, and another attempt follows.
       this.#creatingLog = undefined
@@ -252,7 +249,7 @@ class LoggedEngine implements Engine {
     const ended = this.#log
     this.#log = undefined
     await ended?.close()
-    for (const name of [this.#file, temporaryName(this.#file)]) await removeFile(name)
+    for (const name of [this.#file, draftOf(this.#file)]) await removeFile(name)
     this.#creatingLog = undefined
     this.#draftSalt = undefined
     this.#commits = 0
@@ -318,23 +315,15 @@ class LoggedEngine implements Engine {
 
   chunk(space: Space, span: Span, entries: number, bytes: number) {
     if (!this.#pending.has(space)) return this.#base.chunk(space, span, entries, bytes)
-    return mergedChunk(
-      this.#pending,
-      space,
-      (...part) => this.#base.chunk(space, ...part),
-      span,
-      entries,
-      bytes
-    )
+    return mergedChunk(this.#pending, this.#base, space, span, entries, bytes)
   }
 
-  snapshot(): ReturnType<Engine['snapshot']> {
+  snapshot(): Snapshot {
     const [stored, changes] = [this.#base.snapshot(), this.#pending.copy()]
     let isOpen = true
     this.#snapshots++
     return {
-      chunk: (space, span, entries, bytes) =>
-        mergedChunk(changes, space, (...part) => stored.chunk(space, ...part), span, entries, bytes),
+      chunk: (...asked) => mergedChunk(changes, stored, ...asked),
       close: () => {
         if (isOpen) this.#snapshots--
         isOpen = false

@@ -5,31 +5,24 @@
 // newer one. It is harmless that the database already has a part of the older generation: the pending changes hide it.
 import assert from 'node:assert/strict'
 import { SortedMap } from '@halley/model'
-import { type Span, spanAsText, spanBeyond } from '../engine.ts'
+import { type Engine, type Span, spanAsText, spanBeyond } from '../engine.ts'
 import { borrowBytes, toText } from '../keys.ts'
 import { addWriteSize, emptyWriteSize, type WriteSize } from '../lmdb/room.ts'
-import { type Change, type Entry, SPACES, type Space } from '../port.ts'
+import { bySpace, type Change, type Entry, type Space } from '../port.ts'
 
 const EVERYTHING: Span = { after: undefined, before: undefined }
 
 export class Generation {
-  readonly #spaces = new Map(SPACES.map((space) => [space, new SortedMap<Change>()]))
-  #demand: WriteSize
-  #isEmpty = true
+  /** The changes in each space, by key. */
+  readonly spaces = bySpace(() => new SortedMap<Change>())
+  /** The most disk space that these changes can take in the database. */
+  demand: WriteSize
+  /** Whether nothing was added. Changes that have cancelled each other still take a part of the log. */
+  isEmpty = true
 
   /** @param pageBytes the size of a page in the database to which the changes will be written */
   constructor(pageBytes: number) {
-    this.#demand = emptyWriteSize(pageBytes)
-  }
-
-  /** The most disk space that these changes can take in the database. */
-  get demand(): WriteSize {
-    return this.#demand
-  }
-
-  /** Whether nothing was added. Changes that have cancelled each other still take a part of the log. */
-  get isEmpty(): boolean {
-    return this.#isEmpty
+    this.demand = emptyWriteSize(pageBytes)
   }
 
   /**
@@ -39,7 +32,7 @@ export class Generation {
   add(changes: readonly Change[]): void {
     const cancelled: Change[] = []
     for (const change of changes) {
-      const space = this.in(change.space)
+      const space = this.spaces[change.space]
       const key = toText(change.key)
       const earlier = space.get(key)
       if (change.value === null && earlier?.isNew === true && earlier.value !== null) {
@@ -47,18 +40,14 @@ export class Generation {
         cancelled.push(earlier, change)
       } else space.set(key, change.isNew === true && earlier !== undefined ? asKnown(change) : change)
     }
-    this.#demand = addWriteSize(addWriteSize(this.#demand, changes), cancelled, -1)
-    this.#isEmpty &&= changes.length === 0
-  }
-
-  /** The changes in one space, by key. */
-  in(space: Space): SortedMap<Change> {
-    return this.#spaces.get(space)!
+    this.demand = addWriteSize(addWriteSize(this.demand, changes), cancelled, -1)
+    this.isEmpty &&= changes.length === 0
   }
 
   /** All changes in the order of the database, so that neighbours share its pages. */
   *ordered(): Generator<Change> {
-    for (const changes of this.#spaces.values()) for (const key of changes.keys({})) yield changes.get(key)!
+    for (const changes of Object.values(this.spaces))
+      for (const key of changes.keys({})) yield changes.get(key)!
   }
 }
 
@@ -69,77 +58,66 @@ function asKnown(change: Change): Change {
 
 export class PendingChanges {
   readonly #pageBytes: number
-  #newer: Generation
-  #older: Generation | undefined
+  newer: Generation
+  older: Generation | undefined
 
   /** @param pageBytes the size of a page in the database */
   constructor(pageBytes: number) {
     this.#pageBytes = pageBytes
-    this.#newer = new Generation(pageBytes)
-  }
-
-  get newer(): Generation {
-    return this.#newer
-  }
-
-  get older(): Generation | undefined {
-    return this.#older
+    this.newer = new Generation(pageBytes)
   }
 
   /** Begins a new generation. Returns the previous one, which is the older one from then on. */
   nextGeneration(): Generation {
-    assert.ok(this.#older === undefined, 'the generation before is in the database')
-    this.#older = this.#newer
-    this.#newer = new Generation(this.#pageBytes)
-    return this.#older
+    assert.ok(this.older === undefined, 'the generation before is in the database')
+    this.older = this.newer
+    this.newer = new Generation(this.#pageBytes)
+    return this.older
   }
 
   /** Forgets the older generation, because the database has it. */
   dropOlder(): void {
-    this.#older = undefined
+    this.older = undefined
   }
 
   /** Forgets everything, because the database has it. */
   clear(): void {
-    this.#older = undefined
-    this.#newer = new Generation(this.#pageBytes)
+    this.older = undefined
+    this.newer = new Generation(this.#pageBytes)
   }
 
   /** A snapshot of the changes, which later ones do not affect. It has them all in its newer generation. */
   copy(): PendingChanges {
     const copied = new PendingChanges(this.#pageBytes)
     // The database may have a new key of the older generation by now, so its removal must not cancel it.
-    if (this.#older !== undefined) copied.newer.add(Array.from(this.#older.ordered(), asKnown))
-    copied.newer.add([...this.#newer.ordered()])
+    if (this.older !== undefined) copied.newer.add(Array.from(this.older.ordered(), asKnown))
+    copied.newer.add([...this.newer.ordered()])
     return copied
   }
 
   get(space: Space, key: Uint8Array): Change | undefined {
-    if (this.#newer.isEmpty && this.#older === undefined) return undefined
+    if (this.newer.isEmpty && this.older === undefined) return undefined
     return this.#find(space, toText(key))
   }
 
   /** Whether there are changes in this space. */
   has(space: Space): boolean {
-    return this.#newer.in(space).size > 0 || (this.#older?.in(space).size ?? 0) > 0
+    return this.newer.spaces[space].size > 0 || (this.older?.spaces[space].size ?? 0) > 0
   }
 
   /** The changes within the span, in the order of their keys, one for each key. */
   within(space: Space, span: Span = EVERYTHING): Change[] {
-    const newer = this.#newer.in(space).keys(spanAsText(span))
-    const older = this.#older?.in(space).keys(spanAsText(span)) ?? []
+    const newer = this.newer.spaces[space].keys(spanAsText(span))
+    const older = this.older?.spaces[space].keys(spanAsText(span)) ?? []
     const keys = older.length === 0 ? newer : [...new Set([...older, ...newer])].sort()
     if (span.reverse && older.length > 0) keys.reverse()
     return keys.map((key) => this.#find(space, key)!)
   }
 
   #find(space: Space, key: string): Change | undefined {
-    return this.#newer.in(space).get(key) ?? this.#older?.in(space).get(key)
+    return this.newer.spaces[space].get(key) ?? this.older?.spaces[space].get(key)
   }
 }
-
-/** Reads entries from the database, like the `chunk` of an engine. */
-type ReadChunk = (span: Span, entries: number, bytes: number) => Entry[]
 
 /** If all entries of a chunk were removed by pending changes, the next chunk is this many times as large. */
 const GROWTH = 4
@@ -148,8 +126,8 @@ const MAX_ENTRIES = 1_000
 /** Like the `chunk` of an engine: the entries of the database with the pending changes applied. */
 export function mergedChunk(
   pending: PendingChanges,
+  database: Pick<Engine, 'chunk'>,
   space: Space,
-  readChunk: ReadChunk,
   span: Span,
   entries: number,
   bytes: number
@@ -157,7 +135,7 @@ export function mergedChunk(
   let rest = span
   let wanted = entries
   for (;;) {
-    const stored = readChunk(rest, wanted, bytes)
+    const stored = database.chunk(space, rest, wanted, bytes)
     const end = stored.at(-1)?.key
     // Changes after the last entry of this chunk belong to the next one.
     const found = merge(stored, changesUpTo(pending, space, rest, end), entries, bytes, span.reverse ? -1 : 1)

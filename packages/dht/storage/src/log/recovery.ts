@@ -10,13 +10,13 @@
 // A log with a salt other than the one in the note comes from another database. It is refused.
 import { existsSync } from 'node:fs'
 import { REMEDY, StorageError } from '../errors.ts'
-import { removeFile, renameFile } from '../folder/files.ts'
+import { draftOf, removeFile, renameFile } from '../folder/files.ts'
 import { CHECKPOINT_BYTES, CHECKPOINT_CHANGES } from '../limits.ts'
 import type { LmdbEngine, Note } from '../lmdb/engine.ts'
 import type { Change } from '../port.ts'
 import { openLogFile, readSalt, readSegments } from './file.ts'
 import { readChanges } from './frame.ts'
-import { framesAfter, Log, MissingFrame } from './log.ts'
+import { framesAfter, Log } from './log.ts'
 import { Generation } from './pending.ts'
 
 const NOTE = 'log'
@@ -32,27 +32,25 @@ export function logNote(salt: Uint8Array, applied: number, state: 'open' | 'clos
   return [NOTE, `${Buffer.from(salt).toString('hex')} ${applied} ${state}`]
 }
 
-/** The name under which a log is made. */
-export function temporaryName(file: string): string {
-  return `${file}.new`
-}
-
 /**
  * Writes to the database what only the log has. Returns the log, ready for new frames, or undefined if there is none.
  * @throws StorageError DAMAGED, FOREIGN_LOG, DISK_FULL, WRITE_FAILED; or an error of the system
  */
 export async function recoverLog(base: LmdbEngine, file: string): Promise<Log | undefined> {
   const note = readNote(base)
-  if (note?.isOpen && !existsSync(file) && saltOf(temporaryName(file)) === note.salt)
-    await renameFile(temporaryName(file), file)
-  await removeFile(temporaryName(file))
+  if (note?.isOpen && !existsSync(file) && saltOf(draftOf(file)) === note.salt)
+    await renameFile(draftOf(file), file)
+  await removeFile(draftOf(file))
   if (!existsSync(file)) {
     if (note?.isOpen) throw damaged(file, 'is missing, and it may have changes that the database lacks')
     return undefined
   }
   const salt = saltOf(file)
   if (note?.isOpen && salt === undefined) throw damaged(file, 'has a damaged head')
-  if (note === undefined || salt !== note.salt) throw foreign(file)
+  if (note === undefined || salt !== note.salt) {
+    const message = `the log ${file} belongs to another database; put that database back, or remove the log`
+    throw new StorageError('FOREIGN_LOG', message, { log: file })
+  }
   if (!note.isOpen) {
     await removeFile(file)
     return undefined
@@ -79,20 +77,18 @@ async function replay(base: LmdbEngine, file: string, salt: Uint8Array, applied:
   const segments = readSegments(file)
   if (segments === undefined) throw damaged(file, 'has the wrong length')
   const pending = new Generation(base.pageBytes)
-  let last = applied
-  try {
-    for (const { sequence, content } of framesAfter(segments, salt, applied)) {
-      const changes = readChanges(content)
-      if (changes === undefined) throw damaged(file, `has a malformed frame ${sequence}`)
-      pending.add(changes)
-      last = sequence
-    }
-  } catch (error) {
-    throw error instanceof MissingFrame ? damaged(file, `is incomplete: ${error.message}`, error) : error
+  const frames = framesAfter(segments, salt, applied)
+  if (frames.length === 0) return applied
+  for (const [index, { sequence, content }] of frames.entries()) {
+    const expected = applied + 1 + index
+    if (sequence !== expected)
+      throw damaged(file, `is incomplete: frame ${expected} is missing, and frame ${sequence} is there`)
+    const changes = readChanges(content)
+    if (changes === undefined) throw damaged(file, `has a malformed frame ${sequence}`)
+    pending.add(changes)
   }
-  if (last === applied) return last
   // The crash may have torn one more frame, so that frame's number is skipped.
-  last++
+  const last = applied + frames.length + 1
   for (const piece of commitBatches(pending.ordered())) await base.commit(piece)
   await base.notes.set(...logNote(salt, last))
   return last
@@ -122,11 +118,6 @@ function saltOf(file: string): string | undefined {
   return existsSync(file) ? readSalt(file)?.toString('hex') : undefined
 }
 
-function damaged(file: string, what: string, cause?: unknown): StorageError {
-  return new StorageError('DAMAGED', `the log ${file} ${what}; ${REMEDY}`, {}, cause)
-}
-
-function foreign(file: string): StorageError {
-  const message = `the log ${file} belongs to another database; put that database back, or remove the log`
-  return new StorageError('FOREIGN_LOG', message, { log: file })
+function damaged(file: string, what: string): StorageError {
+  return new StorageError('DAMAGED', `the log ${file} ${what}; ${REMEDY}`)
 }
