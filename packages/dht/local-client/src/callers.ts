@@ -1,16 +1,13 @@
 // Builds the `Caller` of a request from its options: the node, address and user that handlers see. It serves requests to objects (client.ts) and
 // query functions (packages/ordered/classes/src/queries).
 import { type Caller, type Login, loginOf, type Mutable, PROOF_CHARACTERS } from '@halley/model'
-import { checked, HalleyError } from './errors.ts'
+import { checked, HalleyError, invalidRequest } from './errors.ts'
 import type { WatchOptions } from './options.ts'
 
 /** The caller, without the user of a JWT, which is verified asynchronously. */
 export function callerOf(id: string, { address, proof, jwt, actAs }: WatchOptions): Mutable<Caller> {
   if (Number(proof !== undefined) + Number(jwt !== undefined) + Number(actAs !== undefined) > 1)
-    throw new HalleyError(
-      'REQUEST_INVALID',
-      'a request has one user: give a proof, a JWT, or a user to act as'
-    )
+    throw invalidRequest('a request has one user: give a proof, a JWT, or a user to act as')
   // Built from `{}` for speed: V8 gives an empty literal room for four properties.
   const caller = {} as Mutable<Caller>
   caller.id = id

@@ -13,6 +13,7 @@ import {
   decodeContext,
   decoderOf,
   decodeValue,
+  defined,
   durationMs,
   type EncodedValue,
   encodeContext,
@@ -57,13 +58,15 @@ import {
 import type { WatchCursor } from '@halley/request-path'
 import { abortable } from './abortable.ts'
 import { callerOf, NO_PROVIDER } from './callers.ts'
-import type { CallOptions, CallResult } from './calls/options.ts'
 import { isOutOfTurn, type MethodCall, resultOf } from './calls/request.ts'
+import { isWhole } from './checks.ts'
 import type { Counters } from './counters.ts'
-import { checked, errorOf, HalleyError } from './errors.ts'
+import { checked, errorOf, HalleyError, invalidRequest } from './errors.ts'
 import { type ExportedVersion, recordOf } from './export-format.ts'
 import { checkGuards } from './guards.ts'
 import type {
+  CallOptions,
+  CallResult,
   Change,
   DeleteOptions,
   DeployOptions,
@@ -196,9 +199,7 @@ export class Client {
   /** @param ownerProof for a write of the catalog of classes, or of the releases. It is not among the options, so that only @halley/classes can pass it */
   async put(key: string, options: PutOptions, ownerProof?: string): Promise<WriteResult> {
     this.#counters.add('puts')
-    const request = checked(() =>
-      putRequest(this.#key(key), options, this.#quorum, this.#limits, () => this.#node.now())
-    )
+    const request = checked(() => this.#putRequest(key, options))
     const proven = typeof ownerProof === 'string' ? { ...request, ownerProof } : request
     return toWriteResult(request.key, await this.#send(proven, options))
   }
@@ -207,10 +208,7 @@ export class Client {
     this.#counters.add('puts')
     const request = checked(() => {
       const { ttl, ...others } = options
-      const putOptions = ttl === 'keep' ? others : options
-      const put = putRequest(this.#key(key), { ...putOptions, value }, this.#quorum, this.#limits, () =>
-        this.#node.now()
-      )
+      const put = this.#putRequest(key, { ...(ttl === 'keep' ? others : options), value })
       return {
         // `over` is the kind of write: `set`, `deploy`, or `rehearse` for the dry run of a deploy. A put with `over` always has conditions, even
         // empty ones, because 0.3.0 reads `over` only with them (dht/model/src/legacy/conditions.ts).
@@ -227,10 +225,14 @@ export class Client {
     this.#counters.add('puts')
     const request = checked(() => {
       checkCode(options.code, this.#limits)
-      const put = putRequest(this.#key(key), options, this.#quorum, this.#limits, () => this.#node.now())
+      const put = this.#putRequest(key, options)
       return { conditions: {}, ...put, over: dryRun ? ('rehearse' as const) : ('deploy' as const) }
     })
     return toWriteResult(request.key, await this.#send(request, options))
+  }
+
+  #putRequest(key: string, options: PutOptions): PutRequest {
+    return putRequest(this.#key(key), options, this.#quorum, this.#limits, this.#node)
   }
 
   /** Calls a method of an instance. The caller has already looked up its class (packages/ordered/classes/src/calls/calls.ts). */
@@ -389,7 +391,7 @@ export class Client {
     if (!dryRun) this.#counters.add('puts')
     const request = checked(() => {
       if (versions.length === 0 && staged === undefined)
-        throw new HalleyError('REQUEST_INVALID', 'there are no versions to store')
+        throw invalidRequest('there are no versions to store')
       const record = recordOf(versions, this.#quorum, this.#node.now(), staged)
       return restoreRequest(this.#key(key), record, conditionsOf(this.#key(key), guards).conditions ?? {})
     })
@@ -414,7 +416,7 @@ export class Client {
       replicas,
       quorum,
       spent,
-      ...(outbox === undefined ? {} : { outbox }),
+      ...defined({ outbox }),
       limits: this.#instanceLimits?.(this.#key(key)) ?? this.#limits,
       ...encodedContext(this.#key(key), context)
     }
@@ -457,7 +459,7 @@ export class Client {
   ): Promise<ClientResponse> {
     const { jwt, idempotencyKey } = options
     if (options.after !== undefined && idempotencyKey === undefined)
-      throw new HalleyError('REQUEST_INVALID', 'a call that follows another one needs an idempotency key')
+      throw invalidRequest('a call that follows another one needs an idempotency key')
     const caller = callerOf(this.#self, options)
     if (connection !== undefined) caller.connection = connection
     return jwt === undefined
@@ -484,7 +486,9 @@ export class Client {
   ): Promise<ClientResponse> {
     const { requestId, traced = false, signal, idempotencyKey } = options
     if (idempotencyKey !== undefined) caller.attempt = attemptOf(idempotencyKey, options)
-    if (waitMs !== undefined) caller.capability = this.#capability(waitMs)
+    // A capability is the token with which the object can reply to this caller later.
+    if (waitMs !== undefined)
+      caller.capability = capabilityOf(this.#self, randomBytes(16).toString('hex'), this.#node.now() + waitMs)
     // The driver notices only aborts that happen after it has got the request.
     if (signal?.aborted) throw new HalleyError('TIMEOUT', 'the client has stopped waiting; nothing was done')
     const name = requestId === undefined ? undefined : { id: checkedId(requestId), isTraced: traced }
@@ -507,11 +511,6 @@ export class Client {
       return errorOf(withUnknownOutcome(failure))
     return errorOf(failure)
   }
-
-  /** A new capability: the token with which the object can reply to this caller later, valid for `waitMs`. */
-  #capability(waitMs: Millis): string {
-    return capabilityOf(this.#self, randomBytes(16).toString('hex'), this.#node.now() + waitMs)
-  }
 }
 
 const ABSENT = { found: false, usage: NO_USAGE }
@@ -522,13 +521,10 @@ function attemptOf(
 ): Attempt {
   if (id === '' || ![id, scope, after ?? ''].every(isShortAscii)) {
     const message = `an idempotency key has 1 to ${IDEMPOTENCY_KEY_CHARACTERS} printable ASCII characters, and its scope no more`
-    throw new HalleyError('REQUEST_INVALID', message)
+    throw invalidRequest(message)
   }
-  if (elapsedMs !== undefined && !(Number.isSafeInteger(elapsedMs) && elapsedMs >= 0))
-    throw new HalleyError(
-      'REQUEST_INVALID',
-      'the time since the first attempt is a whole number of milliseconds'
-    )
+  if (elapsedMs !== undefined && !isWhole(elapsedMs))
+    throw invalidRequest('the time since the first attempt is a whole number of milliseconds')
   const attempt: Mutable<Attempt> = { id, scope }
   if (elapsedMs !== undefined) attempt.elapsedMs = fromLegacyElapsed(id, elapsedMs)
   if (after !== undefined) attempt.after = after
@@ -546,19 +542,14 @@ function isShortAscii(text: unknown): boolean {
 function checkedId(id: string): string {
   if (VISIBLE.test(id) && id.length <= REQUEST_ID_CHARACTERS) return id
   const message = `a requestId has 1 to ${REQUEST_ID_CHARACTERS} printable ASCII characters, without spaces`
-  throw new HalleyError('REQUEST_INVALID', message)
+  throw invalidRequest(message)
 }
 
 function checkOwnCopy({ key, payload }: GetRequest, wait: GetOptions['wait']): void {
-  if (isOrdered(key))
-    throw new HalleyError(
-      'REQUEST_INVALID',
-      'an ordered object is never read stale: its get has no "ownCopy"'
-    )
+  if (isOrdered(key)) throw invalidRequest('an ordered object is never read stale: its get has no "ownCopy"')
   // The object could not record such a get. So one that counts wrong passwords would let a client guess without limit.
   if (payload !== undefined || wait !== undefined)
-    throw new HalleyError(
-      'REQUEST_INVALID',
+    throw invalidRequest(
       'a get with "ownCopy" takes neither "payload" nor "wait", because the object could not record them'
     )
 }
@@ -574,42 +565,32 @@ function putRequest(
   { code, signature, value, context, n, r, w, ttl, pin, update, ...conditions }: PutOptions,
   base: Quorum,
   limits: ObjectLimits,
-  now: () => Millis
+  clock: Pick<Asked, 'now'>
 ): PutRequest {
   checkGuards(conditions, 'dryRun')
-  if (code === undefined && value === undefined)
-    throw new HalleyError('REQUEST_INVALID', 'a put needs code, or a value, or both')
+  if (code === undefined && value === undefined) throw invalidRequest('a put needs code, or a value, or both')
   if (update === true && (conditions.ifAbsent || conditions.ifNoneMatch === '*'))
-    throw new HalleyError(
-      'REQUEST_INVALID',
-      'an update changes an object that is there; it cannot ask for none'
-    )
+    throw invalidRequest('an update changes an object that is there; it cannot ask for none')
   if (code !== undefined) checkCode(code, limits)
   if (signature !== undefined) checkSignature(code, signature)
-  if (code !== undefined && value !== undefined && !isPlainObject(value)) {
-    throw new HalleyError(
-      'REQUEST_INVALID',
+  if (code !== undefined && value !== undefined && !isPlainObject(value))
+    throw invalidRequest(
       'the value of an active object sets properties of its state: give an object with named properties'
     )
-  }
   const lifetime = ttl === undefined ? undefined : durationMs(ttl)
+  const valueBytes = code === undefined ? PLAIN_VALUE_BYTES : limits.stateBytes
   const chosen = n !== undefined || r !== undefined || w !== undefined
   return {
     op: 'put',
     key,
-    ...(code === undefined ? {} : { code }),
-    ...(signature === undefined ? {} : { signature }),
-    ...(value === undefined
-      ? {}
-      : {
-          value: encodeValue(value, 'the value', code === undefined ? PLAIN_VALUE_BYTES : limits.stateBytes)
-        }),
+    ...defined({ code, signature }),
+    ...(value === undefined ? {} : { value: encodeValue(value, 'the value', valueBytes) }),
     ...decodedContext(key, context),
     ...pinOf(pin),
     ...(update === true ? { update } : {}),
     ...conditionsOf(key, conditions),
     ...(chosen ? { quorum: parseQuorum({ n, r, w }, base) } : {}),
-    ...(lifetime === undefined ? {} : { expiresAt: now() + lifetime })
+    ...(lifetime === undefined ? {} : { expiresAt: clock.now() + lifetime })
   }
 }
 
@@ -619,15 +600,14 @@ function checkCode(code: unknown, limits: ObjectLimits): void {
   if (!code.isWellFormed())
     throw new HalleyError('CODE_INVALID', 'the code has a lone surrogate, which UTF-8 cannot hold')
   const failure = codeTooLarge(code, limits)
-  if (failure !== undefined) throw new HalleyError(failure.code, failure.message, failure.details)
+  if (failure !== undefined) throw errorOf(failure)
 }
 
 function checkSignature(code: unknown, signature: string): void {
-  if (code === undefined)
-    throw new HalleyError('REQUEST_INVALID', 'a signature is of code, and there is none')
+  if (code === undefined) throw invalidRequest('a signature is of code, and there is none')
   if (typeof signature === 'string' && signature.length <= SIGNATURE_CHARACTERS) return
   const message = `a signature is text of at most ${SIGNATURE_CHARACTERS} characters, as halley sign prints it`
-  throw new HalleyError('REQUEST_INVALID', message)
+  throw invalidRequest(message)
 }
 
 function decodedContext(key: Key, context: string | undefined): { context?: VersionVector } {
@@ -640,12 +620,7 @@ function conditionsOf(
 ): { conditions?: Conditions } {
   const [match, noneMatch] = [matchOf(key, ifMatch), ifAbsent ? '*' : matchOf(key, ifNoneMatch)]
   if (match === undefined && noneMatch === undefined) return {}
-  return {
-    conditions: {
-      ...(match === undefined ? {} : { match }),
-      ...(noneMatch === undefined ? {} : { noneMatch })
-    }
-  }
+  return { conditions: defined({ match, noneMatch }) }
 }
 
 function matchOf(key: Key, given: string | readonly string[] | undefined): Conditions['match'] {
@@ -653,7 +628,7 @@ function matchOf(key: Key, given: string | readonly string[] | undefined): Condi
   const contexts = typeof given === 'string' ? [given] : given
   if (contexts.length <= CONDITION_CONTEXTS) return contexts.map((context) => decodeContext(key, context))
   const message = `a condition names ${contexts.length} contexts; at most ${CONDITION_CONTEXTS} are allowed`
-  throw new HalleyError('REQUEST_INVALID', message)
+  throw invalidRequest(message)
 }
 
 function payloadOf(payload: Value | undefined): { payload?: EncodedValue } {

@@ -5,16 +5,6 @@ import { Counts } from '@halley/model'
 import { NODE_COUNTS } from '@halley/request-path'
 import { Timings } from './timings.ts'
 
-const RUN_COUNTS = {
-  runsStarted: 'runs of workflows that this node has started, as their leader',
-  runSteps: 'steps that those runs have begun: calls, requests, sleeps, and waits for signals and other runs',
-  runsCompleted: 'runs of workflows that have completed at this node',
-  runsCancelled: 'runs of workflows that have ended at this node because they were cancelled',
-  runsFailed:
-    'runs of workflows that have failed at this node. Tell their author: `halley run list WORKFLOW --state failed` names them',
-  runsResumed: 'failed runs that an operator has resumed at this node'
-} as const
-
 const DRIVER_COUNTS = {
   methodCalls: 'calls of methods asked of this node by its own clients',
   failedMethodCalls: 'calls of its own clients that failed, or whose method threw; `failures` includes them',
@@ -68,7 +58,13 @@ const DRIVER_COUNTS = {
     'times that the stored membership of the ring was unreadable at the start. Replace the disk',
   protocolFaults:
     'connections closed because a peer broke the protocol. The peer runs another version, or lies: `halley peers` lists the peers',
-  ...RUN_COUNTS
+  runsStarted: 'runs of workflows that this node has started, as their leader',
+  runSteps: 'steps that those runs have begun: calls, requests, sleeps, and waits for signals and other runs',
+  runsCompleted: 'runs of workflows that have completed at this node',
+  runsCancelled: 'runs of workflows that have ended at this node because they were cancelled',
+  runsFailed:
+    'runs of workflows that have failed at this node. Tell their author: `halley run list WORKFLOW --state failed` names them',
+  runsResumed: 'failed runs that an operator has resumed at this node'
 } as const
 
 type DriverCount = keyof typeof DRIVER_COUNTS

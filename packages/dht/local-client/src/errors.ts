@@ -166,6 +166,10 @@ export const STOPPING: ClientResponse = {
   failure: { code: 'STOPPING', message: 'this node is shutting down' }
 }
 
+export function invalidRequest(message: string): HalleyError {
+  return new HalleyError('REQUEST_INVALID', message)
+}
+
 export function errorOf({ code, message, details }: Failure): HalleyError {
   return new HalleyError(code, message, details)
 }

@@ -6,6 +6,7 @@ import {
   CONTENT_FIELDS,
   decodeRecord,
   decodeValue,
+  defined,
   distinctSiblings,
   type ExportedRow,
   encodeRecord,
@@ -32,7 +33,8 @@ import {
 } from '@halley/model'
 import type { Network } from '@halley/network'
 import type { Collected, Collection } from '@halley/request-path'
-import { HalleyError } from './errors.ts'
+import { decodeCursor, encodeCursor, isWhole } from './checks.ts'
+import { HalleyError, invalidRequest } from './errors.ts'
 
 /** One version of an object. */
 export interface ExportedVersion {
@@ -161,11 +163,11 @@ const EVERY_N = Array.from({ length: REPLICAS }, (_, at) => at + 1)
 
 /**
  * Which nodes to ask for the page at the cursor `next`, and for which objects.
- * @throws ModelError REQUEST_INVALID; HalleyError NO_REPLICA
+ * @throws HalleyError REQUEST_INVALID, NO_REPLICA
  */
 export function pageQuery(next: string | undefined, peers: readonly NodeId[]): Collection {
   if (next === undefined) return { nodes: peers, ns: EVERY_N }
-  const { ns, after, silent, answered = 0 } = readCursor(next)
+  const { ns, after, silent, answered = 0 } = decodeCursor(next, isCursor)
   const nodes = peers.filter((peer) => !silent.includes(peer))
   if (nodes.length >= answered) return { nodes, ns, after }
   // This happens after a restart, for example. The objects of the other nodes would silently be missing.
@@ -175,18 +177,8 @@ export function pageQuery(next: string | undefined, peers: readonly NodeId[]): C
   )
 }
 
-function readCursor(text: string): Cursor {
-  try {
-    const cursor = JSON.parse(Buffer.from(text, 'base64url').toString()) as Cursor
-    const isCursor =
-      typeof cursor.after === 'string' &&
-      Array.isArray(cursor.silent) &&
-      cursor.ns.every((n) => EVERY_N.includes(n))
-    if (isCursor) return cursor
-  } catch {
-    // Not a cursor: the error below says so.
-  }
-  throw new ModelError('REQUEST_INVALID', 'the next page is asked for with the "next" of the page before')
+function isCursor({ after, silent, ns }: Cursor): boolean {
+  return typeof after === 'string' && Array.isArray(silent) && ns.every((n) => EVERY_N.includes(n))
 }
 
 /**
@@ -196,16 +188,13 @@ function readCursor(text: string): Cursor {
  */
 export function exportPage(page: Collected, before: string | undefined, now: Millis, asked = 0): ExportPage {
   const { objects, unread, ns, more } = page
-  const silent = [...(before === undefined ? [] : readCursor(before).silent), ...page.silent]
-  const next =
-    more === undefined
-      ? undefined
-      : JSON.stringify({ ns, after: more, silent, answered: asked - page.silent.length } satisfies Cursor)
+  const silent = [...(before === undefined ? [] : decodeCursor(before, isCursor).silent), ...page.silent]
+  const answered = asked - page.silent.length
   return {
     objects: objects.flatMap(({ key, record }) => exported(key, record, now) ?? []),
     unread,
     silent,
-    ...(next === undefined ? {} : { next: Buffer.from(next).toString('base64url') })
+    ...(more !== undefined && { next: encodeCursor({ ns, after: more, silent, answered } satisfies Cursor) })
   }
 }
 
@@ -216,16 +205,12 @@ export function exported(key: Key, record: ObjectRecord, now: Millis): ExportedO
 
 function versionOf(sibling: Sibling): ExportedVersion {
   const { state, code, timers, quorum, owner, expiresAt } = sibling
-  const fields = CONTENT_FIELDS.toHex(sibling)
   return {
     value: decodeValue(state, 'the state', PLAIN_VALUE_BYTES),
-    ...(code === undefined ? {} : { code: code.source, handlers: exportedHandlers(code) }),
-    ...(code?.signature === undefined ? {} : { signature: code.signature }),
-    ...(timers === undefined ? {} : { timers }),
+    ...(code && { code: code.source, handlers: exportedHandlers(code) }),
+    ...defined({ signature: code?.signature, timers }),
     ...quorum,
-    ...(owner === undefined ? {} : { owner }),
-    ...(expiresAt === undefined ? {} : { expiresAt }),
-    ...(fields === undefined ? {} : { fields })
+    ...defined({ owner, expiresAt, fields: CONTENT_FIELDS.toHex(sibling) })
   }
 }
 
@@ -237,7 +222,7 @@ const ACTOR: Actor = '0000000000000001'
 /**
  * The versions as a record, without those that have expired.
  * @param staged the token under which the object's rows were uploaded beforehand (the library's backup/rows.ts). It travels in the field `born`.
- * @throws ModelError if a part of them is wrong
+ * @throws HalleyError or ModelError if a part of them is wrong
  */
 export function recordOf(
   versions: readonly ExportedVersion[],
@@ -258,41 +243,34 @@ export function recordOf(
     // Reading it back checks every limit.
     return decodeRecord(encodeRecord({ context, siblings }))
   } catch (error) {
-    throw error instanceof ModelError ? invalid(error.message) : error
+    throw error instanceof ModelError ? invalidRequest(error.message) : error
   }
 }
 
 function siblingOf(version: ExportedVersion, base: Quorum): Omit<Sibling, 'dot'> {
   const { value, code, handlers, signature, timers, n, r, w, owner, expiresAt, fields } = version
   for (const [name, text] of Object.entries({ code, signature, owner, fields }))
-    if (text !== undefined && typeof text !== 'string') throw invalid(`"${name}" has to be a string`)
+    if (text !== undefined && typeof text !== 'string') throw invalidRequest(`"${name}" has to be a string`)
   if (expiresAt !== undefined && !isWhole(expiresAt))
-    throw invalid('"expiresAt" has to be in milliseconds since 1970')
+    throw invalidRequest('"expiresAt" has to be in milliseconds since 1970')
   if (code !== undefined && !(Array.isArray(handlers) && handlers.every((name) => typeof name === 'string')))
-    throw invalid('"code" needs "handlers", the list of their names; halley put stores code without it')
+    throw invalidRequest(
+      '"code" needs "handlers", the list of their names; halley put stores code without it'
+    )
   if (timers !== undefined && !(Array.isArray(timers) && timers.every(isTimer)))
-    throw invalid('"timers" has to be a list as in an export')
+    throw invalidRequest('"timers" has to be a list as in an export')
   const isQuorum = n !== undefined || r !== undefined || w !== undefined
   return {
     ...(fields === undefined ? {} : fieldsIn(fields)),
     kind: 'value',
     state: encodeValue(value, 'the value', PLAIN_VALUE_BYTES),
-    ...(code === undefined || handlers === undefined
-      ? {}
-      : {
-          code: fromLegacyCode({
-            source: code,
-            hash: '',
-            handlers,
-            ...(signature === undefined ? {} : { signature })
-          })
-        }),
-    ...(timers === undefined ? {} : { timers }),
+    ...(code !== undefined &&
+      handlers && { code: fromLegacyCode({ source: code, hash: '', handlers, ...defined({ signature }) }) }),
+    ...defined({ timers }),
     ...(isQuorum ? { quorum: parseQuorum({ n, r, w }, base) } : {}),
     born: ACTOR,
-    ...(owner === undefined ? {} : { owner }),
     writtenAt: 0,
-    ...(expiresAt === undefined ? {} : { expiresAt })
+    ...defined({ owner, expiresAt })
   }
 }
 
@@ -300,7 +278,9 @@ function fieldsIn(hex: string): Partial<Sibling> {
   try {
     return CONTENT_FIELDS.fromHex(hex)
   } catch (error) {
-    throw error instanceof WireError ? invalid(`"fields" has to be as in an export: ${error.message}`) : error
+    throw error instanceof WireError
+      ? invalidRequest(`"fields" has to be as in an export: ${error.message}`)
+      : error
   }
 }
 
@@ -316,12 +296,4 @@ function isTimer(timer: Timer): boolean {
     typeof unknownFields === 'string' &&
     (on === 'primary' || on === 'replica')
   )
-}
-
-function isWhole(ms: unknown): boolean {
-  return Number.isSafeInteger(ms) && Number(ms) >= 0
-}
-
-function invalid(message: string): ModelError {
-  return new ModelError('REQUEST_INVALID', message)
 }

@@ -1,7 +1,7 @@
 // Catches mistakes in guards: the options that restrict a request, such as `ifMatch`. An untyped program may misspell one, or pass it to a
 // method that lacks it. If that were ignored, the request would run unrestricted. Other unknown options are harmless, and stay allowed.
 import { conditionWarnings, warnOnce } from '@halley/model/spelling'
-import { HalleyError } from './errors.ts'
+import { invalidRequest } from './errors.ts'
 
 const warn = warnOnce((line) => console.warn(line))
 
@@ -43,8 +43,7 @@ export function checkGuards(options: object, ...lacking: string[]): void {
     if (value === undefined || value === false) continue
     if (guard === undefined) warn(conditionWarnings(name))
     else if (guard === 'user' || lacking.includes(guard))
-      throw new HalleyError('REQUEST_INVALID', `this method has no option "${guard}"`)
-    else if (name !== guard)
-      throw new HalleyError('REQUEST_INVALID', `the option "${name}" is spelt "${guard}"`)
+      throw invalidRequest(`this method has no option "${guard}"`)
+    else if (name !== guard) throw invalidRequest(`the option "${name}" is spelt "${guard}"`)
   }
 }

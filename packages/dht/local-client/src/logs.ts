@@ -35,7 +35,10 @@ const WARNING_MS = 600_000
 /** Warnings for which the node remembers when it has logged them. */
 const WARNINGS = 1_024
 
-type Rejected = Extract<Effect, { type: 'sandbox.rejected' }>
+type Rejected = Pick<
+  Extract<Effect, { type: 'sandbox.rejected' }>,
+  'key' | 'event' | 'failure' | 'invocation'
+>
 
 type Listener = (key: string, line: Omit<LogLine, 'seq'>) => void
 
@@ -85,12 +88,7 @@ export class Logs {
   }
 
   /** Adds the reason why a handler's outcome was refused. */
-  rejected({
-    key,
-    event,
-    failure,
-    invocation
-  }: Pick<Rejected, 'key' | 'event' | 'failure' | 'invocation'>): void {
+  rejected({ key, event, failure, invocation }: Rejected): void {
     this.#addFailure(key, sourceOf(event, invocation), failure)
   }
 

@@ -7,7 +7,6 @@
 //   signature     <public key>.<signature>, both base64url: 43 and 86 characters
 //   what is signed   "halley code 1\n" and the SHA-256 of the source in hex. So it holds for any state and any key.
 import {
-  createHash,
   createPrivateKey,
   createPublicKey,
   generateKeyPairSync,
@@ -15,8 +14,8 @@ import {
   sign,
   verify
 } from 'node:crypto'
-import { LruMap, SIGNATURE_CHARACTERS } from '@halley/model'
-import { HalleyError } from './errors.ts'
+import { LruMap, SIGNATURE_CHARACTERS, sha256 } from '@halley/model'
+import { HalleyError, invalidRequest } from './errors.ts'
 
 /** The private key as PEM (PKCS #8), and the public key in the form that nodes are given. */
 export interface OperatorKey {
@@ -40,8 +39,7 @@ export function createOperatorKey(): OperatorKey {
  */
 export function signCode(source: string, privateKey: string): string {
   const key = privateKeyOf(privateKey)
-  const hash = createHash('sha256').update(source).digest('hex')
-  return `${textOf(createPublicKey(key))}.${sign(null, signed(hash), key).toString('base64url')}`
+  return `${textOf(createPublicKey(key))}.${sign(null, signed(sha256(source)), key).toString('base64url')}`
 }
 
 /**
@@ -52,10 +50,7 @@ export function signCode(source: string, privateKey: string): string {
  */
 export function signText(text: string, privateKey: string): string {
   if (text.startsWith(CODE))
-    throw new HalleyError(
-      'REQUEST_INVALID',
-      `a text that begins with ${JSON.stringify(CODE)} is signed as code alone`
-    )
+    throw invalidRequest(`a text that begins with ${JSON.stringify(CODE)} is signed as code alone`)
   return sign(null, Buffer.from(text), privateKeyOf(privateKey)).toString('base64url')
 }
 
@@ -93,9 +88,7 @@ export class Operators {
   hasSigned(hash: string, signature: string | undefined): boolean {
     if (signature === undefined || this.#keys.size === 0) return false
     const name = `${hash} ${signature}`
-    const known = this.#verdicts.get(name)
-    if (known !== undefined) return known
-    const verdict = this.#verify(hash, signature)
+    const verdict = this.#verdicts.get(name) ?? this.#verify(hash, signature)
     this.#verdicts.set(name, verdict)
     return verdict
   }

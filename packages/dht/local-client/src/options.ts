@@ -1,4 +1,4 @@
-// The options and the results of requests for objects, as the library's users see them.
+// The options and the results of requests for objects and of calls, as the library's users see them.
 import type {
   InspectResponse,
   ObjectLimits,
@@ -182,6 +182,23 @@ export interface GetResult<T = Value> extends Answer {
   readonly siblings?: readonly { readonly value: T; readonly version: string }[]
   /** The answer is from one node's copy (`ownCopy`). The object may have changed or been deleted since. */
   readonly mayBeStale?: true
+}
+
+export interface CallOptions extends Omit<GetOptions, 'payload' | 'pin' | 'ownCopy'> {
+  /** The client is not trusted, so it may create instances only at a limited rate, counted by its `address`. Default: false. */
+  readonly isVisitor?: boolean
+  /**
+   * With `idempotencyKey`: the key of an earlier call. This call [runs after it](../build/client.md#the-order-of-calls), or fails with
+   * PRECONDITION_FAILED. Default: none.
+   */
+  readonly after?: string
+  /** With `wait`: called when the method has run, and the wait for its later reply begins. Default: none. */
+  readonly onWaiting?: () => void
+}
+
+export interface CallResult extends Pick<GetResult, 'revision' | 'usage' | 'coordinator'> {
+  /** Null if the method returned nothing. */
+  readonly value: Value
 }
 
 export interface WriteResult extends Answer {

@@ -130,6 +130,7 @@ export type {
 export type { KeysOptions, KeysPage, ListedKey } from './api/keys.ts'
 export {
   downgradeFolder,
+  findNewerClasses,
   findOversized,
   findRooms,
   findValueTypes,
@@ -139,7 +140,6 @@ export {
   saveCopy,
   surveyCopies
 } from './backup/folder.ts'
-export { findNewerClasses } from './backup/newer-classes.ts'
 export { findNewerRuns } from './backup/newer-runs.ts'
 export type { Cut, CutOptions } from './backup/snapshot.ts'
 export type { RepairReport } from './driver/operator-requests.ts'

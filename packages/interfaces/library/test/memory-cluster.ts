@@ -9,7 +9,6 @@ import { createMemoryDisk, createMemoryStorage, type MemoryDisk, type MemoryStor
 import { createMemoryNetwork, type MemoryHub } from '../../../dht/network/test/memory.ts'
 import { isSigned } from '../src/auth/signatures.ts'
 import { GetCache } from '../src/driver/caches/get-cache.ts'
-import { MembershipFile } from '../src/driver/disk/membership-file.ts'
 import { diskSources } from '../src/driver/disk/sources.ts'
 import { Driver } from '../src/driver/driver.ts'
 import { OperatorRequests } from '../src/driver/operator-requests.ts'
@@ -77,7 +76,7 @@ export function createCluster(
   let lookups = 0
   const start = (at: number): Member => {
     const id = `node-${at}`
-    const storage = createMemoryStorage({ disk: disks[at] as MemoryDisk, nodeId: id })
+    const storage = createMemoryStorage({ disk: disks[at] as MemoryDisk })
     const node = new Node({
       self: id,
       actor: actorOfStart(storage.actor, boots),
@@ -88,15 +87,13 @@ export function createCluster(
       verifier: { isSigned, isOwnCluster: () => false }
     })
     const counters = new Counters()
-    const membership = new MembershipFile(storage, () => {})
     const logged: UntimedEvent[] = []
-    const driver = new Driver({
+    const driver: Driver = new Driver({
       node,
       storage,
       sandbox,
       counters,
-      membership,
-      requests: new OperatorRequests(),
+      requests: new OperatorRequests((input) => driver.feed(input)),
       address: '127.0.0.1',
       operators,
       logs: new Logs(wallMs),

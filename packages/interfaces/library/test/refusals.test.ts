@@ -50,7 +50,7 @@ test('no end is predicted for a repair that cannot finish', async () => {
     const count = async (): Promise<CopyCount> => {
       return { objects: 100, short: [missing--], unknown: 0, cells: new Map(), lacking: B, lacksHomes }
     }
-    const copies = new Copies({ count }, refusals, () => {})
+    const copies = new Copies({ count }, refusals)
     await copies.check()
     return 'repairedInMs' in (await copies.check())
   }

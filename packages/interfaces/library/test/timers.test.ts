@@ -60,7 +60,7 @@ describe('disk: timers', () => {
       ['d', 300]
     ] as const)
       await write(key, { schedule })
-    const told = [...startupInputs({ storage, counters: new Counters() })]
+    const told = [...startupInputs(storage, new Counters())]
     assert.deepEqual(told.at(-1), {
       type: 'storage.upcoming',
       timers: [

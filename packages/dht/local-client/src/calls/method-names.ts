@@ -37,7 +37,7 @@ export function methodOf({ event, source, payload, incoming }: Invocation): stri
 /** The failure of an invocation, in the terms of the class that it ran. */
 export function namedFailure(failure: Failure, invocation: Invocation): Failure {
   const { event, source } = invocation
-  if (classNameOf(source) === undefined || !isOfTheCode(failure)) return failure
+  if (classNameOf(source) === undefined || NOT_THE_HANDLERS_FAULT.has(failure.code)) return failure
   const { message, details } = failure
   const stack = typeof details?.stack === 'string' && { stack: details.stack.replace(ADAPTER_FRAMES, '') }
   const method = methodOf(invocation)
@@ -48,11 +48,6 @@ export function namedFailure(failure: Failure, invocation: Invocation): Failure 
   const placed = message.replace(PAYLOAD, (_, index) => `arguments[${index - 1}]`)
   const named = HANDLER.test(placed) ? placed.replace(HANDLER, () => method) : `${method}: ${placed}`
   return { ...failure, message: named, details: { ...details, ...stack, handler: method } }
-}
-
-/** Whether the failure says something about the code, and not only about the node. */
-function isOfTheCode({ code }: Failure): boolean {
-  return !NOT_THE_HANDLERS_FAULT.has(code)
 }
 
 /** Where the sandbox's messages name the handler. */

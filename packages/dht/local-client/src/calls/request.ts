@@ -12,7 +12,7 @@ import {
   type Value
 } from '@halley/model'
 import { HalleyError, publicError } from '../errors.ts'
-import type { CallResult } from './options.ts'
+import type { CallResult } from '../options.ts'
 
 /** What `Client.call` asks of an instance. */
 export interface MethodCall {

@@ -1,7 +1,7 @@
 // `node.ordered.failed`: lists, resends and discards the messages and webhooks (sends) that have failed for good. Each Raft group keeps the
 // failed sends of its objects, as "dead letters" (ordered/order/src/outbox/dead-letters.ts).
 
-import { checked, HalleyError } from '@halley/local-client'
+import { checked, invalidRequest } from '@halley/local-client'
 import { orderedKey, parseKey, type SendError, type SendSummary } from '@halley/model'
 import { type DeadLettersPage, groupOf, PAGE_SENDS } from '@halley/request-path'
 import type { Ask } from '../backup/ask.ts'
@@ -80,11 +80,11 @@ export function failedSends(ask: Ask, groupCount: () => Promise<number>): Failed
     const isValid =
       [key, to].every((text) => text === undefined || typeof text === 'string') &&
       (id === undefined || isSendId(id))
-    if (!isValid) throw invalid('"key" is the key of a sender, "id" the id of a send, and "to" a name')
+    if (!isValid) throw invalidRequest('"key" is the key of a sender, "id" the id of a send, and "to" a name')
     const sender = key === undefined ? undefined : orderedKey(checked(() => parseKey(key)))
     // A cursor is `GROUP`, or `GROUP-SERIAL` to continue after that send.
     const [, first, cursor] = /^(\d{1,2})(?:-([0-9a-f]{14}))?$/.exec(next ?? '0') ?? []
-    if (first === undefined) throw invalid('"next" is that of the page before')
+    if (first === undefined) throw invalidRequest('"next" is that of the page before')
     const groups = await groupCount()
     for (let [group, after] = [Number(first), cursor as string | undefined]; group < groups; ) {
       const isWanted = sender === undefined || groupOf(sender, groups) === group
@@ -114,7 +114,7 @@ export function failedSends(ask: Ask, groupCount: () => Promise<number>): Failed
   /** The matching letters, by group. All are found before any is changed, so that a send which fails again meanwhile is not resent twice. */
   async function selected({ key, id, to, all = false }: FailedFilter): Promise<Map<number, Letter[]>> {
     if (typeof all !== 'boolean' || (!all && [key, id, to].every((part) => part === undefined)))
-      throw invalid('name a "key", an "id" or "to", or say "all": true')
+      throw invalidRequest('name a "key", an "id" or "to", or say "all": true')
     const byGroup = new Map<number, Letter[]>()
     for await (const { group, letters } of pages({ key, id, to }))
       byGroup.set(group, [...(byGroup.get(group) ?? []), ...letters])
@@ -144,7 +144,7 @@ export function failedSends(ask: Ask, groupCount: () => Promise<number>): Failed
 
     async resend({ force = false, newId = false, ...filter }) {
       if (typeof force !== 'boolean' || typeof newId !== 'boolean')
-        throw invalid('"force" and "newId" are true or false')
+        throw invalidRequest('"force" and "newId" are true or false')
       const total = { resent: 0, needForce: 0, skipped: 0 }
       for (const [group, found] of await selected(filter)) {
         const letters = found.filter(
@@ -173,8 +173,4 @@ function summaryOf({ id, envelope, failedAt }: Letter): FailedSend {
   const { kind, from, to, method, sentAt, attempts, isAnswered } = envelope
   const error = envelope.error as SendError
   return { id, kind, from, to, method, sentAt, failedAt, attempts, isAnswered, error }
-}
-
-function invalid(message: string): HalleyError {
-  return new HalleyError('REQUEST_INVALID', message)
 }

@@ -2,11 +2,20 @@
 // of each group. `keys` merges their pages by key. Exports and scans read one group after another.
 import type { Scan } from '@halley/classes'
 import { wallMs } from '@halley/clock'
-import { checked, type ExportedObject, type ExportPage, exported, HalleyError } from '@halley/local-client'
-import { type Key, keyBytes, ModelError, orderedKey, parseKey, RESERVED_PREFIX } from '@halley/model'
+import {
+  BAD_CURSOR,
+  checked,
+  decodeCursor,
+  type ExportedObject,
+  type ExportPage,
+  encodeCursor,
+  exported,
+  invalidRequest
+} from '@halley/local-client'
+import { type Key, keyBytes, orderedKey, parseKey, RESERVED_PREFIX } from '@halley/model'
 import { groupOf, type Listed, type Listing, type Page } from '@halley/request-path'
-import { type Ask, askEachGroup } from '../backup/ask.ts'
-import { BAD_CURSOR } from '../backup/ordered.ts'
+import { type Ask, askEachGroup, unless } from '../backup/ask.ts'
+import { EMPTY_PAGE } from '../backup/ordered.ts'
 import { exportRows, isRowsCursor, type RowsCursor } from '../backup/rows.ts'
 import type { ExportOneOptions } from './api.ts'
 import type { KeysPage } from './keys.ts'
@@ -33,14 +42,10 @@ export class OrderedListing {
     const { prefix, after, limit } = checked(() => checkKeysOptions(options))
     const groupTotal = await this.#groupCount()
     // Hashing spreads the keys of a page over the groups, so each needs to list little more than its share.
-    const listing = {
-      prefix,
-      after,
-      limit: Math.min(limit, 16 + Math.ceil((2 * limit) / groupTotal)),
-      withRecords: false
-    }
+    const share = Math.min(limit, 16 + Math.ceil((2 * limit) / groupTotal))
+    const listing = { prefix, after, limit: share, withRecords: false }
     const answers = await askEachGroup(groupTotal, (group) =>
-      options.partial ? unlessRefused(this.#list(group, listing)) : this.#list(group, listing)
+      options.partial ? unless(REFUSED, this.#list(group, listing)) : this.#list(group, listing)
     )
     const pages = answers.filter((page) => page !== undefined)
     const silent = answers.flatMap((page, group) => (page === undefined ? `group ${group}` : []))
@@ -74,10 +79,10 @@ export class OrderedListing {
     cursor: string | undefined,
     wanted: Pick<Listing, 'prefix' | 'withRecords' | 'cut'>
   ): Promise<Page> {
-    const { group, after } = checked(() => readCursor(cursor))
+    const { group, after } = readCursor(cursor)
     const groupTotal = await this.#groupCount()
     if (groupTotal === 0 && cursor === undefined) return { objects: [], unread: [] }
-    if (group >= groupTotal) throw new HalleyError('REQUEST_INVALID', BAD_CURSOR)
+    if (group >= groupTotal) throw invalidRequest(BAD_CURSOR)
     const page = await this.#list(group, { ...wanted, after, limit: EXPORTED_OBJECTS })
     const next = page.next === undefined ? { group: group + 1, after: '' } : { group, after: page.next }
     return { ...page, next: next.group < groupTotal ? cursorOf(next) : undefined }
@@ -88,7 +93,7 @@ export class OrderedListing {
    * @param cut the id of the consistent snapshot to read, if there is one
    */
   async exportPage(cursor: string | undefined, cut: string | undefined, prefix: string): Promise<ExportPage> {
-    const { group, after, rows: from } = checked(() => readCursor(cursor))
+    const { group, after, rows: from } = readCursor(cursor)
     if (from !== undefined) {
       const { next, page } = await this.#rowsOf(after, from, cut)
       return { ...page, next: cursorOf({ group, after, rows: next }) }
@@ -118,7 +123,7 @@ export class OrderedListing {
   }
 
   async #rowsOf(key: string, from?: RowsCursor, cut?: string) {
-    const found = await exportRows(this.#ask, orderedKey(key), key, wallMs(), from, cut)
+    const found = await exportRows(this.#ask, key, wallMs(), from, cut)
     const page: ExportPage = {
       objects: found?.entries ?? [],
       unread: found === undefined ? [key] : [],
@@ -132,16 +137,11 @@ export class OrderedListing {
     key: string,
     { next: cursor, withRows = true }: ExportOneOptions = {}
   ): Promise<ExportPage> {
-    const { rows: from } = checked(() => readCursor(cursor))
+    const { rows: from } = readCursor(cursor)
     const groupTotal = await this.#groupCount()
     if (groupTotal === 0) return EMPTY_PAGE
     if (from === undefined) {
-      const listed = await this.#list(groupOf(fullKey, groupTotal), {
-        prefix: key,
-        after: '',
-        limit: 1,
-        withRecords: true
-      })
+      const listed = await this.#list(groupOf(fullKey, groupTotal), listingOf(key))
       const object = listed.objects.find((one) => one.key === key)
       if (object === undefined) return { ...EMPTY_PAGE, unread: listed.unread.filter((one) => one === key) }
       if (!object.hasRows || !withRows) return pageWith(object)
@@ -152,7 +152,7 @@ export class OrderedListing {
 
   /** One page of the objects with a prefix, for the sweep of a class. A group that refuses this node is skipped, and named in `silent`. */
   async scan(prefix: string, cursor?: string, withRecords = false): ReturnType<Scan> {
-    const page = await unlessRefused(this.#scanGroups(cursor, { prefix, withRecords }))
+    const page = await unless(REFUSED, this.#scanGroups(cursor, { prefix, withRecords }))
     if (page === undefined) {
       const { group } = readCursor(cursor)
       const next =
@@ -167,9 +167,14 @@ export class OrderedListing {
   /** The object with exactly this key, in the form that `scan` gives. Empty if there is none. */
   async find(key: string) {
     const group = groupOf(orderedKey(key), await this.#groupCount())
-    const { objects } = await this.#list(group, { prefix: key, after: '', limit: 1, withRecords: true })
+    const { objects } = await this.#list(group, listingOf(key))
     return objects.filter((one) => one.key === key).map(scanned)
   }
+}
+
+/** Asks for the first object whose key begins with this one. */
+function listingOf(key: string): Listing {
+  return { prefix: key, after: '', limit: 1, withRecords: true }
 }
 
 function scanned({ key, codeHash = '', record }: Listed) {
@@ -182,15 +187,8 @@ function scanned({ key, codeHash = '', record }: Listed) {
   }
 }
 
-/** Undefined if the group lists its objects only for its members, as on an open network. */
-function unlessRefused(page: Promise<Page>): Promise<Page | undefined> {
-  return page.catch((error: HalleyError) => {
-    if (error.code !== 'NOT_A_HOME') throw error
-    return undefined
-  })
-}
-
-const EMPTY_PAGE: ExportPage = { objects: [], unread: [], silent: [] }
+/** The error of a group that lists its objects only for its members, as on an open network. */
+const REFUSED = 'NOT_A_HOME'
 
 function pageWith({ key, record }: Listed): ExportPage {
   const object = record && exported(key, record, wallMs())
@@ -204,20 +202,16 @@ interface Cursor {
   readonly rows?: RowsCursor | undefined
 }
 
-function cursorOf(cursor: Cursor): string {
-  return Buffer.from(JSON.stringify(cursor)).toString('base64url')
-}
+const cursorOf: (cursor: Cursor) => string = encodeCursor
 
 function readCursor(text: string | undefined): Cursor {
-  if (text === undefined) return { group: 0, after: '' }
-  try {
-    const { group, after, rows } = JSON.parse(Buffer.from(text, 'base64url').toString())
-    if (Number.isInteger(group) && group >= 0 && (rows === undefined || isRowsCursor(rows)))
-      return { group, after: after === '' && rows === undefined ? '' : parseKey(after), rows }
-  } catch {
-    // Not a cursor: the error below says so.
-  }
-  throw new ModelError('REQUEST_INVALID', BAD_CURSOR)
+  return text === undefined ? { group: 0, after: '' } : decodeCursor(text, isCursor)
+}
+
+function isCursor({ group, after, rows }: Cursor): boolean {
+  // `parseKey` throws unless `after` is a key. Only the first page of a group has none.
+  if (after !== '' || rows !== undefined) parseKey(after)
+  return Number.isInteger(group) && group >= 0 && (rows === undefined || isRowsCursor(rows))
 }
 
 function byBytes(a: string, b: string): number {

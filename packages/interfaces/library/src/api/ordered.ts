@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { Arrivals, ClassParts, Scan } from '@halley/classes'
 import { steadyMs } from '@halley/clock'
 import type { Client, Logged, Logs } from '@halley/local-client'
-import { checked, HalleyError } from '@halley/local-client'
+import { checked, HalleyError, invalidRequest } from '@halley/local-client'
 import {
   isOwnKey,
   type Key,
@@ -88,7 +88,7 @@ export function orderedApi({
   async function cancel(key: string, { id, force = false }: CancelOptions = {}): Promise<number> {
     const fullKey = checkedOrderedKey(key)
     if (typeof force !== 'boolean' || (id !== undefined && !isSendId(id)))
-      throw new HalleyError('REQUEST_INVALID', '"id" is the id of a send, and "force" true or false')
+      throw invalidRequest('"id" is the id of a send, and "force" true or false')
     if (!(await hasGroups())) return 0
     return (await ask({ kind: 'cancel', key: fullKey, id, withMessages: force })).count
   }
@@ -150,9 +150,8 @@ export function orderedApi({
     cut: (options) => takeCut(ask, groupCount, options),
     traffic: async () => {
       const all: Record<string, number> = {}
-      for (const { counts } of await askEachGroup(await groupCount(), (group) =>
-        ask({ kind: 'traffic', group })
-      ))
+      const answers = await askEachGroup(await groupCount(), (group) => ask({ kind: 'traffic', group }))
+      for (const { counts } of answers)
         for (const [pair, count] of counts) if (pair.includes('/')) all[pair] = (all[pair] ?? 0) + count
       return all
     },

@@ -1,6 +1,7 @@
 // Works on data folders without starting a node. It saves a backup (the stream of `HalleyNode.copy`) as a folder, and reads the objects in
 // folders. For `halley downgrade`, it finds what an earlier release of Halley cannot read, and rewrites a folder in the old formats.
 
+import { type NewerClass, newerClasses } from '@halley/classes'
 import { wallMs } from '@halley/clock'
 import {
   checkedAsync,
@@ -21,14 +22,21 @@ import {
   type Key,
   keyBytes,
   keyFromBytes,
-  ModelError,
   mergeToFit,
   type ObjectRecord
 } from '@halley/model'
 import { FEW_GROUPS, groupsOnDisk, outboxesOnDisks, recordsOnDisks } from '@halley/request-path'
-import type { Change, Entry, Storage } from '@halley/storage'
+import {
+  type Change,
+  type Entry,
+  FIELDS_MARK,
+  openLmdbStorage,
+  type Storage,
+  saveCopy as saveStream
+} from '@halley/storage'
 import { writeInBatches } from '../driver/disk/batches.ts'
-import { readCopy, writeCopy } from '../driver/disk/disk.ts'
+import { isDamage, readCopy, writeCopy } from '../driver/disk/disk.ts'
+import { readNote } from '../driver/disk/notes.ts'
 import { orderDisk, orderDowngrades } from '../driver/disk/order-disk.ts'
 import { diskSources } from '../driver/disk/sources.ts'
 import { forgetVersions } from '../driver/disk/versions-file.ts'
@@ -39,10 +47,8 @@ import { entriesOf } from './rows.ts'
  * Saves a copy as a data folder. It has no identity yet: the node that starts on it may bring one, or gets a new one.
  * @throws HalleyError DAMAGED if the copy was cut off
  */
-export async function saveCopy(folder: string, bytes: AsyncIterable<Uint8Array>): Promise<void> {
-  // Loaded only here, because most users of the library need no database.
-  const storage = await import('@halley/storage')
-  await checkedAsync(() => storage.saveCopy(folder, bytes))
+export function saveCopy(folder: string, bytes: AsyncIterable<Uint8Array>): Promise<void> {
+  return checkedAsync(() => saveStream(folder, bytes))
 }
 
 /**
@@ -125,16 +131,13 @@ export function surveyCopies(
     const survey = groupsOnDisk(storages.map(orderDisk), cut)
     if (survey === undefined) return
     const { cluster, revision, isRaised, at, missing, lagging } = survey
-    const flaws = [
-      ...(missing.length === 0
-        ? []
-        : [`the ordered objects of these groups are missing: ${missing.join(', ')}`]),
-      ...(lagging.length === 0
-        ? []
-        : [
-            `these groups may lack their latest writes, because most of their members are missing: ${lagging.join(', ')}`
-          ])
-    ]
+    const flaws: string[] = []
+    if (missing.length > 0)
+      flaws.push(`the ordered objects of these groups are missing: ${missing.join(', ')}`)
+    if (lagging.length > 0)
+      flaws.push(
+        `these groups may lack their latest writes, because most of their members are missing: ${lagging.join(', ')}`
+      )
     const hasManyGroups = survey.groups > FEW_GROUPS
     yield { hasManyGroups, cluster, revision, isRaised, at: at || wallMs(), flaws }
   })
@@ -142,7 +145,6 @@ export function surveyCopies(
 
 export function withStorage<T>(folder: string, use: (storage: Storage) => T | Promise<T>): Promise<T> {
   return checkedAsync(async () => {
-    const { openLmdbStorage } = await import('@halley/storage')
     const storage = await openLmdbStorage({ folder })
     try {
       return await use(storage)
@@ -156,7 +158,6 @@ async function* withStorages<T>(
   folders: readonly string[],
   read: (storages: readonly Storage[]) => Iterable<T> | AsyncIterable<T>
 ): AsyncGenerator<T> {
-  const { openLmdbStorage } = await import('@halley/storage')
   const storages: Storage[] = []
   try {
     for (const folder of folders) storages.push(await openLmdbStorage({ folder }))
@@ -204,7 +205,7 @@ function intactCopy(storage: Storage, key: Key, damaged: Set<Key>, known?: Uint8
     const bytes = known ?? storage.read('record', keyBytes(key))
     return bytes === undefined ? [] : [diskSources(storage).resolve(readCopy(bytes).record)]
   } catch (error) {
-    if (!(error instanceof ModelError) && (error as { code?: unknown }).code !== 'CORRUPT_VALUE') throw error
+    if (!isDamage(error)) throw error
     damaged.add(key)
     return []
   }
@@ -293,6 +294,14 @@ export function findRooms(folder: string): Promise<string[]> {
   )
 }
 
+/**
+ * The classes and workflows in the data folder of a stopped node that use what release 0.3.0 lacks.
+ * @throws HalleyError FOLDER_IN_USE, DAMAGED, …
+ */
+export function findNewerClasses(folder: string): Promise<NewerClass[]> {
+  return withStorage(folder, (storage) => [...newerClasses((name) => readNote(storage, `class ${name}`))])
+}
+
 function recordHasTypes(record: ObjectRecord | undefined): boolean {
   return record?.siblings.some(({ state }) => hasValueTypes(state)) === true
 }
@@ -314,8 +323,7 @@ function needsNewerGlobals(source: string | undefined): boolean {
  * @returns how many copies were rewritten
  * @throws HalleyError FOLDER_IN_USE, DAMAGED, DISK_FULL, …
  */
-export async function downgradeFolder(folder: string): Promise<number> {
-  const { FIELDS_MARK } = await import('@halley/storage')
+export function downgradeFolder(folder: string): Promise<number> {
   return withStorage(folder, async (storage) => {
     const copies = await writeInBatches(storage, copyDowngrades(storage))
     await writeInBatches(storage, orderDowngrades(storage))

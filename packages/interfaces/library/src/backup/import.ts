@@ -8,25 +8,21 @@
 //
 // To stage rows is to store them aside, where they are hidden until the object is stored, and otherwise expire. A dry run ends after the check
 // against the class.
-import type { Arrivals } from '@halley/classes'
-import { CATALOG_KEY, UNDER_HASH } from '@halley/classes'
+import { type Arrivals, CATALOG_KEY, UNDER_HASH } from '@halley/classes'
 import type { Client, ExportedVersion, WriteResult } from '@halley/local-client'
-import { checkGuards, errorOf, HalleyError } from '@halley/local-client'
+import { checkGuards, errorOf, HalleyError, invalidRequest } from '@halley/local-client'
 import { isOwned, isPlainObject, type Key, sha256 } from '@halley/model'
 import { OWN_QUORUM, replicaRefusal, SEVERAL_VERSIONS } from '@halley/objects'
 import type { ImportOptions, OrderedObjects } from '../api/api.ts'
-import type { Ask } from './ask.ts'
+import { type Ask, unless } from './ask.ts'
 import { confirmRows, rowsPart, stageRows } from './rows.ts'
 
-/**
- * What an import needs of the node. `admit` checks an entry against the deployed classes. `importing` wraps each write, so that sweeps wait for the import.
- */
-export interface ImportParts extends Pick<Arrivals, 'admit' | 'importing'> {
-  /** The client for the key space of the object. */
-  readonly client: Client
-}
+/** `admit` checks an entry against the deployed classes. `importing` wraps each write, so that sweeps wait for the import. */
+type Hooks = Pick<Arrivals, 'admit' | 'importing'>
 
-export interface OrderedImportParts extends ImportParts {
+interface OrderedImportParts extends Hooks {
+  /** The client for ordered objects. */
+  readonly client: Client
   readonly ask: Ask
   readonly hasGroups: () => Promise<boolean>
   readonly importCatalog: Arrivals['importCatalog']
@@ -35,16 +31,16 @@ export interface OrderedImportParts extends ImportParts {
 }
 
 export async function importAlwaysWritable(
-  parts: ImportParts,
+  client: Client,
+  { admit, importing }: Hooks,
   key: string,
   given: readonly ExportedVersion[],
   options: ImportOptions = {}
 ): Promise<WriteResult> {
-  const { client } = parts
   const nothing = await checkForm(client, key, given, options)
-  const { versions } = await parts.admit(key, given, options, options.whileHeld)
+  const { versions } = await admit(key, given, options, options.whileHeld)
   if (options.dryRun) return nothing
-  return parts.importing(() => client.restore(key, versions, options), key, versions, options)
+  return importing(() => client.restore(key, versions, options), key, versions, options)
 }
 
 /** @param fullKey the key, marked as ordered */
@@ -96,7 +92,7 @@ async function checkForm(
   const isMerged = key === CATALOG_KEY || isOwned(key)
   checkGuards(options, 'pin', 'update', ...(isMerged ? ['ifMatch'] : []))
   if (!Array.isArray(versions) || !versions.every((version) => isPlainObject(version as unknown)))
-    throw new HalleyError('REQUEST_INVALID', 'the versions are a list of objects, each with a "value"')
+    throw invalidRequest('the versions are a list of objects, each with a "value"')
   return client.restore(key, versions, { ...options, dryRun: true }, staged)
 }
 
@@ -121,11 +117,7 @@ function checkOrdered(key: string, versions: readonly ExportedVersion[]): void {
 }
 
 async function exists({ client, hasGroups }: OrderedImportParts, key: string): Promise<boolean> {
-  try {
-    return (await hasGroups()) && (await client.inspect(key)).versions.length > 0
-  } catch (error) {
-    // An import may be the repair of a damaged object.
-    if (error instanceof HalleyError && error.code === 'STORAGE_FAILED') return false
-    throw error
-  }
+  const isStored = async () => (await hasGroups()) && (await client.inspect(key)).versions.length > 0
+  // An import may be the repair of a damaged object.
+  return (await unless('STORAGE_FAILED', isStored())) === true
 }

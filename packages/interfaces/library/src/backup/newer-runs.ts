@@ -3,6 +3,7 @@
 import { decodeBoxed, hasRunHandlers, PLAIN_VALUE_BYTES, parseStub, RULES, type Sibling } from '@halley/model'
 import { recordsOnDisks } from '@halley/request-path'
 import type { Storage } from '@halley/storage'
+import { readNote } from '../driver/disk/notes.ts'
 import { orderDisk } from '../driver/disk/order-disk.ts'
 import { withStorage } from './folder.ts'
 
@@ -58,8 +59,6 @@ function newerRunIn({ code, state }: Sibling): StoredRun | undefined {
 
 /** A node keeps a copy of each source that is in use (start/class-parts.ts). If one is missing, nothing is known about the code. */
 function dependsOnRules(storage: Storage, hash: string): boolean {
-  const source = storage.read('meta', Buffer.from(`class ${hash}`))
-  if (source === undefined) return true
-  const code = Buffer.from(source).toString()
-  return DEPENDS_ON_RULES.test(code) || BRANCHES.test(code)
+  const code = readNote(storage, `class ${hash}`)
+  return code === undefined || DEPENDS_ON_RULES.test(code) || BRANCHES.test(code)
 }

@@ -2,9 +2,8 @@
 // following ones read the objects, and the last ones the messages and webhooks (sends). If the snapshot is lost meanwhile, they read the
 // current state, and the last page says so.
 import { wallMs } from '@halley/clock'
-import type { ExportPage } from '@halley/local-client'
-import { checked } from '@halley/local-client'
-import { isPlainObject, ModelError } from '@halley/model'
+import { decodeCursor, type ExportPage, encodeCursor, isWhole } from '@halley/local-client'
+import { isPlainObject } from '@halley/model'
 import type { Ask } from './ask.ts'
 import { exportSends, FIRST_SENDS, flawOf, type Outboxes, type SendsCursor } from './outbox.ts'
 import { isCutId, raiseRevisions, takeCut } from './snapshot.ts'
@@ -35,8 +34,6 @@ interface Cursor {
 /** The snapshot's lease: its length, how often it is renewed, and how long it lasts after the last page, which a client may request again. */
 const LEASE = { ms: 600_000, renewMs: 60_000, lastMs: 40_000 }
 
-export const BAD_CURSOR = 'the next page is asked for with the "next" of the page before'
-
 /**
  * Returns one page of the export.
  * @param text the cursor: the `next` of the page before
@@ -48,9 +45,9 @@ export async function exportOrdered(
   prefixes: readonly string[] = ['']
 ): Promise<ExportPage> {
   const { ask, groupCount, objects } = parts
-  const given = text === undefined ? undefined : checked(() => readCursor(text))
+  const given = text === undefined ? undefined : decodeCursor(text, isCursor)
   const groups = await groupCount()
-  if (groups === 0 && given === undefined) return NOTHING
+  if (groups === 0 && given === undefined) return EMPTY_PAGE
   const lease = async (id: string | undefined, leaseMs: number): Promise<string | undefined> => {
     const cut = await takeCut(ask, groupCount, { id, leaseMs })
     return cut.isIntact ? cut.id : undefined
@@ -59,8 +56,7 @@ export async function exportOrdered(
   if (cursor.cut !== undefined && Math.abs(wallMs() - cursor.renewedAt) > LEASE.renewMs)
     cursor = { ...cursor, cut: await lease(cursor.cut, LEASE.ms), renewedAt: wallMs() }
   const { cut } = cursor
-  const next = (progress: Partial<Cursor>): string =>
-    Buffer.from(JSON.stringify({ ...cursor, ...progress })).toString('base64url')
+  const next = (progress: Partial<Cursor>): string => encodeCursor({ ...cursor, ...progress })
 
   if (cursor.sends === undefined) {
     const { prefix = 0 } = cursor
@@ -76,7 +72,7 @@ export async function exportOrdered(
     received: (key, senders) => ask({ kind: 'received', key, senders, cut })
   }
   const found = await exportSends(outboxes, cursor.sends)
-  const page = { ...NOTHING, ...(found.sends.length > 0 && { sends: found.sends }) }
+  const page = { ...EMPTY_PAGE, ...(found.sends.length > 0 && { sends: found.sends }) }
   if (found.next.group < groups) return { ...page, next: next({ sends: found.next }) }
   // A snapshot that is lost never returns. So if all groups still have it, all pages have read it.
   const flaw = flawOf(found.next, cut !== undefined && (await lease(cut, LEASE.lastMs)) !== undefined)
@@ -85,22 +81,15 @@ export async function exportOrdered(
   return { ...page, revision, ...(flaw !== undefined && { flaw }) }
 }
 
-const NOTHING: ExportPage = { objects: [], unread: [], silent: [] }
+export const EMPTY_PAGE: ExportPage = { objects: [], unread: [], silent: [] }
 
-function readCursor(text: string): Cursor {
-  try {
-    const cursor: Cursor = JSON.parse(Buffer.from(text, 'base64url').toString())
-    const { cut, renewedAt, objects = '', prefix = 0, sends = FIRST_SENDS } = cursor
-    const isCursor =
-      (cut === undefined || isCutId(cut)) &&
-      typeof renewedAt === 'number' &&
-      typeof objects === 'string' &&
-      isPlainObject(sends as unknown) &&
-      [prefix, sends.group, sends.damaged].every((number) => Number.isSafeInteger(number) && number >= 0) &&
-      (sends.after === undefined || /^[0-9a-f]{14}$/.exec(sends.after)?.[0] === sends.after)
-    if (isCursor) return cursor
-  } catch {
-    // Not a cursor: the error below says so.
-  }
-  throw new ModelError('REQUEST_INVALID', BAD_CURSOR)
+function isCursor({ cut, renewedAt, objects = '', prefix = 0, sends = FIRST_SENDS }: Cursor): boolean {
+  return (
+    (cut === undefined || isCutId(cut)) &&
+    typeof renewedAt === 'number' &&
+    typeof objects === 'string' &&
+    isPlainObject(sends as unknown) &&
+    [prefix, sends.group, sends.damaged].every((number) => isWhole(number)) &&
+    (sends.after === undefined || /^[0-9a-f]{14}$/.exec(sends.after)?.[0] === sends.after)
+  )
 }

@@ -1,8 +1,7 @@
 // Exports and imports the outboxes of the Raft groups: the sends (messages and webhooks) that wait, and those that have failed for good. An
 // export reads them from a running cluster or from a backup. ordered/order/src/outbox explains how sends are stored and delivered.
 
-import type { ExportedSend } from '@halley/local-client'
-import { checked } from '@halley/local-client'
+import { checked, type ExportedSend, invalidRequest, isWhole } from '@halley/local-client'
 import {
   decodeValue,
   type EncodedValue,
@@ -12,7 +11,6 @@ import {
   fromLegacyAnswer,
   isPlainObject,
   type Key,
-  ModelError,
   orderedKey,
   parseKey,
   SEND_ALLOWANCE,
@@ -161,7 +159,7 @@ const ENTRY_BYTES = 512 * 1024
 /** @throws HalleyError REQUEST_INVALID, SEND_INVALID */
 export function readSendLines(lines: readonly ExportedSend[]): (SavedSend | DeadLetter)[] {
   return checked(() => {
-    if (!Array.isArray(lines)) throw invalid('"sends" has to be a list')
+    if (!Array.isArray(lines)) throw invalidRequest('"sends" has to be a list')
     return lines.map((line) => (line?.failure === undefined ? savedSend(line) : deadLetter(line)))
   })
 }
@@ -195,9 +193,9 @@ export async function importSends(
   )
 }
 
-/** A line is checked as strictly as what a handler sends. @throws ModelError */
+/** A line is checked as strictly as what a handler sends. @throws HalleyError, ModelError */
 function savedSend(line: ExportedSend): SavedSend {
-  if (!isPlainObject(line as unknown)) throw invalid('each of "sends" has to be an object')
+  if (!isPlainObject(line as unknown)) throw invalidRequest('each of "sends" has to be an object')
   const { send: id, kind, to, method, isInstance, wantsAnswer, allowance, sentAt, attempts, answer } = line
   const { hasFailedBefore = false } = line
   const args = fromJson(line.args ?? [])
@@ -208,9 +206,9 @@ function savedSend(line: ExportedSend): SavedSend {
     [isInstance, wantsAnswer, hasFailedBefore].every((flag) => typeof flag === 'boolean') &&
     Array.isArray(args) &&
     isWhole(allowance, SEND_ALLOWANCE) &&
-    isWhole(sentAt, Number.MAX_SAFE_INTEGER) &&
+    isWhole(sentAt) &&
     isWhole(attempts, 2 ** 32)
-  if (!isValid) throw invalid(NOT_AS_EXPORTED)
+  if (!isValid) throw invalidRequest(NOT_AS_EXPORTED)
   const action = {
     type: kind === 'message' ? 'send' : kind,
     to,
@@ -231,19 +229,19 @@ function savedSend(line: ExportedSend): SavedSend {
 
 function deadLetter({ failure, ...line }: ExportedSend): DeadLetter {
   const { at, code, message } = failure ?? {}
-  if (typeof code !== 'string' || typeof message !== 'string' || !isWhole(at, Number.MAX_SAFE_INTEGER))
-    throw invalid(NOT_AS_EXPORTED)
+  if (typeof code !== 'string' || typeof message !== 'string' || !isWhole(at))
+    throw invalidRequest(NOT_AS_EXPORTED)
   const id = String(line.send)
   const send = savedSend({ ...line, send: id.startsWith(FAILED) ? id.slice(FAILED.length) : '' })
   return { ...send, envelope: { ...send.envelope, error: sendError(code, message) }, failedAt: Number(at) }
 }
 
 function savedAnswer(answer: NonNullable<ExportedSend['answer']>, kind: Send['kind']): SavedSend['answer'] {
-  if (!isPlainObject(answer as unknown)) throw invalid(NOT_AS_EXPORTED)
+  if (!isPlainObject(answer as unknown)) throw invalidRequest(NOT_AS_EXPORTED)
   const { status, value, error } = answer
   const isErrorValid =
     error === undefined || (typeof error?.code === 'string' && typeof error.message === 'string')
-  if (!isErrorValid || !isWhole(status ?? 0, 999)) throw invalid(NOT_AS_EXPORTED)
+  if (!isErrorValid || !isWhole(status ?? 0, 999)) throw invalidRequest(NOT_AS_EXPORTED)
   return fromLegacyAnswer({
     status: status ?? undefined,
     // The body of a response is limited before it is encoded.
@@ -259,12 +257,4 @@ const NOT_AS_EXPORTED = 'a send has to have the properties and types that it has
 
 export function isSendId(id: unknown): id is string {
   return typeof id === 'string' && /^[\w-]{1,64}$/.test(id)
-}
-
-function isWhole(number: unknown, most: number): boolean {
-  return Number.isInteger(number) && Number(number) >= 0 && Number(number) <= most
-}
-
-function invalid(message: string): ModelError {
-  return new ModelError('REQUEST_INVALID', message)
 }

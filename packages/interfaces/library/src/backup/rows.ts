@@ -16,7 +16,15 @@ import {
   storedConnection
 } from '@halley/class-model'
 import type { ListedRows, RowsOptions } from '@halley/local-client'
-import { checked, type ExportedObject, type ExportedRows, exported, HalleyError } from '@halley/local-client'
+import {
+  checked,
+  type ExportedObject,
+  type ExportedRows,
+  exported,
+  HalleyError,
+  invalidRequest,
+  isWhole
+} from '@halley/local-client'
 import {
   type ExportedRow,
   encodeValue,
@@ -24,13 +32,13 @@ import {
   KEY_BYTES,
   type Key,
   type Millis,
-  ModelError,
   type ObjectRecord,
+  orderedKey,
   sha256,
   type Value
 } from '@halley/model'
 import { PAGE_ROWS, type RowsPage, stagingToken } from '@halley/request-path'
-import type { Ask } from './ask.ts'
+import { type Ask, unless } from './ask.ts'
 
 /** @throws HalleyError NOT_FOUND, REQUEST_INVALID */
 export async function listRows(
@@ -38,11 +46,9 @@ export async function listRows(
   key: Key,
   { limit = 100, ...range }: RowsOptions
 ): Promise<ListedRows> {
-  checked(() => {
-    if (!Number.isInteger(limit) || limit < 1 || limit > PAGE_ROWS)
-      throw invalid(`"limit" has to be from 1 to ${PAGE_ROWS}`)
-    for (const name of ['prefix', 'start', 'end', 'after'] as const) checkKey(range[name] ?? '', `"${name}"`)
-  })
+  if (!Number.isInteger(limit) || limit < 1 || limit > PAGE_ROWS)
+    throw invalidRequest(`"limit" has to be from 1 to ${PAGE_ROWS}`)
+  for (const name of ['prefix', 'start', 'end', 'after'] as const) checkKey(range[name] ?? '', `"${name}"`)
   const span = spanOfRows(range)
   const { rows, revision, totals, isLast } = await ask({ kind: 'rows', key, span, limit })
   if (revision === 0) throw new HalleyError('NOT_FOUND', 'there is no ordered object under this key')
@@ -71,15 +77,12 @@ export interface RowsCursor {
 const MAX_RESTARTS = 3
 
 export function isRowsCursor(cursor: unknown): cursor is RowsCursor {
-  if (
-    !isPlainObject(cursor) ||
-    typeof cursor.after !== 'string' ||
-    Buffer.byteLength(cursor.after) > KEY_BYTES ||
-    (cursor.connection !== undefined && !isConnectionName(cursor.after))
-  )
-    return false
-  return [cursor.revision, cursor.part, cursor.restarts].every(
-    (number) => Number.isSafeInteger(number) && Number(number) >= 0
+  return (
+    isPlainObject(cursor) &&
+    typeof cursor.after === 'string' &&
+    Buffer.byteLength(cursor.after) <= KEY_BYTES &&
+    (cursor.connection === undefined || isConnectionName(cursor.after)) &&
+    [cursor.revision, cursor.part, cursor.restarts].every((number) => isWhole(number))
   )
 }
 
@@ -97,18 +100,21 @@ export interface RowsExport {
  */
 export async function exportRows(
   ask: Ask,
-  key: Key,
   name: string,
   now: Millis,
   from: RowsCursor | undefined,
   cut: string | undefined
 ): Promise<RowsExport | undefined> {
+  const key = orderedKey(name)
   const { part = 0, restarts = 0 } = from ?? {}
   const span =
     from && part > 0 ? spanOfExport({ key: from.after, connection: from.connection }) : spanOfRows({})
   // 0 asks for a new snapshot of the object. Later pages name it by its revision.
   const snapshot = part === 0 ? 0 : from?.revision
-  const page = await unlessDamaged(ask({ kind: 'rows', key, span, limit: PAGE_ROWS, snapshot, cut }))
+  const page = await unless(
+    'STORAGE_FAILED',
+    ask({ kind: 'rows', key, span, limit: PAGE_ROWS, snapshot, cut })
+  )
   if (page === undefined) return undefined
   const { revision, rows, isLast } = page
   // Revision 0: there is no object.
@@ -116,19 +122,12 @@ export async function exportRows(
   if (part > 0 && revision !== snapshot)
     return restarts === MAX_RESTARTS
       ? undefined
-      : exportRows(ask, key, name, now, { revision, after: '', part: 0, restarts: restarts + 1 }, cut)
+      : exportRows(ask, name, now, { revision, after: '', part: 0, restarts: restarts + 1 }, cut)
   const bytes = rows.reduce((sum, row) => sum + row.key.length + row.value.length, 0)
   const entries = entriesOf(name, page, part, now)
   if (isLast) return { entries, bytes }
   const { key: after, connection } = rows.at(-1) as ExportedRow<unknown>
   return { entries, bytes, next: { revision, after, connection, part: part + 1, restarts } }
-}
-
-function unlessDamaged(page: Promise<RowsPage>): Promise<RowsPage | undefined> {
-  return page.catch((error: HalleyError) => {
-    if (error.code !== 'STORAGE_FAILED') throw error
-    return undefined
-  })
 }
 
 /** The entries of an export for one page of an object's rows. The last page needs the `record`. */
@@ -162,16 +161,13 @@ export interface RowsPart {
 /** Undefined if the object has no rows. @throws HalleyError REQUEST_INVALID, VALUE_INVALID, VALUE_TOO_LARGE */
 export function rowsPart(entry: ExportedRows): RowsPart | undefined {
   const { rows, series = '', part = 0 } = entry
-  const encoded = checked(() => {
-    if (
-      (entry.series === undefined) !== (entry.part === undefined) ||
-      typeof series !== 'string' ||
-      !Number.isSafeInteger(part) ||
-      part < 0
-    )
-      throw invalid('"series" is text and "part" a whole number, and one needs the other')
-    return rows && encodeRows(rows)
-  })
+  if (
+    (entry.series === undefined) !== (entry.part === undefined) ||
+    typeof series !== 'string' ||
+    !isWhole(part)
+  )
+    throw invalidRequest('"series" is text and "part" a whole number, and one needs the other')
+  const encoded = rows && checked(() => encodeRows(rows))
   const after = part === 0 ? undefined : stagingToken(series, part - 1)
   if (encoded === undefined) return after === undefined ? undefined : { token: after }
   // Rows in the entry of their object have no series. They are named by their hash, which distinguishes them from those of a concurrent import.
@@ -194,7 +190,7 @@ const PART_BYTES = 1_048_576
 
 function encodeRows(rows: readonly ExportedRow[]): RowsPage['rows'] {
   if (!Array.isArray(rows) || rows.some((row) => !isPlainObject(row)))
-    throw invalid('"rows" has to be a list of {"key": …, "value": …}')
+    throw invalidRequest('"rows" has to be a list of {"key": …, "value": …}')
   const encoded = (rows as readonly ExportedRow[]).map((row) => {
     const key = checkKey(row.key, 'the key of a row')
     const encode = (value: Value) => encodeValue(value, `the row ${JSON.stringify(key)}`, ROW_BYTES)
@@ -203,7 +199,7 @@ function encodeRows(rows: readonly ExportedRow[]): RowsPage['rows'] {
   })
   const bytes = encoded.reduce((sum, { key, value }) => sum + Buffer.byteLength(key) + value.length, 0)
   if (rows.length <= PAGE_ROWS && bytes <= PART_BYTES) return encoded
-  throw invalid(
+  throw invalidRequest(
     `"rows" may have ${PAGE_ROWS} rows, with ${PART_BYTES} bytes in all; send more in parts, with "series" and "part"`
   )
 }
@@ -211,16 +207,12 @@ function encodeRows(rows: readonly ExportedRow[]): RowsPage['rows'] {
 /** A room's connection without its gateway, so that it leaves the room as soon as it is imported. Its client, if it still has one, joins again. */
 function abandoned({ key, value, connection }: ExportedRow): Value {
   if (connection !== true || !isConnectionName(key) || !isConnectionId(key.slice(1)))
-    throw invalid('a row with "connection" has to be as in an export')
+    throw invalidRequest('a row with "connection" has to be as in an export')
   storedConnection(value)
   return { ...(value as Record<string, Value>), gateway: NO_GATEWAY }
 }
 
 function checkKey(key: unknown, what: string): string {
   if (typeof key === 'string' && key.isWellFormed() && Buffer.byteLength(key) <= KEY_BYTES) return key
-  throw invalid(`${what} has to be well-formed text of at most ${KEY_BYTES} bytes`)
-}
-
-function invalid(message: string): ModelError {
-  return new ModelError('REQUEST_INVALID', message)
+  throw invalidRequest(`${what} has to be well-formed text of at most ${KEY_BYTES} bytes`)
 }

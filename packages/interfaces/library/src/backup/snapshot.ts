@@ -5,7 +5,7 @@
 // The same question to the groups also pauses them for an import (the step `importing`), and raises their revisions.
 import { randomBytes } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
-import { HalleyError } from '@halley/local-client'
+import { HalleyError, invalidRequest, isWhole } from '@halley/local-client'
 import type { GroupView, Query } from '@halley/request-path'
 import { type Ask, askEachGroup } from './ask.ts'
 
@@ -81,19 +81,15 @@ export async function takeCut(
   { id: given, isImport = false, leaseMs, above }: CutOptions,
   attempts = ATTEMPTS
 ): Promise<Cut> {
-  if (!Number.isInteger(leaseMs) || leaseMs < 0 || leaseMs > LONGEST_LEASE_MS)
-    throw new HalleyError('REQUEST_INVALID', `"leaseMs" has to be from 0 to ${LONGEST_LEASE_MS}`)
+  if (!isWhole(leaseMs, LONGEST_LEASE_MS))
+    throw invalidRequest(`"leaseMs" has to be from 0 to ${LONGEST_LEASE_MS}`)
   if (typeof isImport !== 'boolean' || (given !== undefined && !isCutId(given)))
-    throw new HalleyError(
-      'REQUEST_INVALID',
-      '"id" is that of an earlier answer, and "isImport" true or false'
-    )
+    throw invalidRequest('"id" is that of an earlier answer, and "isImport" true or false')
   const id = given ?? randomBytes(8).toString('hex')
   const stepAt = async (group: number, step: Step, ms: number): Promise<boolean> =>
     (await ask({ kind: 'step', group, cut: id, step, leaseMs: ms })).count > 0
   if (above !== undefined) {
-    if (!Number.isSafeInteger(above) || above < 0)
-      throw new HalleyError('REQUEST_INVALID', '"above" is a revision')
+    if (!isWhole(above)) throw invalidRequest('"above" is a revision')
     // Creates the groups if there are none yet, as any query does.
     await stepAt(0, 'kept', 0)
     if (Math.min(...(await raiseRevisions(ask, await groupCount(), above))) >= above)

@@ -6,8 +6,7 @@
 // one iteration of the event loop.
 import type { ClassActivity, NodeClasses } from '@halley/classes'
 import { steadyMs, wallMs } from '@halley/clock'
-import type { RequestName } from '@halley/local-client'
-import { STOPPED_MIDWAY, STOPPING } from '@halley/local-client'
+import { type RequestName, STOPPED_MIDWAY, STOPPING } from '@halley/local-client'
 import {
   bareKey,
   type Caller,
@@ -50,10 +49,10 @@ import { storeDebts } from './disk/debts.ts'
 import { type Read, read, startupInputs, store, storeUptime } from './disk/disk.ts'
 import { diskForm } from './disk/disk-form.ts'
 import { feedIndex } from './disk/disk-index.ts'
-import type { MembershipFile } from './disk/membership-file.ts'
+import { storeMembership } from './disk/membership-file.ts'
 import { orderEvent, writeOrder } from './disk/order-disk.ts'
 import { diskSources } from './disk/sources.ts'
-import { type HandlerParts, Job, taken } from './handlers/evaluate.ts'
+import { type HandlerParts, Job, type RunEffect, taken } from './handlers/evaluate.ts'
 import { Validators } from './handlers/validators.ts'
 import type { OperatorRequests } from './operator-requests.ts'
 import { findClass, postWebhook } from './outbox.ts'
@@ -61,7 +60,6 @@ import type { Poster } from './webhooks/poster.ts'
 
 export interface DriverInit extends HandlerParts {
   readonly storage: Storage
-  readonly membership: MembershipFile
   readonly requests: OperatorRequests
   /** Receives log events. If absent, nothing is logged. */
   readonly log?: (event: UntimedEvent) => void
@@ -170,7 +168,7 @@ export class Driver {
     this.#network = network
     diskForm(this.#init.storage).mayBegin = () => this.#init.node.peers.versions.readByAll() >= FORMS.fields
     void diskSources(this.#init.storage).checkAll()
-    this.#inputs.prepend([...first, ...startupInputs(this.#init)])
+    this.#inputs.prepend([...first, ...startupInputs(this.#init.storage, this.#init.counters)])
     this.feed({ type: 'placement.changed' })
     feedIndex(this.#init.storage, this.#init.counters, (input) => this.feed(input))
   }
@@ -445,7 +443,7 @@ export class Driver {
       case 'storage.owe':
         return storeDebts(storage, effect.debts, () => this.#init.counters.add('unwrittenDebts'))
       case 'membership.store':
-        return this.#feedWhenDone(this.#init.membership.write(effect.membership))
+        return this.#feedWhenDone(storeMembership(storage, effect.membership))
       case 'placement.declare':
         return network.setStoring?.(effect.stores)
       case 'placement.explore':
@@ -553,8 +551,6 @@ export class Driver {
     else this.feed(substitute)
   }
 }
-
-type RunEffect = Extract<Effect, { readonly type: 'sandbox.invoke' | 'sandbox.resume' }>
 
 const END_OF_TURN: Input = { type: 'batch', inputs: [] }
 

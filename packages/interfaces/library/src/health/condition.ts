@@ -19,7 +19,8 @@ export class DebouncedCondition {
   #since: Millis | undefined
   #overSince: Millis | undefined
   #endedAt = Number.NEGATIVE_INFINITY
-  #isReported = false
+  /** Whether the condition has begun, and is not over. */
+  isReported = false
   /** How long it lasted the last time. */
   lastedMs: Millis = 0
 
@@ -33,11 +34,6 @@ export class DebouncedCondition {
     this.#waitMs = clearMs
   }
 
-  /** Whether the condition has begun, and is not over. */
-  get isReported(): boolean {
-    return this.#isReported
-  }
-
   /** @param holds whether it holds now. Undefined: unknown, so nothing changes */
   check(holds: boolean | undefined, now: Millis): 'begins' | 'ends' | undefined {
     if (holds === undefined) return undefined
@@ -47,17 +43,17 @@ export class DebouncedCondition {
   #holds(now: Millis): 'begins' | undefined {
     this.#overSince = undefined
     this.#since ??= now
-    if (this.#isReported || now - this.#since < this.#afterMs) return undefined
+    if (this.isReported || now - this.#since < this.#afterMs) return undefined
     const isFlapping = now - this.#endedAt < LONGEST_WAIT_MS
     this.#waitMs = isFlapping
       ? Math.min(LONGEST_WAIT_MS, Math.max(FIRST_WAIT_MS, 2 * this.#waitMs))
       : this.#clearMs
-    this.#isReported = true
+    this.isReported = true
     return 'begins'
   }
 
   #doesNotHold(now: Millis): 'ends' | undefined {
-    if (!this.#isReported) {
+    if (!this.isReported) {
       this.#since = undefined
       return undefined
     }
@@ -67,7 +63,7 @@ export class DebouncedCondition {
     this.#since = undefined
     this.#overSince = undefined
     this.#endedAt = now
-    this.#isReported = false
+    this.isReported = false
     return 'ends'
   }
 }

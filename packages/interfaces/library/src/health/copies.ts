@@ -1,11 +1,12 @@
 // Reports under-replication: the missing copies of objects, as numbers and as a sentence. The numbers come from a count that the node makes
 // with the other replicas (dht/replication/src/repair/count-copies.ts).
 import { setTimeout } from 'node:timers/promises'
-import { type Millis, showDuration } from '@halley/model'
-import type { CopyCount, Input } from '@halley/request-path'
+import { defined, type Millis, showDuration } from '@halley/model'
+import type { CopyCount } from '@halley/request-path'
 import type { CopiesView } from '../api/api.ts'
 import { steadyNow } from '../driver/clock.ts'
 import type { OperatorRequests } from '../driver/operator-requests.ts'
+import { MAX_NAMED } from './names.ts'
 import type { Refusals } from './refusals.ts'
 
 /** Missing copies are counted again after this long, so that writes in flight are not reported. A lazy copy waits half a second. */
@@ -17,17 +18,15 @@ const RATE_MS = 60_000
 export class Copies {
   readonly #requests: Pick<OperatorRequests, 'count'>
   readonly #refusals: Refusals
-  readonly #feed: (input: Input) => void
   #counting: Promise<CopiesView> | undefined
   /** Recent counts of missing copies. */
   #history: { readonly at: Millis; readonly missing: number }[] = []
   /** The result of the last count. Undefined if there has been none yet. */
   last: CopiesView | undefined
 
-  constructor(requests: Pick<OperatorRequests, 'count'>, refusals: Refusals, feed: (input: Input) => void) {
+  constructor(requests: Pick<OperatorRequests, 'count'>, refusals: Refusals) {
     this.#requests = requests
     this.#refusals = refusals
-    this.#feed = feed
   }
 
   /** Counts the copies now. */
@@ -40,7 +39,7 @@ export class Copies {
 
   async #count(): Promise<CopiesView> {
     const since = steadyNow()
-    let count = await this.#requests.count(undefined, this.#feed)
+    let count = await this.#requests.count()
     if (count.short.length > 0) count = await this.#recount(count)
     // A busy object is judged by comparing two listings of its copies. The recount has made only the first, so one more is needed.
     if (count.cells.values().some(({ differing }) => differing !== undefined))
@@ -53,15 +52,15 @@ export class Copies {
       objects,
       short,
       unknown,
-      ...(repairedInMs === undefined ? {} : { repairedInMs }),
-      ...(refusing.length === 0 ? {} : { refusing })
+      ...defined({ repairedInMs }),
+      ...(refusing.length > 0 && { refusing })
     }
     return this.last
   }
 
   async #recount(before: CopyCount): Promise<CopyCount> {
     await setTimeout(RECOUNT_MS)
-    return this.#requests.count(before, this.#feed)
+    return this.#requests.count(before)
   }
 
   /** @param isStuck the repair cannot finish, so its pace so far predicts nothing */
@@ -84,12 +83,10 @@ export class Copies {
   }
 }
 
+type Shortage = Pick<CopiesView, 'short' | 'unknown' | 'refusing'>
+
 /** Whether no copy is known or suspected to be missing, and no node refuses writes. */
-export function isFullyReplicated({
-  short,
-  unknown,
-  refusing
-}: Pick<CopiesView, 'short' | 'unknown' | 'refusing'>): boolean {
+export function isFullyReplicated({ short, unknown, refusing }: Shortage): boolean {
   return short.length === 0 && unknown === 0 && refusing === undefined
 }
 
@@ -144,7 +141,7 @@ export class CountTimes {
   }
 
   /** @param peers how many other nodes are known */
-  ended(copies: Pick<CopiesView, 'short' | 'unknown' | 'refusing'>, now: Millis, peers = 0): void {
+  ended(copies: Shortage, now: Millis, peers = 0): void {
     this.#peers = peers
     const isComplete = isFullyReplicated(copies) && this.#nextAt === Number.POSITIVE_INFINITY
     this.#holdsUntil = isComplete ? now + COUNT_AT_REST_MS : 0
@@ -164,9 +161,6 @@ const MAX_STRETCH = 4
 function stretchFor(peers: number): number {
   return peers <= FEW_PEERS ? 1 : Math.min(MAX_STRETCH, peers / FEW_PEERS) * (0.5 + Math.random())
 }
-
-/** A sentence names at most this many nodes. */
-const MAX_NAMED = 3
 
 /** `12 objects have one copy less than they should; 12D3KooWA refuses writes: its disk is full` */
 export function copiesText(copies: CopiesView): string {

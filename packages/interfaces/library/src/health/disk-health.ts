@@ -40,7 +40,8 @@ function fullness(storage: Storage): DiskRefusal | undefined {
 export class DiskHealth {
   readonly #folder: string | undefined
   readonly #timings: Timings
-  #refusal: DiskRefusal | undefined
+  /** Why the disk refuses writes. Undefined if it accepts them. */
+  refusal: DiskRefusal | undefined
   #storage: Storage | undefined
   #probeAt: Millis = 0
   /** How often copies of objects were written or removed. */
@@ -59,11 +60,6 @@ export class DiskHealth {
     const { bavail, bsize } = statfsSync(folder)
     const sizes = FILES.map((name) => statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0)
     return { databaseBytes: sizes.reduce((sum, size) => sum + size, 0), freeBytes: bavail * bsize }
-  }
-
-  /** Why the disk refuses writes. Undefined if it accepts them. */
-  get refusal(): DiskRefusal | undefined {
-    return this.#refusal
   }
 
   /** Wraps the storage, so that its writes are monitored. */
@@ -86,12 +82,12 @@ export class DiskHealth {
   /** Probes the disk if it refuses writes, or if the database has failed to grow (`room`). To be called every second or so. */
   async tryAgain(now: Millis): Promise<void> {
     if (this.#storage === undefined || now < this.#probeAt) return
-    if (this.#refusal === undefined && this.#storage.room?.() === undefined) return
+    if (this.refusal === undefined && this.#storage.room?.() === undefined) return
     this.#probeAt = now + PROBE_MS
     try {
       await this.#storage.recover()
       await this.#storage.write([{ ...PROBE, value: new Uint8Array(PROBE_BYTES) }])
-      this.#refusal = fullness(this.#storage)
+      this.refusal = fullness(this.#storage)
       await this.#storage.write([{ ...PROBE, value: null }])
     } catch (error) {
       this.#failed(error)
@@ -99,6 +95,6 @@ export class DiskHealth {
   }
 
   #failed(error: unknown): void {
-    if (error instanceof StorageError && CODES.has(error.code)) this.#refusal = error
+    if (error instanceof StorageError && CODES.has(error.code)) this.refusal = error
   }
 }

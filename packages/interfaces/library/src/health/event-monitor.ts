@@ -8,6 +8,7 @@ import type { CopiesView } from '../api/api.ts'
 import { DebouncedCondition } from './condition.ts'
 import { copiesText } from './copies.ts'
 import type { DiskRefusal } from './disk-health.ts'
+import { someOf } from './names.ts'
 
 /** One line in the log of a node. */
 export interface LogEvent {
@@ -76,8 +77,6 @@ const REPAIR_THRESHOLD = 10
 /** The share of the storage limit from which the node warns. */
 const NEARLY_FULL = 0.9
 
-/** The maximum number of ids in a message. */
-const MAX_NAMED = 3
 /** The maximum number of peers that are remembered. */
 const PEERS = 4_096
 
@@ -107,7 +106,8 @@ const OTHER_FAULT_COUNTERS = (Object.keys(COUNTERS) as CounterName[]).filter(
 /** The log messages for a condition. */
 interface Messages {
   readonly begins: () => UntimedEvent
-  readonly ends: (lastedMs: Millis) => UntimedEvent
+  /** Logged as information. @param lasted such as `40 s` */
+  readonly ends: (lasted: string) => Omit<UntimedEvent, 'level'>
 }
 
 export class EventMonitor {
@@ -149,11 +149,10 @@ export class EventMonitor {
   #checkPeers(snapshot: Snapshot, now: Millis): void {
     const { peers, isRing } = snapshot
     const joined: string[] = []
-    const down: SeenPeer[] = []
+    const down: string[] = []
     const back: string[] = []
     let awayMs = 0
-    for (const peer of peers) {
-      const { id, up } = peer
+    for (const { id, up } of peers) {
       let condition = this.#peers.get(id)
       if (condition === undefined) {
         // Outside a ring, a node that this one has never been connected to is not reported as down.
@@ -163,7 +162,7 @@ export class EventMonitor {
         joined.push(id)
       }
       const change = condition.check(up === undefined ? undefined : !up, now)
-      if (change === 'begins') down.push(peer)
+      if (change === 'begins') down.push(id)
       if (change !== 'ends') continue
       back.push(id)
       awayMs = Math.max(awayMs, condition.lastedMs)
@@ -174,12 +173,7 @@ export class EventMonitor {
     for (const id of [...departed, ...[...this.#peers.keys()].slice(0, -PEERS)]) this.#peers.delete(id)
 
     const up = countUp(snapshot)
-    const log = (
-      event: string,
-      ids: readonly string[],
-      what: string,
-      rest: Partial<UntimedEvent> = {}
-    ): void => {
+    const log = (event: string, ids: readonly string[], what: string, rest?: Partial<UntimedEvent>): void => {
       if (ids.length === 0) return
       const message = `${nodesAre(ids)} ${what}; ${up} ${up === 1 ? 'node is' : 'nodes are'} up`
       this.#log({ level: 'info', event, message, details: { nodes: ids, up }, ...rest })
@@ -187,18 +181,14 @@ export class EventMonitor {
     // Nodes that are present at the first check are not reported as new.
     if (this.#counters !== undefined) log('node-joined', joined, isRing ? 'new in the ring' : 'connected')
     log('node-left', departed, 'out of the ring for good')
-    log(
-      'node-down',
-      down.map(({ id }) => id),
-      'down',
-      {
-        level: 'warn',
-        cause: down.some(({ connected }) => connected) ? 'no answer' : 'the connection is gone',
-        remedy: isRing
-          ? 'Start it again. If it will never return, run "halley leave" with its id'
-          : 'Start it again, or do nothing: other nodes take its place'
-      }
-    )
+    const isConnected = peers.some(({ id, connected }) => connected && down.includes(id))
+    log('node-down', down, 'down', {
+      level: 'warn',
+      cause: isConnected ? 'no answer' : 'the connection is gone',
+      remedy: isRing
+        ? 'Start it again. If it will never return, run "halley leave" with its id'
+        : 'Start it again, or do nothing: other nodes take its place'
+    })
     log('node-up', back, `back after ${showDuration(awayMs)}`)
   }
 
@@ -212,7 +202,6 @@ export class EventMonitor {
         details: { cutOffFrom }
       }),
       ends: () => ({
-        level: 'info',
         event: 'ip-version-reachable',
         message: 'dials no longer fail for lack of a relay between IPv4 and IPv6'
       })
@@ -232,11 +221,7 @@ export class EventMonitor {
             : 'Check the disk: the node then writes again by itself. If it does not, restart it',
         details: { code: disk?.code }
       }),
-      ends: (ms) => ({
-        level: 'info',
-        event: 'disk-writes',
-        message: `the disk takes writes again, after ${showDuration(ms)}`
-      })
+      ends: (lasted) => ({ event: 'disk-writes', message: `the disk takes writes again, after ${lasted}` })
     })
   }
 
@@ -249,7 +234,7 @@ export class EventMonitor {
         remedy: 'Delete objects or rows, or raise --storage',
         details: { storageUsed }
       }),
-      ends: () => ({ level: 'info', event: 'storage-free', message: 'the storage has room again' })
+      ends: () => ({ event: 'storage-free', message: 'the storage has room again' })
     })
   }
 
@@ -264,11 +249,7 @@ export class EventMonitor {
           '"halley health" names the members that are down. Start them: the groups then continue by themselves',
         details: { groups }
       }),
-      ends: (ms) => ({
-        level: 'info',
-        event: 'groups-led',
-        message: `all groups have leaders again, after ${showDuration(ms)}`
-      })
+      ends: (lasted) => ({ event: 'groups-led', message: `all groups have leaders again, after ${lasted}` })
     })
     this.#track('exposed', isExposed, 0, now, {
       begins: () => ({
@@ -279,7 +260,6 @@ export class EventMonitor {
         remedy: 'Start all nodes with --secret-file'
       }),
       ends: () => ({
-        level: 'info',
         event: 'groups-closed',
         message: 'this node is no longer reachable from other machines'
       })
@@ -295,10 +275,9 @@ export class EventMonitor {
         message: missing ?? '',
         remedy: 'Start the others, or check the network between them'
       }),
-      ends: (ms) => ({
-        level: 'info',
+      ends: (lasted) => ({
         event: 'quorums-back',
-        message: `enough nodes for reads and writes are up again, after ${showDuration(ms)}`
+        message: `enough nodes for reads and writes are up again, after ${lasted}`
       })
     })
     const failed = this.#growth(FAILED_REQUESTS, snapshot)
@@ -309,10 +288,10 @@ export class EventMonitor {
         ...(this.#growth(MISSED_QUORUMS, snapshot) > 0 ? TOO_FEW_NODES : TOO_SLOW),
         details: { failed }
       }),
-      ends: (ms) => {
+      ends: (lasted) => {
         const all = this.#growth(FAILED_REQUESTS, snapshot, this.#countersAtBegin.get('unserved'))
-        const message = `no more requests fail; ${all} failed in ${showDuration(ms)}`
-        return { level: 'info', event: 'requests-served', message, details: { failed: all } }
+        const message = `no more requests fail; ${all} failed in ${lasted}`
+        return { event: 'requests-served', message, details: { failed: all } }
       }
     })
   }
@@ -328,7 +307,6 @@ export class EventMonitor {
         details: { clockAheadMs }
       }),
       ends: () => ({
-        level: 'info',
         event: 'clock-right',
         message: 'the clock of this machine agrees with those of most nodes again'
       })
@@ -345,10 +323,9 @@ export class EventMonitor {
         remedy: 'Stop no other node until "halley health --before-stop" agrees',
         details: { ...copies }
       }),
-      ends: (ms) => ({
-        level: 'info',
+      ends: (lasted) => ({
         event: 'copies-complete',
-        message: `all objects have their copies again, after ${showDuration(ms)}`
+        message: `all objects have their copies again, after ${lasted}`
       })
     })
     this.#track('leaving', snapshot.isLeaving, 0, now, {
@@ -357,7 +334,7 @@ export class EventMonitor {
         event: 'leaving',
         message: 'this node leaves the ring, and moves its copies to other nodes'
       }),
-      ends: () => ({ level: 'info', event: 'rejoined', message: 'this node is in the ring again' })
+      ends: () => ({ event: 'rejoined', message: 'this node is in the ring again' })
     })
     this.#track('repair', this.#growth(MOVED_COPIES, snapshot) >= REPAIR_THRESHOLD, 0, now, {
       begins: () => ({
@@ -365,10 +342,10 @@ export class EventMonitor {
         event: 'repair-begins',
         message: 'copies are repaired: some nodes lack what others have'
       }),
-      ends: (ms) => {
+      ends: (lasted) => {
         const copies = this.#growth(MOVED_COPIES, snapshot, this.#countersAtBegin.get('repair'))
-        const message = `${copies} copies were repaired in ${showDuration(ms)}`
-        return { level: 'info', event: 'repair-ends', message, details: { copies } }
+        const message = `${copies} copies were repaired in ${lasted}`
+        return { event: 'repair-ends', message, details: { copies } }
       }
     })
   }
@@ -383,13 +360,13 @@ export class EventMonitor {
         level: 'warn',
         event: 'trouble',
         message: `${name} grows: ${what}`,
-        ...(remedy.length === 0 ? {} : { remedy: remedy.join('. ') }),
+        ...(remedy.length > 0 && { remedy: remedy.join('. ') }),
         details: { counter: name }
       }),
-      ends: (ms) => {
+      ends: (lasted) => {
         const count = this.#growth([name], snapshot, this.#countersAtBegin.get(name))
-        const message = `${name} has stopped growing: it counted ${count} in ${showDuration(ms)}`
-        return { level: 'info', event: 'trouble-over', message, details: { counter: name, count } }
+        const message = `${name} has stopped growing: it counted ${count} in ${lasted}`
+        return { event: 'trouble-over', message, details: { counter: name, count } }
       }
     })
   }
@@ -412,7 +389,7 @@ export class EventMonitor {
     const change = condition.check(holds, now)
     if (change === 'ends') {
       this.#warnings.delete(name)
-      this.#log(ends(condition.lastedMs))
+      this.#log({ level: 'info', ...ends(showDuration(condition.lastedMs)) })
     }
     if (!holds || !condition.isReported) return
     const entry = begins()
@@ -450,6 +427,5 @@ function countUp({ peers, isVisitor }: QuorumView): number {
 
 /** `12D3KooWA is`, `12D3KooWA, 12D3KooWB are`, `12D3KooWA, 12D3KooWB, 12D3KooWC and 14 more are` */
 function nodesAre(ids: readonly string[]): string {
-  const more = ids.length > MAX_NAMED ? ` and ${ids.length - MAX_NAMED} more` : ''
-  return `${ids.slice(0, MAX_NAMED).join(', ')}${more} ${ids.length === 1 ? 'is' : 'are'}`
+  return `${someOf(ids)} ${ids.length === 1 ? 'is' : 'are'}`
 }

@@ -1,5 +1,6 @@
 // Checks the Raft groups of ordered objects for `halley health`: whether each has its majority, and would keep it if one more node stopped.
 import type { GroupMember, GroupView } from '@halley/request-path'
+import { someOf } from './names.ts'
 
 export interface GroupsVerdict {
   /** `all 16 groups of ordered objects have all their members` */
@@ -9,9 +10,6 @@ export interface GroupsVerdict {
   /** The reason why no further node may be stopped, or undefined. */
   readonly beforeStop: string | undefined
 }
-
-/** The maximum number of nodes in a sentence. */
-const MAX_NAMED = 3
 
 /**
  * @param isDown this node may have noticed a stop sooner than a group's leader
@@ -30,7 +28,7 @@ export function judgeGroups(
     `${found.length} of the ${groups.length} groups of ordered objects ${found.length === 1 ? one : many}`
 
   const absent = new Set(groups.flatMap(everybody).flatMap((one) => (isHealthy(one) ? [] : one.node)))
-  const absentText = named('down or behind', [...absent])
+  const absentText = absent.size === 0 ? '' : ` (down or behind: ${someOf([...absent])})`
   const lost = groups.filter(({ state }) => state === 'lost')
   // Only a leader knows which members have caught up. Followers still name it for a moment after it has gone.
   const waiting = groups.filter(
@@ -65,9 +63,3 @@ export function judgeGroups(
 /** No node can tell whether another one will return, so the operator has to. */
 const LOST_REMEDY =
   'Bring the missing nodes back, and the groups continue by themselves. Only if their data is gone for good, see "halley recover", which can lose acknowledged writes'
-
-function named(what: string, nodes: readonly string[]): string {
-  if (nodes.length === 0) return ''
-  const more = nodes.length > MAX_NAMED ? ` and ${nodes.length - MAX_NAMED} more` : ''
-  return ` (${what}: ${nodes.slice(0, MAX_NAMED).join(', ')}${more})`
-}

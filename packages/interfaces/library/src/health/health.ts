@@ -2,13 +2,13 @@
 // asks.
 import { setTimeout } from 'node:timers/promises'
 import { every, wallMs } from '@halley/clock'
-import type { Counters } from '@halley/local-client'
-import { HalleyError } from '@halley/local-client'
+import { type Counters, HalleyError } from '@halley/local-client'
 import { bareKey, type Millis, type Quorum } from '@halley/model'
 import type { Network, PeerView } from '@halley/network'
 import type { GroupView, Node } from '@halley/request-path'
 import type { BudgetsView, CopiesView, GroupsView, HealthView, Readiness } from '../api/api.ts'
 import { steadyNow } from '../driver/clock.ts'
+import type { OperatorRequests } from '../driver/operator-requests.ts'
 import { isConfined } from '../start/options.ts'
 import { type Copies, CountTimes, copiesText, isFullyReplicated } from './copies.ts'
 import type { DiskHealth } from './disk-health.ts'
@@ -22,6 +22,7 @@ import {
 } from './event-monitor.ts'
 import { judgeGroups } from './groups.ts'
 import { GroupsMonitor } from './groups-monitor.ts'
+import { MAX_NAMED, someOf } from './names.ts'
 import { Refusals } from './refusals.ts'
 
 const CHECK_MS = 2_000
@@ -33,18 +34,13 @@ const CHECK_MS = 2_000
 const PROBED_WITHIN_MS = 60_000
 const DRAIN_MS = 10_000
 
-/** The maximum number of keys in a warning, and of warnings about outdated peers. */
-const MAX_NAMED = 3
-
 interface MonitoredNode {
   readonly node: Node
   readonly network: Network
   readonly counters: Counters
   readonly quorum: Quorum
   readonly copies: Copies
-  /** Fetches the state of the Raft groups of ordered objects. */
-  readonly groups: () => Promise<readonly GroupView[]>
-  readonly groupsInBackground: () => Promise<readonly GroupView[]>
+  readonly requests: Pick<OperatorRequests, 'survey' | 'surveyInBackground'>
 }
 
 export class Health {
@@ -86,11 +82,10 @@ export class Health {
   }
 
   /** Checks the node every two seconds. Returns a function that stops this. */
-  begin(monitored: MonitoredNode): () => Promise<void> {
+  begin(monitored: MonitoredNode): () => void {
     this.#monitored = monitored
     this.#countSchedule.changed(steadyNow())
-    const end = every(CHECK_MS, () => this.#check(monitored))
-    return async () => end()
+    return every(CHECK_MS, () => this.#check(monitored))
   }
 
   // ── for operators ──
@@ -102,17 +97,15 @@ export class Health {
 
   /** The warnings that do not come from the checks. */
   #otherWarnings(): string[] {
-    const problem = this.provider?.problem
     const outdated = this.#monitored?.network.outdatedPeers?.().slice(0, MAX_NAMED) ?? []
     const others = [this.setAside, this.classes].flatMap((part) => part?.warnings ?? [])
-    return [...this.#lossWarnings(), ...outdated, ...(problem === undefined ? [] : [problem]), ...others]
+    return [...this.#lossWarnings(), ...outdated].concat(this.provider?.problem ?? [], others)
   }
 
   #lossWarnings(): string[] {
     if (this.#lost.size === 0) return []
-    const keys = [...this.#lost].slice(0, MAX_NAMED).map((key) => JSON.stringify(bareKey(key)))
-    const more = this.#lost.size > MAX_NAMED ? ` and ${this.#lost.size - MAX_NAMED} more` : ''
-    return [`since the start, the disk has damaged the only copy of ${keys.join(', ')}${more}`]
+    const keys = [...this.#lost].map((key) => JSON.stringify(bareKey(key)))
+    return [`since the start, the disk has damaged the only copy of ${someOf(keys)}`]
   }
 
   /** The result of the last count of copies. */
@@ -146,8 +139,11 @@ export class Health {
   /** Counts the copies of all objects now, and the members of all groups. */
   async view(): Promise<HealthView> {
     const monitored = this.#monitored as MonitoredNode
-    const { node, quorum } = monitored
-    const [copies, groups] = await Promise.all([monitored.copies.check(), this.#pollGroups(monitored.groups)])
+    const { node, quorum, requests } = monitored
+    const [copies, groups] = await Promise.all([
+      monitored.copies.check(),
+      this.#polled(requests.survey('order.survey'))
+    ])
     const verdict = groups.length === 0 ? undefined : judgeGroups(groups, (id) => node.isDown(id), quorum.n)
     const snapshot = this.#snapshotOf(monitored)
     const text = copiesText(copies)
@@ -169,11 +165,7 @@ export class Health {
       copies,
       ...(verdict === undefined ? {} : { groups }),
       beforeStop: reasons.filter((reason) => reason !== undefined),
-      warnings: [
-        ...warnings,
-        ...(verdict?.warning === undefined ? [] : [verdict.warning]),
-        ...this.#otherWarnings()
-      ]
+      warnings: warnings.concat(verdict?.warning ?? [], this.#otherWarnings())
     }
   }
 
@@ -215,14 +207,15 @@ export class Health {
     const snapshot = this.#snapshotOf(monitored)
     this.#monitor.check({ ...snapshot, storageUsed: monitored.node.storageUsed(now) }, now)
     if (this.#groups.begins(snapshot, monitored.node.groups !== undefined, now, monitored.node.groups))
-      this.#pollGroups(monitored.groupsInBackground).catch(unlessStopping)
+      this.#polled(monitored.requests.surveyInBackground()).catch(unlessStopping)
     void this.disk.tryAgain(now)
     if (this.#countSchedule.isDue(now, this.disk.copiesWritten, snapshot.peers.length))
       this.#count(monitored).catch(unlessStopping)
   }
 
-  async #pollGroups(ask: MonitoredNode['groups']): Promise<readonly GroupView[]> {
-    const groups = await ask()
+  /** Gives the monitor of the groups the result of a status poll. */
+  async #polled(poll: Promise<readonly GroupView[]>): Promise<readonly GroupView[]> {
+    const groups = await poll
     this.#groups.polled(groups)
     return groups
   }

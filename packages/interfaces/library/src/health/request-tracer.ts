@@ -155,8 +155,8 @@ export class RequestTracer {
       level: failure === undefined ? 'info' : 'warn',
       event: 'request',
       message: `request ${request}: ${what}: ${outcome} after ${ms} ms`,
-      ...(failure === undefined ? {} : { cause: failure.message }),
-      details: { request, ms, ...(failure === undefined ? {} : { code: failure.code }) }
+      ...(failure && { cause: failure.message }),
+      details: { request, ms, ...(failure && { code: failure.code }) }
     })
   }
 }

@@ -1,6 +1,6 @@
 // This node's version of Halley, and a summary of the versions that its peers run, for `halley status`. Besides its version, each node
 // announces the highest protocol level ("form") that it can read (dht/model/src/peer-version.ts).
-import { ownPeerVersion, type PeerVersion } from '@halley/model'
+import { ownPeerVersion } from '@halley/model'
 import type { PeerVersions } from '@halley/request-path'
 
 import manifest from '../../package.json' with { type: 'json' }
@@ -15,8 +15,4 @@ export function programsView(versions: PeerVersions): ProgramsView {
     readByAll: versions.readByAll(),
     others: [...byVersion].map(([json, { length }]) => ({ ...JSON.parse(json), nodes: length }))
   }
-}
-
-export function versionOf(peer: PeerVersion | undefined): { readonly version?: string } {
-  return peer === undefined ? {} : { version: peer.version }
 }

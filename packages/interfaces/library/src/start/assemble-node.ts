@@ -1,12 +1,12 @@
 // Assembles a node: storage (open-node.ts), cores, clients and network. Stopping the node closes them in reverse order.
 import { randomBytes, randomInt } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
-import type { ClassParts } from '@halley/classes'
-import { ClassActivity, NodeClasses, releasesOf } from '@halley/classes'
+import { ClassActivity, type ClassParts, NodeClasses, releasesOf } from '@halley/classes'
 import { every, steadyMs, wallMs } from '@halley/clock'
 import { Client, Logs, Operators, publicError } from '@halley/local-client'
 import {
   actorOfStart,
+  defined,
   deployedSandboxLimits,
   FRAME_BYTES,
   formatPeerVersion,
@@ -17,13 +17,13 @@ import {
   sha256,
   showDuration
 } from '@halley/model'
-import { createLibp2pNetwork, type Identity, type Libp2pNetworkOptions, type Network } from '@halley/network'
+import { createLibp2pNetwork, type Libp2pNetworkOptions, type Network } from '@halley/network'
 import { type Input, Node, type NodeOptions, Proofs } from '@halley/request-path'
 import type { Sandbox } from '@halley/sandbox'
 import type { HalleyNode } from '../api/api.ts'
 import { orderedApi } from '../api/ordered.ts'
 import { ownedEntries } from '../api/owned.ts'
-import { RunningNode } from '../api/running-node.ts'
+import { runningNode } from '../api/running-node.ts'
 import { isSigned } from '../auth/signatures.ts'
 import type { AskLeader } from '../backup/ask.ts'
 import { GetCache } from '../driver/caches/get-cache.ts'
@@ -37,13 +37,10 @@ import {
   PROBATION_ENDED
 } from '../driver/cluster/overlay.ts'
 import { portsInRing, ringStart, waitForRingPeer } from '../driver/cluster/ring.ts'
-import type { AddressBook } from '../driver/disk/address-book.ts'
 import { epochOf, readUptime } from '../driver/disk/disk.ts'
-import type { ElectorateFile } from '../driver/disk/electorate-file.ts'
 import { orderDisk } from '../driver/disk/order-disk.ts'
 import { SetAside } from '../driver/disk/set-aside.ts'
 import { diskSources } from '../driver/disk/sources.ts'
-import type { VersionsFile } from '../driver/disk/versions-file.ts'
 import { Driver } from '../driver/driver.ts'
 import { randomDrops } from '../driver/handlers/cached.ts'
 import { evaluate } from '../driver/handlers/evaluate.ts'
@@ -73,61 +70,33 @@ export async function assembleNode(options: CreateNodeOptions): Promise<HalleyNo
 
 async function assemble(options: CreateNodeOptions, closers: Closers): Promise<HalleyNode> {
   const opened = await openNode(options, closers)
-  const { settings, identity, counters, health, provider, storage, audience, heldCount } = opened
+  const { settings, identity, counters, health, heldCount } = opened
   // The cores and the classes need each other, but only once the node runs.
   const cores = await createCores(opened, () => classes, closers)
-  const { node, driver, requests, logs, activity, feed } = cores
+  const { node, driver, requests } = cores
   const { standing } = node
   // A peer may announce classes, and so start a sweep, before the start is complete.
   const assembled = Promise.withResolvers<HalleyNode>()
   const stopping = new AbortController()
   // Each background task of classes may listen while it sleeps.
   setMaxListeners(0, stopping.signal)
-  const { client, ordered, deployedLimits, classParts } = createClients(
-    opened,
-    cores,
-    assembled.promise,
-    stopping.signal
-  )
-  const classes: NodeClasses = new NodeClasses(classParts)
+  const clients = createClients(opened, cores, assembled.promise, stopping.signal)
+  const classes: NodeClasses = new NodeClasses(clients.classParts)
   health.classes = classes
-  const stopClasses = async (): Promise<void> => stopping.abort()
+  const stopClasses = (): void => stopping.abort()
   closers.push(stopClasses)
   const { network, neighbours } = await connect(opened, cores, closers)
-  closers.push(
-    health.begin({
-      node,
-      network,
-      counters,
-      quorum: settings.quorum,
-      copies: new Copies(requests, health.refusals, feed),
-      groups: () => requests.survey('order.survey', feed),
-      groupsInBackground: () => requests.surveyInBackground(feed)
-    })
-  )
+  const copies = new Copies(requests, health.refusals)
+  closers.push(health.begin({ node, network, counters, quorum: settings.quorum, copies, requests }))
   let isLeaving = false
-  const running: HalleyNode = new RunningNode({
-    client,
-    ordered,
-    owned: ownedEntries(driver, client, identity.id, counters),
-    classes: classes.api,
-    rooms: classes.rooms,
-    activity,
-    signIn: provider,
-    releases: releasesOf(classParts, classes),
-    arrivals: classes.arrivals,
-    audience,
+  const running = runningNode({
+    ...opened,
+    ...cores,
+    ...clients,
     network,
-    node,
-    storage,
-    counters,
-    requests,
-    logs,
-    health,
-    feed,
-    quorum: settings.quorum,
-    limits: settings.limits,
-    deployedLimits,
+    classes,
+    owned: ownedEntries(driver, clients.client, identity.id, counters),
+    releases: releasesOf(clients.classParts, classes),
     close: (leave = options.leaveOnStop === true) => {
       isLeaving = leave
       return closeAll(closers)
@@ -143,7 +112,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     // A home with a data folder is expected back, unless it has only just joined. So it hands over only if it leaves for good: moving its copies
     // would cost more than its absence.
     const isPassing = options.data === undefined || (heldCount === 0 && standing.isNew(identity.id))
-    const left = isLeaving || isPassing ? await requests.handOver(feed, isLeaving) : 0
+    const left = isLeaving || isPassing ? await requests.handOver(isLeaving) : 0
     if (left > 0) health.log(handoverFailed(left))
     if (left > 0 && isLeaving) throw handoverError(left)
   })
@@ -155,12 +124,12 @@ type Cores = Awaited<ReturnType<typeof createCores>>
 /** The cores, and the driver that carries out their effects. */
 async function createCores(opened: Opened, classes: () => NodeClasses, closers: Closers) {
   const { options, settings, destinations, audience, identity, counters, health } = opened
-  const { storage, membership, versionsFile, addressBook, electorate } = opened
+  const { storage, versionsFile, addressBook, electorate } = opened
   const sandbox = new SandboxOnDemand(() => startSandbox(options, settings))
   closers.push(() => sandbox.close())
 
   const poster = await posterOf(destinations)
-  closers.push(async () => poster?.close())
+  closers.push(() => poster?.close())
 
   const boot = firstMessageId()
   const trust = trustOf(options, [...addressBook.nodes.values()].flat())
@@ -185,7 +154,8 @@ async function createCores(opened: Opened, classes: () => NodeClasses, closers: 
     indexes: () => classes().indexes.wanted,
     verifier
   })
-  const requests = new OperatorRequests()
+  const feed = (input: Input): void => driver.feed(input)
+  const requests = new OperatorRequests(feed)
   const address = addressOf(options.listen?.[0])
   const operators = new Operators(options.operatorKeys ?? [], options.revokedKeys ?? [])
   const logs = new Logs(wallMs, options.onObjectLog)
@@ -205,7 +175,6 @@ async function createCores(opened: Opened, classes: () => NodeClasses, closers: 
     storage,
     sandbox,
     counters,
-    membership,
     requests,
     address,
     operators,
@@ -219,14 +188,13 @@ async function createCores(opened: Opened, classes: () => NodeClasses, closers: 
     classes
   })
   closers.push(() => driver.stop())
-  const feed = (input: Input): void => driver.feed(input)
   return { node, driver, feed, sandbox, classes, requests, logs, activity, address, trust, verifier }
 }
 
 /** The clients for both kinds of object, and what classes need of the node. */
 function createClients(
   { settings, destinations, identity, counters, health, provider, storage }: Opened,
-  { node, driver, feed, sandbox, classes, requests, logs, activity, address, trust, verifier }: Cores,
+  { node, driver, sandbox, classes, requests, logs, activity, address, trust, verifier }: Cores,
   assembled: Promise<HalleyNode>,
   stopping: AbortSignal
 ) {
@@ -245,10 +213,10 @@ function createClients(
       (key) => classes().catalog.checkHold(key)
     )
   const client = clientWith()
-  const ask: AskLeader = (question) => requests.ask(question, feed)
+  const ask: AskLeader = (question) => requests.ask(question)
   const { api: ordered, ...scans } = orderedApi({
     clientWith,
-    survey: (type) => requests.survey(type, feed),
+    survey: (type) => requests.survey(type),
     ask,
     logs,
     importCatalog: (...entry) => classes().arrivals.importCatalog(...entry),
@@ -261,12 +229,7 @@ function createClients(
   })
   const proofs = new Proofs(settings.quorum, wallMs, verifier)
   const classParts: ClassParts = {
-    ...classPartsOf({
-      storage,
-      log: health.log,
-      exportPage: async (cursor) => (await assembled).export(cursor),
-      stopping
-    }),
+    ...classPartsOf(storage, health.log, async (cursor) => (await assembled).export(cursor), stopping),
     ...scans,
     eventRules: settings,
     closedPaths: (name) => closedPaths(destinations, name),
@@ -304,27 +267,21 @@ async function connect(
   { node, driver, feed, sandbox, classes, trust }: Cores,
   closers: Closers
 ) {
-  const { options, settings, audience, identity, counters, health } = opened
-  const { storage, storedRing, versionsFile, addressBook, electorate, countHeld } = opened
+  const { options, settings, audience, identity, health } = opened
+  const { storage, storedRing, addressBook, countHeld } = opened
+  const isJoining = (options.bootstrap ?? []).length > 0
   const lastPorts = addressBook.ports ?? portsInRing(identity.id, storedRing)
   const setAside = new SetAside(storage, options.data, health.log)
   health.setAside = setAside
   // The cores take no input before the driver has started.
   const started = Promise.withResolvers<void>()
   const cluster = await clusterOptions({
+    ...opened,
     self: identity.id,
-    options,
-    chosen: settings,
     isOpen: trust.isOpenNetwork,
-    storage,
-    book: addressBook,
-    known: storedRing,
     onKept: (kept) => {
       audience.kept = kept
-      feed({
-        type: 'order.creationFacts',
-        ...creationFactsOf(kept, identity.id, (options.bootstrap ?? []).length > 0)
-      })
+      feed({ type: 'order.creationFacts', ...creationFactsOf(kept, identity.id, isJoining) })
     },
     onRejoined: (wasYoung) => feed({ type: 'cluster.rejoined', wasYoung }),
     onYielded: async (note) => {
@@ -333,8 +290,7 @@ async function connect(
       await started.promise
       await setAside.run(note)
       feed({ type: 'order.reopen' })
-    },
-    onFailure: () => counters.add('addressBookFailures')
+    }
   })
   const { standing } = node
   let neighbours: Neighbours | undefined
@@ -356,18 +312,17 @@ async function connect(
     neighbours?.check()
   }
   const events = { ...driver.events, onConnected, onRole, onHandlerFailed: handlerLog(health.log, steadyMs) }
-  const network = await joinNetwork(options, { cluster, role, events, lastPorts }, addressBook, identity)
+  const network = await joinNetwork(opened, { cluster, role, events, lastPorts })
   closers.push(() => network.stop())
-  closers.push(keepAddressBook(addressBook, electorate, versionsFile, network, node))
+  closers.push(keepAddressBook(opened, network, node))
   driver.start(network, ...(settings.placement === 'ring' ? [ringStart(storedRing, options, network)] : []))
   started.resolve()
   // After a restart of all nodes, the sandbox then loads during the elections instead of after them.
   if (classes().catalog.records.size > 0) sandbox.warmUp()
   if (standing !== undefined) neighbours = new Neighbours(network, feed)
-  closers.push(async () => neighbours?.stop())
+  closers.push(() => neighbours?.stop())
   const isRefusedByCluster = network.cluster?.().misfit !== undefined
-  if (storedRing === undefined && (options.bootstrap ?? []).length > 0 && !isRefusedByCluster)
-    await waitForRingPeer(node)
+  if (storedRing === undefined && isJoining && !isRefusedByCluster) await waitForRingPeer(node)
   return { network, neighbours }
 }
 
@@ -388,18 +343,15 @@ async function startSandbox(
     attempts: true,
     limits: sandboxLimits(limits),
     deployedLimits: deployedSandboxLimits(deployedLimits),
-    ...(workers === undefined ? {} : { workers })
+    ...defined({ workers })
   })
 }
 
 async function joinNetwork(
-  options: CreateNodeOptions,
-  { events, ...parts }: Pick<Libp2pNetworkOptions, 'cluster' | 'role' | 'events' | 'lastPorts'>,
-  addressBook: AddressBook,
-  identity: Identity
+  { options, addressBook, identity }: Opened,
+  { events, ...parts }: Pick<Libp2pNetworkOptions, 'cluster' | 'role' | 'events' | 'lastPorts'>
 ): ReturnType<typeof createLibp2pNetwork> {
   const { listen, announce = [], bootstrap = [], mdns, upnp, transports, services } = options
-  const { relay, relayBytes } = options
   return createLibp2pNetwork({
     ...parts,
     privateKey: identity.privateKey,
@@ -412,8 +364,7 @@ async function joinNetwork(
     upnp: upnp ?? false,
     transports: [transports ?? []].flat(),
     services: services ?? {},
-    ...(relay === undefined ? {} : { relayConnections: relay }),
-    ...(relayBytes === undefined ? {} : { relayBytesPerSecond: relayBytes }),
+    ...defined({ relayConnections: options.relay, relayBytesPerSecond: options.relayBytes }),
     maxFrameBytes: FRAME_BYTES,
     maxQueuedBytes: 8 * FRAME_BYTES,
     events: {
@@ -436,9 +387,7 @@ const SETTLED_MS = 60_000
 
 /** Keeps the address book, the electorate and the members' versions up to date. Returns a function that stops this, after a last update. */
 function keepAddressBook(
-  addressBook: AddressBook,
-  electorate: ElectorateFile,
-  versionsFile: VersionsFile,
+  { addressBook, electorate, versionsFile }: Opened,
   network: Network,
   node: Node
 ): () => Promise<void> {

@@ -7,18 +7,16 @@ import type { ExportedVersion, ExportPage } from '@halley/local-client'
 import { encodeValue, fromLegacyCode, PLAIN_VALUE_BYTES, sha256 } from '@halley/model'
 import { type Storage, StorageError } from '@halley/storage'
 import { listKeys } from '../api/keys.ts'
+import { readNote, writeNote } from '../driver/disk/notes.ts'
 import type { UntimedEvent } from '../health/event-monitor.ts'
 
-interface RealNode {
-  readonly storage: Storage
-  readonly log: (event: UntimedEvent) => void
-  readonly exportPage: (cursor?: string) => Promise<ExportPage>
-  readonly stopping: AbortSignal
-}
-
-export function classPartsOf({ storage, log, exportPage, stopping }: RealNode) {
+export function classPartsOf(
+  storage: Storage,
+  log: (event: UntimedEvent) => void,
+  exportPage: (cursor?: string) => Promise<ExportPage>,
+  stopping: AbortSignal
+) {
   const warn = (message: string): void => log({ level: 'warn', event: 'classes-delayed', message })
-  const keyOf = (name: string): Uint8Array => Buffer.from(`class ${name}`)
   const report = (error: unknown): undefined => {
     if (!(error instanceof StorageError)) throw error
     if (!stopping.aborted) warn(`this node’s copy of a class is not usable: ${error.message}`)
@@ -27,21 +25,12 @@ export function classPartsOf({ storage, log, exportPage, stopping }: RealNode) {
     cache: {
       read(name) {
         try {
-          const bytes = storage.read('meta', keyOf(name))
-          return bytes && Buffer.from(bytes).toString()
+          return readNote(storage, `class ${name}`)
         } catch (error) {
           return report(error)
         }
       },
-      async write(name, text) {
-        try {
-          await storage.write([
-            { space: 'meta', key: keyOf(name), value: text === null ? null : Buffer.from(text) }
-          ])
-        } catch (error) {
-          report(error)
-        }
-      }
+      write: (name, text) => writeNote(storage, `class ${name}`, text).catch(report)
     },
     // Scans the whole network by exporting it. Nodes place objects by the hashes of their keys, so there is no way to ask for a prefix.
     async scanPlain(prefix, cursor, withStates) {
@@ -71,10 +60,8 @@ export function classPartsOf({ storage, log, exportPage, stopping }: RealNode) {
     warn,
     steady: steadyMs,
     wall: wallMs,
-    sleep: (ms) =>
-      setTimeout(ms, undefined, { signal: stopping })
-        .catch(() => 'the node stops')
-        .then(() => {}),
+    // The timer rejects only when the node stops.
+    sleep: (ms) => setTimeout(ms, undefined, { signal: stopping }).catch(() => {}),
     stopping
   } satisfies Partial<ClassParts>
 }

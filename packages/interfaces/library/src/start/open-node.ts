@@ -15,7 +15,7 @@ import { hasFile, prepareDataFolder } from '../driver/disk/data-folder.ts'
 import { forgetOutages, REQUIRED_NOTES } from '../driver/disk/disk.ts'
 import { dropLocals } from '../driver/disk/disk-copied.ts'
 import { ElectorateFile, markForgetful } from '../driver/disk/electorate-file.ts'
-import { MembershipFile } from '../driver/disk/membership-file.ts'
+import { readMembership } from '../driver/disk/membership-file.ts'
 import { dropMembers, orderDisk } from '../driver/disk/order-disk.ts'
 import { VersionsFile } from '../driver/disk/versions-file.ts'
 import { closedPaths, destinationsOf, settingsOf } from '../driver/webhooks/destinations.ts'
@@ -24,7 +24,7 @@ import { Health } from '../health/health.ts'
 import { type CreateNodeOptions, nodeOptions } from './options.ts'
 
 /** Functions that close what was opened. They are called in reverse order. */
-export type Closers = (() => Promise<void>)[]
+export type Closers = (() => void | Promise<void>)[]
 
 export type Opened = Awaited<ReturnType<typeof openNode>>
 
@@ -43,7 +43,7 @@ export async function openNode(options: CreateNodeOptions, closers: Closers) {
   const counters = new Counters()
   const health = new Health(new DiskHealth(options.data, counters.timings), options.log ?? (() => {}))
   const provider = await providerOf(options, settings.isClosed === true, health)
-  closers.push(async () => provider?.close())
+  closers.push(() => provider?.close())
   health.provider = provider
   const unwatched = await storageOf(options, identity, health).catch(async (error: { code?: string }) => {
     // The key that this start has saved is not the database's, and would keep the right one from being accepted.
@@ -60,9 +60,9 @@ export async function openNode(options: CreateNodeOptions, closers: Closers) {
       health.log({ level: 'warn', event: 'destination-closed', message })
   closers.push(() => storage.close())
   if (isWiped) await markForgetful(storage)
-  const membership = new MembershipFile(storage, () => counters.add('corruptMemberships'))
-  const storedRing = membership.read()
-  const versionsFile = new VersionsFile(storage, () => counters.add('addressBookFailures'))
+  const storedRing = readMembership(storage, () => counters.add('corruptMemberships'))
+  const onUnwritten = (): void => counters.add('addressBookFailures')
+  const versionsFile = new VersionsFile(storage, onUnwritten)
   // Copies of always-writable objects, and memberships of the Raft groups of ordered objects.
   const countHeld = (): number => storage.count('record') + membersOn(orderDisk(storage))
   const heldCount = countHeld()
@@ -72,10 +72,10 @@ export async function openNode(options: CreateNodeOptions, closers: Closers) {
       'PLACEMENT_INVALID',
       'this data folder holds objects, which a visitor would withhold from the network; give the visitor an empty one'
     )
-  const addressBook = new AddressBook(storage, () => counters.add('addressBookFailures'))
+  const addressBook = new AddressBook(storage, onUnwritten)
   // Only its bootstrap addresses tell a node that has lost its database that there are others, which may have groups.
   const known = (isWiped ? byNode(options.bootstrap ?? []) : addressBook.nodes).keys()
-  const electorate = new ElectorateFile(storage, [...known], () => counters.add('addressBookFailures'))
+  const electorate = new ElectorateFile(storage, [...known], onUnwritten)
   return {
     options,
     settings,
@@ -86,7 +86,7 @@ export async function openNode(options: CreateNodeOptions, closers: Closers) {
     health,
     provider,
     storage,
-    membership,
+    onUnwritten,
     storedRing,
     versionsFile,
     addressBook,

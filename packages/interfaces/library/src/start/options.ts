@@ -1,12 +1,10 @@
 // The options of createNode, and their checks. Most come from the table in `@halley/model`; those without a flag are declared here.
 
-import type { LogLine } from '@halley/local-client'
-import { HalleyError } from '@halley/local-client'
+import { HalleyError, type LogLine } from '@halley/local-client'
 import {
   LIMIT_OPTIONS,
   limitsByAuthor,
   MEMBER_ZONE_CHARACTERS,
-  ModelError,
   NODE_OPTIONS,
   OBJECT_LIMITS,
   type ObjectLimits,
@@ -14,7 +12,6 @@ import {
   optionFault,
   type PeerRules,
   parseQuorum,
-  type Quorum,
   RING_PARTITIONS
 } from '@halley/model'
 import {
@@ -98,35 +95,27 @@ export function withAddressLists(options: CreateNodeOptions): CreateNodeOptions 
   return { ...options, ...lists }
 }
 
-/** @throws HalleyError PLACEMENT_INVALID, QUORUM_INVALID, TUNING_INVALID */
+/** @throws HalleyError PLACEMENT_INVALID, TUNING_INVALID; ModelError QUORUM_INVALID */
 export function nodeOptions(options: CreateNodeOptions): NodeOptions {
   const { n, r, w, tuning = {} } = options
   for (const [name, value] of Object.entries(tuning)) {
     const isKnown = typeof NODE_DEFAULTS[name as keyof NodeOptions] === 'number'
     if (!isKnown || typeof value !== 'number' || !Number.isInteger(value) || value < 1) {
-      throw new HalleyError(
-        'TUNING_INVALID',
+      throw badTuning(
         `tuning ${name} is ${String(value)}; it must be one of the cores' options and a whole number of at least 1`
       )
     }
   }
   const { partitions = NODE_DEFAULTS.partitions } = tuning
-  if (partitions > RING_PARTITIONS || !Number.isInteger(Math.log2(partitions))) {
-    throw new HalleyError(
-      'TUNING_INVALID',
-      `${partitions} partitions; a power of two up to ${RING_PARTITIONS} is allowed`
-    )
-  }
+  if (partitions > RING_PARTITIONS || !Number.isInteger(Math.log2(partitions)))
+    throw badTuning(`${partitions} partitions; a power of two up to ${RING_PARTITIONS} is allowed`)
   if ((tuning.orderedGroups ?? 0) > MAX_GROUPS)
-    throw new HalleyError(
-      'TUNING_INVALID',
-      `${tuning.orderedGroups} groups; at most ${MAX_GROUPS} are allowed`
-    )
+    throw badTuning(`${tuning.orderedGroups} groups; at most ${MAX_GROUPS} are allowed`)
   return {
     ...NODE_DEFAULTS,
     ...tuning,
     ...limitsOf(options.limits ?? {}),
-    quorum: quorumOf({ n, r, w }),
+    quorum: parseQuorum({ n, r, w }),
     placement: placementOf(options),
     strict: options.strict === true,
     isVisitor: options.visitor === true,
@@ -173,10 +162,7 @@ function limitsOf(given: Partial<ObjectLimits>): ReturnType<typeof limitsByAutho
   const chosen = Object.entries(given).filter(([, value]) => value !== undefined)
   for (const [name, value] of chosen) {
     if (!Object.hasOwn(OBJECT_LIMITS, name))
-      throw new HalleyError(
-        'TUNING_INVALID',
-        `there is no limit ${name}; the limits are ${Object.keys(OBJECT_LIMITS).join(', ')}`
-      )
+      throw badTuning(`there is no limit ${name}; the limits are ${Object.keys(OBJECT_LIMITS).join(', ')}`)
     check('TUNING_INVALID', `the limit ${name}`, LIMIT_OPTIONS[name as keyof ObjectLimits], value)
   }
   return limitsByAuthor(given)
@@ -193,29 +179,24 @@ function placementOf(options: CreateNodeOptions): Placement {
   for (const [name, row] of Object.entries<OptionRow>(NODE_OPTIONS)) {
     const value: unknown = Reflect.get(options, name)
     if (!row.ringOnly || (row.type === 'switch' ? value !== true : value === undefined)) continue
-    if (placement !== 'ring') throw new HalleyError('PLACEMENT_INVALID', `${name} needs placement ring`)
+    if (placement !== 'ring') throw badPlacement(`${name} needs placement ring`)
     check('PLACEMENT_INVALID', name, row, value)
   }
   if (options.visitor === true && placement === 'ring')
-    throw new HalleyError('PLACEMENT_INVALID', 'a visitor needs placement xor: every member of a ring stores')
+    throw badPlacement('a visitor needs placement xor: every member of a ring stores')
   if (options.leaveOnStop === true && placement === 'ring')
-    throw new HalleyError(
-      'PLACEMENT_INVALID',
-      'leaveOnStop needs placement xor: a member leaves a ring with "halley leave"'
-    )
+    throw badPlacement('leaveOnStop needs placement xor: a member leaves a ring with "halley leave"')
   if (zone !== undefined && !(zone.length <= MEMBER_ZONE_CHARACTERS && /^[!-~]+$/.test(zone)))
-    throw new HalleyError(
-      'PLACEMENT_INVALID',
+    throw badPlacement(
       `the zone "${zone.slice(0, 100)}"; 1 to ${MEMBER_ZONE_CHARACTERS} printable ASCII characters without spaces are allowed`
     )
   return placement as Placement
 }
 
-function quorumOf(requested: Record<keyof Quorum, number | undefined>): Quorum {
-  try {
-    return parseQuorum(requested)
-  } catch (error) {
-    if (error instanceof ModelError) throw new HalleyError(error.code, error.message)
-    throw error
-  }
+function badTuning(message: string): HalleyError {
+  return new HalleyError('TUNING_INVALID', message)
+}
+
+function badPlacement(message: string): HalleyError {
+  return new HalleyError('PLACEMENT_INVALID', message)
 }

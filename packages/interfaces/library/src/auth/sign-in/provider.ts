@@ -1,9 +1,9 @@
 // Verifies the JWTs of the identity provider that the operator has named. Only the origin of a request does this (dht/model/src/login.ts).
 //
 // The user's name is the issuer, `#` and the subject, because a subject is unique only within its issuer.
+import { setTimeout } from 'node:timers/promises'
 import { wallMs } from '@halley/clock'
-import type { SignIn } from '@halley/local-client'
-import { HalleyError } from '@halley/local-client'
+import { HalleyError, type SignIn } from '@halley/local-client'
 import { JWT_CHARACTERS, type Login, LruMap, loginOf, type Millis, ModelError } from '@halley/model'
 import { errors, type JWTPayload, jwtVerify } from 'jose'
 import type { UntimedEvent } from '../../health/event-monitor.ts'
@@ -102,7 +102,9 @@ export class Provider implements SignIn {
   async follow(jwt: string, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const { expiresAt } = await this.verify(jwt)
-      await sleep(Math.min(RECHECK_MS, expiresAt - wallMs()), signal)
+      const ms = Math.max(0, Math.min(RECHECK_MS, expiresAt - wallMs()))
+      // The timer rejects only when the signal aborts, which ends the loop.
+      await setTimeout(ms, undefined, { signal, ref: false }).catch(() => {})
     }
   }
 
@@ -216,17 +218,4 @@ function invalid(why: string, claim?: string): HalleyError {
 function expired(at: Millis): HalleyError {
   const seconds = Math.floor((wallMs() - at) / 1_000)
   return new HalleyError('JWT_EXPIRED', `the JWT expired ${seconds} s ago; get a fresh one`, { seconds })
-}
-
-/** Resolves after the time, or when the signal aborts. It does not keep the process alive. */
-function sleep(ms: Millis, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const wake = (): void => {
-      clearTimeout(timer)
-      signal.removeEventListener('abort', wake)
-      resolve()
-    }
-    const timer = setTimeout(wake, signal.aborted ? 0 : Math.max(0, ms)).unref()
-    signal.addEventListener('abort', wake)
-  })
 }

@@ -9,7 +9,7 @@
 // different. Nor is a signed call, which has an id of its own.
 //
 // Budgets: the object is charged as if the handler had run. The node's CPU share is charged only the real cost.
-import { type EncodedValue, type Key, LruMap, unshared } from '@halley/model'
+import { defined, type EncodedValue, type Key, LruMap, unshared } from '@halley/model'
 import type { Invocation, Succeeded } from '@halley/objects'
 
 /** Size of the cache in bytes. */
@@ -95,9 +95,11 @@ export class GetCache {
       outcome: {
         ...unmeasured,
         remembered: true as const,
-        ...(given.state === undefined ? {} : { state: given.state }),
-        ...(given.local === undefined ? {} : { local: given.local }),
-        ...(unmeasured.reply === undefined ? {} : { reply: unshared(unmeasured.reply) })
+        ...defined({
+          state: given.state,
+          local: given.local,
+          reply: outcome.reply && unshared(outcome.reply)
+        })
       },
       bytes: bytesOf(given, unmeasured)
     }
@@ -160,24 +162,12 @@ function isSameValue(a: EncodedValue | undefined, b: EncodedValue | undefined): 
   return a !== undefined && b !== undefined && a.length === b.length && Buffer.compare(a, b) === 0
 }
 
-function inputsOf({
-  source,
-  hash,
-  signature,
-  caller,
-  state,
-  local,
-  withholdLocal,
-  payload
-}: Invocation): Inputs {
-  return {
-    ...{ source, hash, caller },
-    ...(withholdLocal === undefined ? {} : { withholdLocal }),
-    ...(signature === undefined ? {} : { signature }),
-    ...(state === undefined ? {} : { state: unshared(state) }),
-    ...(local === undefined ? {} : { local: unshared(local) }),
-    ...(payload === undefined ? {} : { payload: unshared(payload) })
-  }
+function inputsOf(invocation: Invocation): Inputs {
+  const { source, hash, signature, caller, withholdLocal } = invocation
+  const [state, local, payload] = [invocation.state, invocation.local, invocation.payload].map(
+    (bytes) => bytes && unshared(bytes)
+  )
+  return { source, hash, caller, ...defined({ withholdLocal, signature, state, local, payload }) }
 }
 
 function bytesOf({ source, state, local, payload }: Inputs, { reply }: Omit<Succeeded, 'micros'>): number {

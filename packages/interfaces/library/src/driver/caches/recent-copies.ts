@@ -5,7 +5,7 @@
 // reads that bypass the cache (`load` with `fresh`, in disk/disk.ts).
 import { type Key, LruMap, unshared } from '@halley/model'
 import type { Input } from '@halley/request-path'
-import type { Storage } from '@halley/storage'
+import { perStorage } from '../disk/per-storage.ts'
 
 type Copy = Extract<Input, { type: 'storage.loaded' }>['copy']
 
@@ -50,13 +50,4 @@ export class RecentCopies {
   }
 }
 
-/** The cache that belongs to a storage. It is created on first use. */
-export function recentCopies(storage: Storage): RecentCopies {
-  const known = all.get(storage)
-  if (known !== undefined) return known
-  const recent = new RecentCopies()
-  all.set(storage, recent)
-  return recent
-}
-
-const all = new WeakMap<Storage, RecentCopies>()
+export const recentCopies = perStorage(() => new RecentCopies())

@@ -26,10 +26,10 @@ import { type CreationFacts, type NodeOptions, ringStatusOf } from '@halley/requ
 import type { Change, Storage } from '@halley/storage'
 import type { CreateNodeOptions } from '../../start/options.ts'
 import type { AddressBook } from '../disk/address-book.ts'
-import { readJsonNote, tryWriteNote } from '../disk/notes.ts'
+import { noteChange, readJsonNote, tryWrite, writeNote } from '../disk/notes.ts'
 import { hasOrder } from '../disk/order-disk.ts'
 
-const KEY = new TextEncoder().encode('cluster')
+const NOTE = 'cluster'
 
 /** How the network tests that a peer is a Halley node: the peer has to answer this read. The cores never use the id 0 for a read. */
 const PROBE = {
@@ -49,13 +49,12 @@ const PROBE = {
 export interface ClusterInit {
   readonly self: string
   readonly options: CreateNodeOptions
-  readonly chosen: NodeOptions
+  readonly settings: NodeOptions
   /** Whether strangers can join. */
   readonly isOpen: boolean
   readonly storage: Storage
-  readonly book: AddressBook
-  /** The stored membership of the ring. */
-  readonly known: Membership | undefined
+  readonly addressBook: AddressBook
+  readonly storedRing: Membership | undefined
   /** Called with what the node knows of its cluster's id, at the start and after each change. */
   readonly onKept: (kept: StoredCluster) => void
   /** The node has exchanged its cluster's id for that of another. */
@@ -63,43 +62,32 @@ export interface ClusterInit {
   /** The cluster has yielded to an older one. Stops using the Raft groups at once, sets them aside, and writes the note with that. */
   readonly onYielded: (note: Change) => Promise<void>
   /** Called if the disk refuses to store the cluster's id. The node keeps running. */
-  readonly onFailure: () => void
+  readonly onUnwritten: () => void
 }
 
 /**
  * The options of the network for the node's cluster.
  * @throws HalleyError CLUSTER_INVALID
  */
-export async function clusterOptions({
-  self,
-  options,
-  chosen,
-  isOpen,
-  storage,
-  book,
-  known,
-  onKept,
-  onRejoined,
-  onYielded,
-  onFailure
-}: ClusterInit) {
-  const members = (known?.members ?? []).flatMap(({ id }) => (id === self ? [] : id))
-  const others = new Set([...book.nodes.keys(), ...members])
+export async function clusterOptions(init: ClusterInit) {
+  const { self, options, settings, isOpen, storage, addressBook, storedRing } = init
+  const members = (storedRing?.members ?? []).flatMap(({ id }) => (id === self ? [] : id))
+  const others = new Set([...addressBook.nodes.keys(), ...members])
   // A node that has left its ring, and is started without one, may join any cluster.
-  const hasLeft = chosen.placement === 'xor' && ringStatusOf(known, self) === 'left'
+  const hasLeft = settings.placement === 'xor' && ringStatusOf(storedRing, self) === 'left'
   const kept = (hasLeft ? undefined : read(storage)) ?? unknownCluster(!hasLeft && others.size > 0)
   let last = kept
   let yielding: Promise<void> | undefined
   const keep = async (next: StoredCluster): Promise<void> => {
-    const value = Buffer.from(JSON.stringify(next))
+    const note = noteChange(NOTE, JSON.stringify(next))
     // `abandoned` changes when the cluster yields to an older one.
-    if (next.abandoned !== last.abandoned) yielding = onYielded({ space: 'meta', key: KEY, value })
-    if (last.id !== undefined && next.id !== last.id) onRejoined(isYoung(last, wallMs()))
+    if (next.abandoned !== last.abandoned) yielding = init.onYielded(note)
+    if (last.id !== undefined && next.id !== last.id) init.onRejoined(isYoung(last, wallMs()))
     last = next
-    onKept(next)
+    init.onKept(next)
     // The disk must never have the new id together with the abandoned groups.
     if (yielding !== undefined) await yielding
-    if (!(await tryWriteNote(storage, KEY, value))) onFailure()
+    if (!(await tryWrite(storage, [note]))) init.onUnwritten()
   }
   // Stored before the address book gets its first entry: from then on, a folder without this note counts as one of Halley's first release.
   await keep(kept)
@@ -109,12 +97,12 @@ export async function clusterOptions({
     isEmpty: () => storage.count('record') === 0 && !hasOrder(storage),
     hasGroups: () => hasOrder(storage),
     cannotReclaim: (agent: string) => parsePeerVersion(agent).forms < FORMS.locks,
-    isOpen: isOpen && chosen.placement === 'xor',
+    isOpen: isOpen && settings.placement === 'xor',
     known: others,
     probe: PROBE,
     whyOutdated,
-    placement: chosen.placement === 'ring' ? `ring ${chosen.partitions}` : chosen.placement,
-    quorum: quorumSettingsOf(chosen),
+    placement: settings.placement === 'ring' ? `ring ${settings.partitions}` : settings.placement,
+    quorum: quorumSettingsOf(settings),
     ...clusterSettings(options)
   } as const
 }
@@ -141,8 +129,7 @@ export function creationFactsOf(
 export async function forgetMaker(storage: Storage, self: string): Promise<void> {
   // `maker` is the node that generated the cluster id.
   const { maker, ...kept } = read(storage) ?? {}
-  if (maker === self)
-    await storage.write([{ space: 'meta', key: KEY, value: Buffer.from(JSON.stringify(kept)) }])
+  if (maker === self) await writeNote(storage, NOTE, JSON.stringify(kept))
 }
 
 /** A folder of Halley's first release has addresses of other nodes, but no cluster id. */
@@ -154,7 +141,7 @@ function unknownCluster(isOfFirstRelease: boolean): StoredCluster {
 
 /** Undefined if nothing is stored, or if it is damaged. */
 function read(storage: Storage): StoredCluster | undefined {
-  return readJsonNote(storage, KEY)
+  return readJsonNote(storage, NOTE)
 }
 
 /** @throws HalleyError CLUSTER_INVALID */

@@ -2,11 +2,11 @@
 // operator's options fit the stored membership. Also builds the view of the ring for operators.
 import { steadyMs } from '@halley/clock'
 import { HalleyError } from '@halley/local-client'
-import { MEMBER_ADDRESS_CHARACTERS, MEMBER_ADDRESSES, type Membership } from '@halley/model'
+import { defined, MEMBER_ADDRESS_CHARACTERS, MEMBER_ADDRESSES, type Membership } from '@halley/model'
 import type { Network } from '@halley/network'
 import { type Input, type Node, type NodeOptions, ringStatusOf } from '@halley/request-path'
 import type { MemberView, RingView } from '../../api/api.ts'
-import { OWN_VERSION, versionOf } from '../../health/versions.ts'
+import { OWN_VERSION } from '../../health/versions.ts'
 import { type CreateNodeOptions, isLoopback } from '../../start/options.ts'
 import { byNode } from '../disk/address-book.ts'
 
@@ -49,16 +49,9 @@ export function ringStart(
   { weight = 1, zone, bootstrap = [], rejoin = false }: CreateNodeOptions,
   network: Network
 ): Input {
-  const profile = {
-    weight,
-    ...(zone === undefined ? {} : { zone }),
-    addresses: advertisable(network.addresses())
-  }
+  const profile = { weight, ...defined({ zone }), addresses: advertisable(network.addresses()) }
   const seeds = [...byNode(bootstrap).keys()]
-  return {
-    type: 'membership.started',
-    start: { profile, seeds, rejoin, ...(stored === undefined ? {} : { membership: stored }) }
-  }
+  return { type: 'membership.started', start: { profile, seeds, rejoin, ...defined({ membership: stored }) } }
 }
 
 /** This node's former port, taken from its own address in the ring. Earlier releases of Halley stored it nowhere else. */
@@ -86,16 +79,15 @@ export function ringView(node: Node, self: string, n: number): RingView | undefi
   const views = members.map((member): MemberView => {
     const { first, homes } = shares.get(member.id) ?? { first: 0, homes: 0 }
     const isSelf = member.id === self
-    const view = { ...member, self: isSelf, up: !node.isDown(member.id), first, homes }
-    return { ...view, ...versionOf(isSelf ? OWN_VERSION : node.peers.versions.of(member.id)) }
+    const version = (isSelf ? OWN_VERSION : node.peers.versions.of(member.id))?.version
+    return { ...member, self: isSelf, up: !node.isDown(member.id), first, homes, ...defined({ version }) }
   })
   return {
     partitions: ring.partitions,
     copies: n,
     digest: digest.slice(0, 16),
     gossipRounds: rounds,
-    ...(leaving === undefined ? {} : { leaving }),
-    ...(left === undefined ? {} : { copiesLeft: left }),
+    ...defined({ leaving, copiesLeft: left }),
     members: views.sort((a, b) => (a.id < b.id ? -1 : 1))
   }
 }

@@ -3,10 +3,7 @@
 
 import type { PeerView } from '@halley/network'
 import type { Storage } from '@halley/storage'
-import { readJsonNote, tryWriteNote } from './notes.ts'
-
-const ADDRESSES_KEY = new TextEncoder().encode('addresses')
-const PORTS_KEY = new TextEncoder().encode('ports')
+import { noteChange, readJsonNote, tryWrite } from './notes.ts'
 
 /** The maximum number of nodes in the book. One that is still up is enough to join. */
 const NODES = 32
@@ -16,70 +13,64 @@ const ADDRESSES = 8
 export class AddressBook {
   readonly #storage: Storage
   readonly #onFailure: () => void
-  #nodes: ReadonlyMap<string, readonly string[]>
+  /** Multiaddrs of each node, each ending in /p2p/ID. Nodes that were connected last come first. */
+  nodes: ReadonlyMap<string, readonly string[]>
   #written: string
 
   /** @param onFailure called if the disk refuses the book. The node keeps running without it */
   constructor(storage: Storage, onFailure: () => void) {
     this.#storage = storage
     this.#onFailure = onFailure
-    this.#nodes = byNode(this.#read(ADDRESSES_KEY).filter((address) => typeof address === 'string'))
+    this.nodes = byNode(this.#read('addresses').filter((address) => typeof address === 'string'))
     this.#written = this.#text
-  }
-
-  /** Multiaddrs of each node, each ending in /p2p/ID. Nodes that were connected last come first. */
-  get nodes(): ReadonlyMap<string, readonly string[]> {
-    return this.#nodes
   }
 
   /** The ports that this node last listened on. Undefined before its first start. */
   get ports(): number[] | undefined {
-    const ports = this.#read(PORTS_KEY).filter((port) => typeof port === 'number')
+    const ports = this.#read('ports').filter((port) => typeof port === 'number')
     return ports.length === 0 ? undefined : ports
   }
 
   /** Adds addresses. Those without a node id are ignored. */
   async add(addresses: readonly string[]): Promise<void> {
-    const nodes = new Map(this.#nodes)
+    const nodes = new Map(this.nodes)
     for (const [id, given] of byNode(addresses)) {
       const all = new Set([...given, ...(nodes.get(id) ?? [])])
       nodes.set(id, [...all].slice(0, ADDRESSES))
     }
-    this.#nodes = nodes
+    this.nodes = nodes
     await this.write([])
   }
 
   /** Puts the connected nodes first, and drops the last ones if there are too many. */
   async write(peers: readonly PeerView[]): Promise<void> {
     const connected = new Map<string, readonly string[]>()
-    for (const { id, connected: isThere, addresses } of peers)
-      if (isThere && addresses.length > 0)
-        connected.set(
-          id,
-          addresses.slice(0, ADDRESSES).map((address) => withId(address, id))
-        )
-    const others = [...this.#nodes].filter(([id]) => !connected.has(id))
-    this.#nodes = new Map([...connected, ...others].slice(0, NODES))
+    for (const { id, addresses } of peers.filter((peer) => peer.connected)) {
+      const kept = addresses.slice(0, ADDRESSES).map((address) => withId(address, id))
+      if (kept.length > 0) connected.set(id, kept)
+    }
+    const others = [...this.nodes].filter(([id]) => !connected.has(id))
+    this.nodes = new Map([...connected, ...others].slice(0, NODES))
     const text = this.#text
-    if (text !== this.#written && (await this.#write(ADDRESSES_KEY, text))) this.#written = text
+    if (text !== this.#written && (await this.#write('addresses', text))) this.#written = text
   }
 
   async writePorts(ports: readonly number[]): Promise<void> {
-    if (ports.join() !== this.ports?.join()) await this.#write(PORTS_KEY, JSON.stringify(ports))
+    if (ports.join() !== this.ports?.join()) await this.#write('ports', JSON.stringify(ports))
   }
 
   get #text(): string {
-    return JSON.stringify([...this.#nodes.values()].flat())
+    return JSON.stringify([...this.nodes.values()].flat())
   }
 
   /** A damaged entry counts as missing. The node then needs bootstrap addresses. */
-  #read(key: Uint8Array): unknown[] {
-    const found = readJsonNote(this.#storage, key)
+  #read(name: 'addresses' | 'ports'): unknown[] {
+    const found = readJsonNote(this.#storage, name)
     return Array.isArray(found) ? found : []
   }
 
-  async #write(key: Uint8Array, text: string): Promise<boolean> {
-    const isWritten = await tryWriteNote(this.#storage, key, Buffer.from(text))
+  async #write(name: 'addresses' | 'ports', text: string): Promise<boolean> {
+    const isWritten = await tryWrite(this.#storage, [noteChange(name, text)])
     if (!isWritten) this.#onFailure()
     return isWritten
   }

@@ -48,11 +48,7 @@ function create(folder: string, mode: number): void {
   } catch (error) {
     // Another process has just created it.
     if ((error as NodeJS.ErrnoException).code === 'EEXIST') return
-    throw new HalleyError(
-      'FOLDER_UNUSABLE',
-      `cannot create the data folder ${folder}: ${(error as Error).message}`,
-      {},
-      error
-    )
+    const message = `cannot create the data folder ${folder}: ${(error as Error).message}`
+    throw new HalleyError('FOLDER_UNUSABLE', message, {}, error)
   }
 }

@@ -4,9 +4,11 @@
 //   key    "debt" · kind · name, with a separator between
 //   value  left · at · penalty · easeAt · steppedAt (8 bytes each: see dht/objects/src/budgets/budget.ts)
 
+import { keyBytes, keyFromBytes } from '@halley/model'
 import { DEBT_KINDS } from '@halley/objects'
 import type { Effect, Input } from '@halley/request-path'
-import { type Change, type Storage, StorageError } from '@halley/storage'
+import type { Change, Storage } from '@halley/storage'
+import { noteChange, tryWrite } from './notes.ts'
 
 type Debt = Extract<Effect, { type: 'storage.owe' }>['debts'][number]
 type State = NonNullable<Debt['state']>
@@ -20,21 +22,17 @@ const KEYS_END = 'debt\u0001'
 
 /** Executes the effect `storage.owe`. If the disk refuses, the debts are forgiven at the next start, and `onUnwritten` is called. */
 export function storeDebts(storage: Storage, debts: readonly Debt[], onUnwritten: () => void): void {
-  storage.write(debts.map(changeOf)).catch((error: unknown) => {
-    if (!(error instanceof StorageError)) throw error
-    onUnwritten()
+  void tryWrite(storage, debts.map(changeOf)).then((isWritten) => {
+    if (!isWritten) onUnwritten()
   })
 }
 
 /** The debts that an earlier run has stored. */
 export function loadDebts(storage: Storage, onCorrupt: () => void): Input {
   const debts: Debt[] = []
-  for (const { key, value } of storage.scan('meta', {
-    after: bytesOf(KEY_PREFIX),
-    before: bytesOf(KEYS_END),
-    onCorrupt
-  })) {
-    const debt = read(Buffer.from(key).toString('utf8'), value)
+  const span = { after: keyBytes(KEY_PREFIX), before: keyBytes(KEYS_END), onCorrupt }
+  for (const { key, value } of storage.scan('meta', span)) {
+    const debt = read(keyFromBytes(key), value)
     if (debt === undefined) onCorrupt()
     else debts.push(debt)
   }
@@ -42,16 +40,12 @@ export function loadDebts(storage: Storage, onCorrupt: () => void): Input {
 }
 
 function changeOf({ kind, name, state }: Debt): Change {
-  const key = bytesOf([KEY_PREFIX + kind, name].join(SEPARATOR))
-  return { space: 'meta', key, value: state === undefined ? null : write(state) }
+  return noteChange([KEY_PREFIX + kind, name].join(SEPARATOR), state === undefined ? null : write(state))
 }
 
 function write(state: State): Uint8Array {
-  const bytes = new Uint8Array(8 * FIELDS.length)
-  const view = new DataView(bytes.buffer)
-  FIELDS.forEach((field, at) => {
-    view.setFloat64(8 * at, state[field])
-  })
+  const bytes = Buffer.alloc(8 * FIELDS.length)
+  for (const [at, field] of FIELDS.entries()) bytes.writeDoubleBE(state[field], 8 * at)
   return bytes
 }
 
@@ -63,8 +57,4 @@ function read(key: string, value: Uint8Array): Debt | undefined {
   const state = Object.fromEntries(FIELDS.map((field, at) => [field, view.getFloat64(8 * at)]))
   if (!Object.values(state).every(Number.isFinite)) return undefined
   return { kind, name: rest[0] as string, state: state as unknown as State }
-}
-
-function bytesOf(text: string): Uint8Array {
-  return Buffer.from(text, 'utf8')
 }

@@ -1,18 +1,10 @@
 // Prepares a database that was restored from a backup, or copied from another data folder. The node may have kept running after the copy
 // was taken. Replicated records catch up from the other replicas, but nothing brings the replica-local state (`local`) up to date, so
 // handlers begin without it.
-import {
-  bytesByOwner,
-  indexKey,
-  indexValue,
-  keyFromBytes,
-  ModelError,
-  readIndexEntry,
-  withoutState
-} from '@halley/model'
-import { type Change, type Storage, StorageError } from '@halley/storage'
+import { bytesByOwner, indexKey, indexValue, keyFromBytes, readIndexEntry, withoutState } from '@halley/model'
+import type { Change, Storage } from '@halley/storage'
 import type { UntimedEvent } from '../../health/event-monitor.ts'
-import { readCopy } from './disk.ts'
+import { isDamage, readCopy } from './disk.ts'
 import { diskSources } from './sources.ts'
 
 /** Changes in one write. */
@@ -59,8 +51,7 @@ function updatedIndexEntry(storage: Storage, name: Uint8Array, local: Uint8Array
     return [{ space: 'index', key, value: indexValue({ ...entry, held }) }]
   } catch (error) {
     // A damaged copy is reported and replaced when it is first read.
-    if (error instanceof ModelError || (error instanceof StorageError && error.code === 'CORRUPT_VALUE'))
-      return []
+    if (isDamage(error)) return []
     throw error
   }
 }

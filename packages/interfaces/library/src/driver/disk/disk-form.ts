@@ -4,7 +4,9 @@
 // While a member of the cluster runs 0.3.0, the old format is written, so that this node can go back to that release without a conversion. The
 // first batch after that also stores FIELDS_MARK, which makes 0.3.0 refuse the database. From then on only `halley downgrade` writes the old
 // format.
-import { type Change, FIELDS_MARK, type Storage, StorageError } from '@halley/storage'
+import { type Change, FIELDS_MARK, type Storage } from '@halley/storage'
+import { ifReadable } from './notes.ts'
+import { perStorage } from './per-storage.ts'
 
 const MARK: Change = { space: 'meta', key: FIELDS_MARK, value: new Uint8Array(0), usesReserve: true }
 
@@ -16,7 +18,8 @@ class DiskForm {
 
   constructor(storage: Storage) {
     this.#storage = storage
-    this.#isMarked = hasMark(storage)
+    // A damaged mark counts as missing, so that it is written again.
+    this.#isMarked = ifReadable(() => storage.read('meta', FIELDS_MARK)) !== undefined
   }
 
   /** Whether the next batch has to be in the old forms. */
@@ -36,20 +39,4 @@ class DiskForm {
   }
 }
 
-/** A damaged mark counts as missing, so that it is written again. */
-function hasMark(storage: Storage): boolean {
-  try {
-    return storage.read('meta', FIELDS_MARK) !== undefined
-  } catch (error) {
-    if (error instanceof StorageError) return false
-    throw error
-  }
-}
-
-export function diskForm(storage: Storage): DiskForm {
-  const known = byStorage.get(storage) ?? new DiskForm(storage)
-  byStorage.set(storage, known)
-  return known
-}
-
-const byStorage = new WeakMap<Storage, DiskForm>()
+export const diskForm = perStorage((storage) => new DiskForm(storage))

@@ -14,6 +14,7 @@ import {
 } from '@halley/model'
 import type { Effect, Input } from '@halley/request-path'
 import { type Entry, type Storage, StorageError } from '@halley/storage'
+import { perStorage } from './per-storage.ts'
 
 type List = Extract<Effect, { type: 'storage.list' }>
 type Page = Extract<Input, { type: 'storage.listed' }>['page']
@@ -32,17 +33,16 @@ export function feedIndex(
   after?: Uint8Array
 ): void {
   const found: Entry[] = []
-  const where = after === undefined ? {} : { after }
   const onCorrupt = (): void => counters.add('corruptIndexEntries')
   try {
-    for (const entry of storage.scan('index', { limit: BATCH, onCorrupt, ...where })) found.push(entry)
+    for (const entry of storage.scan('index', { limit: BATCH, onCorrupt, after })) found.push(entry)
   } catch (error) {
     // The node was stopped while it read its index.
     if (error instanceof StorageError && error.code === 'CLOSED') return
     throw error
   }
   const last = found.length < BATCH
-  if (last) fullyIndexed.add(storage)
+  if (last) indexOf(storage).isRead = true
   const entries = found
     .map(({ key, value }) => readIndexEntry(key, value))
     .filter((entry) => entry !== undefined)
@@ -80,7 +80,8 @@ function scanPage(storage: Storage, { n, regions, after, max, goneBy }: List['li
  * unknown without the record. So every N in use is tried, or every possible one while the index is still being read.
  */
 export function markOf(storage: Storage, key: Key): IndexMark | undefined {
-  for (const n of fullyIndexed.has(storage) ? (nsInUse.get(storage) ?? []) : EVERY_N) {
+  const { isRead, ns } = indexOf(storage)
+  for (const n of isRead ? ns : EVERY_N) {
     const name = indexKey(n, key)
     const value = storage.read('index', name)
     const entry = value === undefined ? undefined : readIndexEntry(name, value)
@@ -91,13 +92,10 @@ export function markOf(storage: Storage, key: Key): IndexMark | undefined {
 
 /** Notes that the storage has copies with this N. */
 export function noteN(storage: Storage, n: number): void {
-  const ns = nsInUse.get(storage) ?? new Set()
-  nsInUse.set(storage, ns.add(n))
+  indexOf(storage).ns.add(n)
 }
 
 const EVERY_N = Array.from({ length: REPLICAS }, (_, at) => at + 1)
 
-const nsInUse = new WeakMap<Storage, Set<number>>()
-
-/** Storages whose index was read completely. */
-const fullyIndexed = new WeakSet<Storage>()
+/** Each N that the copies of a storage have, and whether its index was read completely. */
+const indexOf = perStorage(() => ({ ns: new Set<number>(), isRead: false }))

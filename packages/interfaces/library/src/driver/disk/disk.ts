@@ -4,6 +4,7 @@
 import type { Counters } from '@halley/local-client'
 import {
   decodeRecord,
+  defined,
   EMPTY_RECORD,
   encodeRecord,
   type Failure,
@@ -25,6 +26,8 @@ import { recentCopies } from '../caches/recent-copies.ts'
 import { loadDebts } from './debts.ts'
 import { diskForm } from './disk-form.ts'
 import { list, markOf, noteN } from './disk-index.ts'
+import { noteChange, readNote, tryWrite, writeNote } from './notes.ts'
+import { perStorage } from './per-storage.ts'
 import { diskSources } from './sources.ts'
 
 type Store = Extract<Effect, { type: 'storage.store' }>['store']
@@ -56,14 +59,12 @@ export function load(storage: Storage, key: Key, fresh = false): Input {
 
 // Whether any object in the database has replica-local state (`local`). Most databases have none, and then no load has to look for it.
 function hasLocals(storage: Storage): boolean {
-  const cached = hasLocalsCache.get(storage)
-  if (cached !== undefined) return cached
-  const has = storage.count('local') > 0
-  hasLocalsCache.set(storage, has)
-  return has
+  const known = locals(storage)
+  known.exist ??= storage.count('local') > 0
+  return known.exist
 }
 
-const hasLocalsCache = new WeakMap<Storage, boolean>()
+const locals = perStorage((): { exist?: boolean } => ({}))
 
 const NOTHING = new Uint8Array(0)
 
@@ -73,14 +74,16 @@ const MISSING: Failure = {
   details: { reason: 'CORRUPT_VALUE' }
 }
 
-// Reports `damage` if the copy can never be read again: its checksum is wrong, or its bytes are not a record. `mark` is from the copy's index entry.
+/** Whether the error says that a copy can never be read again: its checksum is wrong, or its bytes are not a record. */
+export function isDamage(error: unknown): boolean {
+  return error instanceof ModelError || (error instanceof StorageError && error.code === 'CORRUPT_VALUE')
+}
+
+// `mark` is from the copy's index entry.
 function damageOf(storage: Storage, key: Key, error: unknown): { damage?: { mark?: IndexMark } } {
-  const isDamage =
-    error instanceof ModelError || (error instanceof StorageError && error.code === 'CORRUPT_VALUE')
-  if (!isDamage) return {}
+  if (!isDamage(error)) return {}
   try {
-    const mark = markOf(storage, key)
-    return { damage: mark === undefined ? {} : { mark } }
+    return { damage: defined({ mark: markOf(storage, key) }) }
   } catch {
     // The index entry is damaged as well.
     return { damage: {} }
@@ -90,7 +93,7 @@ function damageOf(storage: Storage, key: Key, error: unknown): { damage?: { mark
 /** Answers `storage.store` when the whole change is durable, or when nothing of it was written. */
 export function store(storage: Storage, id: number, change: Store): Promise<Input> {
   if (change.index !== undefined) noteN(storage, change.index.n)
-  if (change.local) hasLocalsCache.set(storage, true)
+  if (change.local) locals(storage).exist = true
   const recent = recentCopies(storage)
   const before = recent.take(change.key)
   return write(storage, change, before).then(
@@ -165,26 +168,25 @@ function changesOf(change: Store, isLegacy: boolean): Change[] {
     changes.push({ space: 'local', key: name, value: local ?? null })
   for (const home of hints) changes.push({ space: 'hint', key: hintKey(home, key), value: NOTHING })
   for (const home of unhints) changes.push({ space: 'hint', key: hintKey(home, key), value: null })
-  if (epoch !== undefined) changes.push({ space: 'meta', key: EPOCH_KEY, value: fourBytes(epoch) })
+  if (epoch !== undefined) changes.push(noteChange(EPOCH, fourBytes(epoch)))
   return changes
 }
 
 /** The highest epoch (generation number) of any copy that this database had (dht/model/src/record/version.ts). */
 export function epochOf(storage: Storage): number {
-  const bytes = storage.read('meta', EPOCH_KEY)
+  const bytes = storage.read('meta', keyBytes(EPOCH))
   return bytes === undefined ? 0 : new DataView(bytes.buffer, bytes.byteOffset).getUint32(0)
 }
 
-const EPOCH_KEY = new TextEncoder().encode('epoch')
+const EPOCH = 'epoch'
 
 /** The uptime record that an earlier run has stored. It has two entries: `since` and `seenAt` in 16 bytes, and the whole record as JSON. */
 export function readUptime(storage: Storage): UptimeRecord | undefined {
-  const bytes = storage.read('meta', UPTIME_KEY)
+  const bytes = storage.read('meta', keyBytes(UPTIME))
   if (bytes?.length !== 16) return undefined
   const view = new DataView(bytes.buffer, bytes.byteOffset)
   const uptime = { since: view.getFloat64(0), seenAt: view.getFloat64(8) }
-  const text = storage.read('meta', FULL_UPTIME_KEY)
-  const fullRecord = text && (JSON.parse(Buffer.from(text).toString()) as UptimeRecord)
+  const fullRecord: UptimeRecord | null = JSON.parse(readNote(storage, FULL_UPTIME) ?? 'null')
   // The two records differ if an earlier version has run since, which writes only the first entry.
   return fullRecord?.seenAt === uptime.seenAt ? fullRecord : uptime
 }
@@ -193,32 +195,25 @@ export function readUptime(storage: Storage): UptimeRecord | undefined {
  * Executes `storage.remember`. A refusal is ignored: a disk that refuses this write also refuses those of requests, which report the error.
  */
 export function storeUptime(storage: Storage, uptime: UptimeRecord): void {
-  const value = new Uint8Array(16)
-  const view = new DataView(value.buffer)
-  view.setFloat64(0, uptime.since)
-  view.setFloat64(8, uptime.seenAt)
-  storage
-    .write([
-      { space: 'meta', key: UPTIME_KEY, value },
-      { space: 'meta', key: FULL_UPTIME_KEY, value: Buffer.from(JSON.stringify(uptime)) }
-    ])
-    .catch((error: unknown) => failureOf(error))
+  const value = Buffer.alloc(16)
+  value.writeDoubleBE(uptime.since, 0)
+  value.writeDoubleBE(uptime.seenAt, 8)
+  void tryWrite(storage, [noteChange(UPTIME, value), noteChange(FULL_UPTIME, JSON.stringify(uptime))])
 }
 
 /** For a database that is a copy: forgets which other homes were away. Its node may begin another cluster, and must not wait for the old one's homes. */
 export async function forgetOutages(storage: Storage): Promise<void> {
   const { outages, ...uptime } = readUptime(storage) ?? {}
-  if (outages !== undefined)
-    await storage.write([{ space: 'meta', key: FULL_UPTIME_KEY, value: Buffer.from(JSON.stringify(uptime)) }])
+  if (outages !== undefined) await writeNote(storage, FULL_UPTIME, JSON.stringify(uptime))
 }
 
-const UPTIME_KEY = new TextEncoder().encode('attendance')
+const UPTIME = 'attendance'
 
-/** The whole uptime record as JSON. Earlier versions accept only 16 bytes under `UPTIME_KEY`. */
-const FULL_UPTIME_KEY = new TextEncoder().encode('absence')
+/** The whole uptime record as JSON. Earlier versions accept only 16 bytes under `UPTIME`. */
+const FULL_UPTIME = 'absence'
 
 /** Without these entries a database is refused: it could reuse the ids of writes (dots), or vouch for writes that it has missed. */
-export const REQUIRED_NOTES: readonly Uint8Array[] = [EPOCH_KEY, UPTIME_KEY, FULL_UPTIME_KEY]
+export const REQUIRED_NOTES: readonly Uint8Array[] = [EPOCH, UPTIME, FULL_UPTIME].map(keyBytes)
 
 // A stored record has a head: the N of its index entry (1 byte), and its epoch (4 bytes).
 const HEAD_BYTES = 5
@@ -267,14 +262,12 @@ function hintKey(home: NodeId, key: Key): Uint8Array {
 }
 
 function failureOf(error: unknown): Failure {
-  if (error instanceof StorageError || error instanceof ModelError) {
-    return {
-      code: 'STORAGE_FAILED',
-      message: `the replica's disk: ${error.message}`,
-      details: { reason: error.code }
-    }
+  if (!(error instanceof StorageError || error instanceof ModelError)) throw error
+  return {
+    code: 'STORAGE_FAILED',
+    message: `the replica's disk: ${error.message}`,
+    details: { reason: error.code }
   }
-  throw error
 }
 
 export type Read = Extract<Effect, { type: 'storage.load' | 'storage.list' | 'storage.timers' }>
@@ -284,13 +277,7 @@ type TimerListing = Pick<Extract<Effect, { type: 'storage.timers' }>, 'after' | 
 const FIRST_PAGE = 1_000
 
 /** What the node has to know before it serves requests: hints, debts and the next timers. */
-export function* startupInputs({
-  storage,
-  counters
-}: {
-  storage: Storage
-  counters: Counters
-}): Iterable<Input> {
+export function* startupInputs(storage: Storage, counters: Counters): Iterable<Input> {
   yield* hintsOf(storage, () => counters.add('corruptHints'))
   yield loadDebts(storage, () => counters.add('corruptDebts'))
   yield nextTimers(storage, { max: FIRST_PAGE })
@@ -310,8 +297,9 @@ export function read(storage: Storage, effect: Read): Input {
 
 // The next timers. Corrupt entries are skipped.
 function nextTimers(storage: Storage, { after, max }: TimerListing): Input {
-  const where = after === undefined ? {} : { after: timerEntryKey(after) }
-  const entries = [...storage.scan('timer', { ...where, limit: max, onCorrupt: () => {} })]
+  const entries = [
+    ...storage.scan('timer', { after: after && timerEntryKey(after), limit: max, onCorrupt: () => {} })
+  ]
   const timers = entries.map(({ key }) => readTimerEntry(key)).filter((timer) => timer !== undefined)
   return { type: 'storage.upcoming', timers, last: entries.length < max }
 }

@@ -4,14 +4,14 @@
 import type { PeerView } from '@halley/network'
 import { type Electorate, nextElectorate } from '@halley/request-path'
 import type { Storage } from '@halley/storage'
-import { readJsonNote, tryWriteNote } from './notes.ts'
+import { noteChange, readJsonNote, tryWrite, writeNote } from './notes.ts'
 
-const KEY = new TextEncoder().encode('electorate')
+const NOTE = 'electorate'
 
 export class ElectorateFile {
   readonly #storage: Storage
   readonly #onFailure: () => void
-  #current: Electorate
+  current: Electorate
   #written: string | undefined
 
   /**
@@ -22,32 +22,26 @@ export class ElectorateFile {
     this.#storage = storage
     this.#onFailure = onFailure
     const { nodes = known, mayHaveForgotten = false } = read(storage)
-    this.#current = { nodes, mayHaveForgotten }
-  }
-
-  get current(): Electorate {
-    return this.#current
+    this.current = { nodes, mayHaveForgotten }
   }
 
   /** @param isSettled false just after a start, when the overlay has yet to meet the nodes that are up */
   async update(peers: readonly PeerView[], isSettled: boolean): Promise<void> {
-    const { nodes: before } = this.#current
+    const { nodes: before } = this.current
     const awaited = isSettled ? [] : before.map((id) => ({ id, connected: false }))
-    const current = { ...this.#current, nodes: nextElectorate(before, [...peers, ...awaited]) }
-    this.#current = current
-    const text = JSON.stringify(current)
-    if (text === this.#written || current.nodes.length === 0) return
-    if (await tryWriteNote(this.#storage, KEY, Buffer.from(text))) this.#written = text
+    this.current = { ...this.current, nodes: nextElectorate(before, [...peers, ...awaited]) }
+    const text = JSON.stringify(this.current)
+    if (text === this.#written || this.current.nodes.length === 0) return
+    if (await tryWrite(this.#storage, [noteChange(NOTE, text)])) this.#written = text
     else this.#onFailure()
   }
 }
 
 /** Records that the node may have forgotten a vote, or that the groups exist. For a database that is a copy, or that replaces a lost one. */
 export function markForgetful(storage: Storage): Promise<void> {
-  const value = Buffer.from(JSON.stringify({ ...read(storage), mayHaveForgotten: true }))
-  return storage.write([{ space: 'meta', key: KEY, value }])
+  return writeNote(storage, NOTE, JSON.stringify({ ...read(storage), mayHaveForgotten: true }))
 }
 
 function read(storage: Storage): Partial<Electorate> {
-  return readJsonNote<Partial<Electorate>>(storage, KEY, { mayHaveForgotten: true }) ?? {}
+  return readJsonNote<Partial<Electorate>>(storage, NOTE, { mayHaveForgotten: true }) ?? {}
 }

@@ -1,11 +1,20 @@
-// Reads and writes notes: small entries in the database about the node itself, such as its address book. The node can run without them, so a disk
-// error is returned and not thrown.
-import { type Storage, StorageError } from '@halley/storage'
+// Reads and writes notes: small entries in the database about the node itself, such as its address book. Each has a name in the table `meta`.
+import { keyBytes, keyFromBytes } from '@halley/model'
+import { type Change, type Storage, StorageError } from '@halley/storage'
 
-/** Resolves to false if the disk refuses the note. */
-export async function tryWriteNote(storage: Storage, key: Uint8Array, value: Uint8Array): Promise<boolean> {
+/** The change that stores a note, or with null removes it. */
+export function noteChange(name: string, value: Uint8Array | string | null): Change {
+  return { space: 'meta', key: keyBytes(name), value: typeof value === 'string' ? Buffer.from(value) : value }
+}
+
+export function writeNote(storage: Storage, name: string, value: Uint8Array | string | null): Promise<void> {
+  return storage.write([noteChange(name, value)])
+}
+
+/** Resolves to false if the disk refuses the changes. For notes without which the node can keep running. */
+export async function tryWrite(storage: Storage, changes: readonly Change[]): Promise<boolean> {
   try {
-    await storage.write([{ space: 'meta', key, value }])
+    await storage.write(changes)
     return true
   } catch (error) {
     if (!(error instanceof StorageError)) throw error
@@ -13,11 +22,27 @@ export async function tryWriteNote(storage: Storage, key: Uint8Array, value: Uin
   }
 }
 
-/** Undefined if there is no such note, and `ifDamaged` if it cannot be read. */
-export function readJsonNote<T>(storage: Storage, key: Uint8Array, ifDamaged?: T): T | undefined {
+/** The text of a note, or undefined if there is none. @throws StorageError */
+export function readNote(storage: Storage, name: string): string | undefined {
+  const bytes = storage.read('meta', keyBytes(name))
+  return bytes && keyFromBytes(bytes)
+}
+
+/** The result of `read`, or undefined if the storage fails. */
+export function ifReadable<T>(read: () => T): T | undefined {
   try {
-    const bytes = storage.read('meta', key)
-    return bytes === undefined ? undefined : JSON.parse(new TextDecoder().decode(bytes))
+    return read()
+  } catch (error) {
+    if (!(error instanceof StorageError)) throw error
+    return undefined
+  }
+}
+
+/** Undefined if there is no such note, and `ifDamaged` if it cannot be read. */
+export function readJsonNote<T>(storage: Storage, name: string, ifDamaged?: T): T | undefined {
+  try {
+    const text = readNote(storage, name)
+    return text === undefined ? undefined : JSON.parse(text)
   } catch (error) {
     if (!(error instanceof StorageError) && !(error instanceof SyntaxError)) throw error
     return ifDamaged

@@ -39,11 +39,8 @@ export function orderDisk(storage: Storage): OrderDisk {
       for (let limit = BATCH_SIZE.first; ; limit = Math.min(4 * limit, BATCH_SIZE.max)) {
         const damaged: Uint8Array[] = []
         let count = 0
-        for (const entry of storage.scan('meta', {
-          ...remaining,
-          limit,
-          onCorrupt: ({ key }) => damaged.push(key)
-        })) {
+        const onCorrupt = ({ key }: { readonly key: Uint8Array }) => damaged.push(key)
+        for (const entry of storage.scan('meta', { ...remaining, limit, onCorrupt })) {
           for (const key of damaged.splice(0)) yield [nameOf(key), DAMAGED]
           yield [nameOf(entry.key), entry.value]
           remaining[span.reverse ? 'before' : 'after'] = entry.key

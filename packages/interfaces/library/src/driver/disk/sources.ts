@@ -23,6 +23,8 @@ import {
 import type { StoredSources } from '@halley/request-path'
 import { type Change, SHARED_CODE_MARK, type Storage, StorageError } from '@halley/storage'
 import { diskForm } from './disk-form.ts'
+import { ifReadable, noteChange } from './notes.ts'
+import { perStorage } from './per-storage.ts'
 
 const [SOURCE, USE, CHECK] = ['code ', 'code-use ', 'code-check ']
 const NOTHING = new Uint8Array(0)
@@ -88,11 +90,12 @@ class DiskSources implements StoredSources {
     if (!this.#hasSharedCode) changes.push({ space: 'meta', key: SHARED_CODE_MARK, value: NOTHING })
     for (const hash of added) {
       this.#adding.set(hash, (this.#adding.get(hash) ?? 0) + 1)
-      changes.push(entry(USE + hash + key, NOTHING))
+      changes.push(noteChange(USE + hash + key, NOTHING))
       if (this.#removing.has(hash) || this.#loadIfReadable(hash) === undefined)
-        changes.push(entry(SOURCE + hash, Buffer.from(sourceIn(record, hash))))
+        changes.push(noteChange(SOURCE + hash, sourceIn(record, hash)))
     }
-    for (const hash of ended) changes.push(entry(USE + hash + key, null), entry(CHECK + hash, NOTHING))
+    for (const hash of ended)
+      changes.push(noteChange(USE + hash + key, null), noteChange(CHECK + hash, NOTHING))
     return diskForm(this.#storage)
       .write(changes)
       .then(() => {
@@ -115,7 +118,7 @@ class DiskSources implements StoredSources {
     for (const prefix of [USE, CHECK, SOURCE])
       for (let names: string[] | undefined; names?.length !== 0; ) {
         names = this.#names(prefix, 1_000)
-        await this.#storage.write(names.map((name) => entry(name, null)))
+        await this.#storage.write(names.map((name) => noteChange(name, null)))
       }
     await this.#storage.write([{ space: 'meta', key: SHARED_CODE_MARK, value: null }])
   }
@@ -130,11 +133,13 @@ class DiskSources implements StoredSources {
   async #freeIfUnused(hash: string): Promise<void> {
     if (this.#adding.has(hash) || this.#removing.has(hash)) return
     try {
-      const done = entry(CHECK + hash, null)
+      const done = noteChange(CHECK + hash, null)
       if (this.#names(USE + hash, 1).length > 0)
         return await this.#storage.write(this.#hasEntry(CHECK + hash) ? [done] : [])
       this.#removing.add(hash)
-      await this.#storage.write([done, entry(SOURCE + hash, null)]).finally(() => this.#removing.delete(hash))
+      await this.#storage
+        .write([done, noteChange(SOURCE + hash, null)])
+        .finally(() => this.#removing.delete(hash))
       this.#cache.delete(hash)
     } catch (error) {
       // The disk's health reports a refused write, and the next start checks again.
@@ -155,12 +160,7 @@ class DiskSources implements StoredSources {
   }
 
   #loadIfReadable(hash: string): string | undefined {
-    try {
-      return this.#load(hash)
-    } catch (error) {
-      if (error instanceof StorageError) return undefined
-      throw error
-    }
+    return ifReadable(() => this.#load(hash))
   }
 
   #hasEntry(name: string): boolean {
@@ -183,19 +183,8 @@ class DiskSources implements StoredSources {
   }
 }
 
-function entry(name: string, value: Uint8Array | null): Change {
-  return { space: 'meta', key: keyBytes(name), value }
-}
-
 function sourceIn({ siblings }: ObjectRecord, hash: string): string {
   return siblings.find(({ code }) => code?.hash === hash)?.code?.source as string
 }
 
-/** The sources of a storage. */
-export function diskSources(storage: Storage): DiskSources {
-  const known = byStorage.get(storage) ?? new DiskSources(storage)
-  byStorage.set(storage, known)
-  return known
-}
-
-const byStorage = new WeakMap<Storage, DiskSources>()
+export const diskSources = perStorage((storage) => new DiskSources(storage))

@@ -3,10 +3,10 @@
 
 import { formatPeerVersion, parsePeerVersion } from '@halley/model'
 import type { StoredVersions } from '@halley/request-path'
-import { type Storage, StorageError } from '@halley/storage'
-import { tryWriteNote } from './notes.ts'
+import type { Storage } from '@halley/storage'
+import { ifReadable, noteChange, readNote, tryWrite, writeNote } from './notes.ts'
 
-const KEY = new TextEncoder().encode('versions')
+const NOTE = 'versions'
 
 export class VersionsFile {
   /** The versions that were stored when the node started. A damaged entry counts as empty. */
@@ -19,7 +19,7 @@ export class VersionsFile {
   constructor(storage: Storage, onFailure: () => void) {
     this.#storage = storage
     this.#onFailure = onFailure
-    const lines = read(storage).matchAll(/^(\S+) (.+)$/gm)
+    const lines = (ifReadable(() => readNote(storage, NOTE)) ?? '').matchAll(/^(\S+) (.+)$/gm)
     this.initial = new Map(lines.map(([, node = '', version = '']) => [node, parsePeerVersion(version)]))
     this.#written = { versions: this.initial, text: textOf(this.initial) }
   }
@@ -27,8 +27,7 @@ export class VersionsFile {
   async update(versions: StoredVersions): Promise<void> {
     if (versions === this.#written.versions) return
     const text = textOf(versions)
-    const isWritten =
-      text === this.#written.text || (await tryWriteNote(this.#storage, KEY, Buffer.from(text)))
+    const isWritten = text === this.#written.text || (await tryWrite(this.#storage, [noteChange(NOTE, text)]))
     if (isWritten) this.#written = { versions, text }
     else this.#onFailure()
   }
@@ -36,19 +35,10 @@ export class VersionsFile {
 
 /** Before a downgrade. The earlier release of Halley would not update the versions, so they would be wrong after the next upgrade. */
 export function forgetVersions(storage: Storage): Promise<void> {
-  return storage.write([{ space: 'meta', key: KEY, value: null }])
+  return writeNote(storage, NOTE, null)
 }
 
 /** A line for each member: its id, a space, and the version as the member announced it. */
 function textOf(versions: StoredVersions): string {
   return Array.from(versions, ([node, version]) => `${node} ${formatPeerVersion(version)}\n`).join('')
-}
-
-function read(storage: Storage): string {
-  try {
-    return new TextDecoder().decode(storage.read('meta', KEY))
-  } catch (error) {
-    if (!(error instanceof StorageError)) throw error
-    return ''
-  }
 }

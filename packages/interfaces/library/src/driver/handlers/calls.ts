@@ -2,6 +2,7 @@
 // values, and the node's state machines (the cores) with encoded bytes.
 import {
   decodeBoxed,
+  defined,
   encodeValue,
   markUndefined,
   PAYLOAD_BYTES,
@@ -41,14 +42,8 @@ function callOf(action: Exclude<SandboxCall, SandboxRead>): Call {
   const nodes = type === 'delete' ? undefined : action.nodes
   const named = nodes === undefined ? {} : { nodes }
   if (type === 'put') {
-    const { value } = action
-    return {
-      id,
-      type,
-      key,
-      ...(value === undefined ? {} : { value: encodeValue(value, 'the data of comet.put') }),
-      ...named
-    }
+    if (action.value === undefined) return { id, type, key, ...named }
+    return { id, type, key, value: encodeValue(action.value, 'the data of comet.put'), ...named }
   }
   if (action.payload === undefined) return { id, type, key, ...named }
   return { id, type, key, payload: encodeValue(action.payload, 'the payload', PAYLOAD_BYTES), ...named }
@@ -100,8 +95,5 @@ export function nodeAddressesOf(
 /** Nodes as handlers see them. */
 export function describeNodes(ids: readonly string[], whereabouts: (() => NodeAddresses) | undefined): Value {
   const known = whereabouts?.()
-  return ids.map((id): Value => {
-    const address = known?.get(id)
-    return address === undefined ? { id } : { id, address }
-  })
+  return ids.map((id) => ({ id, ...defined({ address: known?.get(id) }) }))
 }

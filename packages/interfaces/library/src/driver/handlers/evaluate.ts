@@ -10,8 +10,7 @@
 import { RowTransaction } from '@halley/class-model'
 import { countRunEvent, evaluateRun, isRunBehind } from '@halley/classes'
 import { steadyMs } from '@halley/clock'
-import type { Logs, Operators } from '@halley/local-client'
-import { type Counters, countInvocation, namedFailure } from '@halley/local-client'
+import { type Counters, countInvocation, type Logs, namedFailure, type Operators } from '@halley/local-client'
 import {
   type Attachments,
   bareKey,
@@ -116,7 +115,7 @@ export interface HandlerParts {
   readonly onRun?: (node: string, invocation: Invocation, outcome: Outcome) => void
 }
 
-type RunEffect = Extract<Effect, { type: 'sandbox.invoke' | 'sandbox.resume' }>
+export type RunEffect = Extract<Effect, { type: 'sandbox.invoke' | 'sandbox.resume' }>
 
 /** The handlers that are due together, of any objects. They run back to back, and what they know of the node is found once. */
 export class Job {
@@ -158,12 +157,8 @@ export class Job {
   #finished(effect: RunEffect, invocation: Invocation, since: number, outcomes: JobOutcomes): FinishedInput {
     const outcome = outcomes[0]
     const event = invocation.isCall ? 'call' : invocation.event
-    this.#parts.counters.timings.add(
-      'handler',
-      event,
-      (steadyMs() - since) / outcomes.length,
-      outcomes.length
-    )
+    const msEach = (steadyMs() - since) / outcomes.length
+    this.#parts.counters.timings.add('handler', event, msEach, outcomes.length)
     if (!('chain' in outcome) && !invocation.isTrial) count(this.#parts, this.#facts.id, invocation, outcome)
     const finished = { type: 'sandbox.finished', turn: effect.turn, outcome } as const
     return 'behind' in effect && effect.behind
@@ -191,13 +186,8 @@ function count(
   const code = outcome.ok || willBeRerun(invocation, outcome) ? undefined : outcome.failure.code
   countInvocation(counters, invocation.event, code)
   counters.add('instructions', outcome.usage.instructions)
-  if (
-    outcome.ok &&
-    outcome.stateChanged &&
-    hasRunHandlers(outcome.handlers) &&
-    invocation.event !== 'upgrade'
-  )
-    countRunEvent(counters, invocation.state, outcome.state)
+  const isRunEvent = outcome.ok && outcome.stateChanged && hasRunHandlers(outcome.handlers)
+  if (isRunEvent && invocation.event !== 'upgrade') countRunEvent(counters, invocation.state, outcome.state)
   onRun?.(self, invocation, outcome)
 }
 
@@ -263,7 +253,7 @@ export function evaluateBatch(
     if (cached === undefined) break
     outcomes.push(cached)
   }
-  return outcomes.length > 0 ? outcomes : new Evaluation(sandbox, invocations, node, outcomes).run()
+  return outcomes.length > 0 ? outcomes : new Evaluation(sandbox, invocations, node).run()
 }
 
 /** One batch of the sandbox, and the outcomes that it has given so far. */
@@ -272,7 +262,7 @@ class Evaluation {
   readonly #invocations: readonly Invocation[]
   readonly #first: Invocation
   readonly #node: NodeFacts
-  readonly #outcomes: (Outcome | Waiting)[]
+  readonly #outcomes: (Outcome | Waiting)[] = []
   /** Holds back the log lines of all but the first invocation. */
   readonly #held: HeldLog | undefined
   readonly #laterFacts: OutcomeFacts
@@ -283,17 +273,11 @@ class Evaluation {
   #local: Invocation['local']
   #changed: ChangedAttachments | undefined
 
-  constructor(
-    sandbox: Sandbox,
-    invocations: readonly Invocation[],
-    node: NodeFacts,
-    outcomes: (Outcome | Waiting)[]
-  ) {
+  constructor(sandbox: Sandbox, invocations: readonly Invocation[], node: NodeFacts) {
     this.#sandbox = sandbox
     this.#invocations = invocations
     this.#first = invocations[0] as Invocation
     this.#node = node
-    this.#outcomes = outcomes
     this.#held = invocations.length > 1 && node.logs !== undefined ? new HeldLog(node.logs) : undefined
     this.#laterFacts = this.#held === undefined ? node : { ...node, logs: this.#held }
     this.#state = this.#first.state
@@ -529,11 +513,8 @@ function argumentsOf(marked: readonly Value[], source: string): Value[] {
 }
 
 function incomingOf(incoming: Uint8Array, event: Invocation['event'], source: string): Value {
-  const value = decodeBoxed(
-    incoming,
-    'the incoming state',
-    event === 'answer' ? EXCHANGE_BYTES : PLAIN_VALUE_BYTES
-  )
+  const maxBytes = event === 'answer' ? EXCHANGE_BYTES : PLAIN_VALUE_BYTES
+  const value = decodeBoxed(incoming, 'the incoming state', maxBytes)
   const isMail = event === 'message' || event === 'answer'
   return isMail && isPlainObject(value) && Array.isArray(value.args)
     ? { ...value, args: argumentsOf(value.args, source) }

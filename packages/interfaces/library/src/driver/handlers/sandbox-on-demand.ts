@@ -33,18 +33,14 @@ export class SandboxOnDemand implements Sandbox {
 
   async invoke(invocation: Invocation): Promise<Outcome> {
     if (this.#closed) return failed('CLOSED', 'the sandbox is closed')
-    this.#wasUsed = true
-    this.#inFlight++
-    try {
-      const wasRunning = this.#sandbox !== undefined
+    const wasRunning = this.#sandbox !== undefined
+    return this.#using(async () => {
       const sandbox = this.#sandbox ?? (await this.#start())
       if (isFailure(sandbox)) return sandbox
       // If the sandbox was running, the caller has tried `attempt` already.
       const attempted = wasRunning ? undefined : sandbox.attempt(invocation)
-      return attempted ?? (await sandbox.invoke(invocation))
-    } finally {
-      this.#inFlight--
-    }
+      return attempted ?? sandbox.invoke(invocation)
+    })
   }
 
   attempt(invocation: Invocation): Outcome | undefined {
@@ -56,20 +52,21 @@ export class SandboxOnDemand implements Sandbox {
     this.#wasUsed = true
     const sandbox = this.#sandbox
     const running = sandbox === undefined ? this.#startFor(batch) : sandbox.run(batch)
-    if (running === undefined) return undefined
-    this.#inFlight++
-    return running.finally(() => {
-      this.#inFlight--
-    })
+    return running && this.#using(() => running)
   }
 
   async resume(chain: string, results: readonly CallResult[]): Promise<Outcome> {
     const sandbox = this.#sandbox
     if (sandbox === undefined) return failed('CHAIN_LOST', 'the sandbox that held the chain has ended')
+    return this.#using(() => sandbox.resume(chain, results))
+  }
+
+  /** Keeps the sandbox from being closed as idle while `work` lasts. */
+  async #using<T>(work: () => Promise<T>): Promise<T> {
     this.#wasUsed = true
     this.#inFlight++
     try {
-      return await sandbox.resume(chain, results)
+      return await work()
     } finally {
       this.#inFlight--
     }
