@@ -233,6 +233,7 @@ export class Node {
       options,
       objects: this.#objects,
       replication: this.#replication,
+      standings,
       hints: new KeyHints(),
       proofs: new Proofs(options.quorum, agreedWall, verifier),
       now: () => this.#now,
@@ -268,7 +269,6 @@ export class Node {
       secret,
       disk,
       versions: this.peers.versions,
-      standings,
       electorate,
       indexes,
       isMisfit: () => this.#clusterMismatch !== undefined,
@@ -304,7 +304,6 @@ export class Node {
     })
     this.#coordinator = new Coordinator({
       ...parts,
-      standings,
       answer: (id, response) => origin.answered(id, self, response)
     })
     this.#backgroundEvents = new BackgroundEvents(parts)
