@@ -1,9 +1,19 @@
-// A growable buffer that is reused between calls. The encoders of QuickJS's format (format.ts) and of CBOR write into it.
+// A growable buffer that is reused between calls. The encoders of QuickJS's format (format.ts) and of CBOR write into it, and so does the
+// rewriter (../wasm/rewrite.ts).
 import { FIXED_LENGTH, TAG, UINT8_ARRAY } from './format.ts'
 
 export class Sink {
-  bytes = Buffer.allocUnsafeSlow(4096)
+  bytes: Buffer<ArrayBuffer>
   length = 0
+
+  constructor(capacity = 4096) {
+    this.bytes = Buffer.allocUnsafeSlow(capacity)
+  }
+
+  /** What has been written, without copying it. */
+  get written(): Uint8Array<ArrayBuffer> {
+    return new Uint8Array(this.bytes.buffer, this.bytes.byteOffset, this.length)
+  }
 
   reserve(count: number): void {
     if (this.length + count <= this.bytes.length) return
@@ -43,7 +53,7 @@ export class Sink {
       this.unsigned(field)
   }
 
-  raw(bytes: Uint8Array): void {
+  raw(bytes: ArrayLike<number>): void {
     this.reserve(bytes.length)
     this.bytes.set(bytes, this.length)
     this.length += bytes.length

@@ -11,12 +11,11 @@
 // These functions need no metering code (probes): they do not loop, and call only each other and the binary's own allocator, which never
 // calls back.
 import { u32 } from './bytes.ts'
-import type { Meter } from './globals.ts'
+import { type Meter, meterIndex } from './globals.ts'
 import { EMPTY, I32, OP, TRAP_IF } from './instructions.ts'
 import { mark } from './marks.ts'
 
 export interface AppendedFunction {
-  readonly name: string
   readonly parameters: number
   readonly results: number
   /** Locals beyond the parameters, all i32. */
@@ -24,8 +23,8 @@ export interface AppendedFunction {
   readonly code: readonly number[]
 }
 
+/** The indices of functions in the rewritten binary. */
 export interface AppendedPlaces {
-  readonly meter: (meter: Meter) => number
   /** The index of an appended function. */
   readonly appended: (name: (typeof APPENDED)[number]) => number
   readonly malloc: number
@@ -44,33 +43,35 @@ export const APPENDED = [
   'allocator.size'
 ] as const
 
+/** In the order of APPENDED. */
 export function appendedFunctions(places: AppendedPlaces): AppendedFunction[] {
-  return [
-    { name: 'deepen', parameters: 1, results: 0, locals: 0, code: deepen(places) },
+  const functions = {
+    deepen: { parameters: 1, results: 0, locals: 0, code: deepen() },
     // Every call of malloc and realloc in the binary goes to these two, which only track the heap's high-water mark.
-    { name: 'malloc', parameters: 1, results: 1, locals: 2, code: tracking(places, places.malloc, [0]) },
-    { name: 'realloc', parameters: 2, results: 1, locals: 2, code: tracking(places, places.realloc, [0, 1]) },
-    { name: 'allocator.malloc', parameters: 2, results: 1, locals: 2, code: countedMalloc(places) },
-    { name: 'allocator.free', parameters: 2, results: 0, locals: 0, code: countedFree(places) },
-    { name: 'allocator.realloc', parameters: 3, results: 1, locals: 3, code: countedRealloc(places) },
-    { name: 'allocator.size', parameters: 1, results: 1, locals: 0, code: size() }
-  ]
+    malloc: { parameters: 1, results: 1, locals: 2, code: tracking(places.malloc, [0]) },
+    realloc: { parameters: 2, results: 1, locals: 2, code: tracking(places.realloc, [0, 1]) },
+    'allocator.malloc': { parameters: 2, results: 1, locals: 2, code: countedMalloc(places) },
+    'allocator.free': { parameters: 2, results: 0, locals: 0, code: countedFree(places) },
+    'allocator.realloc': { parameters: 3, results: 1, locals: 3, code: countedRealloc(places) },
+    'allocator.size': { parameters: 1, results: 1, locals: 0, code: size() }
+  }
+  return APPENDED.map((name) => functions[name])
 }
 
 /** The stack guard: records a new lowest stack pointer, and traps if it is below the limit. */
-function deepen({ meter }: AppendedPlaces): number[] {
+function deepen(): number[] {
   return [
-    ...[...get(0), OP.globalSet, ...u32(meter('stackLow'))],
-    ...[...get(0), OP.globalGet, ...u32(meter('stackLimit')), OP.i32Ltu, ...TRAP_IF]
+    ...[...get(0), OP.globalSet, ...meterIndex('stackLow')],
+    ...[...get(0), OP.globalGet, ...meterIndex('stackLimit'), OP.i32Ltu, ...TRAP_IF]
   ]
 }
 
 // malloc (bytes) or realloc (pointer, bytes): passes its parameters on to the binary's own function
-function tracking(places: AppendedPlaces, original: number, parameters: number[]): number[] {
+function tracking(original: number, parameters: number[]): number[] {
   const [pointer, chunk] = [parameters.length, parameters.length + 1]
   return [
     ...[...parameters.flatMap(get), ...call(original), OP.localTee, pointer, OP.if, EMPTY],
-    ...[...chunkSize(pointer), OP.localSet, chunk, ...noteTop(places, pointer, chunk), OP.end],
+    ...[...chunkSize(pointer), OP.localSet, chunk, ...noteTop(pointer, chunk), OP.end],
     ...get(pointer)
   ]
 }
@@ -79,11 +80,11 @@ function tracking(places: AppendedPlaces, original: number, parameters: number[]
 function countedMalloc(places: AppendedPlaces): number[] {
   const [bytes, pointer, chunk] = [1, 2, 3]
   return [
-    ...refuseBeyondLimit(places, bytes),
+    ...refuseBeyondLimit(bytes),
     ...[...get(bytes), ...call(places.malloc), OP.localTee, pointer, OP.if, EMPTY],
-    ...[...chunkSize(pointer), OP.localSet, chunk, ...noteTop(places, pointer, chunk)],
-    ...setTotal(places, [...total(places), ...get(chunk), OP.i32Add]),
-    ...[...notePeak(places), OP.end, ...get(pointer)]
+    ...[...chunkSize(pointer), OP.localSet, chunk, ...noteTop(pointer, chunk)],
+    ...setTotal([...TOTAL, ...get(chunk), OP.i32Add]),
+    ...[...noteGreatest('memoryPeak', TOTAL), OP.end, ...get(pointer)]
   ]
 }
 
@@ -91,7 +92,7 @@ function countedMalloc(places: AppendedPlaces): number[] {
 function countedFree(places: AppendedPlaces): number[] {
   return [
     ...[...get(1), OP.if, EMPTY],
-    ...setTotal(places, [...total(places), ...chunkSize(1), OP.i32Sub]),
+    ...setTotal([...TOTAL, ...chunkSize(1), OP.i32Sub]),
     ...[...get(1), ...call(places.free), OP.end]
   ]
 }
@@ -107,11 +108,11 @@ function countedRealloc(places: AppendedPlaces): number[] {
     ...[...get(bytes), OP.i32Eqz, OP.if, EMPTY, ...get(0), ...get(old), ...call(appended('allocator.free'))],
     ...[OP.i32Const, 0, OP.return, OP.end],
     ...[...chunkSize(old), OP.localSet, oldChunk],
-    ...refuseBeyondLimit(places, bytes, oldChunk),
+    ...refuseBeyondLimit(bytes, oldChunk),
     ...[...get(old), ...get(bytes), ...call(places.realloc), OP.localTee, pointer, OP.if, EMPTY],
-    ...[...chunkSize(pointer), OP.localSet, chunk, ...noteTop(places, pointer, chunk)],
-    ...setTotal(places, [...total(places), ...get(oldChunk), OP.i32Sub, ...get(chunk), OP.i32Add]),
-    ...[...notePeak(places), OP.end, ...get(pointer)]
+    ...[...chunkSize(pointer), OP.localSet, chunk, ...noteTop(pointer, chunk)],
+    ...setTotal([...TOTAL, ...get(oldChunk), OP.i32Sub, ...get(chunk), OP.i32Add]),
+    ...[...noteGreatest('memoryPeak', TOTAL), OP.end, ...get(pointer)]
   ]
 }
 
@@ -125,6 +126,9 @@ function size(): number[] {
 
 const HEADER = 4
 
+/** Pushes the bytes that the allocator holds. */
+const TOTAL = [OP.globalGet, ...meterIndex('memory')]
+
 function get(local: number): number[] {
   return [OP.localGet, ...u32(local)]
 }
@@ -133,25 +137,17 @@ function call(target: number): number[] {
   return [OP.call, ...u32(target)]
 }
 
-function total(places: AppendedPlaces): number[] {
-  return [OP.globalGet, ...u32(places.meter('memory'))]
-}
-
 // The size of the chunk that a local points to: load(pointer - 4) & ~7
 function chunkSize(pointer: number): number[] {
   return [...get(pointer), OP.i32Const, HEADER, OP.i32Sub, OP.i32Load, 2, 0, OP.i32Const, 0x78, OP.i32And]
 }
 
-function noteTop(places: AppendedPlaces, pointer: number, chunk: number): number[] {
-  return noteGreatest(places, 'heapTop', [...get(pointer), ...get(chunk), OP.i32Add])
+function noteTop(pointer: number, chunk: number): number[] {
+  return noteGreatest('heapTop', [...get(pointer), ...get(chunk), OP.i32Add])
 }
 
-function notePeak(places: AppendedPlaces): number[] {
-  return noteGreatest(places, 'memoryPeak', total(places))
-}
-
-function noteGreatest(places: AppendedPlaces, meter: Meter, value: number[]): number[] {
-  const greatest = u32(places.meter(meter))
+function noteGreatest(meter: Meter, value: number[]): number[] {
+  const greatest = meterIndex(meter)
   return [
     ...[...value, OP.globalGet, ...greatest, OP.i32Gtu, OP.if, EMPTY],
     ...[...value, OP.globalSet, ...greatest, OP.end]
@@ -159,10 +155,10 @@ function noteGreatest(places: AppendedPlaces, meter: Meter, value: number[]): nu
 }
 
 // Sets the total, and the interpreter's own.
-function setTotal(places: AppendedPlaces, value: number[]): number[] {
+function setTotal(value: number[]): number[] {
   return [
-    ...[...value, OP.globalSet, ...u32(places.meter('memory'))],
-    ...[...get(0), ...total(places), OP.i32Store, 2, 4, ...mark({ local: 0, offset: 0 })]
+    ...[...value, OP.globalSet, ...meterIndex('memory')],
+    ...[...get(0), ...TOTAL, OP.i32Store, 2, 4, ...mark({ local: 0, offset: 0 })]
   ]
 }
 
@@ -171,11 +167,11 @@ const OVERHEAD = 24
 
 // Traps if an allocation would exceed the limit. `bytes` is the local with the requested size; `returned` is the local with the size of the
 // chunk that realloc frees. The sum has 64 bits, because a program may request up to 4 GiB.
-function refuseBeyondLimit(places: AppendedPlaces, bytes: number, returned?: number): number[] {
-  const used = returned === undefined ? total(places) : [...total(places), ...get(returned), OP.i32Sub]
+function refuseBeyondLimit(bytes: number, returned?: number): number[] {
+  const used = returned === undefined ? TOTAL : [...TOTAL, ...get(returned), OP.i32Sub]
   return [
     ...[...get(bytes), OP.i64ExtendU, ...used, OP.i64ExtendU, OP.i64Add, OP.i64Const, OVERHEAD, OP.i64Add],
-    ...[OP.globalGet, ...u32(places.meter('memoryLimit')), OP.i64ExtendU, OP.i64GtU, OP.if, EMPTY],
-    ...[...get(bytes), OP.globalSet, ...u32(places.meter('memoryRefused')), OP.unreachable, OP.end]
+    ...[OP.globalGet, ...meterIndex('memoryLimit'), OP.i64ExtendU, OP.i64GtU, OP.if, EMPTY],
+    ...[...get(bytes), OP.globalSet, ...meterIndex('memoryRefused'), OP.unreachable, OP.end]
   ]
 }

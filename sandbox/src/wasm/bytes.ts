@@ -33,7 +33,7 @@ export class Reader {
         return value
       }
     }
-    throw new RewriteError('MALFORMED', `an integer before byte ${this.at} is longer than 32 bits`)
+    throw this.#tooLong(32)
   }
 
   /** A signed LEB128 integer of 32 bits. */
@@ -44,15 +44,13 @@ export class Reader {
       value |= (byte & 0x7f) << shift
       if ((byte & 0x80) === 0) return shift < 28 && (byte & 0x40) !== 0 ? value | (-1 << (shift + 7)) : value
     }
-    throw new RewriteError('MALFORMED', `an integer before byte ${this.at} is longer than 32 bits`)
+    throw this.#tooLong(32)
   }
 
   /** Steps over a LEB128 integer of any width. */
   skipInteger(): void {
     for (let length = 1; (this.byte() & 0x80) !== 0; length++) {
-      if (length === 10) {
-        throw new RewriteError('MALFORMED', `an integer before byte ${this.at} is longer than 64 bits`)
-      }
+      if (length === 10) throw this.#tooLong(64)
     }
   }
 
@@ -68,29 +66,9 @@ export class Reader {
     this.skip(length)
     return new TextDecoder().decode(this.bytes.subarray(start, this.at))
   }
-}
 
-export class Writer {
-  #bytes: Uint8Array<ArrayBuffer>
-  #length = 0
-
-  constructor(capacity = 1024) {
-    this.#bytes = new Uint8Array(capacity)
-  }
-
-  get bytes(): Uint8Array<ArrayBuffer> {
-    return this.#bytes.subarray(0, this.#length)
-  }
-
-  write(bytes: ArrayLike<number>): void {
-    const needed = this.#length + bytes.length
-    if (needed > this.#bytes.length) {
-      const grown = new Uint8Array(Math.max(needed, this.#bytes.length * 2))
-      grown.set(this.bytes)
-      this.#bytes = grown
-    }
-    this.#bytes.set(bytes, this.#length)
-    this.#length = needed
+  #tooLong(bits: number): RewriteError {
+    return new RewriteError('MALFORMED', `an integer before byte ${this.at} is longer than ${bits} bits`)
   }
 }
 

@@ -1,8 +1,8 @@
 // All WebAssembly instructions of the QuickJS binary, decoded once into flat tables, because the passes of the rewriter (rewrite.ts) walk
 // them several times. An instruction is named by its index in these tables.
 import { Reader } from './bytes.ts'
-import { newInstruction, readInstruction, skipLocals } from './instructions.ts'
-import type { BinaryModule } from './sections.ts'
+import { readOperand } from './instructions.ts'
+import type { BinaryModule, FunctionBody } from './sections.ts'
 import type { Sliced } from './slices.ts'
 
 export interface Code {
@@ -16,13 +16,9 @@ export interface Code {
   readonly functions: readonly FunctionCode[]
 }
 
-export interface FunctionCode {
-  /** The function's index among all functions, imported ones included. */
-  readonly index: number
-  readonly parameters: number
-  /** Where its declarations of locals start, and where its body ends, in the binary. */
-  readonly start: number
-  readonly end: number
+export interface FunctionCode extends FunctionBody {
+  /** How many locals it declares, besides its parameters. */
+  readonly locals: number
   /** The index of its first instruction, and one past its last. */
   readonly first: number
   readonly afterLast: number
@@ -36,24 +32,36 @@ export function* decode(module: BinaryModule): Sliced<Code> {
   const start = new Uint32Array(max)
   const opcode = new Uint8Array(max)
   const operand = new Int32Array(max)
-  const instruction = newInstruction()
   let count = 0
   const functions: FunctionCode[] = []
   for (const body of bodies) {
     const reader = new Reader(bytes, body.start, body.end)
     const first = count
-    skipLocals(reader)
-    while (!reader.done) {
-      readInstruction(reader, instruction)
-      start[count] = instruction.start
-      opcode[count] = instruction.opcode
-      operand[count] = instruction.operand
-      count++
+    const locals = countLocals(reader)
+    for (; !reader.done; count++) {
+      start[count] = reader.at
+      opcode[count] = reader.byte()
+      operand[count] = readOperand(reader, opcode[count]!)
     }
-    functions.push({ ...body, first, afterLast: count })
+    functions.push({ ...body, locals, first, afterLast: count })
     yield
   }
-  return { bytes, start, opcode, operand, imported: module.importedFunctions.length, functions }
+  return { bytes, start, opcode, operand, imported: module.imported, functions }
+}
+
+/** Reads the declarations at a function's start. Each is a count and a type. */
+function countLocals(reader: Reader): number {
+  let locals = 0
+  for (let groups = reader.u32(); groups > 0; groups--) {
+    locals += reader.u32()
+    reader.byte()
+  }
+  return locals
+}
+
+/** Whether the instructions that begin at `from` have these opcodes. */
+export function matches(code: Code, from: number, shape: readonly number[]): boolean {
+  return shape.every((opcode, index) => code.opcode[from + index] === opcode)
 }
 
 /** Where an instruction of a function ends, in the binary. */

@@ -6,7 +6,7 @@
 //     local.get pc ; i32.load8_u ; local.tee opcode ; i32.const 1 ; i32.sub ; br_table (243 targets)
 //
 // Counting there counts bytecode instructions exactly. The search requires exactly one such site in the whole binary.
-import type { Code } from './code.ts'
+import { type Code, matches } from './code.ts'
 import { RewriteError } from './errors.ts'
 import { OP } from './instructions.ts'
 
@@ -45,12 +45,12 @@ const FETCH: readonly number[] = [OP.localGet, OP.i32Load8u, OP.localTee, OP.i32
 
 function fetchBefore(code: Code, first: number, at: number): number {
   const from = at - FETCH.length
-  const matches =
+  const isFetch =
     from >= first &&
-    FETCH.every((opcode, index) => code.opcode[from + index] === opcode) &&
+    matches(code, from, FETCH) &&
     code.operand[from + 1] === 0 &&
     code.operand[from + 3] === 1
-  if (!matches)
+  if (!isFetch)
     throw new RewriteError('UNRECOGNISED', 'the dispatch site does not fetch one byte at the program counter')
   return code.operand[from]!
 }

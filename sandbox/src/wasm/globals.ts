@@ -1,5 +1,6 @@
 // The meters, which count what a handler uses: mutable WebAssembly globals that rewrite.ts adds to the QuickJS binary, in this order, and
 // exports by these names. The host sets and reads them; only code that the rewriter inserted changes them while a program runs.
+import { u32 } from './bytes.ts'
 
 export const METERS = [
   /** Bytecode instructions left. Below zero: exhausted. */
@@ -27,6 +28,11 @@ export const METERS = [
 ] as const
 
 export type Meter = (typeof METERS)[number]
+
+/** The index of a meter among the globals, as it is written in an instruction. The stack pointer comes first. */
+export function meterIndex(meter: Meter): number[] {
+  return u32(1 + METERS.indexOf(meter))
+}
 
 /** The exported name of a meter. */
 export function meterExport(meter: Meter): string {

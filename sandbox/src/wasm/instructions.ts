@@ -64,25 +64,12 @@ export const TRAP_IF = [OP.if, EMPTY, OP.unreachable, OP.end]
 /** A memory.fill, as it is written. */
 export const MEMORY_FILL = [OP.bulk, BULK.memoryFill, 0]
 
-export interface Instruction {
-  /** Where its first byte is, in the binary. */
-  start: number
-  opcode: number
-  /**
-   * Its first index or constant: a local, global, function, label depth, an i32, the count of a br_table's targets, or the
-   * second opcode of a bulk instruction.
-   */
-  operand: number
-}
-
-export function newInstruction(): Instruction {
-  return { start: 0, opcode: 0, operand: 0 }
-}
-
-/** Reads one instruction into `into`; afterwards the reader is past its immediates. */
-export function readInstruction(reader: Reader, into: Instruction): Instruction {
-  const start = reader.at
-  const opcode = reader.byte()
+/**
+ * Steps over the immediates of an instruction, whose opcode has just been read. Returns its first index or constant: a local, global,
+ * function, label depth, an i32, the count of a br_table's targets, or the second opcode of a bulk instruction.
+ */
+export function readOperand(reader: Reader, opcode: number): number {
+  const start = reader.at - 1
   let operand = 0
   if (opcode === OP.bulk) {
     operand = reader.u32()
@@ -115,10 +102,7 @@ export function readInstruction(reader: Reader, into: Instruction): Instruction 
   } else if (BARE[opcode] !== 1) {
     refuse(`instruction 0x${opcode.toString(16)}`, start)
   }
-  into.start = start
-  into.opcode = opcode
-  into.operand = operand
-  return into
+  return operand
 }
 
 const INDEXED = flags([
@@ -131,14 +115,6 @@ const INDEXED = flags([
   OP.globalGet,
   OP.globalSet
 ])
-
-/** Steps over the declarations of locals at a function's start. */
-export function skipLocals(reader: Reader): void {
-  for (let groups = reader.u32(); groups > 0; groups--) {
-    reader.u32()
-    reader.byte()
-  }
-}
 
 // unreachable, nop, else, end, return, drop, select, and the numeric instructions up to the sign extensions.
 const BARE = flags([0x00, 0x01, 0x05, 0x0b, 0x0f, 0x1a, 0x1b, ...range(0x45, 0xc4)])

@@ -3,28 +3,23 @@
 //
 // There are three kinds of insertions: counters of steps and instructions, checks of the stack's depth, and "dirty marks", which record the
 // blocks of the heap that a call has modified, so that only those need to be restored.
-import { Reader, u32, Writer } from './bytes.ts'
+import { Sink } from '../values/sink.ts'
+import { Reader, u32 } from './bytes.ts'
 import { type Code, endOf, type FunctionCode } from './code.ts'
-import type { ProbeSite } from './coverage.ts'
 import type { DispatchSite } from './dispatch.ts'
 import { RewriteError } from './errors.ts'
 import { I32, isBulk, OP } from './instructions.ts'
 import { mark, markedBulk, markedStore, markSites, STORE_LOCALS, storeLocals } from './marks.ts'
-import {
-  branchCounted,
-  countBulk,
-  countInstruction,
-  countSteps,
-  type Places,
-  setStackPointer
-} from './probes.ts'
+import type { Placement } from './placement.ts'
+import { branchCounted, countBulk, countInstruction, countSteps, setStackPointer } from './probes.ts'
 import { deepeningWrites } from './stack-pointer.ts'
 
 export interface Instrumentation {
   readonly code: Code
-  readonly places: Places
+  /** The index of the stack guard (appended.ts). */
+  readonly deepen: number
   readonly dispatch: DispatchSite
-  readonly sites: ReadonlyMap<number, readonly ProbeSite[]>
+  readonly sites: Placement
   /** Calls of the first function become calls of the second. */
   readonly redirected: ReadonlyMap<number, number>
   /** Code to insert before the call at this offset of the binary. */
@@ -48,20 +43,20 @@ export interface ProbeCounts {
  * @throws RewriteError UNRECOGNISED if the function grows the memory
  */
 export function instrument(instrumentation: Instrumentation, body: FunctionCode): Uint8Array {
-  const { code, places, dispatch, redirected, hook, probes } = instrumentation
+  const { code, deepen, dispatch, redirected, hook, probes } = instrumentation
   const { bytes } = code
-  const writer = new Writer((body.end - body.start) * 2 + 64)
-  const reader = new Reader(bytes, body.start, body.end)
-  const scratch = declareScratch(reader, writer, body.parameters)
+  const writer = new Sink((body.end - body.start) * 2 + 64)
+  const scratch = body.parameters + body.locals
   const operands = storeLocals(scratch + 1)
   const marks = markSites(code, body)
   const sites = [...(instrumentation.sites.get(body.index) ?? [])]
   const deepening = new Set(deepeningWrites(code, body))
-  let copied = reader.at
+  let copied = body.first < body.afterLast ? code.start[body.first]! : body.end
+  writer.raw(withScratch(bytes.subarray(body.start, copied)))
 
   const insertBefore = (at: number, sequence: readonly number[]) => {
-    writer.write(bytes.subarray(copied, code.start[at]))
-    writer.write(sequence)
+    writer.raw(bytes.subarray(copied, code.start[at]))
+    writer.raw(sequence)
     copied = code.start[at]!
   }
   const replace = (at: number, sequence: readonly number[]) => {
@@ -82,25 +77,25 @@ export function instrument(instrumentation: Instrumentation, body: FunctionCode)
       const { place, steps } = sites.shift()!
       if (place === 'entry') probes.entries++
       else probes.loops++
-      const count = countSteps(places, scratch, steps)
+      const count = countSteps(scratch, steps)
       if (place === 'taken') replace(at, branchCounted(count, operand))
       else insertBefore(at, count)
     }
     switch (code.opcode[at]) {
       case OP.brTable:
         if (at === dispatch.instruction) {
-          insertBefore(at, countInstruction(places, scratch, dispatch.programCounter))
+          insertBefore(at, countInstruction(scratch, dispatch.programCounter))
         }
         break
       case OP.bulk:
         if (!isBulk(operand)) break
         probes.bulk++
-        replace(at, [...countBulk(places, scratch), ...markedBulk(operands, scratch, instructionAt(at))])
+        replace(at, [...countBulk(scratch), ...markedBulk(operands, scratch, instructionAt(at))])
         break
       case OP.globalSet:
         if (!deepening.has(at)) break
         probes.stack++
-        replace(at, setStackPointer(places, scratch, operand))
+        replace(at, setStackPointer(scratch, operand, deepen))
         break
       case OP.call: {
         if (code.start[at] === hook.at) insertBefore(at, hook.code)
@@ -116,22 +111,13 @@ export function instrument(instrumentation: Instrumentation, body: FunctionCode)
         replace(at, markedStore(operands, instructionAt(at), operand))
     }
   }
-  writer.write(bytes.subarray(copied, body.end))
-  return writer.bytes
+  writer.raw(bytes.subarray(copied, body.end))
+  return writer.written
 }
 
-// Copies a function's local declarations, and appends a scratch i32 and STORE_LOCALS. Returns the index of the first new local.
-function declareScratch(reader: Reader, writer: Writer, parameters: number): number {
-  const groups = reader.u32()
-  const start = reader.at
-  let locals = parameters
-  for (let group = 0; group < groups; group++) {
-    locals += reader.u32()
-    reader.byte()
-  }
+/** A function's declarations of locals, followed by a scratch i32 and STORE_LOCALS. */
+function withScratch(declarations: Uint8Array): number[] {
+  const reader = new Reader(declarations)
   const added = [[1, I32], ...STORE_LOCALS]
-  writer.write(u32(groups + added.length))
-  writer.write(reader.bytes.subarray(start, reader.at))
-  writer.write(added.flat())
-  return locals
+  return [...u32(reader.u32() + added.length), ...declarations.subarray(reader.at), ...added.flat()]
 }

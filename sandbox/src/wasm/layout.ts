@@ -37,7 +37,7 @@ const EXPORTS = {
   getArrayBuffer: 'aa',
   getArrayBufferLength: 'ba',
   decode: 'Ka'
-} as const
+}
 
 /** Imported functions, by meaning. All others must never be called in a sandbox. */
 const IMPORTS = {
@@ -51,33 +51,24 @@ const IMPORTS = {
   assertionFailed: 'b',
   environmentSizes: 'f',
   environment: 'e'
-} as const
+}
 
 export type ExportName = keyof typeof EXPORTS
 export type ImportName = keyof typeof IMPORTS
 
-export interface Layout {
-  readonly sha256: string
-  /** Bytecode opcodes, which is the number of targets of the dispatch site. */
-  readonly opcodes: number
-  /** The index of `realloc`, which is not exported. */
-  readonly realloc: number
-  /** The offset of the call that makes a string of an error's stack: the last `JS_NewString` in the function that prints "    at %s". */
-  readonly stackTextAt: number
-  /** The module name of all imports, and the field of the memory. */
-  readonly importModule: string
-  readonly memory: string
-  readonly imports: Readonly<Record<ImportName, string>>
-  readonly exports: Readonly<Record<ExportName, string>>
-}
-
-export const LAYOUT: Layout = {
+export const LAYOUT = {
   sha256: '105c3bed22d457e43e3d1c3c1c6959fda62a8fe06f0fc8a985303c3a2be72232',
+  /** Bytecode opcodes, which is the number of targets of the dispatch site. */
   opcodes: 243,
+  /** The index of `realloc`, which is not exported. */
   realloc: 775,
+  /** The offset of the call that makes a string of an error's stack: the last `JS_NewString` in the function that prints "    at %s". */
   stackTextAt: 130_822,
+  /** The module name of all imports, and the field of the memory. */
   importModule: 'a',
   memory: 'a',
   imports: IMPORTS,
   exports: EXPORTS
 }
+
+export type Layout = Readonly<typeof LAYOUT>

@@ -11,10 +11,8 @@ import type { Code } from './code.ts'
 import { type Callee, coverage, type ProbeSite } from './coverage.ts'
 import type { Sliced } from './slices.ts'
 
-export interface Placement {
-  /** The probes of each function that has any, in the order of its code. */
-  readonly sites: ReadonlyMap<number, readonly ProbeSite[]>
-}
+/** The probes of each function that has any, in the order of its code. */
+export type Placement = ReadonlyMap<number, readonly ProbeSite[]>
 
 /**
  * A generator, which yields after each function so that the caller can spread the work over time.
@@ -37,5 +35,5 @@ export function* placeProbes(code: Code, dispatch: number | undefined): Sliced<P
     if (found.certain) certain.add(body.index)
     if (found.sites.length > 0) sites.set(body.index, found.sites)
   }
-  return { sites }
+  return sites
 }

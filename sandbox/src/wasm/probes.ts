@@ -2,29 +2,22 @@
 // and traps when a budget is exhausted. Instructions count bytecodes, and steps count native work. Each probe leaves the operand stack as
 // the original code would. `scratch` is a spare local.
 import { s32, u32 } from './bytes.ts'
-import type { Meter } from './globals.ts'
+import { meterIndex } from './globals.ts'
 import { EMPTY, OP, TRAP_IF } from './instructions.ts'
 
-/** The indices of globals and functions in the rewritten binary. */
-export interface Places {
-  readonly meter: (meter: Meter) => number
-  /** The function that records a new lowest stack pointer and traps below the limit. */
-  readonly deepen: number
-}
-
 /** Charges one bytecode instruction. If none is left, saves the program counter and traps. */
-export function countInstruction(places: Places, scratch: number, programCounter: number): number[] {
+export function countInstruction(scratch: number, programCounter: number): number[] {
   return [
-    ...subtractAndTest(u32(places.meter('instructions')), scratch, [OP.i32Const, 1]),
+    ...subtractAndTest(meterIndex('instructions'), scratch, [OP.i32Const, 1]),
     ...[OP.if, EMPTY],
-    ...[OP.localGet, ...u32(programCounter), OP.globalSet, ...u32(places.meter('programCounter'))],
+    ...[OP.localGet, ...u32(programCounter), OP.globalSet, ...meterIndex('programCounter')],
     ...[OP.unreachable, OP.end]
   ]
 }
 
 /** Spends native steps. */
-export function countSteps(places: Places, scratch: number, steps: number): number[] {
-  return [...subtractAndTest(u32(places.meter('steps')), scratch, [OP.i32Const, ...s32(steps)]), ...TRAP_IF]
+export function countSteps(scratch: number, steps: number): number[] {
+  return [...subtractAndTest(meterIndex('steps'), scratch, [OP.i32Const, ...s32(steps)]), ...TRAP_IF]
 }
 
 /** Replaces `br_if label` with an equivalent that runs `count` when the branch is taken. */
@@ -47,8 +40,8 @@ const BULK_BYTES_PER_STEP = 64
  * Before a memory.copy or memory.fill: takes the length off the stack, and pays one step, and one more for every 64 bytes. A
  * length has at most 26 bits left after the shift, so the cost is never negative.
  */
-export function countBulk(places: Places, scratch: number): number[] {
-  const left = u32(places.meter('steps'))
+export function countBulk(scratch: number): number[] {
+  const left = meterIndex('steps')
   const length = u32(scratch)
   const shift = s32(Math.log2(BULK_BYTES_PER_STEP))
   return [
@@ -59,12 +52,12 @@ export function countBulk(places: Places, scratch: number): number[] {
   ]
 }
 
-/** A write to the stack pointer that also records a new maximum depth. */
-export function setStackPointer(places: Places, scratch: number, stackPointer: number): number[] {
+/** A write to the stack pointer that also records a new maximum depth. @param deepen the index of the stack guard (appended.ts) */
+export function setStackPointer(scratch: number, stackPointer: number, deepen: number): number[] {
   const value = u32(scratch)
   return [
     ...[OP.localTee, ...value, OP.globalSet, ...u32(stackPointer)],
-    ...[OP.localGet, ...value, OP.globalGet, ...u32(places.meter('stackLow')), OP.i32Ltu],
-    ...[OP.if, EMPTY, OP.localGet, ...value, OP.call, ...u32(places.deepen), OP.end]
+    ...[OP.localGet, ...value, OP.globalGet, ...meterIndex('stackLow'), OP.i32Ltu],
+    ...[OP.if, EMPTY, OP.localGet, ...value, OP.call, ...u32(deepen), OP.end]
   ]
 }

@@ -10,18 +10,25 @@
 //
 // Everything else is copied byte for byte. New globals, functions and exports go after the existing ones, so no index changes. The result
 // is validated by the engine before it is returned. docs/internals/sandbox.md explains why this bounds the running time.
+import { Sink } from '../values/sink.ts'
 import { APPENDED, type AppendedFunction, appendedFunctions } from './appended.ts'
-import { name, Reader, s32, u32, Writer } from './bytes.ts'
+import { name, Reader, s32, u32 } from './bytes.ts'
 import { decode } from './code.ts'
 import { type DispatchSite, dispatchSite } from './dispatch.ts'
 import { RewriteError } from './errors.ts'
-import { initialValue, METERS, meterExport, STACK_POINTER_EXPORT, TABLE_EXPORT } from './globals.ts'
+import {
+  initialValue,
+  METERS,
+  meterExport,
+  meterIndex,
+  STACK_POINTER_EXPORT,
+  TABLE_EXPORT
+} from './globals.ts'
 import { I32, OP } from './instructions.ts'
 import { type Instrumentation, instrument, type ProbeCounts } from './instrument.ts'
 import type { Layout } from './layout.ts'
 import { placeProbes } from './placement.ts'
-import type { Places } from './probes.ts'
-import { type BinaryModule, readModule, SECTION } from './sections.ts'
+import { type BinaryModule, KIND, readModule, SECTION } from './sections.ts'
 import type { Sliced } from './slices.ts'
 
 export interface Rewritten {
@@ -44,16 +51,20 @@ export function* rewrite(binary: Uint8Array, layout: Layout): Sliced<Rewritten> 
       `the binary has ${module.globals} globals; only a stack pointer is expected`
     )
   }
-  const plan = yield* planFor(module, layout)
-  const writer = new Writer(binary.length * 2)
-  writer.write(binary.subarray(0, 8))
-  for (const section of module.sections) {
-    const content = (yield* rewriteSection(plan, section.id)) ?? binary.subarray(section.start, section.end)
-    writer.write([section.id, ...u32(content.length)])
-    writer.write(content)
+  const { instrumentation, appended } = yield* planFor(module, layout)
+  const additions = additionsTo(module, appended)
+  const writer = new Sink(binary.length * 2)
+  writer.raw(binary.subarray(0, 8))
+  for (const { id, start, end } of module.sections) {
+    const content =
+      id === SECTION.code
+        ? yield* codeSection(instrumentation, appended)
+        : extended(binary.subarray(start, end), additions[id])
+    writer.byte(id)
+    writeSized(writer, content)
   }
-  const { dispatch, probes } = plan.instrumentation
-  return { binary: writer.bytes, module: compile(writer.bytes), dispatch, probes }
+  const { dispatch, probes } = instrumentation
+  return { binary: writer.written, module: compile(writer.written), dispatch, probes }
 }
 
 function compile(binary: Uint8Array<ArrayBuffer>): WebAssembly.Module {
@@ -65,8 +76,6 @@ function compile(binary: Uint8Array<ArrayBuffer>): WebAssembly.Module {
 }
 
 interface Plan {
-  readonly module: BinaryModule
-  readonly places: Places
   readonly appended: readonly AppendedFunction[]
   readonly instrumentation: Instrumentation
 }
@@ -74,22 +83,18 @@ interface Plan {
 function* planFor(module: BinaryModule, layout: Layout): Sliced<Plan> {
   const code = yield* decode(module)
   const dispatch = dispatchSite(code, layout.opcodes)
-  const { sites } = yield* placeProbes(code, dispatch.instruction)
-  const meter: Places['meter'] = (which) => module.globals + METERS.indexOf(which)
+  const sites = yield* placeProbes(code, dispatch.instruction)
   const index = (which: (typeof APPENDED)[number]) => module.functions + APPENDED.indexOf(which)
-  const places = { meter, deepen: index('deepen') }
   const malloc = exportedFunction(module, layout.exports.malloc)
   const free = exportedFunction(module, layout.exports.free)
   const { realloc } = layout
   // The hook takes a pointer and returns one, as malloc does.
   const hookType = u32(module.types + APPENDED.indexOf('malloc'))
   return {
-    module,
-    places,
-    appended: appendedFunctions({ meter, appended: index, malloc, free, realloc }),
+    appended: appendedFunctions({ appended: index, malloc, free, realloc }),
     instrumentation: {
       code,
-      places,
+      deepen: index('deepen'),
       dispatch,
       sites,
       redirected: new Map([
@@ -98,7 +103,7 @@ function* planFor(module: BinaryModule, layout: Layout): Sliced<Plan> {
       ]),
       hook: {
         at: layout.stackTextAt,
-        code: [OP.globalGet, ...u32(meter('stackHook')), OP.callIndirect, ...hookType, 0]
+        code: [OP.globalGet, ...meterIndex('stackHook'), OP.callIndirect, ...hookType, 0]
       },
       probes: { entries: 0, loops: 0, bulk: 0, stack: 0, marks: 0 }
     }
@@ -107,83 +112,58 @@ function* planFor(module: BinaryModule, layout: Layout): Sliced<Plan> {
 
 function exportedFunction(module: BinaryModule, field: string): number {
   const entry = module.exports.get(field)
-  if (entry?.kind !== 0) throw new RewriteError('UNRECOGNISED', `the binary exports no function ${field}`)
+  if (entry?.kind !== KIND.function)
+    throw new RewriteError('UNRECOGNISED', `the binary exports no function ${field}`)
   return entry.index
 }
 
-function* rewriteSection(plan: Plan, id: number): Sliced<Uint8Array | undefined> {
-  const { module, appended } = plan
-  switch (id) {
-    case SECTION.type:
-      return extended(module, id, appended.map(signature))
-    case SECTION.function:
-      return extended(
-        module,
-        id,
-        appended.map((_, index) => u32(module.types + index))
+/** The new entries of each section, by its id. */
+function additionsTo(
+  module: BinaryModule,
+  appended: readonly AppendedFunction[]
+): Record<number, number[][]> {
+  return {
+    [SECTION.type]: appended.map(signature),
+    [SECTION.function]: appended.map((_, index) => u32(module.types + index)),
+    [SECTION.global]: METERS.map((meter) => [I32, 1, OP.i32Const, ...s32(initialValue(meter)), OP.end]),
+    [SECTION.export]: [
+      [...name(STACK_POINTER_EXPORT), KIND.global, 0],
+      [...name(TABLE_EXPORT), KIND.table, 0],
+      ...METERS.map((meter) => [...name(meterExport(meter)), KIND.global, ...meterIndex(meter)]),
+      ...APPENDED.flatMap((field, index) =>
+        field.startsWith('allocator.')
+          ? [[...name(field), KIND.function, ...u32(module.functions + index)]]
+          : []
       )
-    case SECTION.global:
-      return extended(
-        module,
-        id,
-        METERS.map((meter) => [I32, 1, OP.i32Const, ...s32(initialValue(meter)), OP.end])
-      )
-    case SECTION.export:
-      return extended(module, id, newExports(plan))
-    case SECTION.code:
-      return yield* codeSection(plan)
-    default:
-      return undefined
+    ]
   }
 }
 
-// A vector section with `entries` appended.
-function extended(module: BinaryModule, id: number, entries: readonly number[][]): Uint8Array {
-  const section = module.sections.find((candidate) => candidate.id === id)!
-  const reader = new Reader(module.bytes, section.start, section.end)
-  const count = reader.u32()
-  const writer = new Writer(section.end - section.start + 1024)
-  writer.write(u32(count + entries.length))
-  writer.write(module.bytes.subarray(reader.at, section.end))
-  for (const entry of entries) writer.write(entry)
-  return writer.bytes
+/** The content of a section with the entries appended. A section that gets some is a vector. */
+function extended(content: Uint8Array, entries: readonly number[][] | undefined): ArrayLike<number> {
+  if (entries === undefined) return content
+  const reader = new Reader(content)
+  return [...u32(reader.u32() + entries.length), ...content.subarray(reader.at), ...entries.flat()]
 }
 
-function signature(appended: AppendedFunction): number[] {
-  const { parameters, results } = appended
+function signature({ parameters, results }: AppendedFunction): number[] {
   return [0x60, parameters, ...Array(parameters).fill(I32), results, ...Array(results).fill(I32)]
 }
 
-function newExports(plan: Plan): number[][] {
-  const { module, places } = plan
-  const kind = { function: 0, table: 1, global: 3 }
-  return [
-    [...name(STACK_POINTER_EXPORT), kind.global, 0],
-    [...name(TABLE_EXPORT), kind.table, 0],
-    ...METERS.map((meter) => [...name(meterExport(meter)), kind.global, ...u32(places.meter(meter))]),
-    ...plan.appended.flatMap((appended, index) =>
-      appended.name.startsWith('allocator.')
-        ? [[...name(appended.name), kind.function, ...u32(module.functions + index)]]
-        : []
-    )
-  ]
-}
-
-function* codeSection(plan: Plan): Sliced<Uint8Array> {
-  const { code } = plan.instrumentation
-  const writer = new Writer(code.bytes.length * 2)
-  writer.write(u32(code.functions.length + plan.appended.length))
+function* codeSection(instrumentation: Instrumentation, appended: Plan['appended']): Sliced<Uint8Array> {
+  const { code } = instrumentation
+  const writer = new Sink(code.bytes.length * 2)
+  writer.unsigned(code.functions.length + appended.length)
   for (const body of code.functions) {
-    writeBody(writer, instrument(plan.instrumentation, body))
+    writeSized(writer, instrument(instrumentation, body))
     yield
   }
-  for (const { locals, code } of plan.appended) {
-    writeBody(writer, [...(locals > 0 ? [1, ...u32(locals), I32] : [0]), ...code, OP.end])
-  }
-  return writer.bytes
+  for (const { locals, code } of appended)
+    writeSized(writer, [...(locals > 0 ? [1, ...u32(locals), I32] : [0]), ...code, OP.end])
+  return writer.written
 }
 
-function writeBody(writer: Writer, body: ArrayLike<number>): void {
-  writer.write(u32(body.length))
-  writer.write(body)
+function writeSized(writer: Sink, content: ArrayLike<number>): void {
+  writer.unsigned(content.length)
+  writer.raw(content)
 }

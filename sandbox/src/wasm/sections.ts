@@ -5,6 +5,9 @@ import { RewriteError } from './errors.ts'
 
 export const SECTION = { type: 1, import: 2, function: 3, table: 4, global: 6, export: 7, code: 10 } as const
 
+/** What an import or an export is. */
+export const KIND = { function: 0, table: 1, memory: 2, global: 3 } as const
+
 export interface Section {
   readonly id: number
   readonly start: number
@@ -15,6 +18,7 @@ export interface FunctionBody {
   /** The function's index among all functions, imported ones included. */
   readonly index: number
   readonly parameters: number
+  /** Where its declarations of locals start, and where its body ends, in the binary. */
   readonly start: number
   readonly end: number
 }
@@ -23,7 +27,8 @@ export interface BinaryModule {
   readonly bytes: Uint8Array
   readonly sections: readonly Section[]
   readonly types: number
-  readonly importedFunctions: readonly string[]
+  /** How many of the functions are imported. */
+  readonly imported: number
   readonly functions: number
   readonly globals: number
   readonly exports: ReadonlyMap<string, { readonly kind: number; readonly index: number }>
@@ -33,18 +38,25 @@ export interface BinaryModule {
 /** @throws RewriteError MALFORMED */
 export function readModule(bytes: Uint8Array): BinaryModule {
   const sections = readSections(bytes)
-  const parameters = readTypes(open(bytes, sections, SECTION.type))
-  const importedFunctions = readImports(open(bytes, sections, SECTION.import))
-  const declared = readVector(open(bytes, sections, SECTION.function), (reader) => reader.u32())
+  const open = (id: number): Reader => {
+    const section = sections.find((candidate) => candidate.id === id)
+    if (section === undefined) throw new RewriteError('UNRECOGNISED', `the binary has no section ${id}`)
+    return new Reader(bytes, section.start, section.end)
+  }
+  const parameters = readVector(open(SECTION.type), readType)
+  const imported = readVector(open(SECTION.import), readImport).filter(
+    (kind) => kind === KIND.function
+  ).length
+  const declared = readVector(open(SECTION.function), (reader) => parameters[reader.u32()])
   return {
     bytes,
     sections,
     types: parameters.length,
-    importedFunctions,
-    functions: importedFunctions.length + declared.length,
-    globals: open(bytes, sections, SECTION.global).u32(),
-    exports: readExports(open(bytes, sections, SECTION.export)),
-    bodies: readBodies(open(bytes, sections, SECTION.code), importedFunctions.length, declared, parameters)
+    imported,
+    functions: imported + declared.length,
+    globals: open(SECTION.global).u32(),
+    exports: new Map(readVector(open(SECTION.export), readExport)),
+    bodies: readVector(open(SECTION.code), (reader, at) => readBody(reader, imported + at, declared[at]))
   }
 }
 
@@ -65,73 +77,40 @@ function readSections(bytes: Uint8Array): Section[] {
   return sections
 }
 
-function open(bytes: Uint8Array, sections: readonly Section[], id: number): Reader {
-  const section = sections.find((candidate) => candidate.id === id)
-  if (section === undefined) throw new RewriteError('UNRECOGNISED', `the binary has no section ${id}`)
-  return new Reader(bytes, section.start, section.end)
+function readVector<T>(reader: Reader, read: (reader: Reader, index: number) => T): T[] {
+  return Array.from({ length: reader.u32() }, (_, index) => read(reader, index))
 }
 
-function readVector<T>(reader: Reader, read: (reader: Reader) => T): T[] {
-  return Array.from({ length: reader.u32() }, () => read(reader))
+/** Returns the number of the signature's parameters. */
+function readType(reader: Reader): number {
+  if (reader.byte() !== 0x60) throw new RewriteError('MALFORMED', 'a type is not a function type')
+  const parameters = readVector(reader, () => reader.byte()).length
+  readVector(reader, () => reader.byte())
+  return parameters
 }
 
-/** The number of parameters of each signature. */
-function readTypes(reader: Reader): number[] {
-  return readVector(reader, () => {
-    if (reader.byte() !== 0x60) throw new RewriteError('MALFORMED', 'a type is not a function type')
-    const parameters = readVector(reader, () => reader.byte()).length
-    readVector(reader, () => reader.byte())
-    return parameters
-  })
+/** Returns the import's kind. */
+function readImport(reader: Reader): number {
+  const name = `${reader.name()}.${reader.name()}`
+  const kind = reader.byte()
+  if (kind === KIND.function) reader.u32()
+  else if (kind === KIND.memory) {
+    const limits = reader.byte()
+    reader.u32()
+    if (limits === 1) reader.u32()
+    else if (limits !== 0) throw new RewriteError('UNRECOGNISED', 'the memory is shared or 64 bits wide')
+  } else throw new RewriteError('UNRECOGNISED', `${name} imports something other than a function or memory`)
+  return kind
 }
 
-function readImports(reader: Reader): string[] {
-  const functions: string[] = []
-  readVector(reader, () => {
-    const module = reader.name()
-    const field = reader.name()
-    const kind = reader.byte()
-    if (kind === 0) {
-      reader.u32()
-      functions.push(`${module}.${field}`)
-    } else if (kind === 2) {
-      const limits = reader.byte()
-      reader.u32()
-      if (limits === 1) reader.u32()
-      else if (limits !== 0) throw new RewriteError('UNRECOGNISED', 'the memory is shared or 64 bits wide')
-    } else {
-      throw new RewriteError(
-        'UNRECOGNISED',
-        `${module}.${field} imports something other than a function or memory`
-      )
-    }
-  })
-  return functions
+function readExport(reader: Reader): [name: string, { kind: number; index: number }] {
+  return [reader.name(), { kind: reader.byte(), index: reader.u32() }]
 }
 
-function readExports(reader: Reader): Map<string, { kind: number; index: number }> {
-  return new Map(
-    readVector(reader, () => {
-      const field = reader.name()
-      return [field, { kind: reader.byte(), index: reader.u32() }] as const
-    })
-  )
-}
-
-function readBodies(
-  reader: Reader,
-  imported: number,
-  declared: number[],
-  parameters: number[]
-): FunctionBody[] {
-  let index = imported
-  return readVector(reader, () => {
-    const size = reader.u32()
-    const start = reader.at
-    reader.skip(size)
-    const type = declared[index - imported]
-    const count = type === undefined ? undefined : parameters[type]
-    if (count === undefined) throw new RewriteError('MALFORMED', `function ${index} has no signature`)
-    return { index: index++, parameters: count, start, end: reader.at }
-  })
+function readBody(reader: Reader, index: number, parameters: number | undefined): FunctionBody {
+  const size = reader.u32()
+  const start = reader.at
+  reader.skip(size)
+  if (parameters === undefined) throw new RewriteError('MALFORMED', `function ${index} has no signature`)
+  return { index, parameters, start, end: reader.at }
 }

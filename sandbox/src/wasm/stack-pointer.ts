@@ -4,7 +4,7 @@
 // A function that needs a frame starts with `stackPointer = frame = stackPointer - size`, and most end with `stackPointer = frame + size`.
 // If nothing else writes to `frame`, the second restores the pointer's value at entry, which was already checked. Every other write is
 // assumed to deepen the stack.
-import type { Code, FunctionCode } from './code.ts'
+import { type Code, type FunctionCode, matches } from './code.ts'
 import { OP } from './instructions.ts'
 
 /** The writes of a function that need a probe, in the order of its code. */
@@ -58,8 +58,4 @@ function isRestore(code: Code, at: number, frame: Frame): boolean {
     code.operand[from] === frame.local &&
     code.operand[from + 1] === frame.size
   )
-}
-
-function matches(code: Code, from: number, shape: readonly number[]): boolean {
-  return shape.every((opcode, index) => code.opcode[from + index] === opcode)
 }

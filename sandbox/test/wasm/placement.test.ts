@@ -13,7 +13,7 @@ const [A, B, C] = [FIRST, FIRST + 1, FIRST + 2]
 function probes(...functions: (string | TestFunction)[]): string[][] {
   const sources = functions.map((each) => (typeof each === 'string' ? { code: each } : each))
   const code = runUnsliced(decode(readModule(assemble(sources))))
-  const { sites } = runUnsliced(placeProbes(code, undefined))
+  const sites = runUnsliced(placeProbes(code, undefined))
   return code.functions.slice(FIRST - 1).map(({ index, first }) =>
     (sites.get(index) ?? []).map(({ at, place, steps }) => {
       return place === 'entry' ? `entry ${steps}` : `${place} ${steps} @${at - first}`
