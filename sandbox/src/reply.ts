@@ -12,7 +12,7 @@ import type { Decision, EventType, InvocationError, MachineReply, MachineRequest
 import { SourceMap, showOrigin } from './source-map.ts'
 import { itemToCbor } from './translation/to-cbor.ts'
 import { Cursor } from './values/cursor.ts'
-import { openMessage, ValueReader } from './values/decode.ts'
+import { ValueReader } from './values/decode.ts'
 import { TAG, VERSION } from './values/format.ts'
 import { outline } from './values/outline.ts'
 import { encodedSize } from './values/size.ts'
@@ -47,7 +47,7 @@ export function stateOf({ frame, stateChanged }: Done, invocation: Asked, limits
   const { type, incoming } = invocation.event
   if (frame === undefined && type === 'update') return incoming ?? null
   if (frame === undefined || !stateChanged) return invocation.state ?? {}
-  const reader = new ValueReader(openMessage(splitMessages(frame).first), invocation.boxesKeys)
+  const reader = new ValueReader(splitMessages(frame).first, invocation.boxesKeys)
   return within(reader, 'the state', limits.stateBytes, formerSize, invocation)!
 }
 
@@ -138,13 +138,12 @@ function withOutput(
   const secondAt = endOfMessage(frame, 0)
   const copiesAt = endOfMessage(frame, secondAt)
   const second = messageAt(frame, secondAt)
-  const message = openMessage(second)
-  const reader = new ValueReader(message, invocation.boxesKeys)
+  const reader = new ValueReader(second, invocation.boxesKeys)
   const copies =
     copiesAt === frame.length ? NO_COPIES : new Copies(frame.subarray(copiesAt), invocation.boxesKeys)
   const local = within(reader, 'local', stateBytes, localSize, invocation) as PlainObject
   const readReply = (from: ValueReader) => within(from, 'the reply', stateBytes, replySize, invocation)
-  const hasAnswerData = message.length > 3
+  const hasAnswerData = reader.length > 3
   const mayBeLarge = second.length > SMALL_MESSAGE_BYTES
   const storedReply =
     isStored && isAnswered && mayBeLarge && !hasAnswerData
@@ -232,9 +231,8 @@ class Copies {
   constructor(bytes: Uint8Array, boxesKeys = false) {
     this.#boxesKeys = boxesKeys
     if (bytes.length === 0) return
-    const message = openMessage(bytes)
-    const reader = new ValueReader(message)
-    for (let left = message.length; left > 0; left--) {
+    const reader = new ValueReader(bytes)
+    for (let left = reader.length; left > 0; left--) {
       const item = reader.next('a copy') as Uint8Array | string
       if (typeof item === 'string') this.warnings.push(item)
       else this.#messages.push(item)
@@ -244,7 +242,7 @@ class Copies {
   /** @param data a primitive, or `[the index of a copy]` */
   resolve(data: Value | undefined, read: (copy: ValueReader) => Value | undefined): Value | undefined {
     if (data === undefined || !isArray(data)) return data
-    return read(new ValueReader(openMessage(this.#messages[data[0] as number]!), this.#boxesKeys))
+    return read(new ValueReader(this.#messages[data[0] as number]!, this.#boxesKeys))
   }
 }
 
@@ -304,10 +302,9 @@ function withData(actions: readonly RawAction[], copies: Copies, room: number): 
 /** The host calls of a suspended handler. @throws ValueError, SizeError */
 export function calls(frame: Uint8Array, { stateBytes }: Limits): Call[] {
   const { first, second } = splitMessages(frame)
-  const message = openMessage(first)
-  const reader = new ValueReader(message)
+  const reader = new ValueReader(first)
   const copies = new Copies(second)
-  return Array.from({ length: message.length }, (_, index) => {
+  return Array.from({ length: reader.length }, (_, index) => {
     const name = `call ${index + 1}`
     const read = (from: ValueReader) => from.next(name, stateBytes + CALL_BYTES)
     const call = read(reader) as PlainObject
@@ -340,7 +337,8 @@ export function undecodable(
   if (decision === 'wait' || frame === undefined) return failed
   // The actions share no part with `local` and the reply, so they can be read without these.
   const bytes = splitMessages(splitMessages(frame).second).first
-  const reader = new ValueReader({ ...openMessage(bytes, String), body: outline(bytes)!.items[2]!.start })
+  const reader = new ValueReader(bytes, false, String)
+  reader.position = { ...reader.position, at: outline(bytes)!.items[2]!.start }
   const actions = (reader.next('the actions') ?? []) as unknown as RawAction[]
   return withLogs(
     failed,

@@ -43,12 +43,12 @@ export function encodeResults(results: readonly CallResult[], { stateBytes }: Li
     // The answers of replicas come as { value: [{ node, value }] }.
     wrapping: 3
   }))
-  const { bytes } = encodeParts(parts)
+  const bytes = encodeParts(parts)
   for (const { name, value } of parts) {
     const used = encodedSize(value.value ?? value.message ?? null)
     if (used > stateBytes) throw new SizeError(name, used, stateBytes, true)
   }
-  return joinMessages(ids.bytes, bytes)
+  return joinMessages(ids, bytes)
 }
 
 /** FNV-1a over the seed's characters, twice with different offsets. Not secret: it only has to differ between seeds. */
@@ -175,7 +175,7 @@ function encodeCoordinates(
     { name: "the caller's coordinates", value: caller, maxBytes },
     { name: "the node's coordinates", value: node, maxBytes },
     { name: 'the seed', value: seed.toWellFormed(), maxBytes: Number.POSITIVE_INFINITY }
-  ]).bytes
+  ])
 }
 
 /** Whether the coordinates have the standard shape, which always encodes successfully. */

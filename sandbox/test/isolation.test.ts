@@ -41,7 +41,7 @@ function attack(code: string): void {
   const [given, happening] = [
     [{}, '', ''],
     [{}, undefined, undefined, false, 0]
-  ].map((values) => encodeParts(values.map((value) => ({ name: 'it', value, maxBytes: 1000 }))).bytes)
+  ].map((values) => encodeParts(values.map((value) => ({ name: 'it', value, maxBytes: 1000 }))))
   images.restore(program.image)
   instance.host.clock = 0
   try {
@@ -102,7 +102,7 @@ test('images upon images come back byte for byte, in any order', () => {
     for (const length of [3, 100_000]) {
       images.restore(image)
       disarm(instance)
-      const { bytes } = encodeParts([{ name: 'it', value: 'y'.repeat(length), maxBytes: 1e6 }])
+      const bytes = encodeParts([{ name: 'it', value: 'y'.repeat(length), maxBytes: 1e6 }])
       deserialise(interpreter, bytes)
       images.clearStack()
       const state = take(images.capture(image))

@@ -6,7 +6,7 @@ import { createSandbox, type Value } from '../src/index.ts'
 import { TranslationCache } from '../src/translation/cache.ts'
 import { fromCbor } from '../src/translation/from-cbor.ts'
 import { toCbor } from '../src/translation/to-cbor.ts'
-import { openMessage, ValueReader } from '../src/values/decode.ts'
+import { ValueReader } from '../src/values/decode.ts'
 import { encodeParts } from '../src/values/encode.ts'
 import { departures } from './stored.ts'
 import { event, object } from './support.ts'
@@ -15,7 +15,7 @@ const MAX_BYTES = 1_000_000
 
 const hex = (bytes: Uint8Array | undefined) => bytes && Buffer.from(bytes).toString('hex')
 const cborOf = (value: unknown) => encodeValue(value, 'the state', MAX_BYTES)
-const messageOf = (value: unknown) => encodeParts([{ name: 'the state', value, maxBytes: MAX_BYTES }]).bytes
+const messageOf = (value: unknown) => encodeParts([{ name: 'the state', value, maxBytes: MAX_BYTES }])
 
 const NAMES = [
   'a',
@@ -108,11 +108,7 @@ describe('the translators', () => {
         // QuickJS never writes a key twice in one object or collection, so `toCbor` does not look for that.
         const written = toCbor(message, MAX_BYTES)?.cbor
         if (written === undefined || fromCbor(written) === undefined) continue
-        assert.equal(
-          hex(written),
-          hex(cborOf(new ValueReader(openMessage(message)).next('it'))),
-          `seed ${seed}`
-        )
+        assert.equal(hex(written), hex(cborOf(new ValueReader(message).next('it'))), `seed ${seed}`)
         accepted++
       }
     }
@@ -122,7 +118,7 @@ describe('the translators', () => {
   it('refuse a name that the message does not list, as the general decoder does', () => {
     const message = Buffer.from('0500090108010201', 'hex')
     assert.equal(toCbor(message, MAX_BYTES), undefined)
-    assert.throws(() => new ValueReader(openMessage(message)).next('it'), { name: 'ValueError' })
+    assert.throws(() => new ValueReader(message).next('it'), { name: 'ValueError' })
   })
 
   const unusual = {

@@ -4,7 +4,7 @@ import { after, test } from 'node:test'
 import fc from 'fast-check'
 import { createSandbox, type Value } from '../src/index.ts'
 import { hasSameFirstItem } from '../src/machine/results.ts'
-import { openMessage, ValueReader } from '../src/values/decode.ts'
+import { ValueReader } from '../src/values/decode.ts'
 import { encodeParts } from '../src/values/encode.ts'
 import { outline } from '../src/values/outline.ts'
 import { sameValue, ValueError } from '../src/values/value.ts'
@@ -41,8 +41,8 @@ const { value: anyValue } = fc.letrec<{ value: Value }>((tie) => ({
 }))
 
 function roundTrip(value: Value): unknown {
-  const { bytes } = encodeParts([{ name: 'it', value, maxBytes: 1e6 }])
-  return new ValueReader(openMessage(bytes)).next('it', 1e6)
+  const bytes = encodeParts([{ name: 'it', value, maxBytes: 1e6 }])
+  return new ValueReader(bytes).next('it', 1e6)
 }
 
 test('encoding and decoding are inverse', () => {
@@ -82,7 +82,7 @@ test('what the interpreter writes for an untouched state is what the encoder wro
 
 test('an outline shows where items are, and which are equal', () => {
   const message = (...values: Value[]) =>
-    encodeParts(values.map((value) => ({ name: 'it', value, maxBytes: 1000 }))).bytes
+    encodeParts(values.map((value) => ({ name: 'it', value, maxBytes: 1000 })))
   const first = { a: 1, b: { c: 'x' } }
   const one = message(first, [1])
   const { items } = outline(one)!
@@ -104,7 +104,7 @@ test('an outline shows where items are, and which are equal', () => {
 test('an outline refuses what is no value, and what is cut off anywhere', () => {
   fc.assert(
     fc.property(anyValue, fc.nat(), (value, cut) => {
-      const { bytes } = encodeParts([{ name: 'it', value, maxBytes: 1e6 }])
+      const bytes = encodeParts([{ name: 'it', value, maxBytes: 1e6 }])
       assert.ok(outline(bytes) !== undefined)
       assert.equal(outline(bytes.subarray(0, cut % bytes.length)), undefined)
     }),
@@ -134,7 +134,7 @@ test('a message that announces more than it has is refused', () => {
   ]
   for (const message of messages) {
     const bytes = Uint8Array.from(message)
-    assert.throws(() => new ValueReader(openMessage(bytes)).next('it', 1000), ValueError)
+    assert.throws(() => new ValueReader(bytes).next('it', 1000), ValueError)
     assert.equal(outline(bytes), undefined)
   }
 })
@@ -157,8 +157,8 @@ test('shared parts are written out, and are not one object outside', async () =>
 test('a message without shared parts costs no more than it has bytes', async () => {
   for (const part of ['', null, [], {}, [''], { a: '' }, 0n, new Uint8Array(0), true, 'text']) {
     const value = Array<Value>(500).fill(part)
-    const { bytes } = encodeParts([{ name: 'it', value, maxBytes: 1e6 }])
-    assert.deepEqual(new ValueReader(openMessage(bytes)).next('it', bytes.length), value)
+    const bytes = encodeParts([{ name: 'it', value, maxBytes: 1e6 }])
+    assert.deepEqual(new ValueReader(bytes).next('it', bytes.length), value)
     const put = { code: 'export default {}', event: event('put'), state: { value } }
     const outcome = await sandbox.invoke(put)
     assert.ok(outcome.ok, comparable(outcome))

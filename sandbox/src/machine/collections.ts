@@ -4,8 +4,8 @@
 //   in    the interpreter reads them as arrays (../values/collections.ts), and ../guest/collections.js replaces these
 //
 // Neither way runs any of the object's code.
-import { FIXED_LENGTH, TAG, VERSION } from '../values/format.ts'
-import { Sink } from '../values/sink.ts'
+import { FIXED_LENGTH, TAG } from '../values/format.ts'
+import { messageOf, Sink } from '../values/sink.ts'
 import { VALUE_DEPTH } from '../values/value.ts'
 import {
   BIGINT,
@@ -65,7 +65,7 @@ const MAX_DEPTH = 2 * VALUE_DEPTH
 const HOLE = 0
 
 // One value is written at a time.
-const [HEAD, NAMES, BODY] = [new Sink(), new Sink(), new Sink()]
+const [NAMES, BODY] = [new Sink(), new Sink()]
 
 /** Empties a sink for reuse, and shrinks its buffer if a large value has grown it. */
 function emptied(sink: Sink): Sink {
@@ -103,16 +103,8 @@ class Writer {
   }
 
   message(at: number): Uint8Array {
-    const [names, body] = [this.#names, this.#body]
     this.#value(at, 0)
-    const head = emptied(HEAD)
-    head.byte(VERSION)
-    head.unsigned(this.#atoms.size)
-    head.append(names)
-    const bytes = new Uint8Array(head.length + body.length)
-    head.bytes.copy(bytes, 0, 0, head.length)
-    body.bytes.copy(bytes, head.length, 0, body.length)
-    return bytes
+    return messageOf(this.#atoms.size, this.#names, this.#body)
   }
 
   /** Traps as the interpreter does when its steps run out. @param bytes that are about to be written */
@@ -134,8 +126,7 @@ class Writer {
     const type = at === HOLE ? TYPE.undefined : this.#word(at + 4)
     switch (type) {
       case TYPE.integer:
-        body.byte(TAG.integer)
-        body.unsigned(((low << 1) ^ (low >> 31)) >>> 0)
+        body.integer(low | 0)
         break
       case TYPE.boolean:
         body.byte(low === 0 ? TAG.false : TAG.true)
@@ -165,17 +156,13 @@ class Writer {
         break
       default:
         if (type <= LAST_SPECIAL || type >= TYPE.bigint) throw new Unsupported()
-        body.byte(TAG.float)
-        body.reserve(8)
-        body.length = body.bytes.writeDoubleLE(floatOf(low, type), body.length)
+        body.float(floatOf(low, type))
     }
   }
 
   #copy(start: number, length: number): void {
-    const [body, memory] = [this.#body, this.#memory]
     this.#spend(0, length)
-    if (length > SHORT_BYTES) body.raw(memory.subarray(start, start + length))
-    else for (let at = start; at < start + length; at++) body.byte(memory[at]!)
+    this.#body.copy(this.#memory, start, start + length)
   }
 
   #text(text: number): void {
@@ -328,6 +315,3 @@ class Writer {
     this.#copy(this.#word(buffer + BUFFER.bytes) + this.#word(view + VIEW.offset), length)
   }
 }
-
-/** Bytes up to which a loop is faster than a call of native code. */
-const SHORT_BYTES = 32

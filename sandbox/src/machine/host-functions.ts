@@ -5,8 +5,8 @@
 // Handlers pay for them in advance, in native steps: the unit in which work inside the interpreter is metered. A step represents 4 to 5 ns,
 // and the prices are about twice the slowest measured cost. So the step limit also bounds the time spent in these calls.
 import { createPublicKey, hash, verify } from 'node:crypto'
-import { openMessage, ValueReader } from '../values/decode.ts'
-import { encodeParts } from '../values/encode.ts'
+import { ValueReader } from '../values/decode.ts'
+import { encodeItems } from '../values/encode.ts'
 import { SizeError, type Value, ValueError } from '../values/value.ts'
 import { Formatters } from '../web/formatters.ts'
 import { collate } from '../web/intl.ts'
@@ -44,10 +44,7 @@ export function hostFunctions(interpreter: Interpreter): (id: number, operands: 
     const read = readOperands(interpreter, operands)
     if (read === undefined) return 0
     const value = id === HOST.web ? operate(read, services) : compute(id, read as readonly Operand[])
-    return deserialise(
-      interpreter,
-      encodeParts([{ name: 'the answer', value, maxBytes: Number.POSITIVE_INFINITY }]).bytes
-    )
+    return deserialise(interpreter, encodeItems('the answer', [value]))
   }
 }
 
@@ -94,7 +91,7 @@ function compare({ instance, context, heap }: Interpreter, operands: Pointer, se
 
 /** The seed follows the two coordinates in their message (frame.ts). */
 function seedOf({ instance: { host } }: Interpreter): string {
-  const reader = new ValueReader(openMessage(coordinatesOf(host)))
+  const reader = new ValueReader(coordinatesOf(host))
   reader.next("the caller's coordinates")
   reader.next("the node's coordinates")
   return reader.text()
@@ -145,9 +142,8 @@ export function readOperands(interpreter: Interpreter, operands: Pointer): reado
   if (bytes === undefined) return undefined
   spend(interpreter, BYTE_STEPS * bytes.length)
   try {
-    const message = openMessage(bytes)
-    const reader = new ValueReader(message)
-    return Array.from({ length: message.length }, () => reader.next('an operand', 2 * bytes.length) ?? null)
+    const reader = new ValueReader(bytes)
+    return Array.from({ length: reader.length }, () => reader.next('an operand', 2 * bytes.length) ?? null)
   } catch (error) {
     if (error instanceof ValueError || error instanceof SizeError) return undefined
     throw error

@@ -5,7 +5,7 @@
 //
 // In the heap, `[index]` stands for a copy (../guest/bootstrap/actions.js). The caller's thread puts the value in its place (../reply.ts).
 import type { Limits } from '../limits.ts'
-import { encodeParts } from '../values/encode.ts'
+import { encodeItems } from '../values/encode.ts'
 import { outline } from '../values/outline.ts'
 import { SizeError } from '../values/value.ts'
 import { invalidValue, valueFailure } from './failures.ts'
@@ -85,9 +85,7 @@ export class Journal {
   takeCopies(of: 'actions' | 'calls'): Uint8Array {
     const warnings = of === 'actions' ? this.warnings : []
     if ((this.#copies?.[of].length ?? 0) + warnings.length === 0) return NOTHING
-    const items = [...(this.#copies?.[of].splice(0) ?? []), ...warnings]
-    const parts = items.map((value) => ({ name: 'a copy', value, maxBytes: Infinity }))
-    return encodeParts(parts).bytes
+    return encodeItems('a copy', [...(this.#copies?.[of].splice(0) ?? []), ...warnings])
   }
 }
 

@@ -16,7 +16,7 @@ import {
   withRoomForMarks,
   withRoomForStreams
 } from '../limits.ts'
-import { openMessage, ValueReader } from '../values/decode.ts'
+import { ValueReader } from '../values/decode.ts'
 import { encodeParts } from '../values/encode.ts'
 import { SizeError, type Value, ValueError } from '../values/value.ts'
 import { type Bounds, STRANGERS_BOUNDS } from './bounds.ts'
@@ -268,7 +268,7 @@ export class Machine {
     const interpreter = this.#interpreter
     const { bootstrap, undefinedValue } = interpreter
     const { first, second: results } = splitMessages(frame)
-    const ids = new ValueReader(openMessage(first)).next('the ids') as readonly number[]
+    const ids = new ValueReader(first).next('the ids') as readonly number[]
     this.#images.restore(image)
     this.#arm(running, meter)
     meter.moduleBytes = running.program.used.memory
@@ -436,7 +436,7 @@ const NO_BYTES = new Uint8Array()
 
 /** The object's message, with its state merged over the initial data in the code. @throws InvocationFailure if that data is too large */
 function overlay(program: Program, message: Uint8Array, { limits }: MachineRequest): Uint8Array {
-  const reader = new ValueReader(openMessage(message))
+  const reader = new ValueReader(message)
   const state = { ...program.data, ...(reader.next(OBJECT[0]) as Record<string, Value> | undefined) }
   // A stored state may be above the limit. The caller's side checks the exact size.
   const maxBytes = reader.spent + limits.stateBytes
@@ -454,7 +454,7 @@ function overlay(program: Program, message: Uint8Array, { limits }: MachineReque
 function asInput(message: Uint8Array): Uint8Array | undefined {
   try {
     const maxBytes = MAXIMAL_LIMITS.stateBytes + message.length
-    return encode(OBJECT, [new ValueReader(openMessage(message)).next('the state', maxBytes)])
+    return encode(OBJECT, [new ValueReader(message).next('the state', maxBytes)])
   } catch (error) {
     if (error instanceof SizeError || error instanceof ValueError) return undefined
     throw error
@@ -463,12 +463,12 @@ function asInput(message: Uint8Array): Uint8Array | undefined {
 
 /** The state of an object's message, as a message of its own. */
 function encodeState(message: Uint8Array): Uint8Array {
-  return encode(OBJECT, [new ValueReader(openMessage(message)).next('the state')])
+  return encode(OBJECT, [new ValueReader(message).next('the state')])
 }
 
 /** The output of a handler that does nothing: `local` unchanged, no reply, no actions. */
 function encodeEmptyOutput(event: Uint8Array): Uint8Array {
-  const local = new ValueReader(openMessage(event)).next('local')
+  const local = new ValueReader(event).next('local')
   return encode(['local', 'the reply', 'the actions'], [local, undefined, undefined])
 }
 
@@ -479,5 +479,5 @@ function encode(
   items: readonly (Value | undefined)[],
   maxBytes = Number.POSITIVE_INFINITY
 ): Uint8Array {
-  return encodeParts(items.map((value, index) => ({ name: names[index]!, value, maxBytes }))).bytes
+  return encodeParts(items.map((value, index) => ({ name: names[index]!, value, maxBytes })))
 }

@@ -7,7 +7,7 @@
 //
 // Both ways lead to the same bytes in the heap, so the handler cannot tell them apart.
 import { HEAPS } from '../limits.ts'
-import { openMessage, ValueReader } from '../values/decode.ts'
+import { ValueReader } from '../values/decode.ts'
 import { sameValue } from '../values/value.ts'
 import { footprint } from './footprint.ts'
 import type { Images } from './image.ts'
@@ -88,7 +88,7 @@ export class Preparation {
   #keep(program: Program, object: Uint8Array, self: Pointer, steps: number): void {
     const image = this.#images.capture(program.image)
     const found = footprint(this.#interpreter, self)
-    const given = new ValueReader(openMessage(object)).next('the state')!
+    const given = new ValueReader(object).next('the state')!
     const words = found !== undefined && sameValue(found.value, given) ? found.words : undefined
     this.#states.keep({ program, message: object.slice(), image, self, steps, words, uses: 0 })
   }

@@ -1,6 +1,6 @@
 // Explains which part of a handler's output cannot be stored, such as a RegExp or NaN. This runs only when the event is about to fail.
-import { openMessage, ValueReader } from '../values/decode.ts'
-import { encodeParts } from '../values/encode.ts'
+import { ValueReader } from '../values/decode.ts'
+import { encodeItems } from '../values/encode.ts'
 import { SizeError, ValueError } from '../values/value.ts'
 import { call, deserialise, type Interpreter, type Pointer } from './interpreter.ts'
 import type { InvocationMeter } from './meter.ts'
@@ -29,8 +29,7 @@ export function examined(
 
 /** Describes the problems of the items, within the current budget. */
 export function examine(interpreter: Interpreter, items: Pointer, names: readonly string[]): string {
-  const { bytes } = encodeParts(names.map((value) => ({ name: 'a name', value, maxBytes: Infinity })))
-  const operands = [items, deserialise(interpreter, bytes)]
+  const operands = [items, deserialise(interpreter, encodeItems('a name', names))]
   const found = call(interpreter, interpreter.bootstrap.examine, interpreter.undefinedValue, operands)
   return readTexts(interpreter, found)?.[0] ?? ''
 }
@@ -43,7 +42,7 @@ export function examine(interpreter: Interpreter, items: Pointer, names: readonl
 export function problemIn(bytes: Uint8Array | undefined, names: readonly string[]): string {
   if (bytes === undefined) return 'the outcome holds a Proxy or another object that cannot be copied'
   try {
-    const reader = new ValueReader(openMessage(bytes))
+    const reader = new ValueReader(bytes)
     for (const name of names) reader.next(name, bytes.length)
   } catch (error) {
     if (error instanceof ValueError || error instanceof SizeError) return error.message

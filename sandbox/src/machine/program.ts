@@ -5,7 +5,7 @@
 // limits of each invocation. So it does not matter which invocation loaded the code.
 import { hasWorkflowMarks, isWorkflow } from '@halley/model'
 import { DEFAULT_LIMITS, type Limits, MAXIMAL_LIMITS } from '../limits.ts'
-import { openMessage, ValueReader } from '../values/decode.ts'
+import { ValueReader } from '../values/decode.ts'
 import { type PlainObject, SizeError, type Value, ValueError } from '../values/value.ts'
 import { type Globals, globalsFor } from '../web/globals.ts'
 import { arm, type Budget, disarm, explain, LARGEST_REMAINDER, LOAD_NAMES } from './exhaustion.ts'
@@ -259,9 +259,8 @@ function describeProgram(
 
 function readHead(bytes: Uint8Array): { data: PlainObject; handlers: string[] } {
   try {
-    const message = openMessage(bytes)
-    const reader = new ValueReader(message)
-    if (message.length === 1) throw invalid(String(reader.next('the problem', DEFAULT_LIMITS.sourceBytes)))
+    const reader = new ValueReader(bytes)
+    if (reader.length === 1) throw invalid(String(reader.next('the problem', DEFAULT_LIMITS.sourceBytes)))
     // Repeated names and shared parts count each time. The expanded data may be as large as a state, or four times the size of its message.
     const maxBytes = Math.min(
       MAXIMAL_LIMITS.stateBytes,

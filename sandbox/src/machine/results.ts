@@ -5,7 +5,7 @@
 // nor serialising calls anything that the object could have replaced.
 import type { Mutable } from '@halley/model'
 import { toCbor } from '../translation/to-cbor.ts'
-import { openMessage, ValueReader } from '../values/decode.ts'
+import { ValueReader } from '../values/decode.ts'
 import { TAG } from '../values/format.ts'
 import { bodyStart, endOfNames, type Outline, outline } from '../values/outline.ts'
 import { SizeError, sameValue } from '../values/value.ts'
@@ -214,14 +214,11 @@ const HEAD = 2
  * @throws ValueError when what the object left is not a value
  */
 function stateChanged(before: Uint8Array, after: Uint8Array): boolean {
-  const reader = new ValueReader(openMessage(before))
+  const reader = new ValueReader(before)
   const former = reader.next('the state')!
   try {
     // Shared parts may expand exponentially. Properties that are undefined count while reading, but are no part of the value.
-    return !sameValue(
-      former,
-      new ValueReader(openMessage(after)).next('the state', reader.spent + after.length)!
-    )
+    return !sameValue(former, new ValueReader(after).next('the state', reader.spent + after.length)!)
   } catch (error) {
     if (error instanceof SizeError) return true
     throw error

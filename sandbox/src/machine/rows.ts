@@ -2,8 +2,8 @@
 // are in the caller's thread (../rows.ts). Writes are buffered, and sent there with the next read or when the handler ends.
 import { ATTEMPT, ROW_LIMITS } from '../limits.ts'
 import type { Row, RowChannel, RowExchange, RowRange, RowRead, RowWrite } from '../rows.ts'
-import { openMessage, ValueReader } from '../values/decode.ts'
-import { encodeParts } from '../values/encode.ts'
+import { ValueReader } from '../values/decode.ts'
+import { encodeItems } from '../values/encode.ts'
 import { encodedSize } from '../values/size.ts'
 import { isPlainObject, SizeError, type Value, ValueError } from '../values/value.ts'
 import { formatNumber } from './exhaustion.ts'
@@ -83,19 +83,13 @@ export class RowAccess {
     try {
       const checked = checkedBytes(interpreter, operands, bytes, OPERANDS, strictness)
       if (typeof checked === 'string') throw new RowError(checked, 'VALUE_INVALID')
-      found = [this.#run(interpreter, new ValueReader(openMessage(checked), this.#boxesKeys), checked.length)]
+      found = [this.#run(interpreter, new ValueReader(checked, this.#boxesKeys), checked.length)]
     } catch (error) {
       if (!(error instanceof RowError || error instanceof ValueError)) throw error
       found = [error instanceof RowError ? error.code : 'VALUE_INVALID', error.message]
     }
     if (this.#written.rows > written) meter.refund(Math.min(copying, FREE_COPY_STEPS))
-    const parts = found.map((value) => ({
-      name: 'a row',
-      value,
-      maxBytes: Number.POSITIVE_INFINITY,
-      wrapping: 2
-    }))
-    const message = encodeParts(parts).bytes
+    const message = encodeItems('a row', found, 2)
     if (interpreter.instance.host.attempted && message.length > ATTEMPT.limits.stateBytes)
       throw new AttemptEnded()
     // Only a value that was read counts as input, which raises the handler's limits. An error or an empty result does not.

@@ -1,5 +1,5 @@
 // Runs the interpreter's pending promise jobs, and converts thrown values into errors with a message and a source position.
-import { openMessage, ValueReader } from '../values/decode.ts'
+import { ValueReader } from '../values/decode.ts'
 import { MAX_TEXT } from './bootstrap.ts'
 import { AttemptEnded, ClockForbidden, HeapFull, InterpreterFault } from './instance.ts'
 import { call, type Interpreter, MODULE_NAME, type Pointer, serialise, thrownBy } from './interpreter.ts'
@@ -119,9 +119,8 @@ export function readTexts(interpreter: Interpreter, texts: Pointer): string[] | 
   if (thrownBy(interpreter, texts) !== 0) return undefined
   const bytes = serialise(interpreter, texts)
   if (bytes === undefined) return undefined
-  const message = openMessage(bytes)
-  const reader = new ValueReader(message)
-  return Array.from({ length: message.length }, () => reader.text().slice(0, MAX_TEXT))
+  const reader = new ValueReader(bytes)
+  return Array.from({ length: reader.length }, () => reader.text().slice(0, MAX_TEXT))
 }
 
 /** The first place in the object's own source that a stack mentions. */

@@ -1,7 +1,7 @@
 // A self-test of the metering: when an interpreter starts, it first runs a program with a known cost. If it counts differently, it must not
 // run any handler.
 import { DEFAULT_LIMITS } from '../limits.ts'
-import { encodeParts } from '../values/encode.ts'
+import { encodeItems } from '../values/encode.ts'
 import { RewriteError } from '../wasm/errors.ts'
 import { joinMessages } from './frame.ts'
 import type { Machine } from './machine.ts'
@@ -19,10 +19,9 @@ const INSTRUCTIONS = 1321
 /** @throws RewriteError MISCOUNTS */
 export function selfCheck(machine: Machine): void {
   // The smallest input of a get: an empty state, a caller without details, and no coordinates.
-  const [object, event, coordinates] = [[{}, '', ''], [{}, undefined, undefined, false], []].map(
-    (parts) => encodeParts(parts.map((value) => ({ name: 'a part', value, maxBytes: 100 }))).bytes
-  )
-  const frame = joinMessages(object!, joinMessages(event!, coordinates!))
+  const object = encodeItems('the object', [{}, '', ''])
+  const event = encodeItems('the event', [{}, undefined, undefined, false])
+  const frame = joinMessages(object, event, encodeItems('the coordinates', []))
   const request = {
     code: PROGRAM,
     hash: 'self-check',

@@ -2,6 +2,7 @@
 // format share them (from-cbor.ts, to-cbor.ts).
 import { isAscii } from 'node:buffer'
 import type { Sink } from '../values/sink.ts'
+import { ValueError } from '../values/value.ts'
 
 /** The top three bits of an item's first byte. */
 export const MAJOR = { unsigned: 0, negative: 1, bytes: 2, text: 3, array: 4, map: 5, tag: 6 } as const
@@ -17,6 +18,16 @@ export const MAX_TIME = 8.64e15
 /** Thrown to abandon a translation. The slower general codecs then take the value, and explain what is wrong with it, if anything. */
 export const UNUSUAL = new Error('the value is left to the general codecs')
 
+/** The result of a translation, or undefined if it was abandoned. A ValueError means that its input ends early. */
+export function unlessUnusual<T>(translate: () => T): T | undefined {
+  try {
+    return translate()
+  } catch (error) {
+    if (error === UNUSUAL || error instanceof ValueError) return undefined
+    throw error
+  }
+}
+
 /** The highest array index. JavaScript lists the properties whose names are array indices first, in ascending order. */
 export const MAX_INDEX = 2 ** 32 - 2
 
@@ -26,20 +37,11 @@ export const MAX_INTEGER_NAME = 0x3fffffff
 /** Bytes up to which a loop copies faster than native code. */
 const SHORT_COPY = 48
 
-export function copy(from: Uint8Array, start: number, end: number, to: Sink): void {
-  to.reserve(end - start)
-  const { bytes } = to
-  let at = to.length
-  to.length += end - start
-  if (end - start > SHORT_COPY) bytes.set(from.subarray(start, end), at)
-  else for (let index = start; index < end; index++) bytes[at++] = from[index]!
-}
-
 /** Copies the bytes if all are ASCII, which both formats write alike. Otherwise the sink keeps its length. */
 export function copyAscii(from: Uint8Array, start: number, end: number, to: Sink): boolean {
   if (end - start > SHORT_COPY) {
     if (!isAscii(from.subarray(start, end))) return false
-    copy(from, start, end, to)
+    to.copy(from, start, end)
     return true
   }
   to.reserve(end - start)
@@ -72,9 +74,4 @@ const PROTO = Buffer.from('__proto__')
 /** Whether the bytes spell `__proto__`, the one property name that nodes refuse. */
 export function isProto(bytes: Uint8Array, start: number, end: number): boolean {
   return end - start === PROTO.length && bytes[start] === PROTO[0] && PROTO.equals(bytes.subarray(start, end))
-}
-
-/** A Buffer over the same memory. */
-export function bufferOf(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
 }

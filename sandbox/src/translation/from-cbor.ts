@@ -3,15 +3,13 @@
 // translation gives up, and the caller uses those codecs.
 
 import { isUtf8 } from 'node:buffer'
-import { copyBytes } from '@halley/model'
-import { TAG, VERSION } from '../values/format.ts'
-import { Sink } from '../values/sink.ts'
+import { Cursor } from '../values/cursor.ts'
+import { TAG } from '../values/format.ts'
+import { messageOf, Sink } from '../values/sink.ts'
 import { BIGINT_BYTES, VALUE_DEPTH } from '../values/value.ts'
 import {
   arrayIndex,
-  bufferOf,
   CBOR_TAG,
-  copy,
   copyAscii,
   isProto,
   MAJOR,
@@ -19,24 +17,19 @@ import {
   MAX_INTEGER_NAME,
   MAX_TIME,
   SIMPLE,
-  UNUSUAL
+  UNUSUAL,
+  unlessUnusual
 } from './cbor.ts'
 
 /** The message `[state]`, or undefined for an unusual state. The bytes are untrusted. */
 export function fromCbor(cbor: Uint8Array): Uint8Array | undefined {
   if (cbor[0]! >> 5 !== MAJOR.map) return undefined
-  try {
-    return new Translation(cbor).message()
-  } catch (error) {
-    if (error === UNUSUAL) return undefined
-    throw error
-  }
+  return unlessUnusual(() => new Translation(cbor).message())
 }
 
 // Translations are synchronous, so they share these.
 const names = new Sink()
 const body = new Sink()
-const head = new Sink()
 const float = new DataView(new ArrayBuffer(8))
 /** The table of names with which each translation begins. */
 const fewSlots = new Array<Name | undefined>(16)
@@ -65,34 +58,27 @@ interface Name {
 }
 
 class Translation {
-  readonly #cbor: Uint8Array
-  #at = 0
+  readonly #input: Cursor
   /** A hash table with linear probing, which is at most a quarter full. */
   #slots = fewSlots.fill(undefined)
   #names = 0
   #objects = 0
 
   constructor(cbor: Uint8Array) {
-    this.#cbor = cbor
+    this.#input = new Cursor(cbor)
   }
 
   message(): Uint8Array {
-    names.length = body.length = head.length = 0
+    names.length = body.length = 0
     body.byte(TAG.array)
     body.byte(1)
     this.#value(0)
-    if (this.#at !== this.#cbor.length) throw UNUSUAL
-    head.byte(VERSION)
-    head.unsigned(this.#names)
-    head.append(names)
-    const message = new Uint8Array(head.length + body.length)
-    copyBytes(head.bytes, 0, head.length, message, 0)
-    copyBytes(body.bytes, 0, body.length, message, head.length)
-    return message
+    if (this.#input.at !== this.#input.bytes.length) throw UNUSUAL
+    return messageOf(this.#names, names, body)
   }
 
   #value(depth: number): void {
-    const first = this.#cbor[this.#take(1)]!
+    const first = this.#input.byte()
     if (first >= SIMPLE.false) return this.#simple(first)
     const argument = this.#argument(first)
     switch (first >> 5) {
@@ -104,7 +90,7 @@ class Translation {
         return this.#bytes(argument)
       case MAJOR.text:
         body.byte(TAG.text)
-        return this.#text(this.#take(argument), body)
+        return this.#text(this.#input.take(argument), body)
       case MAJOR.array:
         this.#open(TAG.array, argument, depth)
         for (let left = argument; left > 0; left--) this.#value(depth + 1)
@@ -118,28 +104,19 @@ class Translation {
     }
   }
 
-  /** Skips bytes, and returns where they start. */
-  #take(count: number): number {
-    const start = this.#at
-    this.#at += count
-    if (this.#at > this.#cbor.length) throw UNUSUAL
-    return start
-  }
-
   #argument(first: number): number {
     const short = first & 0x1f
     if (short < 24) return short
     if (short > 27) throw UNUSUAL
-    const cbor = this.#cbor
     let argument = 0
-    for (let at = this.#take(1 << (short - 24)); at < this.#at; at++) argument = 256 * argument + cbor[at]!
+    for (let left = 1 << (short - 24); left > 0; left--) argument = 256 * argument + this.#input.byte()
     if (argument >= Number.MAX_SAFE_INTEGER) throw UNUSUAL
     return argument
   }
 
   /** The argument of the next item, which must have this type. */
   #expect(major: number): number {
-    const first = this.#cbor[this.#take(1)]!
+    const first = this.#input.byte()
     if (first >> 5 !== major) throw UNUSUAL
     return this.#argument(first)
   }
@@ -154,8 +131,7 @@ class Translation {
   #float(first: number): number {
     if (first < SIMPLE.half || first > SIMPLE.double) throw UNUSUAL
     const length = 2 << (first - SIMPLE.half)
-    const start = this.#take(length)
-    for (let index = 0; index < length; index++) float.setUint8(index, this.#cbor[start + index]!)
+    for (let index = 0; index < length; index++) float.setUint8(index, this.#input.byte())
     if (first === SIMPLE.half) return halfFloat(float.getUint16(0))
     return first === SIMPLE.single ? float.getFloat32(0) : float.getFloat64(0)
   }
@@ -163,22 +139,22 @@ class Translation {
   /** Writes the text between `start` and the current position. */
   #text(start: number, to: Sink): void {
     const before = to.length
-    to.unsigned(2 * (this.#at - start))
-    if (copyAscii(this.#cbor, start, this.#at, to)) return
-    const utf8 = bufferOf(this.#cbor.subarray(start, this.#at))
+    to.unsigned(2 * (this.#input.at - start))
+    if (copyAscii(this.#input.bytes, start, this.#input.at, to)) return
+    const utf8 = this.#input.buffer.subarray(start, this.#input.at)
     if (!isUtf8(utf8)) throw UNUSUAL
     to.length = before
     to.text(utf8.toString())
   }
 
   #bytes(length: number): void {
-    const start = this.#take(length)
+    const start = this.#input.take(length)
     body.uint8ArrayHead(length)
-    copy(this.#cbor, start, this.#at, body)
+    body.copy(this.#input.bytes, start, this.#input.at)
   }
 
   #open(tag: number, count: number, depth: number): void {
-    if (depth >= VALUE_DEPTH || count > this.#cbor.length) throw UNUSUAL
+    if (depth >= VALUE_DEPTH || count > this.#input.bytes.length) throw UNUSUAL
     body.byte(tag)
     body.unsigned(count)
   }
@@ -188,8 +164,8 @@ class Translation {
     const object = ++this.#objects
     let lastIndex = -1
     for (let left = count; left > 0; left--) {
-      const start = this.#take(this.#expect(MAJOR.text))
-      const index = arrayIndex(this.#cbor, start, this.#at)
+      const start = this.#input.take(this.#expect(MAJOR.text))
+      const index = arrayIndex(this.#input.bytes, start, this.#input.at)
       // JavaScript would reorder the properties unless the indices ascend and come first. After any other name, no index is high enough.
       if (index >= 0 && index <= lastIndex) throw UNUSUAL
       lastIndex = index < 0 ? MAX_INDEX : index
@@ -206,8 +182,8 @@ class Translation {
 
   /** The name between `start` and the current position. */
   #name(start: number): Name {
-    const cbor = this.#cbor
-    const length = this.#at - start
+    const cbor = this.#input.bytes
+    const length = this.#input.at - start
     // FNV-1a
     let hash = 0x811c9dc5 | 0
     for (let at = start; at < start + length; at++) hash = Math.imul(hash ^ cbor[at]!, 0x01000193)
@@ -215,7 +191,7 @@ class Translation {
     const slot = this.#slotOf(hash, start, length)
     const known = this.#slots[slot]
     if (known !== undefined) return known
-    if (isProto(cbor, start, this.#at)) throw UNUSUAL
+    if (isProto(cbor, start, this.#input.at)) throw UNUSUAL
     this.#text(start, names)
     const name = { start, length, hash, reference: 2 * ++this.#names, usedBy: [0] }
     this.#slots[slot] = name
@@ -225,7 +201,7 @@ class Translation {
 
   /** The slot that has the name, or the free one for it. */
   #slotOf(hash: number, start: number, length: number): number {
-    const cbor = this.#cbor
+    const cbor = this.#input.bytes
     const slots = this.#slots
     for (let probe = 0; probe < MAX_PROBES; probe++) {
       const slot = (hash + probe) & (slots.length - 1)
@@ -256,7 +232,7 @@ class Translation {
   }
 
   #date(): void {
-    const first = this.#cbor[this.#take(1)]!
+    const first = this.#input.byte()
     const major = first >> 5
     const number = major > MAJOR.negative ? this.#float(first) : this.#argument(first)
     const seconds = major === MAJOR.negative ? -1 - number : number
@@ -270,7 +246,7 @@ class Translation {
 
   #collection(isMap: boolean, depth: number): void {
     const size = this.#expect(isMap ? MAJOR.map : MAJOR.array)
-    if (size > this.#cbor.length) throw UNUSUAL
+    if (size > this.#input.bytes.length) throw UNUSUAL
     body.collection(isMap ? TAG.map : TAG.set, isMap ? 2 * size : size)
     const keys = new Set<string>()
     for (let left = size; left > 0; left--) {
@@ -288,31 +264,23 @@ class Translation {
 
   // CBOR has n, or -1 - n, big endian. QuickJS has two's complement, little endian, in which -1 - n is n with all bits flipped.
   #bigint(isNegative: boolean): void {
-    const cbor = this.#cbor
-    let start = this.#take(this.#expect(MAJOR.bytes))
-    while (start < this.#at && cbor[start] === 0) start++
-    const needsSign = start === this.#at ? isNegative : cbor[start]! >= 0x80
-    const length = this.#at - start + Number(needsSign)
+    const cbor = this.#input.bytes
+    let start = this.#input.take(this.#expect(MAJOR.bytes))
+    while (start < this.#input.at && cbor[start] === 0) start++
+    const needsSign = start === this.#input.at ? isNegative : cbor[start]! >= 0x80
+    const length = this.#input.at - start + Number(needsSign)
     if (length > BIGINT_BYTES) throw UNUSUAL
     const flip = isNegative ? 0xff : 0
     body.byte(TAG.bigint)
     body.unsigned(length)
-    for (let at = this.#at - 1; at >= start; at--) body.byte(cbor[at]! ^ flip)
+    for (let at = this.#input.at - 1; at >= start; at--) body.byte(cbor[at]! ^ flip)
     if (needsSign) body.byte(flip)
   }
 }
 
 function writeNumber(value: number): void {
-  // The same numbers are integers as in ../values/encode.ts.
-  if ((value | 0) === value && value !== -0x80000000) {
-    body.byte(TAG.integer)
-    body.unsigned(((value << 1) ^ (value >> 31)) >>> 0)
-    return
-  }
   if (!Number.isFinite(value)) throw UNUSUAL
-  body.byte(TAG.float)
-  body.reserve(8)
-  body.length = body.bytes.writeDoubleLE(value, body.length)
+  body.number(value)
 }
 
 /** RFC 8949, appendix D. */

@@ -2,22 +2,23 @@
 // same bytes as decoding with ../values/decode.ts and encoding with the model's codec. Anything that those codecs would refuse, or that is
 // rare, counts as unusual: the translation gives up, and the caller uses the codecs, which name what is wrong.
 import { copyOf } from '@halley/model'
+import { Cursor } from '../values/cursor.ts'
 import type { Position } from '../values/decode.ts'
 import { FIXED_LENGTH, TAG, UINT8_ARRAY, VERSION } from '../values/format.ts'
 import { Sink } from '../values/sink.ts'
+import { halfBits } from '../values/size.ts'
 import { BIGINT_BYTES, VALUE_DEPTH } from '../values/value.ts'
 import {
   arrayIndex,
-  bufferOf,
   CBOR_TAG,
-  copy,
   copyAscii,
   isProto,
   MAJOR,
   MAX_INTEGER_NAME,
   MAX_TIME,
   SIMPLE,
-  UNUSUAL
+  UNUSUAL,
+  unlessUnusual
 } from './cbor.ts'
 import { fromCbor } from './from-cbor.ts'
 
@@ -37,14 +38,9 @@ export interface Translated {
  */
 export function toCbor(message: Uint8Array, maxBytes: number): Translated | undefined {
   const translation = new Translation(message, maxBytes)
-  try {
-    const cbor = translation.state()
-    const canonical = translation.isCanonical ? message : fromCbor(cbor)
-    return canonical && { cbor, message: canonical }
-  } catch (error) {
-    if (error === UNUSUAL) return undefined
-    throw error
-  }
+  const cbor = unlessUnusual(() => translation.state())
+  const canonical = cbor && (translation.isCanonical ? message : fromCbor(cbor))
+  return canonical && { cbor, message: canonical }
 }
 
 /**
@@ -56,12 +52,7 @@ export function itemToCbor(
   from: Position,
   maxBytes: number
 ): [Uint8Array, Position] | undefined {
-  try {
-    return new Translation(message, maxBytes).item(from)
-  } catch (error) {
-    if (error === UNUSUAL) return undefined
-    throw error
-  }
+  return unlessUnusual(() => new Translation(message, maxBytes).item(from))
 }
 
 // Translations are synchronous, so they share these buffers.
@@ -72,7 +63,6 @@ const nameEnds = [0]
 /** A stack with two numbers for each property of the open objects: its rank, and where it starts in the output. */
 const properties: number[] = []
 const starts: number[] = []
-const float = new DataView(new ArrayBuffer(4))
 
 /** JavaScript lists the properties that are indices first, in ascending order. So the rank of such a property is its index, and any other has this rank. */
 const NAMED = 2 ** 31
@@ -80,9 +70,7 @@ const NAMED = 2 ** 31
 class Translation {
   /** Whether `fromCbor` would reproduce exactly this message from the CBOR. */
   isCanonical = true
-  readonly #message: Uint8Array
-  #buffer: Buffer | undefined
-  #at = 0
+  readonly #input: Cursor
   /**
    * The most bytes that the output may take. An undefined property is left out, but its name is subtracted here. Otherwise a small message
    * could refer to one object of undefined properties a million times, and take long to translate without ever reaching this limit.
@@ -97,31 +85,32 @@ class Translation {
   #top = 0
 
   constructor(message: Uint8Array, maxBytes: number) {
-    this.#message = message
+    this.#input = new Cursor(message)
     this.#room = maxBytes
   }
 
   state(): Uint8Array {
+    const input = this.#input
     this.#begin()
-    this.#starts[this.#next++] = this.#at
-    if (this.#byte() !== TAG.array || this.#byte() !== 1 || this.#message[this.#at] !== TAG.object)
+    this.#starts[this.#next++] = input.at
+    if (input.byte() !== TAG.array || input.byte() !== 1 || input.bytes[input.at] !== TAG.object)
       throw UNUSUAL
     const cbor = this.#translated()
-    if (this.#at !== this.#message.length) throw UNUSUAL
+    if (input.at !== input.bytes.length) throw UNUSUAL
     return cbor
   }
 
   item({ at, starts: earlier, next }: Position): [Uint8Array, Position] {
     this.#begin()
-    this.#at = at
+    this.#input.at = at
     this.#starts = earlier
     this.#next = next
-    return [this.#translated(), { at: this.#at, starts: earlier, next: this.#next }]
+    return [this.#translated(), { at: this.#input.at, starts: earlier, next: this.#next }]
   }
 
   #begin(): void {
     names.length = out.length = 0
-    if (this.#byte() !== VERSION) throw UNUSUAL
+    if (this.#input.byte() !== VERSION) throw UNUSUAL
     for (let left = this.#unsigned(); left > 0; left--) this.#name()
   }
 
@@ -145,7 +134,7 @@ class Translation {
 
   #value(depth: number): void {
     if (out.length > this.#room) throw UNUSUAL
-    const tag = this.#byte()
+    const tag = this.#input.byte()
     switch (tag) {
       case TAG.null:
         return out.byte(SIMPLE.null)
@@ -165,7 +154,7 @@ class Translation {
       default:
         // This also stops a cycle.
         if (depth >= VALUE_DEPTH) throw UNUSUAL
-        this.#starts[this.#next++] = this.#at - 1
+        this.#starts[this.#next++] = this.#input.at - 1
         return this.#content(tag, depth + 1)
     }
   }
@@ -178,7 +167,7 @@ class Translation {
       return (zigzag >>> 1) ^ -(zigzag & 1)
     }
     if (tag !== TAG.float) throw UNUSUAL
-    const value = this.#bytesAsBuffer.readDoubleLE(this.#take(8))
+    const value = this.#input.float()
     if ((value | 0) === value) this.isCanonical = false
     return value
   }
@@ -192,7 +181,7 @@ class Translation {
       case TAG.typedArray:
         return this.#bytes()
       case TAG.date: {
-        const time = this.#number(this.#byte())
+        const time = this.#number(this.#input.byte())
         if (!Number.isInteger(time) || Math.abs(time) > MAX_TIME) throw UNUSUAL
         writeHead(out, MAJOR.tag, CBOR_TAG.date)
         return writeNumber(time / 1000)
@@ -216,28 +205,12 @@ class Translation {
     for (let left = count; left > 0; left--) this.#value(depth)
   }
 
-  get #bytesAsBuffer(): Buffer {
-    this.#buffer ??= bufferOf(this.#message)
-    return this.#buffer
-  }
-
-  /** Skips bytes, and returns where they start. */
-  #take(count: number): number {
-    const start = this.#at
-    this.#at += count
-    if (this.#at > this.#message.length) throw UNUSUAL
-    return start
-  }
-
-  #byte(): number {
-    return this.#message[this.#take(1)]!
-  }
-
+  /** Unlike the cursor's method, this refuses more than 32 bits. */
   #unsigned(): number {
-    let byte = this.#byte()
+    let byte = this.#input.byte()
     let value = byte & 0x7f
     for (let shift = 7; byte >= 0x80; shift += 7) {
-      byte = this.#byte()
+      byte = this.#input.byte()
       if (shift === 28 && byte > 0x0f) throw UNUSUAL
       value = (value | ((byte & 0x7f) << shift)) >>> 0
     }
@@ -247,14 +220,14 @@ class Translation {
   #text(to: Sink): void {
     const head = this.#unsigned()
     const isWide = (head & 1) === 1
-    const start = this.#take(isWide ? head - 1 : head >>> 1)
+    const start = this.#input.take(isWide ? head - 1 : head >>> 1)
     if (!isWide) {
       const before = to.length
       writeHead(to, MAJOR.text, head >>> 1)
-      if (copyAscii(this.#message, start, this.#at, to)) return
+      if (copyAscii(this.#input.bytes, start, this.#input.at, to)) return
       to.length = before
     }
-    const text = this.#bytesAsBuffer.toString(isWide ? 'utf16le' : 'latin1', start, this.#at)
+    const text = this.#input.buffer.toString(isWide ? 'utf16le' : 'latin1', start, this.#input.at)
     if (!text.isWellFormed()) throw UNUSUAL
     if (isWide && !WIDE.test(text)) this.isCanonical = false
     const length = Buffer.byteLength(text)
@@ -273,8 +246,8 @@ class Translation {
     for (let left = count, last = -1; left > 0; left--) {
       const start = out.length
       const rank = this.#key()
-      if (this.#message[this.#at] === TAG.undefined) {
-        this.#at++
+      if (this.#input.bytes[this.#input.at] === TAG.undefined) {
+        this.#input.at++
         this.#room -= out.length - start
         out.length = start
         isRegular = false
@@ -296,7 +269,7 @@ class Translation {
     const number = reference >>> 1
     if ((reference & 1) === 0) {
       if (number === 0 || number > this.#names) throw UNUSUAL
-      copy(names.bytes, nameEnds[number - 1]!, nameEnds[number]!, out)
+      out.copy(names.bytes, nameEnds[number - 1]!, nameEnds[number]!)
       return NAMED
     }
     if (number > MAX_INTEGER_NAME) this.isCanonical = false
@@ -317,32 +290,32 @@ class Translation {
     }
     out.length = head
     writeHead(out, MAJOR.map, parts.length)
-    for (const { start, end } of parts.sort((a, b) => a.rank - b.rank)) copy(written, start, end, out)
+    for (const { start, end } of parts.sort((a, b) => a.rank - b.rank)) out.copy(written, start, end)
   }
 
   #bytes(): void {
-    if (this.#byte() !== UINT8_ARRAY) throw UNUSUAL
+    if (this.#input.byte() !== UINT8_ARRAY) throw UNUSUAL
     const length = this.#unsigned()
     const offset = this.#unsigned()
     // The buffer is an object of its own. One that several arrays share is unusual.
-    this.#starts[this.#next++] = this.#at
-    if (this.#byte() !== TAG.buffer) throw UNUSUAL
+    this.#starts[this.#next++] = this.#input.at
+    if (this.#input.byte() !== TAG.buffer) throw UNUSUAL
     const size = this.#unsigned()
     if (this.#unsigned() !== FIXED_LENGTH || offset + length > size) throw UNUSUAL
     if (size !== length) this.isCanonical = false
-    const start = this.#take(size) + offset
+    const start = this.#input.take(size) + offset
     writeHead(out, MAJOR.bytes, length)
-    copy(this.#message, start, start + length, out)
+    out.copy(this.#input.bytes, start, start + length)
   }
 
   // The inverse of `#bigint` in from-cbor.ts.
   #bigint(): void {
-    const message = this.#message
+    const message = this.#input.bytes
     const length = this.#unsigned()
     if (length > BIGINT_BYTES) throw UNUSUAL
-    const start = this.#take(length)
-    const flip = length > 0 && message[this.#at - 1]! >= 0x80 ? 0xff : 0
-    let end = this.#at
+    const start = this.#input.take(length)
+    const flip = length > 0 && message[this.#input.at - 1]! >= 0x80 ? 0xff : 0
+    let end = this.#input.at
     while (end > start && message[end - 1] === flip) end--
     const needsSign = end === start ? flip !== 0 : (message[end - 1]! ^ flip) >= 0x80
     if (length !== end - start + Number(needsSign)) this.isCanonical = false
@@ -355,13 +328,13 @@ class Translation {
   // CBOR has no references, so an object that the message refers to is translated again. The objects inside it keep their numbers.
   #shared(depth: number): void {
     const number = this.#unsigned()
-    const [back, next] = [this.#at, this.#next]
+    const [back, next] = [this.#input.at, this.#next]
     if (number === 0 || number >= next) throw UNUSUAL
     this.isCanonical = false
-    this.#at = this.#starts[number]!
+    this.#input.at = this.#starts[number]!
     this.#next = number
     this.#value(depth)
-    this.#at = back
+    this.#input.at = back
     this.#next = next
   }
 }
@@ -395,16 +368,4 @@ function writeNumber(value: number): void {
   if (half !== undefined) out.length = out.bytes.writeUInt16BE(half, out.length)
   else if (isSingle) out.length = out.bytes.writeFloatBE(value, out.length)
   else out.length = out.bytes.writeDoubleBE(value, out.length)
-}
-
-/** Undefined if a half float cannot hold the single float. Of the subnormal ones, the encoder of nodes writes only powers of two. */
-function halfBits(single: number): number | undefined {
-  float.setFloat32(0, single)
-  const bits = float.getUint32(0)
-  const sign = (bits >>> 31) << 15
-  const exponent = ((bits >>> 23) & 0xff) - 127
-  const mantissa = bits & 0x7fffff
-  if (exponent < -24 || exponent > 15) return undefined
-  if (exponent < -14) return mantissa === 0 ? sign | (1 << (24 + exponent)) : undefined
-  return (mantissa & 0x1fff) === 0 ? sign | ((exponent + 15) << 10) | (mantissa >>> 13) : undefined
 }

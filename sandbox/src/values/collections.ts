@@ -3,7 +3,7 @@
 //
 //   plan := [key, 'Map' or 'Set' or null, the plan of that part, …]     for the parts that are collections, or contain some
 import { Cursor } from './cursor.ts'
-import { encodeParts } from './encode.ts'
+import { encodeItems } from './encode.ts'
 import { TAG } from './format.ts'
 import { VALUE_DEPTH, type Value } from './value.ts'
 
@@ -71,8 +71,7 @@ export function withArrays(message: Uint8Array): { readonly bytes: Uint8Array; r
     return NOTHING
   }
 
-  const plan = { name: 'the plan', value: planOfNext(), maxBytes: Infinity, wrapping: VALUE_DEPTH }
-  return { bytes, plan: encodeParts([plan]).bytes }
+  return { bytes, plan: encodeItems('the plan', [planOfNext()], VALUE_DEPTH) }
 }
 
 const NOTHING: readonly Value[] = []

@@ -1,4 +1,4 @@
-// A bounds-checked sequential reader for the encoded values that leave the interpreter (format.ts).
+// A bounds-checked sequential reader for the encoded values that leave the interpreter (format.ts), and for the bytes of CBOR (../translation/).
 import { ValueError } from './value.ts'
 
 /** @throws ValueError from every method that would read beyond the end */
@@ -7,7 +7,7 @@ export class Cursor {
   at: number
   #buffer: Buffer | undefined
 
-  constructor(bytes: Uint8Array, at: number) {
+  constructor(bytes: Uint8Array, at = 0) {
     this.bytes = bytes
     this.at = at
   }
@@ -38,6 +38,10 @@ export class Cursor {
   integer(): number {
     const zigzag = this.unsigned()
     return zigzag % 2 === 0 ? zigzag / 2 : -(zigzag + 1) / 2
+  }
+
+  float(): number {
+    return this.buffer.readDoubleLE(this.take(8))
   }
 
   /** Skips bytes, and returns where they start. */

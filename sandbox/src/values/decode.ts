@@ -7,40 +7,18 @@
 import { boxedCollection, type CollectionBuilder, plainCollection } from '@halley/model'
 import { Cursor } from './cursor.ts'
 import { FIXED_LENGTH, TAG, UINT8_ARRAY, VERSION } from './format.ts'
-import { type Path, showPath } from './path.ts'
 import { COLLECTION_TAG_BYTES } from './size.ts'
 import {
   BIGINT_BYTES,
+  type Path,
   SizeError,
   setOwn,
+  showPath,
   VALUE_DEPTH,
   type Value,
   ValueError,
   wellFormedName
 } from './value.ts'
-
-/** An opened message: its bytes, its table of property names, and where its array's items begin. */
-export interface Message {
-  readonly bytes: Uint8Array
-  readonly names: readonly string[]
-  /** Where the names end and the array's items start. */
-  readonly body: number
-  readonly length: number
-}
-
-/** Opens a message that is an array; its items are then read in order with a `ValueReader`. @param checkName throws for an invalid property name */
-export function openMessage(bytes: Uint8Array, checkName = wellFormedName): Message {
-  const cursor = new Cursor(bytes, 0)
-  if (cursor.byte() !== VERSION) throw new ValueError('the message', 'has another version')
-  const count = cursor.unsigned()
-  // Each name takes at least one byte.
-  if (count > bytes.length) throw new ValueError('the message', 'ends early')
-  const names: string[] = []
-  while (names.length < count) names.push(checkName(cursor.text()))
-  if (cursor.byte() !== TAG.array) throw new ValueError('the message', 'is not an array')
-  const length = cursor.unsigned()
-  return { bytes, names, body: cursor.at, length }
-}
 
 /** Where a reader is in a message, so that another one can take over. */
 export interface Position {
@@ -53,8 +31,10 @@ export interface Position {
 
 /** Reads a message's items one at a time. References may point into items read before. */
 export class ValueReader {
+  /** How many items the message has. */
+  readonly length: number
   readonly #cursor: Cursor
-  readonly #names: readonly string[]
+  readonly #names: string[] = []
   readonly #build: CollectionBuilder
   // Where each object starts, in the order in which they were written, and whether it is still open. The outer array is the first.
   // The arrays begin with room for a second object, since most messages have two, and growing an array allocates sixteen more slots.
@@ -68,12 +48,23 @@ export class ValueReader {
   #allowed: (() => number) | undefined
   readonly #path: Path = ['']
 
-  /** @param boxesKeys see `Batch.boxesKeys` in ../contract.ts */
-  constructor(message: Message, boxesKeys = false) {
+  /**
+   * @param boxesKeys see `Batch.boxesKeys` in ../contract.ts
+   * @param checkName throws for an invalid property name
+   * @throws ValueError unless the message begins with its property names and an array
+   */
+  constructor(message: Uint8Array, boxesKeys = false, checkName = wellFormedName) {
+    const cursor = new Cursor(message)
+    if (cursor.byte() !== VERSION) throw new ValueError('the message', 'has another version')
+    const count = cursor.unsigned()
+    // Each name takes at least one byte.
+    if (count > message.length) throw new ValueError('the message', 'ends early')
+    while (this.#names.length < count) this.#names.push(checkName(cursor.text()))
+    if (cursor.byte() !== TAG.array) throw new ValueError('the message', 'is not an array')
+    this.length = cursor.unsigned()
+    this.#cursor = cursor
+    this.#starts = [cursor.at, cursor.at]
     this.#build = boxesKeys ? boxedCollection : plainCollection
-    this.#cursor = new Cursor(message.bytes, message.body)
-    this.#names = message.names
-    this.#starts = [message.body, message.body]
   }
 
   /** An estimate of the last item's size (size.ts), which is at least this and at most ten times this. Undefined properties count, too. */
@@ -149,7 +140,7 @@ export class ValueReader {
       case TAG.integer:
         return cursor.integer()
       case TAG.float:
-        return this.#finite(cursor.buffer.readDoubleLE(cursor.take(8)))
+        return this.#finite(cursor.float())
       case TAG.text: {
         const text = cursor.text()
         if (!text.isWellFormed())
@@ -209,6 +200,12 @@ export class ValueReader {
     return object
   }
 
+  #defined(depth: number): Value {
+    const value = this.#value(depth)
+    if (value === undefined) throw this.#error('is undefined, which no value may contain')
+    return value
+  }
+
   #items(depth: number): Value {
     const cursor = this.#cursor
     const path = this.#path
@@ -216,9 +213,7 @@ export class ValueReader {
     const items: Value[] = []
     for (let count = cursor.unsigned(), index = 0; index < count; index++) {
       path[last] = index
-      const value = this.#value(depth)
-      if (value === undefined) throw this.#error('is undefined, which no value may contain')
-      items.push(value)
+      items.push(this.#defined(depth))
     }
     path.pop()
     return items
@@ -235,17 +230,12 @@ export class ValueReader {
   #collection(isMap: boolean, depth: number): Value {
     this.#spend(COLLECTION_TAG_BYTES)
     const step = { isMap, index: 0 }
-    const next = (): Value => {
-      const value = this.#value(depth)
-      if (value === undefined) throw this.#error('is undefined, which no value may contain')
-      step.index++
-      return value
-    }
     this.#path.push(step)
+    const count = this.#cursor.unsigned()
     const items: Value[] = []
-    for (const count = this.#cursor.unsigned(); step.index < count; )
-      if (isMap) items.push(next(), next())
-      else items.push(next())
+    // The last key of a Map needs its value, even if the count is odd.
+    for (; step.index < count || (isMap && step.index % 2 === 1); step.index++)
+      items.push(this.#defined(depth))
     this.#path.pop()
     const collection = this.#build(items, isMap)
     if (collection === undefined) throw this.#error('repeats a key')

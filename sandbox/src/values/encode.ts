@@ -4,7 +4,6 @@
 import { types } from 'node:util'
 import { TAG, VERSION } from './format.ts'
 import { bodyStart } from './outline.ts'
-import { type Path, showPath } from './path.ts'
 import { Sink } from './sink.ts'
 import {
   BIGINT_BYTES,
@@ -12,7 +11,9 @@ import {
   hasPlainPrototype,
   isCollection,
   itemsOf,
+  type Path,
   SizeError,
+  showPath,
   UNDEFINED,
   VALUE_DEPTH,
   ValueError,
@@ -35,8 +36,13 @@ export interface Part {
  *
  * @throws ValueError, and SizeError when a part is larger than it may be
  */
-export function encodeParts(parts: readonly Part[]): { readonly bytes: Uint8Array<ArrayBuffer> } {
-  return { bytes: encode(writeParts, parts) }
+export function encodeParts(parts: readonly Part[]): Uint8Array<ArrayBuffer> {
+  return encode(writeParts, parts)
+}
+
+/** Like `encodeParts`, for values of any size that share one name. */
+export function encodeItems(name: string, values: readonly unknown[], wrapping = 0): Uint8Array<ArrayBuffer> {
+  return encodeParts(values.map((value) => ({ name, value, maxBytes: Number.POSITIVE_INFINITY, wrapping })))
 }
 
 function writeParts(messages: Messages, parts: readonly Part[]): void {
@@ -148,7 +154,8 @@ function write(value: unknown, depth: number): void {
       body.text(value)
       break
     case 'number':
-      writeNumber(value, depth)
+      if (!Number.isFinite(value)) throw invalid(depth, `is ${value}, which is not a value`)
+      body.number(value)
       break
     case 'boolean':
       body.byte(value ? TAG.true : TAG.false)
@@ -170,43 +177,21 @@ function write(value: unknown, depth: number): void {
   }
 }
 
-function writeNumber(value: number, depth: number): void {
-  if (Number.isInteger(value) && value >= -0x7fffffff && value <= 0x7fffffff) {
-    // Zigzag, so that small negative numbers are short. Negative zero becomes zero, as in JSON.
-    body.byte(TAG.integer)
-    body.unsigned(((value << 1) ^ (value >> 31)) >>> 0)
-  } else if (Number.isFinite(value)) {
-    body.byte(TAG.float)
-    body.reserve(8)
-    body.length = body.bytes.writeDoubleLE(value, body.length)
-  } else {
-    throw invalid(depth, `is ${value}, which is not a value`)
-  }
-}
-
 function writeBigint(value: bigint, depth: number): void {
   // Two's complement, little endian, as short as the sign allows.
   body.byte(TAG.bigint)
-  if (value === 0n) {
-    body.unsigned(0)
-    return
-  }
+  if (value === 0n) return body.unsigned(0)
   const magnitude = value < 0n ? -value - 1n : value
   if (magnitude >> BigInt(BIGINT_BYTES * 8 - 1) !== 0n) {
     throw invalid(depth, `is a big integer of more than ${BIGINT_BYTES} bytes`)
   }
-  const length = Math.floor(bitLength(magnitude) / 8) + 1
+  const length = Math.floor(magnitude.toString(2).length / 8) + 1
   spend(length)
   const digits = BigInt.asUintN(length * 8, value)
     .toString(16)
     .padStart(length * 2, '0')
-  const bytes = Buffer.from(digits, 'hex').reverse()
   body.unsigned(length)
-  body.raw(bytes)
-}
-
-function bitLength(value: bigint): number {
-  return value === 0n ? 0 : value.toString(2).length
+  body.raw(Buffer.from(digits, 'hex').reverse())
 }
 
 function writeObject(value: object, depth: number): void {
@@ -233,7 +218,7 @@ function writeDate(date: Date, depth: number): void {
   const time = Date.prototype.getTime.call(date)
   if (Number.isNaN(time)) throw invalid(depth, 'is an invalid Date')
   body.byte(TAG.date)
-  writeNumber(time, depth)
+  body.number(time)
 }
 
 function writeCollection(collection: Collection, depth: number): void {

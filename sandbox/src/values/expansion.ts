@@ -41,7 +41,7 @@ export function expandedSizes({ bytes }: Outline): number[] {
   }
 
   function number(tag: number): number {
-    return tag === TAG.float ? cursor.buffer.readDoubleLE(cursor.take(8)) : cursor.integer()
+    return tag === TAG.float ? cursor.float() : cursor.integer()
   }
 
   function content(tag: number): number {

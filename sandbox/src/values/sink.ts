@@ -1,6 +1,7 @@
 // A growable buffer that is reused between calls. The encoders of QuickJS's format (format.ts) and of CBOR write into it, and so does the
 // rewriter (../wasm/rewrite.ts).
-import { FIXED_LENGTH, TAG, UINT8_ARRAY } from './format.ts'
+import { copyBytes } from '@halley/model'
+import { FIXED_LENGTH, TAG, UINT8_ARRAY, VERSION } from './format.ts'
 
 export class Sink {
   bytes: Buffer<ArrayBuffer>
@@ -37,6 +38,24 @@ export class Sink {
     this.bytes[this.length++] = value
   }
 
+  /** Writes a finite number with its tag. Negative zero becomes zero, as in JSON. */
+  number(value: number): void {
+    if ((value | 0) === value && value !== -0x80000000) this.integer(value)
+    else this.float(value)
+  }
+
+  /** Zigzag, so that small negative numbers are short. */
+  integer(value: number): void {
+    this.byte(TAG.integer)
+    this.unsigned(((value << 1) ^ (value >> 31)) >>> 0)
+  }
+
+  float(value: number): void {
+    this.byte(TAG.float)
+    this.reserve(8)
+    this.length = this.bytes.writeDoubleLE(value, this.length)
+  }
+
   /**
    * Writes the start of a Map or a Set. Its count is padded to five bytes on purpose. A message may use heap in proportion to its length (INPUT in
    * ../limits.ts), and an empty Map takes three times the heap of an empty array.
@@ -57,6 +76,12 @@ export class Sink {
     this.reserve(bytes.length)
     this.bytes.set(bytes, this.length)
     this.length += bytes.length
+  }
+
+  copy(from: Uint8Array, start: number, end: number): void {
+    this.reserve(end - start)
+    copyBytes(from, start, end, this.bytes, this.length)
+    this.length += end - start
   }
 
   /** 32 bits, little endian. */
@@ -95,6 +120,20 @@ export class Sink {
     this.unsigned(length * 2 + 1)
     this.length += this.bytes.write(text, this.length, 'utf16le')
   }
+}
+
+const head = new Sink(16)
+
+/** A message in memory of its own. @param count how many property names `names` has */
+export function messageOf(count: number, names: Sink, body: Sink): Uint8Array {
+  head.length = 0
+  head.byte(VERSION)
+  head.unsigned(count)
+  const message = new Uint8Array(head.length + names.length + body.length)
+  copyBytes(head.bytes, 0, head.length, message, 0)
+  copyBytes(names.bytes, 0, names.length, message, head.length)
+  copyBytes(body.bytes, 0, body.length, message, head.length + names.length)
+  return message
 }
 
 /** Characters up to which a loop is faster than a call of native code. */

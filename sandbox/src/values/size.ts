@@ -45,12 +45,19 @@ function withHead(length: number): number {
 function numberSize(value: number): number {
   if (Number.isSafeInteger(value)) return head(value < 0 ? -1 - value : value)
   if (Math.fround(value) !== value) return 9
-  return isHalf(Math.abs(value)) ? 3 : 5
+  return halfBits(value) === undefined ? 5 : 3
 }
 
-/** Whether a number is written as a 16-bit float. Of the subnormal ones, the CBOR encoder of nodes writes only powers of two. */
-function isHalf(magnitude: number): boolean {
-  const exponent = Math.floor(Math.log2(magnitude))
-  if (exponent < -24 || exponent > 15) return false
-  return Number.isInteger(magnitude / 2 ** (exponent < -14 ? exponent : exponent - 10))
+const float = new DataView(new ArrayBuffer(4))
+
+/** A single float as a half float, or undefined if that cannot hold it. Of the subnormal ones, the encoder of nodes writes only powers of two. */
+export function halfBits(single: number): number | undefined {
+  float.setFloat32(0, single)
+  const bits = float.getUint32(0)
+  const sign = (bits >>> 31) << 15
+  const exponent = ((bits >>> 23) & 0xff) - 127
+  const mantissa = bits & 0x7fffff
+  if (exponent < -24 || exponent > 15) return undefined
+  if (exponent < -14) return mantissa === 0 ? sign | (1 << (24 + exponent)) : undefined
+  return (mantissa & 0x1fff) === 0 ? sign | ((exponent + 15) << 10) | (mantissa >>> 13) : undefined
 }

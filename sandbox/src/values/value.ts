@@ -28,12 +28,9 @@ export const BIGINT_BYTES = 1024
 
 /** An invalid value, with the path to the offending part. */
 export class ValueError extends Error {
-  readonly path: string
-
   constructor(path: string, problem: string) {
     super(`${path} ${problem}`)
     this.name = 'ValueError'
-    this.path = path
   }
 }
 
@@ -127,6 +124,20 @@ export function itemsOf(collection: Collection): Value[] {
   const size = Reflect.get(Map.prototype, 'size', collection)
   Map.prototype.forEach.call(collection, (value, key) => items.push(unboxed(key, size), value))
   return items
+}
+
+/**
+ * The place of a part in a value: the value's name, and then a property, an index, or a place in a Map or a Set for each level. Codecs keep it as a
+ * stack, and join it only for an error, since errors are rare.
+ */
+export type Path = (string | number | { readonly isMap: boolean; index: number })[]
+
+export function showPath([root, ...way]: Path): string {
+  const steps = way.map((step) => {
+    if (typeof step === 'object') return stepToItem(step.isMap, step.index)
+    return typeof step === 'number' ? `[${step}]` : `.${step}`
+  })
+  return `${root}${steps.join('')}`
 }
 
 /** The piece of a path that leads to an item of `itemsOf`, such as `.keys()[2]`. */

@@ -1,7 +1,7 @@
 // Fuzzes the byte parsers. Each must refuse damaged input with its own error, never hang, and never read past the end.
 import fc from 'fast-check'
 import type { Value } from '../../src/index.ts'
-import { openMessage, ValueReader } from '../../src/values/decode.ts'
+import { ValueReader } from '../../src/values/decode.ts'
 import { encodeParts } from '../../src/values/encode.ts'
 import { outline } from '../../src/values/outline.ts'
 import { ValueError } from '../../src/values/value.ts'
@@ -29,7 +29,7 @@ const MOST_BYTES = 10_000
 /** Messages that the encoder wrote, damaged, and texts of bytes that nobody wrote. */
 export const anyMessage: fc.Arbitrary<Uint8Array> = fc.oneof(
   fc.tuple(fc.array(anyValue, { maxLength: 4 }), anyMutations).map(([values, mutations]) => {
-    const { bytes } = encodeParts(values.map((value) => ({ name: 'it', value, maxBytes: 100_000 })))
+    const bytes = encodeParts(values.map((value) => ({ name: 'it', value, maxBytes: 100_000 })))
     return damaged(bytes, mutations)
   }),
   fc
@@ -47,9 +47,8 @@ function damaged(bytes: Uint8Array, mutations: readonly Mutation[]): Uint8Array 
 export function checkMessage(bytes: Uint8Array): string[] {
   return [
     ...refused('reading', ValueError, () => {
-      const message = openMessage(bytes)
-      const reader = new ValueReader(message)
-      for (let item = 0; item < Math.min(message.length, READ); item++) reader.next('it', MOST_BYTES)
+      const reader = new ValueReader(bytes)
+      for (let item = 0; item < Math.min(reader.length, READ); item++) reader.next('it', MOST_BYTES)
     }),
     ...refused('outlining', ValueError, () => {
       for (const { end } of outline(bytes)?.items ?? []) {
