@@ -19,10 +19,9 @@ import type {
 } from './contract.ts'
 import { BATCH, MAXIMAL_LIMITS, type RunLimits } from './limits.ts'
 import type { Bounds } from './machine/bounds.ts'
-import type { Running } from './machine/chains.ts'
 import { messageAt, NO_STATE } from './machine/frame.ts'
 import { workOf } from './machine/in-turn.ts'
-import type { Decision, MachineReply, MachineRequest } from './machine/outcome.ts'
+import type { EventRequest, MachineReply, MachineRequest } from './machine/outcome.ts'
 import type { Attempts } from './pool/attempts.ts'
 import type { Executor, WorkerId } from './pool/job.ts'
 import type { PlannedJob } from './pool/thread-choice.ts'
@@ -31,8 +30,6 @@ import { requestOf } from './request.ts'
 import type { RowChannel } from './rows.ts'
 import type { TranslationCache } from './translation/cache.ts'
 import type { Value } from './values/value.ts'
-
-type EventRequest = Running['request']
 
 /** What the caller's thread keeps of a suspended handler. */
 export interface SuspendedHandler {
@@ -53,7 +50,7 @@ export interface BatchParts {
   /** A new id, under which a handler is stored if it is suspended. */
   nextChain(): number
   /** Registers a handler that waits. */
-  suspend(reply: MachineReply, handler: SuspendedHandler): Waiting | Failed
+  suspend(reply: MachineReply & { ok: true }, handler: SuspendedHandler): Waiting | Failed
   giveUp(handler: SuspendedHandler): void
 }
 
@@ -63,6 +60,9 @@ export class BatchRun implements PlannedJob {
   readonly hash: string
   readonly limits: RunLimits
   readonly object: string
+  readonly code: string
+  readonly events: number
+  readonly stateBytes: number
   #state: Uint8Array | undefined
   /** The state as the message `[state]`. Undefined if there is no state, or if it is not translated yet or cannot be. */
   #message: Uint8Array | undefined
@@ -82,20 +82,11 @@ export class BatchRun implements PlannedJob {
     this.hash = hash
     this.limits = limits
     this.object = batch.fairness ?? batch.key ?? hash
+    this.code = batch.code
+    this.events = batch.events.length
+    this.stateBytes = batch.state?.length ?? 0
     this.#state = batch.state
     this.#local = batch.local
-  }
-
-  get code(): string {
-    return this.#batch.code
-  }
-
-  get events(): number {
-    return this.#batch.events.length
-  }
-
-  get stateBytes(): number {
-    return this.#batch.state?.length ?? 0
   }
 
   run(): undefined | Promise<void> {
@@ -179,7 +170,7 @@ export class BatchRun implements PlannedJob {
    * a state that the caller has rejected (`isInStep` is false): on the right state it might not wait.
    */
   #waits(
-    reply: MachineReply,
+    reply: MachineReply & { ok: true },
     request: EventRequest,
     workerId: WorkerId | undefined,
     isInStep: boolean
@@ -226,14 +217,13 @@ export class BatchRun implements PlannedJob {
   #outcome(reply: MachineReply, request: EventRequest): Stored | Failed {
     const invocation = this.#invocation()
     if (!reply.ok) return failure(reply, invocation)
-    const done = reply as typeof reply & { decision: Decision }
     try {
       const fault = lastRows(reply, request)
       if (fault !== undefined) return fault
       const stored =
         (reply.stateChanged ? reply.stored : this.#state) ??
-        encodeValue(stateOf(done, invocation, this.limits), 'the state', PLAIN_VALUE_BYTES)
-      const outcome = effectsOf(done, invocation, this.limits, true) as Stored & { stored: Uint8Array }
+        encodeValue(stateOf(reply, invocation, this.limits), 'the state', PLAIN_VALUE_BYTES)
+      const outcome = effectsOf(reply, invocation, this.limits, true) as Stored & { stored: Uint8Array }
       outcome.stored = stored
       return outcome
     } catch (error) {
@@ -265,10 +255,8 @@ export class BatchRun implements PlannedJob {
     let work = this.#work + BATCH.stepsPerByte * first.frame.length
     for (let index = this.#index + 1; index < end && work < BATCH.steps && this.#message; index++) {
       try {
-        const request = this.#request(
-          new StoredInvocation(this.#batch, index, undefined, this.#local),
-          NO_STATE
-        )
+        const invocation = new StoredInvocation(this.#batch, index, undefined, this.#local)
+        const request = this.#request(invocation, NO_STATE)
         // Either all events of a job have rows, or none has.
         if ((request.rows === undefined) !== (first.rows === undefined)) break
         requests.push(request)
@@ -283,14 +271,9 @@ export class BatchRun implements PlannedJob {
   }
 
   #request(invocation: Invocation, message: Uint8Array | undefined, bounds?: Bounds): EventRequest {
-    const request = requestOf(
-      invocation,
-      this.hash,
-      bounds?.lower(this.limits) ?? this.limits,
-      this.#parts.nextChain(),
-      bounds?.limits.stateBytes,
-      message
-    )
+    const limits = bounds?.lower(this.limits) ?? this.limits
+    const chain = this.#parts.nextChain()
+    const request = requestOf(invocation, this.hash, limits, chain, bounds?.limits.stateBytes, message)
     request.isStored = true
     request.boxesKeys = this.#batch.boxesKeys === true
     return request

@@ -87,8 +87,8 @@ function resolveLimits(base: Limits, overrides: Partial<Limits> | undefined): Li
   const limits: Record<string, number> = { ...base }
   for (const [name, value] of Object.entries(overrides)) {
     if (value === undefined) continue
-    const max = Object.hasOwn(MAXIMAL_LIMITS, name) ? MAXIMAL_LIMITS[name as keyof Limits] : undefined
-    if (max === undefined) throw new RangeError(`there is no limit named ${name}`)
+    if (!Object.hasOwn(MAXIMAL_LIMITS, name)) throw new RangeError(`there is no limit named ${name}`)
+    const max = MAXIMAL_LIMITS[name as keyof Limits]
     if (!Number.isInteger(value) || value < 1 || value > max) {
       throw new RangeError(`the limit ${name} must be an integer from 1 to ${max}, not ${value}`)
     }
@@ -97,12 +97,11 @@ function resolveLimits(base: Limits, overrides: Partial<Limits> | undefined): Li
   return limits as unknown as Limits
 }
 
-/** The lower of each limit. @throws RangeError as `resolveLimits` does */
-function lowerLimits(base: RunLimits, overrides: Partial<Limits> | undefined): RunLimits {
-  if (overrides === undefined) return base
-  const lowered = { ...resolveLimits(base, overrides) }
+/** A copy of `limits` in which none is above its cap. */
+export function capped(limits: RunLimits, caps: Partial<Limits>): RunLimits {
+  const lowered = { ...limits }
   for (const name of Object.keys(MAXIMAL_LIMITS) as (keyof Limits)[])
-    lowered[name] = Math.min(lowered[name], base[name])
+    lowered[name] = Math.min(limits[name], caps[name] ?? limits[name])
   return lowered
 }
 
@@ -125,7 +124,9 @@ export class LimitSets {
     const known = isDeployed ? this.#lowered : this.#resolved
     const limits =
       known.get(overrides) ??
-      (isDeployed ? lowerLimits(this.#deployed, overrides) : resolveLimits(this.#usual, overrides))
+      (isDeployed
+        ? capped(this.#deployed, resolveLimits(this.#deployed, overrides))
+        : resolveLimits(this.#usual, overrides))
     if (Object.isFrozen(overrides)) known.set(overrides, limits)
     return limits
   }

@@ -1,6 +1,5 @@
 // Tracks suspended handlers (chains) in the caller's thread. A handler is suspended while it awaits a host call such as comet.get. This
-// file knows each one's pending calls and start time, and drops one that waits too long.
-import { steadyMs } from '@halley/clock'
+// file knows each one's pending calls, and drops one that waits too long.
 import type { Call } from './contract.ts'
 
 interface Open<T> {
@@ -8,15 +7,13 @@ interface Open<T> {
   readonly begun: T
   /** The ids of pending calls. */
   readonly outstanding: Set<number>
-  readonly since: number
+  readonly expiry: NodeJS.Timeout
 }
 
 export class OpenChains<T> {
-  // The oldest first.
   readonly #chains = new Map<string, Open<T>>()
   readonly #max: number
   readonly #expired: (begun: T) => void
-  #timer: NodeJS.Timeout | undefined
 
   /**
    * @param max milliseconds until a chain expires
@@ -35,9 +32,9 @@ export class OpenChains<T> {
   waits(name: string, begun: T, calls: readonly Call[]): void {
     let open = this.#chains.get(name)
     if (open === undefined) {
-      open = { begun, outstanding: new Set(), since: steadyMs() }
+      const expiry = setTimeout(() => this.#expired(this.end(name)!), this.#max).unref()
+      open = { begun, outstanding: new Set(), expiry }
       this.#chains.set(name, open)
-      this.#watch()
     }
     for (const { id } of calls) open.outstanding.add(id)
   }
@@ -46,36 +43,11 @@ export class OpenChains<T> {
   end(name: string): T | undefined {
     const open = this.#chains.get(name)
     this.#chains.delete(name)
-    if (this.#chains.size === 0) this.#rest()
+    clearTimeout(open?.expiry)
     return open?.begun
   }
 
   clear(): void {
-    this.#chains.clear()
-    this.#rest()
-  }
-
-  #rest(): void {
-    clearTimeout(this.#timer)
-    this.#timer = undefined
-  }
-
-  // Sets a timer for the expiry of the oldest chain.
-  #watch(): void {
-    const [oldest] = this.#chains.values()
-    if (oldest === undefined || this.#timer !== undefined) return
-    const due = Math.max(1, oldest.since + this.#max - steadyMs())
-    this.#timer = setTimeout(() => this.#expire(), due).unref()
-  }
-
-  #expire(): void {
-    this.#timer = undefined
-    const now = steadyMs()
-    for (const [name, { begun, since }] of this.#chains) {
-      if (since + this.#max > now) break
-      this.#chains.delete(name)
-      this.#expired(begun)
-    }
-    this.#watch()
+    for (const name of this.#chains.keys()) this.end(name)
   }
 }

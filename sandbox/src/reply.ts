@@ -4,8 +4,8 @@ import { decodeValue, ModelError, type Mutable, WARNING_PREFIX } from '@halley/m
 import type { Action, Batch, Call, Failed, Finished, Invocation } from './contract.ts'
 import { type Limits, MAXIMAL_LIMITS } from './limits.ts'
 import { MAX_TEXT } from './machine/bootstrap.ts'
-import { chainLost, NO_USAGE } from './machine/failures.ts'
-import { endOfMessage, messageAt, splitMessages } from './machine/frame.ts'
+import { NO_USAGE } from './machine/failures.ts'
+import { endOfMessage, messageAt, NO_BYTES, splitMessages } from './machine/frame.ts'
 import { handlerName } from './machine/handlers.ts'
 import { MODULE_NAME } from './machine/interpreter.ts'
 import type { Decision, EventType, InvocationError, MachineReply, MachineRequest } from './machine/outcome.ts'
@@ -27,19 +27,30 @@ import {
 
 type Asked = Invocation & Pick<Batch, 'boxesKeys'>
 
-type Done = MachineReply & { ok: true; decision: Decision }
+type Done = MachineReply & { ok: true }
 
 /** Writes the last rows of a finished handler. Returns the failure, if the caller's `Rows` threw. */
-export function lastRows(reply: MachineReply & { ok: true }, { rows }: MachineRequest): Failed | undefined {
+export function lastRows(reply: Done, { rows }: MachineRequest): Failed | undefined {
   const answer = reply.rows && rows?.(reply.rows)
   if (answer === undefined || !('fault' in answer)) return undefined
   return { ok: false, error: { code: 'SANDBOX_FAULT', message: answer.fault }, usage: reply.usage }
 }
 
-/** The outcome of a finished handler. @throws ValueError if its output is not a value, SizeError if it is too large */
-export function finished(reply: Done, invocation: Invocation, limits: Limits): Finished {
-  const state = stateOf(reply, invocation, limits)
-  return Object.assign(effectsOf(reply, invocation, limits), { state })
+/** The outcome of a handler that has failed or finished. Writes the last rows of a finished one. */
+export function outcomeOf(
+  reply: MachineReply,
+  invocation: Invocation,
+  request: MachineRequest
+): Finished | Failed {
+  if (!reply.ok) return failure(reply, invocation)
+  try {
+    const fault = lastRows(reply, request)
+    if (fault !== undefined) return fault
+    const state = stateOf(reply, invocation, request.limits)
+    return Object.assign(effectsOf(reply, invocation, request.limits), { state })
+  } catch (error) {
+    return undecodable(error, reply, invocation)
+  }
 }
 
 /** The state after a finished handler. @throws ValueError, SizeError */
@@ -60,7 +71,7 @@ export function effectsOf(done: Done, invocation: Asked, limits: Limits, isStore
   const { decision, stateChanged, localChanged, repeatable, hasReadClock, handlers, usage, frame } = done
   const effects: Effects = {
     ok: true,
-    decision,
+    decision: decision as Decision,
     stateChanged,
     local: (invocation.local ?? NO_LOCAL) as PlainObject,
     localChanged,
@@ -246,7 +257,7 @@ class Copies {
   }
 }
 
-const NO_COPIES = new Copies(new Uint8Array())
+const NO_COPIES = new Copies(NO_BYTES)
 
 /** An action as it leaves the heap: its data is in copies, an argument may be absent, and comet.replyAll() names several capabilities. */
 type RawAction =
@@ -330,7 +341,7 @@ export function failure(
 /** The failed outcome of a handler that has finished, but whose output cannot be decoded. @throws `error` itself as `rejected` does */
 export function undecodable(
   error: unknown,
-  { decision, frame, usage }: MachineReply & { ok: true },
+  { decision, frame, usage }: Done,
   invocation: Invocation
 ): Failed {
   const failed = rejected(error, usage, invocation.event.type)
@@ -340,11 +351,8 @@ export function undecodable(
   const reader = new ValueReader(bytes, false, String)
   reader.position = { ...reader.position, at: outline(bytes)!.items[2]!.start }
   const actions = (reader.next('the actions') ?? []) as unknown as RawAction[]
-  return withLogs(
-    failed,
-    actions.flatMap((action) => (action.type === 'log' ? action.text : [])),
-    invocation
-  )
+  const logs = actions.flatMap((action) => (action.type === 'log' ? action.text : []))
+  return withLogs(failed, logs, invocation)
 }
 
 function withLogs(failed: Failed, logs: readonly string[], { code }: Invocation): Failed {
@@ -389,25 +397,17 @@ function translated(line: string, code: string): string {
   return SourceMap.of(code)?.translate(line).slice(0, MAX_TEXT).toWellFormed() ?? line
 }
 
-export function lost(): Failed {
-  return { ok: false, error: chainLost(), usage: NO_USAGE }
-}
-
 /** The outcome for a ValueError, a SizeError, or an error of the model's codec. @throws `error` itself if it is none of these */
 export function rejected(error: unknown, usage = NO_USAGE, event?: EventType): Failed {
   const handler = event === undefined ? {} : { handler: handlerName(event) }
-  if (error instanceof ValueError) {
-    return { ok: false, error: { code: 'VALUE_INVALID', message: error.message, ...handler }, usage }
-  }
+  const failed = (error: InvocationError): Failed => ({ ok: false, error, usage })
+  if (error instanceof ValueError)
+    return failed({ code: 'VALUE_INVALID', message: error.message, ...handler })
   if (error instanceof SizeError) {
     const { message, used, allowed } = error
-    return {
-      ok: false,
-      error: { code: 'STATE_TOO_LARGE', message, ...handler, limit: 'stateBytes', used, allowed },
-      usage
-    }
+    return failed({ code: 'STATE_TOO_LARGE', message, ...handler, limit: 'stateBytes', used, allowed })
   }
   if (!(error instanceof ModelError)) throw error
   const code = error.code === 'VALUE_TOO_LARGE' ? error.code : 'VALUE_INVALID'
-  return { ok: false, error: { code, message: error.message }, usage }
+  return failed({ code, message: error.message })
 }

@@ -6,9 +6,9 @@ import { interned, type Mutable } from '@halley/model'
 import { LRUCache } from 'lru-cache'
 import type { CallResult, Coordinates, Invocation, SandboxEvent } from './contract.ts'
 import { type Limits, MAXIMAL_LIMITS, type RunLimits } from './limits.ts'
-import type { Running } from './machine/chains.ts'
 import { joinMessages } from './machine/frame.ts'
 import { CREATING_EVENTS, EVENT_TYPES, PURE_EVENTS } from './machine/handlers.ts'
+import type { EventRequest } from './machine/outcome.ts'
 import { rowChannel } from './rows.ts'
 import { encode, encodeParts, type Messages, type Part } from './values/encode.ts'
 import { encodedSize } from './values/size.ts'
@@ -82,7 +82,7 @@ export function requestOf(
   chain: number,
   attemptBytes?: number,
   stateMessage?: Uint8Array
-): Mutable<Running['request']> {
+): Mutable<EventRequest> {
   const { code, event, node } = invocation
   const { type, time, seed } = event
   if (!EVENT_TYPES.includes(type)) throw new RangeError(`there is no event of type ${type}`)

@@ -5,16 +5,17 @@ import { type BatchParts, BatchRun, type SuspendedHandler } from './batch.ts'
 import { Caches } from './cache/caches.ts'
 import type { Batch, CallResult, Failed, Invocation, Outcome, Waiting } from './contract.ts'
 import { ATTEMPT, LimitSets, type Limits, SANDBOX_LIMITS } from './limits.ts'
-import type { Running } from './machine/chains.ts'
+import { chainLost } from './machine/failures.ts'
+import { NO_BYTES } from './machine/frame.ts'
 import { workOf } from './machine/in-turn.ts'
-import type { Decision, MachineReply, MachineRequest } from './machine/outcome.ts'
+import { type EventRequest, isWaiting, type MachineReply, type MachineRequest } from './machine/outcome.ts'
 import { OpenChains } from './open-chains.ts'
 import { Attempts } from './pool/attempts.ts'
 import type { Executor, WorkerId } from './pool/job.ts'
 import { Lanes } from './pool/lanes.ts'
 import { OwnThread } from './pool/own-thread.ts'
 import { Pool } from './pool/pool.ts'
-import { calls, failure, finished, lastRows, lost, rejected, undecodable } from './reply.ts'
+import { calls, outcomeOf, rejected, undecodable } from './reply.ts'
 import { encodeResults, Hashes, requestOf } from './request.ts'
 import { TranslationCache } from './translation/cache.ts'
 import { SizeError, ValueError } from './values/value.ts'
@@ -79,18 +80,13 @@ export async function createSandbox(options: SandboxOptions = {}): Promise<Sandb
   const workers = options.workers ?? Math.max(1, availableParallelism() - 1)
   const module = meteredInterpreter()
   const withLanes = (pool: Pool): Executor => new Lanes(pool, module, workers)
-  if (options.attempts === true)
-    return new MeteredSandbox(
-      withLanes(new Pool(module, Math.max(1, workers))),
-      limits,
-      await Attempts.start(module)
-    )
-  const executor =
-    workers === 0 ? await OwnThread.start(module) : withLanes(await Pool.start(module, workers))
+  if (options.attempts === true) {
+    const executor = withLanes(new Pool(module, Math.max(1, workers)))
+    return new MeteredSandbox(executor, limits, await Attempts.start(module))
+  }
+  const executor = workers === 0 ? new OwnThread(await module) : withLanes(await Pool.start(module, workers))
   return new MeteredSandbox(executor, limits)
 }
-
-type EventRequest = Running['request']
 
 /** The last id of a chain. All sandboxes of a thread share it, so that the chain of a closed sandbox is not mistaken for one of its successor. */
 let lastChain = 0
@@ -117,13 +113,7 @@ class MeteredSandbox implements Sandbox, BatchParts {
     const request = this.#request(invocation, hash, ATTEMPT.limits.stateBytes)
     if ('error' in request) return undefined
     const reply = this.attempts.run(request)
-    if (reply === undefined) return undefined
-    if (!reply.ok) return failure(reply, invocation)
-    try {
-      return conclude({ ...reply, decision: reply.decision as Decision }, invocation, request)
-    } catch (error) {
-      return undecodable(error, reply, invocation)
-    }
+    return reply && outcomeOf(reply, invocation, request)
   }
 
   invoke(invocation: Invocation): Promise<Outcome> {
@@ -134,8 +124,7 @@ class MeteredSandbox implements Sandbox, BatchParts {
       const fairness = invocation.fairness ?? hash
       this.executor.run(request, fairness, (reply, workerId) => {
         try {
-          const begun = { invocation, request, fairness, workerId: workerId! }
-          resolve(this.#outcome(reply, begun))
+          resolve(this.#outcome(reply, { invocation, request, fairness, workerId }))
         } catch (error) {
           reject(error)
         }
@@ -153,7 +142,7 @@ class MeteredSandbox implements Sandbox, BatchParts {
   resume(name: string, results: readonly CallResult[]): Promise<Outcome> {
     return new Promise((resolve, reject) => {
       const open = this.#chains.get(name)
-      if (open === undefined) return resolve(lost())
+      if (open === undefined) return resolve(chainLost())
       const { begun, outstanding } = open
       const { inline } = begun
       const frame = checkedResults(results, outstanding, begun.request.limits)
@@ -161,7 +150,7 @@ class MeteredSandbox implements Sandbox, BatchParts {
       const request: MachineRequest = { ...begun.request, type: 'resume', frame }
       const answer = (reply: MachineReply) => {
         // The work of the whole handler decides which thread runs the object's next event.
-        if (inline !== undefined && !(reply.ok && reply.decision === 'wait'))
+        if (inline !== undefined && !isWaiting(reply))
           this.attempts?.measured(inline.object, workOf(reply.usage, frame.length))
         try {
           resolve(this.#outcome(reply, begun))
@@ -185,7 +174,7 @@ class MeteredSandbox implements Sandbox, BatchParts {
     const next = (reply: MachineReply, workerId?: WorkerId): void => {
       begun.workerId = workerId
       const frame = inline?.results.shift()
-      if (frame === undefined || !reply.ok || reply.decision !== 'wait') answer(reply)
+      if (frame === undefined || !isWaiting(reply)) answer(reply)
       else this.executor.run({ ...request, type: 'resume', frame }, fairness, next, workerId)
     }
     this.executor.run(request, fairness, next)
@@ -216,8 +205,17 @@ class MeteredSandbox implements Sandbox, BatchParts {
     return ++lastChain
   }
 
-  suspend(reply: MachineReply, handler: SuspendedHandler): Waiting | Failed {
-    return this.#outcome(reply, handler) as Waiting | Failed
+  suspend(reply: MachineReply & { ok: true }, handler: SuspendedHandler): Waiting | Failed {
+    const { chain, limits } = handler.request
+    const name = String(chain)
+    try {
+      const actions = calls(reply.frame!, limits)
+      this.#chains.waits(name, handler, actions)
+      return { ok: true, chain: name, actions, usage: reply.usage }
+    } catch (error) {
+      this.drop(name)
+      return undecodable(error, reply, handler.invocation)
+    }
   }
 
   giveUp({ request, fairness, workerId }: SuspendedHandler): void {
@@ -228,38 +226,10 @@ class MeteredSandbox implements Sandbox, BatchParts {
 
   // Converts a reply into an outcome. Most handlers finish without being suspended, and are never registered as open chains.
   #outcome(reply: MachineReply, begun: SuspendedHandler): Outcome {
-    const { invocation, request } = begun
-    const { limits } = request
-    const name = String(request.chain)
-    if (!reply.ok) {
-      this.#chains.end(name)
-      return failure(reply, invocation)
-    }
-    const { decision, frame, usage } = reply
-    try {
-      if (decision === 'wait') {
-        const actions = calls(frame!, limits)
-        this.#chains.waits(name, begun, actions)
-        return { ok: true, chain: name, actions, usage }
-      }
-      this.#chains.end(name)
-      return conclude({ ...reply, decision }, invocation, request)
-    } catch (error) {
-      this.drop(name)
-      return undecodable(error, reply, invocation)
-    }
+    if (reply.ok && reply.decision === 'wait') return this.suspend(reply, begun)
+    this.#chains.end(String(begun.request.chain))
+    return outcomeOf(reply, begun.invocation, begun.request)
   }
-}
-
-const NO_BYTES = new Uint8Array()
-
-/** The outcome of a finished handler, once its last rows are written. @throws ValueError, SizeError */
-function conclude(
-  reply: Parameters<typeof finished>[0],
-  invocation: Invocation,
-  request: MachineRequest
-): Outcome {
-  return lastRows(reply, request) ?? finished(reply, invocation, request.limits)
 }
 
 function checkedResults(

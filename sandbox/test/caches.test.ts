@@ -5,7 +5,7 @@ import { createPrng, decodeValue, encodeValue } from '@halley/model'
 import { Caches } from '../src/cache/caches.ts'
 import type { KeptHeap } from '../src/cache/kept-heap.ts'
 import { createSandbox, type StoredOutcome, type Value } from '../src/index.ts'
-import { LimitSets, SANDBOX_LIMITS } from '../src/limits.ts'
+import { LimitSets } from '../src/limits.ts'
 import { Machines } from '../src/machine/machines.ts'
 import type { MachineReply } from '../src/machine/outcome.ts'
 import type { Executor } from '../src/pool/job.ts'
@@ -206,7 +206,7 @@ test('a thousand busy objects stay within the bound, and each gets to run three 
 })
 
 test('a heap is freed as soon as its object drops it, or outgrows its buffer', async () => {
-  const machines = new Machines(await meteredInterpreter(), SANDBOX_LIMITS.imageBytes)
+  const machines = new Machines(await meteredInterpreter())
   const limits = new LimitSets({}, deployedLimits).of(undefined, true)
   let stamp = 0
   const run = (how: string, heap?: KeptHeap) => {

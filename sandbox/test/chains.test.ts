@@ -596,12 +596,7 @@ test('when there is no room, the handler that wants to wait fails, and nobody el
 
 test('a chain that takes too long is given up', (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] })
-  let now = 0
-  t.mock.method(performance, 'now', () => now)
-  const pass = (ms: number) => {
-    now += ms
-    t.mock.timers.tick(ms)
-  }
+  const pass = (ms: number) => t.mock.timers.tick(ms)
   const gone: string[] = []
   const chains = new OpenChains<string>(1000, (name) => gone.push(name))
   chains.waits('1', 'first', [])

@@ -46,12 +46,12 @@ function attack(code: string): void {
   instance.host.clock = 0
   try {
     arm(instance, budget)
-    const { bootstrap, undefinedValue, context } = interpreter
+    const { bootstrap, context } = interpreter
     const input = deserialise(interpreter, given!)
-    call(interpreter, bootstrap.receive, undefinedValue, [input])
-    call(interpreter, bootstrap.prepare, undefinedValue, [deserialise(interpreter, happening!)])
+    call(interpreter, bootstrap.receive, [input])
+    call(interpreter, bootstrap.prepare, [deserialise(interpreter, happening!)])
     const self = instance.native.getIndex(context, input, 0)
-    const settled = settle(interpreter, call(interpreter, handler, self, []))
+    const settled = settle(interpreter, call(interpreter, handler, [], self))
     if (settled.state === 'returned') serialise(interpreter, settled.value)
     images.ended()
   } catch (stopped) {

@@ -8,7 +8,7 @@
 import { CACHES, MARKED } from '../limits.ts'
 import { disarm, formatNumber } from '../machine/exhaustion.ts'
 import { type Images, MARGIN } from '../machine/image.ts'
-import { call, type Interpreter, same } from '../machine/interpreter.ts'
+import { ask, call, type Interpreter } from '../machine/interpreter.ts'
 import type { InvocationError } from '../machine/outcome.ts'
 import type { Program } from '../machine/program.ts'
 import { Handles } from './handles.ts'
@@ -62,16 +62,16 @@ export class Keeper {
     { heap, stamp, maxBytes: usual }: CacheRequest
   ): { cache?: CacheReply; error?: InvocationError } {
     const interpreter = this.#interpreter
-    const { instance, bootstrap, undefinedValue, falseValue } = interpreter
+    const { instance } = interpreter
     const { meters } = instance
     disarm(instance)
-    if (same(interpreter, call(interpreter, bootstrap.hasUsedCache, undefinedValue, []), falseValue)) {
+    if (!ask(interpreter, 'hasUsedCache')) {
       if (heap === undefined) return {}
       this.#copy(this.#images.takeWritten(heap.top + MARGIN), heap.buffer, 'in')
       this.#hold(heap)
       return {}
     }
-    const isEmpty = same(interpreter, call(interpreter, bootstrap.endEvent, undefinedValue, []), falseValue)
+    const isEmpty = !ask(interpreter, 'endEvent')
     if (isEmpty || meters.heapTop.value > CACHES.highestAddress) return { cache: {} }
     this.#handles.releaseAll()
     const maxBytes = program.hasMarks ? MARKED.memory * usual : usual
@@ -101,7 +101,7 @@ export class Keeper {
     const { instance, bootstrap, undefinedValue, collectAt } = interpreter
     // With a threshold of 0, the next object that is allocated starts a collection. `wrap` allocates one.
     instance.setWord(collectAt, 0)
-    call(interpreter, bootstrap.wrap, undefinedValue, [undefinedValue])
+    call(interpreter, bootstrap.wrap, [undefinedValue])
     this.#handles.releaseAll()
     return instance.meters.memory.value
   }

@@ -1,6 +1,6 @@
 // The lowered limits of an attempt: a trial run of a handler in the caller's own thread, which it must not block for long (../pool/attempts.ts).
-import { ATTEMPT, DEPLOYED_ATTEMPT, type Limits, type RunLimits } from '../limits.ts'
-import { ATTEMPT_OVERHEADS, DEPLOYED_ATTEMPT_OVERHEADS, type Overheads } from './meter.ts'
+import { ATTEMPT, capped, DEPLOYED_ATTEMPT, INPUT, type Limits, type RunLimits } from '../limits.ts'
+import { attemptOverheads, type Overheads } from './meter.ts'
 
 type AttemptLimits = Omit<Limits, 'wallClockMs'>
 
@@ -21,14 +21,17 @@ export class Bounds {
   lower(limits: RunLimits): RunLimits {
     const known = this.#lowered.get(limits)
     if (known !== undefined) return known
-    const lower = { ...limits }
-    for (const name of Object.keys(this.limits) as (keyof AttemptLimits)[])
-      lower[name] = Math.min(this.limits[name], limits[name])
+    const lower = capped(limits, this.limits)
     this.#lowered.set(limits, lower).set(lower, lower)
     return lower
   }
 }
 
-/** For code that no operator has deployed. */
-export const STRANGERS_BOUNDS = new Bounds(ATTEMPT, ATTEMPT_OVERHEADS)
-export const DEPLOYED_BOUNDS = new Bounds(DEPLOYED_ATTEMPT, DEPLOYED_ATTEMPT_OVERHEADS)
+/** For code that no operator has deployed: only enough for small values. */
+export const STRANGERS_BOUNDS = new Bounds(ATTEMPT, attemptOverheads(ATTEMPT.limits, INPUT.smallBytes))
+
+/** Deployed code may have large inputs and modules. What these add to its steps could hold the thread for long, so they add nothing. */
+export const DEPLOYED_BOUNDS = new Bounds(DEPLOYED_ATTEMPT, {
+  ...attemptOverheads(DEPLOYED_ATTEMPT.limits, DEPLOYED_ATTEMPT.limits.memoryBytes),
+  extraSteps: 0
+})

@@ -4,18 +4,17 @@
 // A chain is stored as a heap snapshot. It therefore occupies no thread, and resumes from the same bytes whatever ran in between. Chains
 // are never evicted: if there is no room, the handler that is about to wait fails with BUSY.
 import { SANDBOX_LIMITS } from '../limits.ts'
-import { chainsFull } from './failures.ts'
 import type { HeapImage } from './image.ts'
 import type { Pointer } from './interpreter.ts'
 import type { Journal } from './journal.ts'
 import type { Spent } from './meter.ts'
-import { type EventType, InvocationFailure, type MachineRequest } from './outcome.ts'
+import { type EventRequest, InvocationFailure } from './outcome.ts'
 import type { Program } from './program.ts'
 
 /** An invocation whose handler has started. */
 export interface Running {
   readonly program: Program
-  readonly request: MachineRequest & { readonly type: EventType }
+  readonly request: EventRequest
   /** The encoded object and the encoded event (frame.ts). */
   readonly object: Uint8Array
   readonly event: Uint8Array
@@ -58,11 +57,10 @@ export class Chains {
   add(number: number, chain: Chain): void {
     const { chains, chainBytes } = SANDBOX_LIMITS
     const bytes = bytesOf(chain)
-    if (this.#chains.size >= chains) throw new InvocationFailure(chainsFull(`${chains} handlers`))
+    if (this.#chains.size >= chains) throw full(`${chains} handlers`)
     const held = this.#bytes[classOf(bytes)]
     // The first chain of a size class always fits, so that an object of any size can wait.
-    if (held > 0 && held + bytes > chainBytes)
-      throw new InvocationFailure(chainsFull(`${held} bytes of ${chainBytes}`))
+    if (held > 0 && held + bytes > chainBytes) throw full(`${held} bytes of ${chainBytes}`)
     this.#chains.set(number, chain)
     this.#bytes[classOf(bytes)] += bytes
   }
@@ -76,6 +74,11 @@ export class Chains {
     this.#bytes[classOf(bytes)] -= bytes
     return chain
   }
+}
+
+function full(what: string): InvocationFailure {
+  const message = `too many handlers wait for their host already: ${what}; try again later`
+  return new InvocationFailure({ code: 'BUSY', message })
 }
 
 function classOf(bytes: number): 'small' | 'large' {

@@ -27,8 +27,8 @@ export class CleanupContext {
 
   /** Runs all pending jobs, each in its context. */
   runJobs(): void {
-    const { instance, runtime, argumentsAt } = this.#interpreter
-    const firstJob = () => this.#word(this.#jobs + JOB.next)
+    const { instance, runtime, argumentsAt, heap } = this.#interpreter
+    const firstJob = () => heap.word(this.#jobs + JOB.next)
     for (let job = firstJob(); job !== this.#jobs; job = firstJob()) {
       this.#noteQueued()
       this.#set(this.#isOfCleanup(job))
@@ -48,14 +48,15 @@ export class CleanupContext {
 
   /** Attributes the jobs that were queued since the last call to the code that is running. */
   #noteQueued(): void {
-    let job = this.#word(this.#jobs + JOB.previous)
-    for (; job !== this.#jobs && !this.#queuedByCleanup.has(job); job = this.#word(job + JOB.previous))
+    const { heap } = this.#interpreter
+    let job = heap.word(this.#jobs + JOB.previous)
+    for (; job !== this.#jobs && !this.#queuedByCleanup.has(job); job = heap.word(job + JOB.previous))
       this.#queuedByCleanup.set(job, this.#isCleanup)
   }
 
   #isOfCleanup(job: number): boolean {
     const { heap, functionPrototype } = this.#interpreter
-    if (this.#word(job + JOB.count) !== REACTION_ARGUMENTS) return this.#queuedByCleanup.get(job) === true
+    if (heap.word(job + JOB.count) !== REACTION_ARGUMENTS) return this.#queuedByCleanup.get(job) === true
     const made = heap.objectAt(job + JOB.resolve) || heap.objectAt(job + JOB.handler)
     return made !== 0 && heap.prototypeOf(made) === functionPrototype.ofCleanup
   }
@@ -64,15 +65,11 @@ export class CleanupContext {
   #set(isCleanup: boolean): void {
     if (isCleanup === this.#isCleanup) return
     this.#isCleanup = isCleanup
-    const { instance, functionPrototype } = this.#interpreter
+    const { instance, functionPrototype, heap } = this.#interpreter
     const { at, usual, ofCleanup } = functionPrototype
     const [next, former] = isCleanup ? [ofCleanup, usual] : [usual, ofCleanup]
-    instance.setWord(next, this.#word(next) + 1)
-    instance.setWord(former, this.#word(former) - 1)
+    instance.setWord(next, heap.word(next) + 1)
+    instance.setWord(former, heap.word(former) - 1)
     instance.setWord(at, next)
-  }
-
-  #word(at: number): number {
-    return this.#interpreter.instance.view.getUint32(at, true)
   }
 }

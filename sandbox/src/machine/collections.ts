@@ -12,7 +12,6 @@ import {
   BUFFER,
   CLASS,
   DELETED,
-  DENSE,
   ENUMERABLE_VALUE,
   floatOf,
   type Heap,
@@ -20,7 +19,6 @@ import {
   LAST_SPECIAL,
   OBJECT,
   ROPE,
-  SHAPE,
   TEXT,
   TYPE,
   VIEW
@@ -81,7 +79,6 @@ class Writer {
   steps: number
   readonly #heap: Heap
   readonly #texts: Texts | undefined
-  readonly #view: DataView
   readonly #memory: Uint8Array
   /** The message may be as large as the memory that the interpreter's serialiser would have had for it. */
   readonly #maxBytes: number
@@ -93,11 +90,10 @@ class Writer {
   readonly #objects = new Map<number, number>()
   #objectCount = 0
 
-  constructor({ view, memory, meters }: Instance, heap: Heap, texts: Texts | undefined) {
+  constructor({ memory, meters }: Instance, heap: Heap, texts: Texts | undefined) {
     this.steps = meters.steps.value
     this.#texts = texts
     this.#heap = heap
-    this.#view = view
     this.#memory = memory
     this.#maxBytes = Math.min(memory.length, meters.memoryLimit.value - meters.memory.value)
   }
@@ -115,15 +111,11 @@ class Writer {
     throw new WebAssembly.RuntimeError('no native steps are left')
   }
 
-  #word(at: number): number {
-    return this.#view.getUint32(at, true)
-  }
-
   #value(at: number, depth: number): void {
     const body = this.#body
     this.#spend(SLOT_STEPS)
-    const low = this.#word(at)
-    const type = at === HOLE ? TYPE.undefined : this.#word(at + 4)
+    const low = this.#heap.word(at)
+    const type = at === HOLE ? TYPE.undefined : this.#heap.word(at + 4)
     switch (type) {
       case TYPE.integer:
         body.integer(low | 0)
@@ -141,7 +133,7 @@ class Writer {
         this.#text(low)
         break
       case TYPE.rope:
-        this.#spend(0, 2 * this.#word(low + ROPE.length))
+        this.#spend(0, 2 * this.#heap.word(low + ROPE.length))
         body.byte(TAG.text)
         body.text(this.#flattened(at))
         break
@@ -149,7 +141,7 @@ class Writer {
         this.#bigint(at, 4)
         break
       case TYPE.bigint:
-        this.#bigint(low + BIGINT.limbs, 4 * this.#word(low + BIGINT.length))
+        this.#bigint(low + BIGINT.limbs, 4 * this.#heap.word(low + BIGINT.length))
         break
       case TYPE.object:
         this.#object(low, depth + 1)
@@ -166,7 +158,7 @@ class Writer {
   }
 
   #text(text: number): void {
-    const head = this.#word(text + TEXT.length)
+    const head = this.#heap.word(text + TEXT.length)
     const [length, wide] = [head & 0x7fffffff, head >>> 31]
     this.#body.byte(TAG.text)
     this.#body.unsigned(2 * length + wide)
@@ -176,7 +168,7 @@ class Writer {
   /** A rope is a string whose pieces have not been joined yet. The interpreter keeps its tree shallow. */
   #flattened(at: number): string {
     this.#spend(OBJECT_STEPS)
-    const rope = this.#word(at)
+    const rope = this.#heap.word(at)
     return this.#heap.textAt(at) ?? this.#flattened(rope + ROPE.left) + this.#flattened(rope + ROPE.right)
   }
 
@@ -239,14 +231,14 @@ class Writer {
 
   /** The enumerable properties whose keys are not symbols, as a flat list: atom, address of the value, atom, address, …. */
   #slotsOf(object: number): number[] {
-    const shape = this.#word(object + OBJECT.shape)
-    const [count, values] = [this.#word(shape + SHAPE.count), this.#word(object + OBJECT.properties)]
+    const heap = this.#heap
+    const [count, values] = [heap.countProperties(object), heap.word(object + OBJECT.properties)]
     const slots: number[] = []
     this.#spend(count)
     for (let slot = 0; slot < count; slot++) {
-      const flags = this.#word(shape + SHAPE.entries + 8 * slot) >>> 26
-      const atom = this.#word(shape + SHAPE.entries + 8 * slot + 4)
-      if (atom === DELETED || (flags & ENUMERABLE_VALUE.flags) === 0 || !this.#heap.isNamed(atom)) continue
+      const flags = heap.flagsAt(object, slot)
+      const atom = heap.atomAt(object, slot)
+      if (atom === DELETED || (flags & ENUMERABLE_VALUE.flags) === 0 || !heap.isNamed(atom)) continue
       if ((flags & ENUMERABLE_VALUE.mask) !== ENUMERABLE_VALUE.flags) throw new Unsupported()
       slots.push(atom, values + 8 * slot)
     }
@@ -277,9 +269,10 @@ class Writer {
 
   // No value has a hole, so an array is written only up to its first one.
   #elements(array: number, depth: number): void {
-    const lengthAt = this.#word(array + OBJECT.properties)
-    const length = this.#word(lengthAt + 4) === TYPE.integer ? this.#word(lengthAt) : Number.POSITIVE_INFINITY
-    const items = (this.#word(array + OBJECT.flags) & DENSE) === 0 ? this.#sparse(array) : this.#dense(array)
+    const heap = this.#heap
+    const lengthAt = heap.word(array + OBJECT.properties)
+    const length = heap.word(lengthAt + 4) === TYPE.integer ? heap.word(lengthAt) : Number.POSITIVE_INFINITY
+    const items = heap.isDense(array) ? this.#dense(array) : this.#sparse(array)
     if (items.length < length) items.push(HOLE)
     this.#body.byte(TAG.array)
     this.#body.unsigned(items.length)
@@ -287,7 +280,7 @@ class Writer {
   }
 
   #dense(array: number): number[] {
-    const [start, count] = [this.#word(array + OBJECT.second), this.#word(array + OBJECT.third)]
+    const [start, count] = [this.#heap.word(array + OBJECT.second), this.#heap.word(array + OBJECT.third)]
     const items: number[] = []
     for (let index = 0; index < count; index++) items.push(start + 8 * index)
     return items
@@ -304,14 +297,14 @@ class Writer {
 
   // The view gets a buffer of its own, which counts as an object.
   #bytes(object: number): void {
-    const body = this.#body
-    const view = this.#word(object + OBJECT.first)
-    const buffer = this.#word(this.#word(view + VIEW.buffer) + OBJECT.first)
+    const heap = this.#heap
+    const view = heap.word(object + OBJECT.first)
+    const buffer = heap.word(heap.word(view + VIEW.buffer) + OBJECT.first)
     const isDetached = this.#memory[buffer + BUFFER.state] !== 0
-    if (isDetached || this.#word(buffer + BUFFER.max) !== FIXED_LENGTH) throw new Unsupported()
-    const length = this.#word(object + OBJECT.third)
+    if (isDetached || heap.word(buffer + BUFFER.max) !== FIXED_LENGTH) throw new Unsupported()
+    const length = heap.word(object + OBJECT.third)
     this.#objectCount++
-    body.uint8ArrayHead(length)
-    this.#copy(this.#word(buffer + BUFFER.bytes) + this.#word(view + VIEW.offset), length)
+    this.#body.uint8ArrayHead(length)
+    this.#copy(heap.word(buffer + BUFFER.bytes) + heap.word(view + VIEW.offset), length)
   }
 }

@@ -1,53 +1,18 @@
 // Builds the errors that the sandbox itself raises while it runs a handler (machine.ts), as opposed to those that the handler throws.
-import type { Limits } from '../limits.ts'
-import { SizeError, VALUE_DEPTH, ValueError } from '../values/value.ts'
-import { formatNumber } from './exhaustion.ts'
-import { type InvocationError, InvocationFailure } from './outcome.ts'
+import { SizeError, ValueError } from '../values/value.ts'
+import { type InvocationError, InvocationFailure, type Usage } from './outcome.ts'
 
 /** The usage of an invocation in which no code has run. */
 export const NO_USAGE = { instructions: 0, steps: 0, memory: 0, microseconds: 0 }
 
-export function sourceTooLarge(used: number, limits: Limits): InvocationError {
-  return {
-    code: 'CODE_INVALID',
-    message: `the code takes ${formatNumber(used)} of ${formatNumber(limits.sourceBytes)} bytes`,
-    limit: 'sourceBytes',
-    used,
-    allowed: limits.sourceBytes
-  }
-}
-
 export function pending(handler: string): InvocationError {
-  return {
-    code: 'PROMISE_PENDING',
-    message: `${handler} ended with a promise that nothing can settle any more`,
-    handler
-  }
+  const message = `${handler} ended with a promise that nothing can settle any more`
+  return { code: 'PROMISE_PENDING', message, handler }
 }
 
-/** The handler accessed `local`, which this invocation withholds. */
-export function localWithheld(): InvocationError {
-  return { code: 'LOCAL_WITHHELD', message: 'the handler uses `local`, which is withheld in this run' }
-}
-
-export function chainLost(): InvocationError {
-  return {
-    code: 'CHAIN_LOST',
-    message: 'there is no such chain: it ended, was dropped, or was lost with its worker'
-  }
-}
-
-export function chainsFull(what: string): InvocationError {
-  return { code: 'BUSY', message: `too many handlers wait for their host already: ${what}; try again later` }
-}
-
-/** The serialiser hit its recursion limit, which is far beyond the nesting that a value may have. */
-export function tooDeep(handler: string): InvocationError {
-  return invalidValue(`what ${handler} left is nested more than ${VALUE_DEPTH} levels deep`)
-}
-
-export function notPlain(part: string): InvocationError {
-  return invalidValue(`${part} is not a plain object`)
+export function chainLost(): { ok: false; error: InvocationError; usage: Usage } {
+  const message = 'there is no such chain: it ended, was dropped, or was lost with its worker'
+  return { ok: false, error: { code: 'CHAIN_LOST', message }, usage: NO_USAGE }
 }
 
 export function changeLost(handler: string): InvocationError {

@@ -14,6 +14,8 @@
 import { TAG, VERSION } from '../values/format.ts'
 import { bodyStart } from '../values/outline.ts'
 
+export const NO_BYTES = new Uint8Array()
+
 /** Each message but the last is prefixed with its length. */
 export function joinMessages(
   first: Uint8Array,

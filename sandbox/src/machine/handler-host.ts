@@ -9,15 +9,13 @@ import { Rejections } from './rejections.ts'
 import { strictnessOf } from './results.ts'
 import { RowAccess } from './rows.ts'
 
-export type Hosted = Pick<Running, 'program' | 'request' | 'coordinates' | 'self' | 'journal'>
-
 export class RunningHost implements HandlerHost {
   readonly run: HandlerHost['run']
   readonly #interpreter: Interpreter
   readonly #meter: InvocationMeter
-  readonly #running: Hosted
+  readonly #running: Running
 
-  constructor(interpreter: Interpreter, meter: InvocationMeter, running: Hosted) {
+  constructor(interpreter: Interpreter, meter: InvocationMeter, running: Running) {
     const { program } = running
     this.#interpreter = interpreter
     this.#meter = meter
@@ -41,8 +39,7 @@ export class RunningHost implements HandlerHost {
 
   copy(operands: number): number {
     const { journal, request } = this.#running
-    const rules = { strictness: strictnessOf(this.#running), limits: request.limits }
-    return journal.copy(this.#interpreter, this.#meter, operands, rules)
+    return journal.copy(this.#interpreter, this.#meter, operands, strictnessOf(this.#running), request.limits)
   }
 
   exempt(work: 'check' | 'load' | undefined): void {

@@ -1,26 +1,31 @@
 // Which handler each event runs, and what the handler's result means. sandbox/README.md has this as a table.
-import type { Interpreter, Pointer } from './interpreter.ts'
-import { same } from './interpreter.ts'
+import { type Interpreter, type Pointer, same } from './interpreter.ts'
 import type { Decision, EventType } from './outcome.ts'
 
-/** The handler of each event that runs one. */
-export const HANDLERS: Readonly<Record<Exclude<EventType, 'load'>, string>> = {
-  put: 'onPut',
-  update: 'onUpdate',
-  get: 'onGet',
-  timer: 'onTimer',
-  merge: 'onMerge',
-  delete: 'onDelete',
-  select: 'selectReplicas',
-  upgrade: 'onUpgrade',
-  message: 'onMessage',
-  answer: 'onAnswer',
-  validate: 'onValidate'
+/**
+ * The handler of each event, and the decision when the object lacks it. `accept`: the event succeeds, and in an update the incoming object is stored.
+ * `keep`: the stored one stays.
+ */
+export const EVENTS: Readonly<Record<EventType, { handler?: string; otherwise: Decision }>> = {
+  load: { otherwise: 'accept' },
+  put: { handler: 'onPut', otherwise: 'accept' },
+  update: { handler: 'onUpdate', otherwise: 'accept' },
+  get: { handler: 'onGet', otherwise: 'keep' },
+  timer: { handler: 'onTimer', otherwise: 'keep' },
+  merge: { handler: 'onMerge', otherwise: 'keep' },
+  delete: { handler: 'onDelete', otherwise: 'accept' },
+  select: { handler: 'selectReplicas', otherwise: 'keep' },
+  upgrade: { handler: 'onUpgrade', otherwise: 'accept' },
+  message: { handler: 'onMessage', otherwise: 'keep' },
+  answer: { handler: 'onAnswer', otherwise: 'keep' },
+  validate: { handler: 'onValidate', otherwise: 'refuse' }
 }
+
+export const EVENT_TYPES = Object.keys(EVENTS) as readonly EventType[]
 
 /** How error messages name the code that runs for an event. */
 export function handlerName(type: EventType): string {
-  return type === 'load' ? 'loading the module' : HANDLERS[type]
+  return EVENTS[type].handler ?? 'loading the module'
 }
 
 /** Events that create the state from the initial data in the code. */
@@ -29,48 +34,25 @@ export const CREATING_EVENTS: ReadonlySet<string> = new Set<EventType>(['load', 
 /** Events that every replica has to decide alike. They have neither clock nor randomness, and cannot call the host. */
 export const PURE_EVENTS: ReadonlySet<string> = new Set<EventType>(['merge', 'validate'])
 
-/** The decision when the object has no handler. `accept`: the event succeeds, and in an update the incoming object is stored. `keep`: the stored one stays. */
-export const WITHOUT_HANDLER: Readonly<Record<EventType, Decision>> = {
-  load: 'accept',
-  put: 'accept',
-  update: 'accept',
-  get: 'keep',
-  timer: 'keep',
-  merge: 'keep',
-  delete: 'accept',
-  select: 'keep',
-  upgrade: 'accept',
-  message: 'keep',
-  answer: 'keep',
-  validate: 'refuse'
-}
-
-export const EVENT_TYPES = Object.keys(WITHOUT_HANDLER) as readonly EventType[]
-
 export interface HandlerResult {
   readonly decision: Decision
   readonly state: Pointer
   readonly reply: Pointer
 }
 
-/** Pointers to a handler's `this` and first argument. */
-export interface HandlerArguments {
-  readonly self: Pointer
-  readonly first: Pointer
-}
-
-/** Interprets a handler's return value (`answer`): what it decides, and which values are the new state and the reply. */
+/**
+ * Interprets a handler's return value (`answer`): what it decides, and which values are the new state and the reply. `self` and `first` are the
+ * handler's `this` and first argument.
+ */
 export function interpretResult(
   interpreter: Interpreter,
   type: EventType,
-  given: HandlerArguments,
+  { self, first }: { readonly self: Pointer; readonly first: Pointer },
   answer: Pointer
 ): HandlerResult {
-  const { undefinedValue, nullValue, falseValue } = interpreter
-  const isUndefined = same(interpreter, answer, undefinedValue)
+  const { undefinedValue: nothing, nullValue, falseValue } = interpreter
+  const isUndefined = same(interpreter, answer, nothing)
   const isNull = same(interpreter, answer, nullValue)
-  const { self, first } = given
-  const nothing = undefinedValue
   switch (type) {
     case 'get':
     case 'message':
@@ -83,11 +65,8 @@ export function interpretResult(
     case 'answer':
       return { decision: 'keep', state: self, reply: nothing }
     case 'delete':
-      return {
-        decision: same(interpreter, answer, falseValue) ? 'refuse' : 'accept',
-        state: self,
-        reply: nothing
-      }
+      if (same(interpreter, answer, falseValue)) return { decision: 'refuse', state: self, reply: nothing }
+      return { decision: 'accept', state: self, reply: nothing }
     case 'update':
       if (isNull) return { decision: 'refuse', state: self, reply: nothing }
       if (same(interpreter, answer, first)) return { decision: 'accept', state: first, reply: nothing }

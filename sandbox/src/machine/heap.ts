@@ -87,24 +87,24 @@ export class Heap {
   }
 
   objectAt(at: number): number {
-    return at !== 0 && this.#word(at + 4) === TYPE.object ? this.#word(at) : 0
+    return at !== 0 && this.word(at + 4) === TYPE.object ? this.word(at) : 0
   }
 
   /** Undefined unless the value is a string in one piece. */
   textAt(at: number): string | undefined {
-    return at !== 0 && this.#word(at + 4) === TYPE.text ? this.#text(this.#word(at)) : undefined
+    return at !== 0 && this.word(at + 4) === TYPE.text ? this.#text(this.word(at)) : undefined
   }
 
   classOf(object: number): number {
-    return this.#word(object + OBJECT.flags) >>> 16
+    return this.word(object + OBJECT.flags) >>> 16
   }
 
   /** The addresses of the members of a Set, or of a Map's keys and values, alternating. */
   itemsOf(collection: number): number[] {
     const isMap = this.classOf(collection) === CLASS.map
-    const head = this.#word(collection + OBJECT.first) + TABLE.head
+    const head = this.word(collection + OBJECT.first) + TABLE.head
     const items: number[] = []
-    for (let link = this.#word(head + ENTRY.next); link !== head; link = this.#word(link + ENTRY.next)) {
+    for (let link = this.word(head + ENTRY.next); link !== head; link = this.word(link + ENTRY.next)) {
       // A deleted entry stays in the list while an iterator points to it.
       if (this.#bytes[link + ENTRY.isDeleted] !== 0) continue
       items.push(link + ENTRY.key)
@@ -124,78 +124,81 @@ export class Heap {
 
   /** Whether the object has several references. Their count is its first word. */
   isShared(object: number): boolean {
-    return this.#word(object) > 1
+    return this.word(object) > 1
   }
 
   prototypeOf(object: number): number {
-    return this.#word(this.#word(object + OBJECT.shape) + SHAPE.prototype)
+    return this.word(this.word(object + OBJECT.shape) + SHAPE.prototype)
+  }
+
+  /** The number of slots for named properties, including deleted ones. */
+  countProperties(object: number): number {
+    return this.word(this.word(object + OBJECT.shape) + SHAPE.count)
   }
 
   /** The number of a container's slots, each of which may hold a part of its value. */
   countParts(object: number): number {
-    return this.#isDense(object)
-      ? this.#word(object + OBJECT.third)
-      : this.#word(this.#word(object + OBJECT.shape) + SHAPE.count)
+    return this.isDense(object) ? this.word(object + OBJECT.third) : this.countProperties(object)
   }
 
   /** The address of the value in a slot, if the serialiser writes it. */
   part(object: number, slot: number): number {
-    if (this.#isDense(object))
-      return slot < this.countParts(object) ? this.#word(object + OBJECT.second) + 8 * slot : 0
-    const atom = this.#atom(object, slot)
+    if (this.isDense(object))
+      return slot < this.countParts(object) ? this.word(object + OBJECT.second) + 8 * slot : 0
+    const atom = this.atomAt(object, slot)
     const isNamed = atom >= INTEGER_ATOM || (atom !== DELETED && !this.isArray(object) && this.#isName(atom))
-    return isNamed && (this.#flags(object, slot) & ENUMERABLE_VALUE.mask) === ENUMERABLE_VALUE.flags
-      ? this.#word(object + OBJECT.properties) + 8 * slot
+    return isNamed && (this.flagsAt(object, slot) & ENUMERABLE_VALUE.mask) === ENUMERABLE_VALUE.flags
+      ? this.word(object + OBJECT.properties) + 8 * slot
       : 0
   }
 
   /** The slot as a piece of a path for error messages: `.name` or `[3]`. */
   stepTo(object: number, slot: number): string {
-    if (this.#isDense(object)) return `[${slot}]`
-    const name = this.nameOf(this.#atom(object, slot))?.toWellFormed()
+    if (this.isDense(object)) return `[${slot}]`
+    const name = this.nameOf(this.atomAt(object, slot))?.toWellFormed()
     return this.isArray(object) ? `[${name}]` : `.${name}`
   }
 
   /** The own properties of any object, without the elements of a dense array. */
   propertiesOf(object: number): Property[] {
     const properties: Property[] = []
-    const count = this.#word(this.#word(object + OBJECT.shape) + SHAPE.count)
+    const count = this.countProperties(object)
     for (let slot = 0; slot < count; slot++) {
-      const [atom, flags] = [this.#atom(object, slot), this.#flags(object, slot)]
+      const [atom, flags] = [this.atomAt(object, slot), this.flagsAt(object, slot)]
       if (atom === DELETED) continue
       const name = this.nameOf(atom)
       properties.push({
         name,
-        isPrivate: name === undefined && this.#word(this.#textOf(atom) + TEXT.hash) === PRIVATE,
+        isPrivate: name === undefined && this.word(this.#textOf(atom) + TEXT.hash) === PRIVATE,
         isData: name !== undefined && (flags & ENUMERABLE_VALUE.mask) === ENUMERABLE_VALUE.flags,
-        value: (flags & NOT_A_VALUE) === 0 ? this.#word(object + OBJECT.properties) + 8 * slot : 0
+        value: (flags & NOT_A_VALUE) === 0 ? this.word(object + OBJECT.properties) + 8 * slot : 0
       })
     }
     return properties
   }
 
-  #word(at: number): number {
+  word(at: number): number {
     return this.#view.getUint32(at, true)
   }
 
-  #isDense(object: number): boolean {
-    return this.isArray(object) && (this.#word(object + OBJECT.flags) & DENSE) !== 0
+  isDense(object: number): boolean {
+    return this.isArray(object) && (this.word(object + OBJECT.flags) & DENSE) !== 0
   }
 
-  #flags(object: number, slot: number): number {
-    return this.#word(this.#word(object + OBJECT.shape) + SHAPE.entries + 8 * slot) >>> 26
+  flagsAt(object: number, slot: number): number {
+    return this.word(this.word(object + OBJECT.shape) + SHAPE.entries + 8 * slot) >>> 26
   }
 
-  #atom(object: number, slot: number): number {
-    return this.#word(this.#word(object + OBJECT.shape) + SHAPE.entries + 8 * slot + 4)
+  atomAt(object: number, slot: number): number {
+    return this.word(this.word(object + OBJECT.shape) + SHAPE.entries + 8 * slot + 4)
   }
 
   #textOf(atom: number): number {
-    return this.#word(this.#word(this.#runtime + ATOMS) + 4 * atom)
+    return this.word(this.word(this.#runtime + ATOMS) + 4 * atom)
   }
 
   #isName(atom: number): boolean {
-    return this.#word(this.#textOf(atom) + TEXT.hash) >>> 30 === NAME
+    return this.word(this.#textOf(atom) + TEXT.hash) >>> 30 === NAME
   }
 
   /** Whether the atom is an integer or a name, and not a symbol. */
@@ -210,7 +213,7 @@ export class Heap {
   }
 
   #text(text: number): string {
-    const head = this.#word(text + TEXT.length)
+    const head = this.word(text + TEXT.length)
     const [start, length] = [text + TEXT.units, head & 0x7fffffff]
     return head >>> 31 === 1
       ? this.#bytes.toString('utf16le', start, start + 2 * length)

@@ -124,8 +124,7 @@ export const FREE_COPY_STEPS = 3_000
 
 /** The operands as a message. It is made for the host, so it does not count against the object's memory. */
 export function copyOperands(interpreter: Interpreter, operands: Pointer): Uint8Array | undefined {
-  const { meters } = interpreter.instance
-  const { memoryLimit, memoryPeak, memory } = meters
+  const { memoryLimit, memoryPeak, memory } = interpreter.instance.meters
   const before = { limit: memoryLimit.value, peak: memoryPeak.value }
   memoryLimit.value = before.limit + COPIES * memory.value
   try {
@@ -161,12 +160,8 @@ function verified(publicKey: Operand, data: Operand, signature: Operand): boolea
   const signed = typeof data === 'string' ? Buffer.from(data) : data
   const x = Buffer.from(key).toString('base64url')
   try {
-    return verify(
-      null,
-      signed,
-      createPublicKey({ key: { kty: 'OKP', crv: 'Ed25519', x }, format: 'jwk' }),
-      found
-    )
+    const imported = createPublicKey({ key: { kty: 'OKP', crv: 'Ed25519', x }, format: 'jwk' })
+    return verify(null, signed, imported, found)
   } catch {
     return false
   }

@@ -118,27 +118,26 @@ export class Images {
 
   /** Resets the instance's memory to the image. */
   restore(image: HeapImage): void {
-    const { meters, stackPointer } = this.#instance
     this.restores++
     this.#write(image)
     this.clearStack()
-    const top = Math.max(meters.heapTop.value, image.heapTop) + MARGIN
+    const top = Math.max(this.#instance.meters.heapTop.value, image.heapTop) + MARGIN
     this.#highest = Math.max(this.#highest, top)
     if (this.#isMarked && !this.#isTableWritten()) this.#copyMarked(top)
     else this.#copyAll(top)
-    this.#isMarked = false
-    stackPointer.value = this.resting
-    meters.heapTop.value = image.heapTop
-    meters.memory.value = image.memory
-    meters.memoryPeak.value = image.memory
-    meters.memoryRefused.value = 0
+    this.#begin(image.heapTop, image.memory)
   }
 
   /** Prepares for a caller that fills the memory itself, with a heap of this extent (../cache/keeper.ts). The next restore copies everything. */
   abandon({ top, memory }: { readonly top: number; readonly memory: number }): void {
-    const { meters, stackPointer } = this.#instance
     this.clearStack()
-    this.#highest = Math.max(this.#highest, meters.heapTop.value)
+    this.#highest = this.touched
+    this.#begin(top, memory)
+  }
+
+  /** Sets the globals for a heap that ends at `top`, and of which the allocator holds `memory` bytes. */
+  #begin(top: number, memory: number): void {
+    const { meters, stackPointer } = this.#instance
     this.#isMarked = false
     stackPointer.value = this.resting
     meters.heapTop.value = top
@@ -156,8 +155,7 @@ export class Images {
         address < MARKS.table
           ? Math.min(address, this.dataEnd)
           : Math.max(this.resting, Math.min(address, top))
-    this.#marks.fill(0, 0, groupOf(this.dataEnd) + 1)
-    this.#marks.fill(0, groupOf(this.resting), groupOf(top) + 1)
+    this.#clearMarks(top)
     this.#isMarked = false
     return runs
   }
@@ -219,9 +217,12 @@ export class Images {
       // Unlike `set`, this needs no view of its own for each piece.
       this.#active.copy(memory, start, start, runs[index + 1])
     }
-    const marks = this.#marks
-    marks.fill(0, 0, groupOf(this.dataEnd) + 1)
-    marks.fill(0, groupOf(this.resting), groupOf(top) + 1)
+    this.#clearMarks(top)
+  }
+
+  #clearMarks(top: number): void {
+    this.#marks.fill(0, 0, groupOf(this.dataEnd) + 1)
+    this.#marks.fill(0, groupOf(this.resting), groupOf(top) + 1)
   }
 
   /** The runs of dirty blocks, as ordered pairs of start and end. */

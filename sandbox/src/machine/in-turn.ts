@@ -2,7 +2,7 @@
 // still reject an outcome, and then sends the later events again.
 import { BATCH } from '../limits.ts'
 import type { RowChannel } from '../rows.ts'
-import { joinMessages, splitMessages, withState } from './frame.ts'
+import { joinMessages, NO_BYTES, splitMessages, withState } from './frame.ts'
 import type { MachineReply, MachineRequest, Usage } from './outcome.ts'
 
 /** What an event has cost in steps, with the sandbox's own work for its input and output. */
@@ -53,5 +53,3 @@ const ENDING: ReadonlySet<string> = new Set(['accept', 'wait'])
 function withoutMessage(reply: MachineReply): MachineReply {
   return reply.ok ? { ...reply, frame: joinMessages(NO_BYTES, splitMessages(reply.frame!).second) } : reply
 }
-
-const NO_BYTES = new Uint8Array()

@@ -25,7 +25,7 @@ export interface Instance {
   readonly meters: Readonly<Record<Meter, WebAssembly.Global<'i32'>>>
   readonly stackPointer: WebAssembly.Global<'i32'>
   /** Function pointers to the counting allocator, for the interpreter's four-entry allocator table. */
-  readonly allocator: readonly [malloc: number, free: number, realloc: number, size: number]
+  readonly allocator: readonly number[]
   /** A function pointer that calls `host.handler.rejected`, for the interpreter's rejection tracker. */
   readonly tracker: number
   readonly host: Host
@@ -114,14 +114,18 @@ export function instantiate(module: WebAssembly.Module, memoryBytes: number = HE
     rewriteStack: undefined,
     handler: undefined
   }
-  const imports = importsFor(module, memory, setWord, host)
+  const imports = { ...importsFor(module, answers(setWord, host)), [LAYOUT.memory]: memory }
   const { exports } = new WebAssembly.Instance(module, { [LAYOUT.importModule]: imports })
-  const native = byMeaning(LAYOUT.exports, (field) => exports[field] as Native)
+  const native = mapValues(LAYOUT.exports, (field) => exports[field] as Native)
   native.start()
   const meters = Object.fromEntries(
     METERS.map((meter) => [meter, exports[meterExport(meter)]])
   ) as Instance['meters']
-  meters.stackHook.value = install(exports, STACK_HOOK, (text: number) => host.rewriteStack?.(text) ?? text)
+  const table = exports[TABLE_EXPORT] as WebAssembly.Table
+  const rewriteStack = (text: number) => host.rewriteStack?.(text) ?? text
+  const track = (_context: number, promise: bigint, _reason: bigint, isHandled: number) =>
+    host.handler?.rejected(promise, isHandled !== 0)
+  meters.stackHook.value = install(table, adapted(STACK_HOOK, rewriteStack))
   return {
     memory: bytes,
     view,
@@ -129,51 +133,38 @@ export function instantiate(module: WebAssembly.Module, memoryBytes: number = HE
     native,
     meters,
     stackPointer: exports[STACK_POINTER_EXPORT] as WebAssembly.Global<'i32'>,
-    allocator: installAllocator(exports),
-    tracker: install(
-      exports,
-      TRACKER,
-      (_context: number, promise: bigint, _reason: bigint, isHandled: number) =>
-        host.handler?.rejected(promise, isHandled !== 0)
-    ),
+    allocator: ['malloc', 'free', 'realloc', 'size'].map((f) => install(table, exports[`allocator.${f}`])),
+    tracker: install(table, adapted(TRACKER, track)),
     host
   }
 }
 
-/** Looks up the binary's minified names, and keys the results by their readable names. */
-function byMeaning<K extends string, T>(
-  names: Readonly<Record<K, string>>,
-  of: (field: string) => T
-): Record<K, T> {
-  return Object.fromEntries(
-    Object.entries<string>(names).map(([meaning, field]) => [meaning, of(field)])
-  ) as Record<K, T>
+export function mapValues<K extends string, V, T>(from: Record<K, V>, map: (value: V) => T): Record<K, T> {
+  return Object.fromEntries(Object.entries<V>(from).map(([key, value]) => [key, map(value)])) as Record<K, T>
 }
 
-function importsFor(
-  module: WebAssembly.Module,
-  memory: WebAssembly.Memory,
-  setWord: Instance['setWord'],
-  host: Host
-): Record<string, WebAssembly.ImportValue> {
-  const imports: Record<string, WebAssembly.ImportValue> = { [LAYOUT.memory]: memory }
+/** The imports of the binary. Those that the sandbox does not provide throw. */
+function importsFor(module: WebAssembly.Module, provided: Provided): Record<string, WebAssembly.ImportValue> {
+  const imports: Record<string, WebAssembly.ImportValue> = {}
   for (const { name, kind } of WebAssembly.Module.imports(module)) {
     if (kind !== 'function') continue
-    imports[name] = () => {
-      throw new InterpreterFault(`the interpreter called its import ${name}, which a sandbox does not have`)
-    }
+    imports[name] = fault(`the interpreter called its import ${name}, which a sandbox does not have`)
   }
-  for (const [meaning, body] of Object.entries(answers(setWord, host))) {
+  for (const [meaning, body] of Object.entries(provided))
     imports[LAYOUT.imports[meaning as ImportName]] = body
-  }
   return imports
 }
 
+type Provided = Record<ImportName, (...operands: number[]) => number | undefined>
+
+function fault(message: string): () => never {
+  return () => {
+    throw new InterpreterFault(message)
+  }
+}
+
 /** The implementations of the imports that the sandbox provides. */
-function answers(
-  setWord: Instance['setWord'],
-  host: Host
-): Record<ImportName, (...operands: number[]) => number | undefined> {
+function answers(setWord: Instance['setWord'], host: Host): Provided {
   const zero = (...pointers: number[]) => {
     for (const pointer of pointers) setWord(pointer, 0)
     return 0
@@ -194,12 +185,8 @@ function answers(
     },
     environmentSizes: (count, size) => zero(count!, size!),
     environment: () => 0,
-    abort: () => {
-      throw new InterpreterFault('the interpreter aborted')
-    },
-    assertionFailed: () => {
-      throw new InterpreterFault('an assertion of the interpreter failed')
-    }
+    abort: fault('the interpreter aborted'),
+    assertionFailed: fault('an assertion of the interpreter failed')
   }
 }
 
@@ -219,41 +206,27 @@ const UTC = 0x00_43_54_55 // "UTC\0", little endian
  */
 function adapterFor(parameters: readonly number[], results: readonly number[]): WebAssembly.Module {
   const types = [1, 0x60, parameters.length, ...parameters, results.length, ...results]
-  return new WebAssembly.Module(
-    Uint8Array.from(
-      [
-        [0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0],
-        [SECTION.type, types.length, ...types],
-        [SECTION.import, 7, 1, ...name('a'), ...name('f'), 0, 0],
-        [SECTION.export, 5, 1, ...name('f'), 0, 0]
-      ].flat()
-    )
-  )
+  const bytes = [
+    [0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0],
+    [SECTION.type, types.length, ...types],
+    [SECTION.import, 7, 1, ...name('a'), ...name('f'), 0, 0],
+    [SECTION.export, 5, 1, ...name('f'), 0, 0]
+  ]
+  return new WebAssembly.Module(Uint8Array.from(bytes.flat()))
 }
 
 const TRACKER = adapterFor([I32, I64, I64, I32, I32], [])
 const STACK_HOOK = adapterFor([I32], [I32])
 
-/** Returns a function pointer for `f`. */
-function install(
-  exports: WebAssembly.Exports,
-  adapter: WebAssembly.Module,
-  f: WebAssembly.ImportValue
-): number {
-  const table = exports[TABLE_EXPORT] as WebAssembly.Table
-  const index = table.grow(1)
-  table.set(index, new WebAssembly.Instance(adapter, { a: { f } }).exports.f)
-  return index
+function adapted(adapter: WebAssembly.Module, f: WebAssembly.ImportValue): unknown {
+  return new WebAssembly.Instance(adapter, { a: { f } }).exports.f
 }
 
-function installAllocator(exports: WebAssembly.Exports): Instance['allocator'] {
-  const table = exports[TABLE_EXPORT] as WebAssembly.Table
-  const first = table.grow(4)
-  const names = ['allocator.malloc', 'allocator.free', 'allocator.realloc', 'allocator.size']
-  names.forEach((name, index) => {
-    table.set(first + index, exports[name])
-  })
-  return [first, first + 1, first + 2, first + 3]
+/** Returns a function pointer for a WebAssembly function. */
+function install(table: WebAssembly.Table, f: unknown): number {
+  const index = table.grow(1)
+  table.set(index, f)
+  return index
 }
 
 export function coordinatesOf({ coordinates }: Host): Uint8Array {

@@ -7,9 +7,15 @@ import { withArrays } from '../values/collections.ts'
 import { markWritten } from '../wasm/marks.ts'
 import { BOOTSTRAP, HOST, MAX_ACTIONS, MAX_TEXT } from './bootstrap.ts'
 import { serialiseCollections } from './collections.ts'
-import { localWithheld } from './failures.ts'
 import { Heap, TYPE } from './heap.ts'
-import { AttemptEnded, coordinatesOf, type Instance, InterpreterFault, readClock } from './instance.ts'
+import {
+  AttemptEnded,
+  coordinatesOf,
+  type Instance,
+  InterpreterFault,
+  mapValues,
+  readClock
+} from './instance.ts'
 import { InvocationFailure } from './outcome.ts'
 
 /** A pointer to a JavaScript value in the heap. */
@@ -39,10 +45,15 @@ export interface Interpreter {
   readonly functionPrototype: { readonly at: number; readonly usual: number; readonly ofCleanup: number }
 }
 
+/** The interpreter before the sandbox's own scripts have run. */
+type Bare = Omit<Interpreter, 'bootstrap' | 'buildCollections' | 'ordinaryPrototypes' | 'functionPrototype'>
+
 /** The name that stands for the object's module in error messages and stacks. */
 export const MODULE_NAME = 'object.aso.js'
 
 const MODULE_FLAG = 1
+
+const LOCAL_WITHHELD = 'the handler uses `local`, which is withheld in this run'
 
 /** The offset in this build of the runtime's rejection tracker, for which the binary exports no setter. */
 const REJECTION_TRACKER = 160
@@ -78,7 +89,7 @@ export function setUp(instance: Instance): Interpreter {
   const bootstrap = runBootstrap(interpreter)
   const { heap } = interpreter
   const script = evaluateOwn(interpreter, guestScript('collections'))
-  const collections = call(interpreter, script, interpreter.undefinedValue, [])
+  const collections = call(interpreter, script)
   // Both scripts give an array of prototypes. That of collections.js follows the function that builds maps and sets.
   const addresses = [bootstrap.prototypes, native.getIndex(context, collections, 1)].flatMap((pointer) => {
     const prototypes = heap.objectAt(pointer)
@@ -112,12 +123,7 @@ function find({ view }: Instance, start: number, words: readonly number[], what:
   throw new InterpreterFault(`${what} is not where it is expected`)
 }
 
-function runBootstrap(
-  interpreter: Omit<
-    Interpreter,
-    'bootstrap' | 'buildCollections' | 'ordinaryPrototypes' | 'functionPrototype'
-  >
-): Interpreter['bootstrap'] {
+function runBootstrap(interpreter: Bare): Interpreter['bootstrap'] {
   const { instance, context } = interpreter
   const { native, meters, host } = instance
   host.call = (callContext, id, operands) => {
@@ -147,7 +153,7 @@ function runBootstrap(
         host.handler?.exempt(EXEMPT_WORK[instance.view.getInt32(operands, true)])
         return 0
       case HOST.withholdLocal:
-        throw new InvocationFailure(localWithheld())
+        throw new InvocationFailure({ code: 'LOCAL_WITHHELD', message: LOCAL_WITHHELD })
       default:
         return host.compute(id, operands)
     }
@@ -155,7 +161,7 @@ function runBootstrap(
   // The host can pass only a list of arguments, and a script takes an object.
   const names = [...Object.keys(HOST), 'MAX_ACTIONS', 'MAX_TEXT'].join()
   const toObject = evaluateOwn(interpreter, `(${names}) => ({ ${names} })`)
-  const given = call(interpreter, toObject, interpreter.undefinedValue, [
+  const given = call(interpreter, toObject, [
     ...Object.entries(HOST).map(([name, id]) =>
       native.newFunction(context, writeText(instance, name), 0, 0, id)
     ),
@@ -163,31 +169,22 @@ function runBootstrap(
     native.newFloat64(context, MAX_TEXT)
   ])
   const script = evaluateOwn(interpreter, guestScript('bootstrap/main'))
-  const functions = call(interpreter, script, interpreter.undefinedValue, [given])
+  const functions = call(interpreter, script, [given])
   // A function keeps its source. The heap must stay small, because QuickJS collects garbage again only when it has grown by half.
   for (const used of [toObject, given, script]) native.freeValue(context, used)
   if (native.resolveException(context, functions) !== 0) throw new InterpreterFault('the bootstrap failed')
-  const entries = Object.entries(BOOTSTRAP).map(([name, index]) => [
-    name,
-    native.getIndex(context, functions, index)
-  ])
-  return Object.fromEntries(entries) as Interpreter['bootstrap']
+  return mapValues(BOOTSTRAP, (index) => native.getIndex(context, functions, index))
 }
 
 /** Evaluates source; returns a pointer to the result, which may be an exception. */
-function evaluate(
-  { instance, context }: Pick<Interpreter, 'instance' | 'context'>,
-  source: string,
-  name: string,
-  flags: number
-): Pointer {
+function evaluate({ instance, context }: Bare, source: string, name: string, flags: number): Pointer {
   const bytes = new TextEncoder().encode(source)
   const at = writeBytes(instance, bytes)
   return instance.native.evaluate(context, at, bytes.length, writeText(instance, name), 0, flags)
 }
 
 /** Evaluates a script of the sandbox's own, which stacks do not show. */
-export function evaluateOwn(interpreter: Pick<Interpreter, 'instance' | 'context'>, source: string): Pointer {
+export function evaluateOwn(interpreter: Bare, source: string): Pointer {
   return evaluate(interpreter, source, 'sandbox', 0)
 }
 
@@ -196,12 +193,11 @@ export function evaluateModule(interpreter: Interpreter, source: string): Pointe
 }
 
 export function call(
-  interpreter: Pick<Interpreter, 'instance' | 'context' | 'argumentsAt'>,
+  { instance, context, argumentsAt, undefinedValue }: Bare,
   target: Pointer,
-  self: Pointer,
-  operands: readonly Pointer[]
+  operands: readonly Pointer[] = [],
+  self = undefinedValue
 ): Pointer {
-  const { instance, context, argumentsAt } = interpreter
   for (let index = 0; index < operands.length; index++) {
     instance.setWord(argumentsAt + 4 * index, operands[index]!)
   }
@@ -213,6 +209,22 @@ export function callOwn(interpreter: Interpreter, target: Pointer, operand: Poin
   const { instance, context, argumentsAt, undefinedValue } = interpreter
   instance.setWord(argumentsAt, operand)
   return instance.native.call(context, target, undefinedValue, 1, argumentsAt)
+}
+
+/** Calls a function of the bootstrap that answers a question with a boolean. */
+export function ask(interpreter: Interpreter, question: keyof typeof BOOTSTRAP): boolean {
+  return !same(interpreter, call(interpreter, interpreter.bootstrap[question]), interpreter.falseValue)
+}
+
+/** Seeds Math.random: for each event, and for each turn of a workflow. */
+export function seedRandom({ instance, randomAt }: Interpreter, seed: bigint): void {
+  instance.view.setBigUint64(randomAt, randomState(seed), true)
+  markWritten(instance.memory, randomAt, 8)
+}
+
+/** The generator's state must not be zero. */
+export function randomState(seed: bigint): bigint {
+  return seed === 0n ? 1n : seed
 }
 
 /** Copies bytes into the heap, zero-terminated. They do not count against the object's memory. */
@@ -233,11 +245,8 @@ export function writeText(instance: Instance, text: string): number {
 }
 
 /** Are two values the same: the same object, or the same primitive? */
-export function same({ instance: { view } }: Interpreter, a: Pointer, b: Pointer): boolean {
-  return (
-    view.getUint32(a, true) === view.getUint32(b, true) &&
-    view.getUint32(a + 4, true) === view.getUint32(b + 4, true)
-  )
+export function same({ heap }: Interpreter, a: Pointer, b: Pointer): boolean {
+  return heap.word(a) === heap.word(b) && heap.word(a + 4) === heap.word(b + 4)
 }
 
 /** The error that a call threw, or 0 when `result` is not an exception. */
@@ -291,7 +300,7 @@ function decodeCollections(interpreter: Interpreter, bytes: Uint8Array): Pointer
   // These instructions are the sandbox's own. The steps that they take bound them.
   instructions.value = 0x7fffffff
   try {
-    const built = call(interpreter, interpreter.buildCollections, interpreter.undefinedValue, [message, plan])
+    const built = call(interpreter, interpreter.buildCollections, [message, plan])
     if (hasThrown(interpreter, built)) throw new InterpreterFault('the interpreter could not build a Map')
     release(interpreter, built)
     release(interpreter, plan)

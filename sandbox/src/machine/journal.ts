@@ -9,6 +9,7 @@ import { encodeItems } from '../values/encode.ts'
 import { outline } from '../values/outline.ts'
 import { SizeError } from '../values/value.ts'
 import { invalidValue, valueFailure } from './failures.ts'
+import { NO_BYTES } from './frame.ts'
 import { copyOperands, FREE_COPY_STEPS } from './host-functions.ts'
 import { AttemptEnded } from './instance.ts'
 import type { Interpreter, Pointer } from './interpreter.ts'
@@ -16,7 +17,7 @@ import { checkedBytes, type Strictness } from './losses.ts'
 import type { InvocationMeter } from './meter.ts'
 import { InvocationFailure } from './outcome.ts'
 import { refuseOversize } from './oversize.ts'
-import { examined, problemIn } from './problems.ts'
+import { refuse } from './problems.ts'
 import type { Rejections } from './rejections.ts'
 import type { RowAccess } from './rows.ts'
 
@@ -25,8 +26,6 @@ const FREE_COPIES = 128
 
 /** The size limit of an event's actions (../reply.ts), at two bytes for each character. */
 const ACTION_BYTES = 2_000_000
-
-const NOTHING = new Uint8Array()
 
 export class Journal {
   /** Warnings about likely mistakes of the handler. They follow its log lines if it succeeds. */
@@ -53,27 +52,25 @@ export class Journal {
     interpreter: Interpreter,
     meter: InvocationMeter,
     operands: Pointer,
-    { strictness, limits }: { readonly strictness: Strictness; readonly limits: Limits }
+    strictness: Strictness,
+    limits: Limits
   ): number {
-    const { meters, host, view } = interpreter.instance
+    const { meters, host } = interpreter.instance
     const name = interpreter.heap.textAt(operands + VALUE_BYTES)!
     const left = meters.steps.value
     const bytes = copyOperands(interpreter, operands)
     if (this.#count++ < FREE_COPIES) meter.refund(Math.min(left - meters.steps.value, FREE_COPY_STEPS))
     if (host.attempted && (bytes?.length ?? 0) > limits.stateBytes) throw new AttemptEnded()
     this.#copies ??= { actions: [], calls: [] }
-    const copies = view.getUint32(operands + 2 * VALUE_BYTES, true)
+    const copies = interpreter.heap.word(operands + 2 * VALUE_BYTES)
       ? this.#copies.calls
       : this.#copies.actions
     const used = copies.reduce((sum, { length }) => sum + length, bytes?.length ?? 0)
     const allowed = ACTION_BYTES + 8 * limits.stateBytes
     if (used > allowed) throw valueFailure(new SizeError('the data that the handler sends', allowed, allowed))
-    const found = bytes && outline(bytes)
-    if (found !== undefined) refuseOversize(found, [name], limits, interpreter.instance)
-    const checked =
-      found === undefined
-        ? examined(interpreter, meter, operands, [name]) || problemIn(bytes, [name])
-        : checkedBytes(interpreter, operands, found.bytes, [{ name, isStored: false }], strictness)
+    const found = (bytes && outline(bytes)) ?? refuse(interpreter, meter, operands, bytes, [name])
+    refuseOversize(found, [name], limits, interpreter.instance)
+    const checked = checkedBytes(interpreter, operands, found.bytes, [{ name, isStored: false }], strictness)
     if (typeof checked === 'string') throw new InvocationFailure(invalidValue(checked))
     return copies.push(checked) - 1
   }
@@ -84,7 +81,7 @@ export class Journal {
    */
   takeCopies(of: 'actions' | 'calls'): Uint8Array {
     const warnings = of === 'actions' ? this.warnings : []
-    if ((this.#copies?.[of].length ?? 0) + warnings.length === 0) return NOTHING
+    if ((this.#copies?.[of].length ?? 0) + warnings.length === 0) return NO_BYTES
     return encodeItems('a copy', [...(this.#copies?.[of].splice(0) ?? []), ...warnings])
   }
 }

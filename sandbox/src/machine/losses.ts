@@ -249,10 +249,8 @@ class Walk {
   // Charges steps for reading properties. The rest of the walk reads only what the serialiser was paid for, which does not include prototypes.
   #propertiesOf(object: number): Property[] {
     const properties = this.#heap.propertiesOf(object)
-    spend(
-      this.#interpreter,
-      properties.reduce((sum, { name = '' }) => sum + PROPERTY_STEPS + (name.length >>> 4), 0)
-    )
+    const steps = properties.reduce((sum, { name = '' }) => sum + PROPERTY_STEPS + (name.length >>> 4), 0)
+    spend(this.#interpreter, steps)
     return properties
   }
 

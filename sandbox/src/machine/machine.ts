@@ -17,29 +17,29 @@ import {
   withRoomForStreams
 } from '../limits.ts'
 import { ValueReader } from '../values/decode.ts'
-import { encodeParts } from '../values/encode.ts'
+import { encodeItems, encodeParts } from '../values/encode.ts'
 import { SizeError, type Value, ValueError } from '../values/value.ts'
 import { type Bounds, STRANGERS_BOUNDS } from './bounds.ts'
 import { type Chain, Chains, type Running } from './chains.ts'
 import { disarm } from './exhaustion.ts'
-import { chainLost, changeLost, NO_USAGE, pending, unreadable, valueFailure } from './failures.ts'
-import { endOfMessage, joinMessages, messageAt, splitMessages } from './frame.ts'
-import { type Hosted, RunningHost } from './handler-host.ts'
-import {
-  CREATING_EVENTS,
-  HANDLERS,
-  handlerName,
-  interpretResult,
-  PURE_EVENTS,
-  WITHOUT_HANDLER
-} from './handlers.ts'
+import { chainLost, changeLost, pending, unreadable, valueFailure } from './failures.ts'
+import { endOfMessage, joinMessages, messageAt, NO_BYTES, splitMessages } from './frame.ts'
+import { RunningHost } from './handler-host.ts'
+import { CREATING_EVENTS, EVENTS, handlerName, interpretResult, PURE_EVENTS } from './handlers.ts'
 import { hostFunctions } from './host-functions.ts'
 import { Images } from './image.ts'
 import { AttemptEnded, type Instance, instantiate } from './instance.ts'
-import { call, deserialise, type Interpreter, type Pointer, release, setUp, thrownBy } from './interpreter.ts'
+import { call, deserialise, type Interpreter, release, setUp, thrownBy } from './interpreter.ts'
 import { Journal } from './journal.ts'
 import { InvocationMeter } from './meter.ts'
-import { type InvocationError, InvocationFailure, type MachineReply, type MachineRequest } from './outcome.ts'
+import {
+  type EventRequest,
+  type EventType,
+  type InvocationError,
+  InvocationFailure,
+  type MachineReply,
+  type MachineRequest
+} from './outcome.ts'
 import { isRepeatable, Preparation } from './preparation.ts'
 import { changedInitial, type Program } from './program.ts'
 import { Programs } from './programs.ts'
@@ -133,7 +133,7 @@ export class Machine {
    * limits, awaits a host call without `mayWait`, or fails with anything but one of OWN_ERRORS. Otherwise the reply is identical to that of
    * `run`, usage counts included.
    */
-  attempt(request: Running['request'], bounds = STRANGERS_BOUNDS, mayWait = false): Attempted {
+  attempt(request: EventRequest, bounds = STRANGERS_BOUNDS, mayWait = false): Attempted {
     const limits = bounds.lower(request.limits)
     return this.#attempt(limits === request.limits ? request : { ...request, limits }, bounds, mayWait)
   }
@@ -146,7 +146,7 @@ export class Machine {
   }
 
   /** @param short the request, with its limits already lowered to the bounds */
-  #attempt(short: Running['request'], bounds: Bounds, mayWait: boolean, chain?: Chain): Attempted {
+  #attempt(short: EventRequest, bounds: Bounds, mayWait: boolean, chain?: Chain): Attempted {
     const started = steadyMs()
     const { host } = this.#instance
     const { loads } = this.#programs
@@ -174,7 +174,7 @@ export class Machine {
   /** Resumes or drops a suspended handler. */
   #again({ chain: number, type, frame }: MachineRequest, started: number): MachineReply {
     const chain = this.#chains.take(number)
-    if (chain === undefined || type === 'drop') return { ok: false, error: chainLost(), usage: NO_USAGE }
+    if (chain === undefined || type === 'drop') return chainLost()
     const { program, request } = chain.running
     const meter = new InvocationMeter(this.#interpreter, request.limits, chain.used)
     try {
@@ -203,55 +203,32 @@ export class Machine {
     return { ok: false, error: logs.length === 0 ? placed : { ...placed, logs }, usage: meter.usage(started) }
   }
 
-  #event(program: Program, request: Running['request'], meter: InvocationMeter): Part {
-    const { type } = request
+  #event(program: Program, request: EventRequest, meter: InvocationMeter): Part {
+    const { type, frame } = request
     if (type === 'load') meter.loaded(program.used)
-    const { frame } = request
     const eventAt = endOfMessage(frame, 0)
     const restAt = endOfMessage(frame, eventAt)
     const first = messageAt(frame, 0)
     const event = messageAt(frame, eventAt)
     const coordinates = restAt === frame.length ? NO_BYTES : frame.subarray(restAt)
-    const initial = CREATING_EVENTS.has(type)
-    const object = initial ? overlay(program, first, request) : first
-    const method = type === 'load' ? undefined : program.methods.get(HANDLERS[type])
-    if (method !== undefined) return this.#handle(program, request, object, event, coordinates, method, meter)
-    const output = initial ? joinMessages(encodeState(object), encodeEmptyOutput(event), NO_BYTES) : undefined
-    const part = partOf(WITHOUT_HANDLER[type], output, initial || type === 'update')
-    part.repeatable = true
-    return part
-  }
-
-  #handle(
-    program: Program,
-    request: Running['request'],
-    object: Uint8Array,
-    event: Uint8Array,
-    coordinates: Uint8Array,
-    method: Pointer,
-    meter: InvocationMeter
-  ): Part {
+    const object = CREATING_EVENTS.has(type) ? overlay(program, first, request) : first
+    const { handler } = EVENTS[type]
+    const method = handler === undefined ? undefined : program.methods.get(handler)
+    if (method === undefined) return withoutHandler(type, object, event)
     if (request.cache) this.#keeper ??= new Keeper(this.#interpreter, this.#images)
     const held = request.cache && this.#keeper?.begin(program, request.cache)
     meter.moduleBytes = program.used.memory + (held === undefined ? 0 : held - program.image.memory)
-    const { self, first, second, words } = this.#preparation.prepare(
-      program,
-      request,
-      object,
-      event,
-      meter,
-      held
-    )
+    const ready = this.#preparation.prepare(program, request, object, event, meter, held)
     const running = {
       program,
       request,
       object,
       event,
       coordinates,
-      self,
-      first,
+      self: ready.self,
+      first: ready.first,
       result: 0,
-      words,
+      words: ready.words,
       outstanding: NONE,
       asked: 0,
       journal: new Journal()
@@ -259,14 +236,13 @@ export class Machine {
     this.#arm(running, meter)
     this.#instance.host.asked = 0
     meter.beginHandler()
-    running.result = call(this.#interpreter, method, self, [first, second])
+    running.result = call(this.#interpreter, method, [ready.first, ready.second], ready.self)
     return this.#advance(running, meter)
   }
 
   // Resumes a suspended handler by settling the promises of the answered calls.
   #resume({ running, image }: Chain, frame: Uint8Array, meter: InvocationMeter): Part {
     const interpreter = this.#interpreter
-    const { bootstrap, undefinedValue } = interpreter
     const { first, second: results } = splitMessages(frame)
     const ids = new ValueReader(first).next('the ids') as readonly number[]
     this.#images.restore(image)
@@ -276,7 +252,7 @@ export class Machine {
     meter.beginInput(running.program.image.memory, results)
     const answers = deserialise(interpreter, results)
     meter.beginHandler()
-    const answered = call(interpreter, bootstrap.answer, undefinedValue, [answers])
+    const answered = call(interpreter, interpreter.bootstrap.answer, [answers])
     const thrown = thrownBy(interpreter, answered)
     if (thrown !== 0)
       throw new InvocationFailure(thrownError(interpreter, meter, handlerName(running.request.type), thrown))
@@ -312,7 +288,8 @@ export class Machine {
       !CREATING_EVENTS.has(type) &&
       verdict.state === self &&
       this.#images.unchanged(words)
-    const repeatable = asked === 0 && !request.cache && !rows?.isUsed && isRepeatable(interpreter, request)
+    const repeatable =
+      asked === 0 && !request.cache && !rows?.isUsed && isRepeatable(interpreter, request.seed)
     const hasReadClock = asked > 0 && (running.hasReadClock || this.#instance.host.clockRead)
     const part = results(interpreter, meter, verdict, running, untouched)
     part.repeatable = repeatable
@@ -353,16 +330,13 @@ export class Machine {
       // A state that was translated to CBOR already has the form in which a later event gets it.
       const after = written === first && part.stored !== undefined ? written : asInput(written)
       if (after === undefined) continue
-      const allowed = allowedFor(after)
       const { meters } = this.#instance
       this.#images.restore(program.image)
       disarm(this.#instance)
       this.#instance.setWord(this.#interpreter.collectAt, 0x7fffffff)
       // A shrinking state gets a larger budget, so that an object can always be made smaller.
-      meters.steps.value = Math.min(
-        0x7fffffff,
-        Math.floor(allowed * (after.length < before.length ? 0.95 : 0.75))
-      )
+      const share = after.length < before.length ? 0.95 : 0.75
+      meters.steps.value = Math.min(0x7fffffff, Math.floor(allowedFor(after) * share))
       try {
         deserialise(this.#interpreter, after)
       } catch (stopped) {
@@ -375,7 +349,7 @@ export class Machine {
     const { program, request, object, event, coordinates } = running
     if (this.#instance.host.attempted && !this.#mayWait) throw new AttemptEnded()
     // A handler on a kept heap cannot be suspended. On CHAIN_LOST, ../cache/caches.ts runs the event again without that heap.
-    if (request.cache) throw new InvocationFailure(chainLost())
+    if (request.cache) throw new InvocationFailure(chainLost().error)
     meter.endHandler()
     const frame = requests(this.#interpreter, meter, running)
     const outstanding = new Set(running.outstanding)
@@ -399,7 +373,7 @@ export class Machine {
   }
 
   // Sets the time, the coordinates and the rows that the handler can ask for, and its journal.
-  #arm(running: Hosted, meter: InvocationMeter): void {
+  #arm(running: Running, meter: InvocationMeter): void {
     const { type, time, coordinates, limits } = running.request
     const { host } = this.#instance
     this.#journal = running.journal
@@ -427,21 +401,21 @@ const OWN_ERRORS: ReadonlySet<InvocationError['code']> = new Set([
   'LOCAL_WITHHELD'
 ])
 
-function isEvent(request: MachineRequest): request is Running['request'] {
+function isEvent(request: MachineRequest): request is EventRequest {
   return request.type !== 'resume' && request.type !== 'drop'
 }
 
 const NONE: ReadonlySet<number> = new Set()
-const NO_BYTES = new Uint8Array()
 
 /** The object's message, with its state merged over the initial data in the code. @throws InvocationFailure if that data is too large */
 function overlay(program: Program, message: Uint8Array, { limits }: MachineRequest): Uint8Array {
   const reader = new ValueReader(message)
-  const state = { ...program.data, ...(reader.next(OBJECT[0]) as Record<string, Value> | undefined) }
+  const state = { ...program.data, ...(reader.next('the state') as Record<string, Value> | undefined) }
   // A stored state may be above the limit. The caller's side checks the exact size.
   const maxBytes = reader.spent + limits.stateBytes
+  const part = (name: string, value = reader.next(name)) => ({ name, value, maxBytes })
   try {
-    return encode(OBJECT, [state, reader.next(OBJECT[1]), reader.next(OBJECT[2])], maxBytes)
+    return encodeParts([part('the state', state), part("the node's id"), part("the node's address")])
   } catch (error) {
     throw valueFailure(error)
   }
@@ -453,31 +427,28 @@ function overlay(program: Program, message: Uint8Array, { limits }: MachineReque
  */
 function asInput(message: Uint8Array): Uint8Array | undefined {
   try {
-    const maxBytes = MAXIMAL_LIMITS.stateBytes + message.length
-    return encode(OBJECT, [new ValueReader(message).next('the state', maxBytes)])
+    return stateIn(message, MAXIMAL_LIMITS.stateBytes + message.length)
   } catch (error) {
     if (error instanceof SizeError || error instanceof ValueError) return undefined
     throw error
   }
 }
 
-/** The state of an object's message, as a message of its own. */
-function encodeState(message: Uint8Array): Uint8Array {
-  return encode(OBJECT, [new ValueReader(message).next('the state')])
+/** The first item of a message, as a message of its own. */
+function stateIn(message: Uint8Array, maxBytes?: number): Uint8Array {
+  return encodeItems('the state', [new ValueReader(message).next('the state', maxBytes)])
+}
+
+function withoutHandler(type: EventType, object: Uint8Array, event: Uint8Array): Part {
+  const output = CREATING_EVENTS.has(type)
+    ? joinMessages(stateIn(object), emptyOutput(event), NO_BYTES)
+    : undefined
+  const part = partOf(EVENTS[type].otherwise, output, output !== undefined || type === 'update')
+  part.repeatable = true
+  return part
 }
 
 /** The output of a handler that does nothing: `local` unchanged, no reply, no actions. */
-function encodeEmptyOutput(event: Uint8Array): Uint8Array {
-  const local = new ValueReader(event).next('local')
-  return encode(['local', 'the reply', 'the actions'], [local, undefined, undefined])
-}
-
-const OBJECT = ['the state', "the node's id", "the node's address"] as const
-
-function encode(
-  names: readonly string[],
-  items: readonly (Value | undefined)[],
-  maxBytes = Number.POSITIVE_INFINITY
-): Uint8Array {
-  return encodeParts(items.map((value, index) => ({ name: names[index]!, value, maxBytes })))
+function emptyOutput(event: Uint8Array): Uint8Array {
+  return encodeItems('local', [new ValueReader(event).next('local'), undefined, undefined])
 }

@@ -16,20 +16,15 @@ const LARGE_IMAGES = 4
 
 export class Machines {
   readonly #module: WebAssembly.Module
-  readonly #imageBytes: number
   readonly #small: Machine
   #large: Machine | undefined
   /** Runs only events on kept heaps (../cache/keeper.ts). If other events ran in between, it would have to copy the whole heap each time. */
   #keeping: Machine | undefined
 
-  /**
-   * @param imageBytes the size of each machine's cache of code images
-   * @throws if a machine fails its self-check
-   */
-  constructor(module: WebAssembly.Module, imageBytes: number) {
+  /** @throws if a machine fails its self-check */
+  constructor(module: WebAssembly.Module) {
     this.#module = module
-    this.#imageBytes = imageBytes
-    this.#small = new Machine(module, imageBytes)
+    this.#small = new Machine(module, SANDBOX_LIMITS.imageBytes)
     selfCheck(this.#small)
   }
 
@@ -61,9 +56,8 @@ export class Machines {
   }
 
   #createLarge(): Machine {
-    const { stateImageBytes, builtBytes } = SANDBOX_LIMITS
-    const imageBytes = LARGE_IMAGES * this.#imageBytes
-    return new Machine(this.#module, imageBytes, stateImageBytes, builtBytes, HEAPS.large)
+    const { imageBytes, stateImageBytes, builtBytes } = SANDBOX_LIMITS
+    return new Machine(this.#module, LARGE_IMAGES * imageBytes, stateImageBytes, builtBytes, HEAPS.large)
   }
 }
 

@@ -9,10 +9,8 @@
 // outcome was serialised or found to be unchanged.
 import { steadyMs } from '@halley/clock'
 import {
-  ATTEMPT,
   CACHES,
   DEFAULT_LIMITS,
-  DEPLOYED_ATTEMPT,
   extraFor,
   INPUT,
   type Limits,
@@ -21,8 +19,9 @@ import {
   ROW_LIMITS,
   type RunLimits
 } from '../limits.ts'
+import { VALUE_DEPTH } from '../values/value.ts'
 import { type Budget, explain, formatNumber, HANDLER_NAMES } from './exhaustion.ts'
-import { tooDeep } from './failures.ts'
+import { invalidValue } from './failures.ts'
 import type { Instance, JournalMeter } from './instance.ts'
 import type { Interpreter } from './interpreter.ts'
 import type { InvocationError, Usage, Used } from './outcome.ts'
@@ -33,21 +32,20 @@ export interface Spent extends Used {
   readonly loading: number
 }
 
+type Work = Pick<Limits, 'instructions' | 'steps'>
+type Room = Omit<Budget, 'names'>
+
 /** Budgets of the sandbox's own work for an invocation. */
 export interface Overheads {
   /** Decoding a message. Only property names that collide in the interpreter's hash tables can exhaust these steps. */
-  readonly input: Pick<Limits, 'instructions' | 'steps' | 'memoryBytes' | 'stackBytes'> & {
-    readonly stepsPerByte: number
-  }
+  readonly input: Room & { readonly stepsPerByte: number }
   /**
    * Encoding state, `local`, reply and actions: fewer than 2 steps per byte of heap that they occupy. The bytecode instructions collect the
    * parts; the serialiser itself executes none.
    */
-  readonly outcome: Pick<Limits, 'instructions' | 'steps' | 'stackBytes'> & {
-    readonly stepsPerHeapByte: number
-  }
+  readonly outcome: Omit<Room, 'memoryBytes'> & { readonly stepsPerHeapByte: number }
   /** Describing an exception, or locating an invalid part of an outcome: a few strings and one traversal. */
-  readonly description: Pick<Limits, 'instructions' | 'steps' | 'memoryBytes' | 'stackBytes'>
+  readonly description: Room
   /** The most steps that a large input or module adds to the handler's. */
   readonly extraSteps: number
 }
@@ -71,44 +69,26 @@ const OVERHEADS: Overheads = {
   extraSteps: MAX_INT32
 }
 
-/** The budgets of an attempt: only enough for small values. */
-export const ATTEMPT_OVERHEADS = attemptOverheads(ATTEMPT.limits, INPUT.smallBytes, MAX_INT32)
-
-/** Deployed code may have large inputs and modules. What these add to its steps could hold the thread for long. */
-export const DEPLOYED_ATTEMPT_OVERHEADS = attemptOverheads(
-  DEPLOYED_ATTEMPT.limits,
-  DEPLOYED_ATTEMPT.limits.memoryBytes,
-  0
-)
-
-function attemptOverheads(
-  { instructions, steps }: Pick<Limits, 'instructions' | 'steps'>,
-  inputBytes: number,
-  extraSteps: number
-): Overheads {
+/** The smaller budgets of an attempt (bounds.ts). @param inputBytes the heap that its input may take */
+export function attemptOverheads({ instructions, steps }: Work, inputBytes: number): Overheads {
   return {
     input: { ...OVERHEADS.input, steps, stepsPerByte: 0, memoryBytes: inputBytes },
     outcome: { ...OVERHEADS.outcome, steps, stepsPerHeapByte: 0 },
     description: { ...OVERHEADS.description, instructions, steps },
-    extraSteps
+    extraSteps: OVERHEADS.extraSteps
   }
 }
 
 const NOTHING: Spent = { instructions: 0, steps: 0, memory: 0, input: 0, loading: 0 }
 
 /** The handler's meters and step budget when exempt work began, and what that work may take. */
-interface Exemption {
-  readonly instructions: number
-  readonly steps: number
+interface Exemption extends Work {
   readonly budget: number
   readonly isLoad: boolean
-  readonly allowed: Pick<Limits, 'instructions' | 'steps'>
+  readonly allowed: Work
 }
 
 type Phase = 'before' | 'input' | 'handler' | 'outcome' | 'described'
-
-/** What is added to the limits of a workflow's event, which may process several entries of the run's journal. */
-type Room = Omit<Budget, 'names'>
 
 const NO_ROOM: Room = { instructions: 0, steps: 0, memoryBytes: 0, stackBytes: 0 }
 
@@ -143,7 +123,8 @@ export class InvocationMeter implements JournalMeter {
   #exempted = 0
   #saved: Exemption | undefined
   // What the loads of caches have taken.
-  #loads: Pick<Used, 'instructions' | 'steps'> = NOTHING
+  #loads: Work = NOTHING
+  // What is added to the limits of a workflow's event, which may process several entries of the run's journal.
   #room = NO_ROOM
 
   /** @param before the usage before the handler was suspended; one budget covers all its resumptions */
@@ -275,11 +256,9 @@ export class InvocationMeter implements JournalMeter {
 
   #beginExempt(isLoad: boolean): void {
     const { instructions, steps } = this.#instance.meters
-    const left = (limit: 'instructions' | 'steps') =>
-      Math.min(
-        this.#exemptSteps - this.#exempted,
-        isLoad ? this.#limits[limit] - this.#loads[limit] : MAX_INT32
-      )
+    const shared = this.#exemptSteps - this.#exempted
+    const left = (limit: keyof Work) =>
+      Math.min(shared, isLoad ? this.#limits[limit] - this.#loads[limit] : MAX_INT32)
     const allowed = { instructions: left('instructions'), steps: left('steps') }
     const budget = this.#budget().steps
     this.#saved = { instructions: instructions.value, steps: steps.value, budget, isLoad, allowed }
@@ -447,7 +426,7 @@ export class InvocationMeter implements JournalMeter {
     }
     if (this.#phase === 'input' && error.code === 'STEPS_EXCEEDED') return this.#inputTooSlow(handler)
     if (this.#phase === 'outcome' && error.code !== 'SANDBOX_FAULT' && error.limit !== undefined) {
-      if (error.code === 'STACK_EXCEEDED') return { ...tooDeep(handler), handler }
+      if (error.code === 'STACK_EXCEEDED') return tooDeep(handler)
       return error.code === 'STATE_TOO_LARGE' ? { ...error, handler } : this.#tooLarge(handler)
     }
     return { ...error, handler }
@@ -485,17 +464,20 @@ export class InvocationMeter implements JournalMeter {
   #budget(room = this.#room): Budget {
     const { instructions, steps, memoryBytes, stackBytes } = this.#limits
     const extra = this.#extra
+    const extraSteps = Math.min(extra, this.#limits.isShort ? steps : this.#overheads.extraSteps)
     return {
       instructions: instructions + room.instructions,
-      steps: Math.min(
-        MAX_INT32,
-        steps + room.steps + Math.min(extra, this.#limits.isShort ? steps : this.#overheads.extraSteps)
-      ),
+      steps: Math.min(MAX_INT32, steps + room.steps + extraSteps),
       memoryBytes: memoryBytes + room.memoryBytes + extra,
       stackBytes: stackBytes + room.stackBytes,
       names: HANDLER_NAMES
     }
   }
+}
+
+/** The serialiser hit its recursion limit, which is far beyond the nesting that a value may have. */
+function tooDeep(handler: string): InvocationError {
+  return { ...invalidValue(`what ${handler} left is nested more than ${VALUE_DEPTH} levels deep`), handler }
 }
 
 function roomForReplay({ instructions, steps, memoryBytes }: Limits): Room {

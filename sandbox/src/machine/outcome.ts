@@ -172,6 +172,8 @@ export interface MachineRequest {
   readonly following?: readonly FollowingEvent[] | undefined
 }
 
+export type EventRequest = MachineRequest & { readonly type: EventType }
+
 export type FollowingEvent = Pick<MachineRequest, 'type' | 'frame' | 'time' | 'seed'>
 
 export type MachineReply =
@@ -204,6 +206,10 @@ export type MachineReply =
       readonly cache?: CacheReply | undefined
       readonly following?: readonly MachineReply[]
     }
+
+export function isWaiting(reply: MachineReply): boolean {
+  return reply.ok && reply.decision === 'wait'
+}
 
 /** Ends an invocation from inside the machine. */
 export class InvocationFailure extends Error {

@@ -11,12 +11,18 @@ import { ValueReader } from '../values/decode.ts'
 import { sameValue } from '../values/value.ts'
 import { footprint } from './footprint.ts'
 import type { Images } from './image.ts'
-import { callOwn, deserialise, type Interpreter, type Pointer } from './interpreter.ts'
+import {
+  callOwn,
+  deserialise,
+  type Interpreter,
+  type Pointer,
+  randomState,
+  seedRandom
+} from './interpreter.ts'
 import type { InvocationMeter } from './meter.ts'
 import type { MachineRequest } from './outcome.ts'
 import type { Program } from './program.ts'
-import { seedStream, streamState } from './random.ts'
-import type { States } from './states.ts'
+import { NOT_FOUND, type States } from './states.ts'
 
 /** Pointers to what a handler is called with. */
 export interface Ready {
@@ -26,8 +32,6 @@ export interface Ready {
   /** The state's footprint (footprint.ts), if it is known to match the image. */
   readonly words: Int32Array | undefined
 }
-
-const UNKNOWN = { state: undefined, repeated: false }
 
 export class Preparation {
   readonly #interpreter: Interpreter
@@ -57,7 +61,7 @@ export class Preparation {
     const { bootstrap, context, instance } = interpreter
     const { native } = instance
     const base = held ?? program.image.memory
-    const { state: kept, repeated } = held === undefined ? this.#states.find(program, object) : UNKNOWN
+    const { state: kept, repeated } = held === undefined ? this.#states.find(program, object) : NOT_FOUND
     let self: Pointer
     if (kept !== undefined) {
       this.#images.restore(kept.image)
@@ -75,7 +79,7 @@ export class Preparation {
     meter.beginInput(base, event)
     const prepared = deserialise(interpreter, event)
     callOwn(interpreter, bootstrap.prepare, prepared)
-    seedStream(interpreter, request)
+    seedRandom(interpreter, request.seed)
     return {
       self,
       first: native.getIndex(context, prepared, 1),
@@ -99,9 +103,6 @@ export class Preparation {
  * coordinates, so it knows whether the handler read them. Each random number advances the generator's state, which no program can rewind
  * and which repeats only after 2⁶⁴ − 1 numbers.
  */
-export function isRepeatable(
-  { instance: { host, view }, randomAt }: Interpreter,
-  { seed }: Pick<MachineRequest, 'seed'>
-): boolean {
-  return !host.clockRead && !host.coordinatesRead && view.getBigUint64(randomAt, true) === streamState(seed)
+export function isRepeatable({ instance: { host, view }, randomAt }: Interpreter, seed: bigint): boolean {
+  return !host.clockRead && !host.coordinatesRead && view.getBigUint64(randomAt, true) === randomState(seed)
 }

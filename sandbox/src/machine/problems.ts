@@ -2,44 +2,45 @@
 import { ValueReader } from '../values/decode.ts'
 import { encodeItems } from '../values/encode.ts'
 import { SizeError, ValueError } from '../values/value.ts'
+import { invalidValue } from './failures.ts'
 import { call, deserialise, type Interpreter, type Pointer } from './interpreter.ts'
 import type { InvocationMeter } from './meter.ts'
+import { InvocationFailure } from './outcome.ts'
 import { readTexts } from './running.ts'
 
 /**
- * Finds objects of unsupported kinds, such as a RegExp, with the bootstrap's traversal and a budget of its own. Returns '' if there is none.
+ * Fails the event, and names the part that is not a value. The bootstrap's traversal finds objects of unsupported kinds, with a budget of its own.
  *
  * @param items an array in the heap
+ * @param bytes what the serialiser has made of it; undefined if it has failed
  * @param names what its items are called
  */
-export function examined(
+export function refuse(
   interpreter: Interpreter,
   meter: InvocationMeter,
   items: Pointer,
+  bytes: Uint8Array | undefined,
   names: readonly string[]
-): string {
+): never {
   meter.beginDescription()
+  let problem = ''
   try {
-    return examine(interpreter, items, names)
+    problem = examine(interpreter, items, names)
   } catch (stopped) {
-    if (stopped instanceof WebAssembly.RuntimeError && !interpreter.instance.host.attempted) return ''
-    throw stopped
+    if (!(stopped instanceof WebAssembly.RuntimeError) || interpreter.instance.host.attempted) throw stopped
   }
+  throw new InvocationFailure(invalidValue(problem || problemIn(bytes, names)))
 }
 
-/** Describes the problems of the items, within the current budget. */
+/** Describes the problems of the items, within the current budget. Returns '' if it finds none. */
 export function examine(interpreter: Interpreter, items: Pointer, names: readonly string[]): string {
   const operands = [items, deserialise(interpreter, encodeItems('a name', names))]
-  const found = call(interpreter, interpreter.bootstrap.examine, interpreter.undefinedValue, operands)
+  const found = call(interpreter, interpreter.bootstrap.examine, operands)
   return readTexts(interpreter, found)?.[0] ?? ''
 }
 
-/**
- * Finds what else is invalid, such as NaN or a hole, by decoding the message.
- *
- * @param bytes undefined if the interpreter could not serialise the items
- */
-export function problemIn(bytes: Uint8Array | undefined, names: readonly string[]): string {
+/** Finds what else is invalid, such as NaN or a hole, by decoding the message. */
+function problemIn(bytes: Uint8Array | undefined, names: readonly string[]): string {
   if (bytes === undefined) return 'the outcome holds a Proxy or another object that cannot be copied'
   try {
     const reader = new ValueReader(bytes)

@@ -15,13 +15,13 @@ import { hostFunctions } from './host-functions.ts'
 import type { HeapImage, Images } from './image.ts'
 import { AttemptEnded, ClockForbidden, type Instance, InterpreterFault } from './instance.ts'
 import {
+  ask,
   call,
   evaluateModule,
   evaluateOwn,
   type Interpreter,
   type Pointer,
   release,
-  same,
   serialise,
   thrownBy
 } from './interpreter.ts'
@@ -51,12 +51,7 @@ export interface Program {
   readonly hasMarks: boolean
   readonly handlers: readonly string[]
   readonly methods: ReadonlyMap<string, Pointer>
-  readonly used: {
-    readonly instructions: number
-    readonly steps: number
-    readonly memory: number
-    readonly stack: number
-  }
+  readonly used: Used & { readonly stack: number }
 }
 
 /** @throws InvocationFailure CODE_INVALID, or an exceeded limit of loading */
@@ -111,18 +106,18 @@ let nextNumber = 1
 // Makes `toLocale…` and `localeCompare` refuse locales that they would ignore. Such a guard costs instructions on each call, and a sort makes thousands of
 // calls. So only code that may pass a locale gets one.
 function guardLocales(interpreter: Interpreter, code: string): void {
-  const { bootstrap, undefinedValue, instance } = interpreter
+  const { bootstrap, instance } = interpreter
   disarm(instance)
-  if (code.includes('toLocale')) call(interpreter, bootstrap.guardFormats, undefinedValue, [])
-  if (COMPARES_IN_LOCALE.test(code)) call(interpreter, bootstrap.guardComparison, undefinedValue, [])
+  if (code.includes('toLocale')) call(interpreter, bootstrap.guardFormats)
+  if (COMPARES_IN_LOCALE.test(code)) call(interpreter, bootstrap.guardComparison)
 }
 
 function provideGlobals(interpreter: Interpreter, { installers, rules }: Globals): void {
-  const { bootstrap, undefinedValue, instance, context } = interpreter
+  const { bootstrap, instance, context } = interpreter
   for (const installer of installers) {
     const script = evaluateOwn(interpreter, installer)
     const operands = [script, instance.native.newFloat64(context, rules)]
-    const result = call(interpreter, bootstrap.provide, undefinedValue, operands)
+    const result = call(interpreter, bootstrap.provide, operands)
     if (thrownBy(interpreter, result) !== 0) throw new InterpreterFault('a web global could not be installed')
     release(interpreter, script)
   }
@@ -185,33 +180,27 @@ function placeOfTrap(interpreter: Interpreter, budget: Budget): Partial<Invocati
 
 /** Returns the array `[[data, names of handlers], the default export, handlers…]` (`adopt`, in bootstrap.ts). Its first item is called the head. */
 function evaluateAndAdopt(interpreter: Interpreter, code: string): Pointer {
-  const { bootstrap, undefinedValue } = interpreter
   const namespace = settle(interpreter, evaluateModule(interpreter, code))
   if (namespace.state === 'pending') throw invalid('the module waits for a promise that never settles')
-  if (namespace.state === 'thrown') throw new InvocationFailure(moduleError(interpreter, namespace.value))
-  const adopted = call(interpreter, bootstrap.adopt, undefinedValue, [namespace.value])
+  if (namespace.state === 'thrown') throw moduleError(interpreter, namespace.value)
+  const adopted = call(interpreter, interpreter.bootstrap.adopt, [namespace.value])
   const thrown = thrownBy(interpreter, adopted)
-  if (thrown !== 0) throw new InvocationFailure(moduleError(interpreter, thrown))
+  if (thrown !== 0) throw moduleError(interpreter, thrown)
   return adopted
 }
 
-function moduleError(interpreter: Interpreter, thrown: Pointer): InvocationError {
+function moduleError(interpreter: Interpreter, thrown: Pointer): InvocationFailure {
   const { name, message, stack } = describe(interpreter, thrown)
   const place = position(stack)
   const at = place === undefined ? '' : `, at line ${place.line}, column ${place.column}`
   const what = message.startsWith('could not load module')
     ? 'modules cannot import; bundle the files, as `halley deploy` and `readObject` do'
     : message
-  return {
-    code: 'CODE_INVALID',
-    message: `the code is invalid: ${name === '' ? '' : `${name}: `}${what}${at}`,
-    stack,
-    ...place
-  }
+  return invalid(`${name === '' ? '' : `${name}: `}${what}${at}`, { stack, ...place })
 }
 
-function invalid(message: string): InvocationFailure {
-  return new InvocationFailure({ code: 'CODE_INVALID', message: `the code is invalid: ${message}` })
+function invalid(message: string, place?: Partial<InvocationError>): InvocationFailure {
+  return new InvocationFailure({ code: 'CODE_INVALID', message: `the code is invalid: ${message}`, ...place })
 }
 
 // Serialises the head, `[data, names of handlers]`. It runs under the load budget, because the interpreter iterates even a very long sparse array.
@@ -219,14 +208,10 @@ function serialiseHead(interpreter: Interpreter, adopted: Pointer): Uint8Array {
   const { instance, context } = interpreter
   const head = instance.native.getIndex(context, adopted, 0)
   const bytes = serialise(interpreter, head)
-  if (bytes === undefined) throw invalid(problemIn(interpreter, head))
-  return bytes
-}
-
-// The data is the head's first item, so `examine` can treat it as a state.
-function problemIn(interpreter: Interpreter, head: Pointer): string {
+  if (bytes !== undefined) return bytes
+  // The data is the head's first item, so `examine` can treat it as a state.
   const problem = examine(interpreter, head, ['the state'])
-  return problem === '' ? 'its data holds what is not a value' : invalidValue(problem).message
+  throw invalid(problem === '' ? 'its data holds what is not a value' : invalidValue(problem).message)
 }
 
 function describeProgram(
@@ -236,7 +221,7 @@ function describeProgram(
   head: Uint8Array,
   code: string
 ) {
-  const { instance, context, bootstrap, undefinedValue, heap } = interpreter
+  const { instance, context, bootstrap, heap } = interpreter
   const { native } = instance
   const { data, handlers } = readHead(head)
   const methods = new Map(handlers.map((name, index) => [name, native.getIndex(context, adopted, 2 + index)]))
@@ -244,16 +229,14 @@ function describeProgram(
   // In `const cart = { … }`, handlers must find the state in `cart`, too. Modules that export a literal skip this copying, and so does a Proxy,
   // whose traps would run the object's code.
   if (!EXPORTS_A_LITERAL.test(code) && heap.classOf(heap.objectAt(exported)) === CLASS.object)
-    call(interpreter, bootstrap.bind, undefinedValue, [exported])
+    call(interpreter, bootstrap.bind, [exported])
   const isWatched =
     head.length <= WATCHED_BYTES &&
     Object.values(data).some((part) => typeof part === 'object' && part !== null)
   const initial = isWatched
     ? { at: native.getIndex(context, adopted, 0), bytes: new Uint8Array(head) }
     : undefined
-  const says = (question: Pointer): boolean =>
-    !same(interpreter, call(interpreter, question, undefinedValue, []), interpreter.falseValue)
-  const [isStrict, isClass] = [says(bootstrap.isStrict), says(bootstrap.isClass)]
+  const [isStrict, isClass] = [ask(interpreter, 'isStrict'), ask(interpreter, 'isClass')]
   return { image: images.capture(images.base), initial, isStrict, isClass, data, handlers, methods }
 }
 
@@ -262,10 +245,8 @@ function readHead(bytes: Uint8Array): { data: PlainObject; handlers: string[] } 
     const reader = new ValueReader(bytes)
     if (reader.length === 1) throw invalid(String(reader.next('the problem', DEFAULT_LIMITS.sourceBytes)))
     // Repeated names and shared parts count each time. The expanded data may be as large as a state, or four times the size of its message.
-    const maxBytes = Math.min(
-      MAXIMAL_LIMITS.stateBytes,
-      Math.max(4 * bytes.length, DEFAULT_LIMITS.stateBytes)
-    )
+    const expanded = Math.max(4 * bytes.length, DEFAULT_LIMITS.stateBytes)
+    const maxBytes = Math.min(expanded, MAXIMAL_LIMITS.stateBytes)
     const data = reader.next('the default export', maxBytes) as PlainObject
     const handlers = reader.next('handlers', DEFAULT_LIMITS.loadMemoryBytes) as Value as string[]
     return { data, handlers }

@@ -11,15 +11,15 @@ import { bodyStart, endOfNames, type Outline, outline } from '../values/outline.
 import { SizeError, sameValue } from '../values/value.ts'
 import { MAX_ACTIONS } from './bootstrap.ts'
 import type { Running } from './chains.ts'
-import { invalidValue, NO_USAGE, notPlain, valueFailure } from './failures.ts'
-import { joinMessages } from './frame.ts'
+import { invalidValue, NO_USAGE, valueFailure } from './failures.ts'
+import { joinMessages, NO_BYTES } from './frame.ts'
 import { CREATING_EVENTS, type HandlerResult } from './handlers.ts'
 import { call, callOwn, type Interpreter, type Pointer, release, serialise } from './interpreter.ts'
 import { checkedBytes, type Item, type Strictness } from './losses.ts'
 import type { InvocationMeter } from './meter.ts'
 import { InvocationFailure, type MachineReply } from './outcome.ts'
 import { refuseOversize } from './oversize.ts'
-import { examined, problemIn } from './problems.ts'
+import { refuse } from './problems.ts'
 
 /**
  * @param untouched whether the state is known to be unchanged
@@ -40,14 +40,11 @@ export function results(
   const replaced = request.type === 'update' && decision === 'accept'
   const changed =
     refused || untouched
-      ? NOTHING
+      ? NO_BYTES
       : writer.state(callOwn(interpreter, bootstrap.wrap, state), object, replaced)
   const rest = writer.rest(callOwn(interpreter, bootstrap.collect, reply))
-  const part = partOf(
-    decision,
-    joinMessages(changed, rest.bytes, journal.takeCopies('actions')),
-    changed.length > 0
-  )
+  const frame = joinMessages(changed, rest.bytes, journal.takeCopies('actions'))
+  const part = partOf(decision, frame, changed.length > 0)
   part.stored = writer.stored
   part.localChanged = !refused && !hasSameFirstItem(event, rest)
   return part
@@ -78,22 +75,15 @@ export function partOf(
 
 /** Encodes the host calls that the handler has made since this was last called. @throws InvocationFailure */
 export function requests(interpreter: Interpreter, meter: InvocationMeter, running: Running): Uint8Array {
-  const { bootstrap, undefinedValue } = interpreter
-  const calls = call(interpreter, bootstrap.requested, undefinedValue, [])
+  const calls = call(interpreter, interpreter.bootstrap.requested)
   const bytes = new Writer(interpreter, meter, running).calls(calls)
   release(interpreter, calls)
   return joinMessages(bytes, running.journal.takeCopies('calls'))
 }
 
-export function strictnessOf({
-  program: { isStrict, isRun },
-  self,
-  journal: { warnings }
-}: Pick<Running, 'program' | 'self' | 'journal'>): Strictness {
-  return { isStrict, isRun, self, warnings }
+export function strictnessOf({ program, self, journal }: Running): Strictness {
+  return { isStrict: program.isStrict, isRun: program.isRun, self, warnings: journal.warnings }
 }
-
-const NOTHING = new Uint8Array()
 
 const STATE = [{ name: 'the state', isStored: true }]
 const REST = [
@@ -126,19 +116,19 @@ class Writer {
     // An instance may have the same bytes as the plain object that it has replaced, so losses are checked first.
     const bytes = this.#withoutLosses(state, this.#serialised(state, STATE_NAMES), STATE)
     const created = CREATING_EVENTS.has(this.#running.request.type)
-    if (hasSameFirstItem(object, bytes)) return created ? bytes : NOTHING
+    if (hasSameFirstItem(object, bytes)) return created ? bytes : NO_BYTES
     const { isStored, limits } = this.#running.request
     const translated = isStored ? toCbor(bytes, limits.stateBytes) : undefined
     if (translated !== undefined) {
       // The translation's message is canonical: equal values have equal bytes.
       if (!created && translated.message !== bytes && hasSameFirstItem(object, translated.message))
-        return NOTHING
+        return NO_BYTES
       this.stored = translated.cbor
       return translated.message
     }
     this.#checked(state, bytes, STATE_NAMES, ofAnyKind)
     try {
-      return created || stateChanged(object, bytes) ? bytes : NOTHING
+      return created || stateChanged(object, bytes) ? bytes : NO_BYTES
     } catch (error) {
       throw valueFailure(error)
     }
@@ -156,21 +146,18 @@ class Writer {
   }
 
   #serialised(items: Pointer, names: readonly string[]): Uint8Array {
-    return serialise(this.#interpreter, items) ?? this.#refuse(items, undefined, names)
+    return (
+      serialise(this.#interpreter, items) ?? refuse(this.#interpreter, this.#meter, items, undefined, names)
+    )
   }
 
   #checked(items: Pointer, bytes: Uint8Array, names: readonly string[], ofAnyKind = false): Outline {
-    const found = outline(bytes) ?? this.#refuse(items, bytes, names)
+    const found = outline(bytes) ?? refuse(this.#interpreter, this.#meter, items, bytes, names)
     const { first } = found
     if (!ofAnyKind && first !== undefined && first.tag !== TAG.object)
-      throw new InvocationFailure(notPlain(names[0]!))
+      throw new InvocationFailure(invalidValue(`${names[0]} is not a plain object`))
     refuseOversize(found, names, this.#running.request.limits, this.#interpreter.instance)
     return found
-  }
-
-  #refuse(items: Pointer, bytes: Uint8Array | undefined, names: readonly string[]): never {
-    const problem = examined(this.#interpreter, this.#meter, items, names) || problemIn(bytes, names)
-    throw new InvocationFailure(invalidValue(problem))
   }
 
   #withoutLosses(array: Pointer, bytes: Uint8Array, items: readonly Item[]): Uint8Array {

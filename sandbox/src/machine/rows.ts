@@ -122,11 +122,8 @@ export class RowAccess {
     if (method === 'get') return this.#read({ type: 'get', key: keyOf(base, first) })
     if (method === 'count') return this.#read({ type: 'count', range: rangeOf(base, first) })
     if (method !== 'list') return this.#write(keyOf(base, first), next('the row'))
-    const rows = this.#read({
-      type: 'list',
-      range: rangeOf(base, first),
-      limit: limitOf(first)
-    }) as readonly Row[]
+    const range = rangeOf(base, first)
+    const rows = this.#read({ type: 'list', range, limit: limitOf(first) }) as readonly Row[]
     return base === '' ? rows : rows.map(({ key, value }) => ({ key: key.slice(base.length), value }))
   }
 

@@ -42,8 +42,7 @@ export interface Description {
 
 /** Describes a thrown value. The strings are built inside the interpreter, under the current budget. */
 export function describe(interpreter: Interpreter, thrown: Pointer): Description {
-  const { bootstrap } = interpreter
-  const found = textsFrom(interpreter, bootstrap.describe, [thrown])
+  const found = textsFrom(interpreter, interpreter.bootstrap.describe, [thrown])
   const [name = '', message = UNREADABLE, stack = '', code = ''] = found
   return {
     name,
@@ -65,12 +64,11 @@ const UNREADABLE = 'something that could not be described'
  * @param atProgramCounter whether it stopped between two instructions, in which case the meter has the position
  */
 export function stackAtTrap(interpreter: Interpreter, atProgramCounter: boolean): string {
-  const { instance, runtime, bootstrap } = interpreter
-  const { view, meters } = instance
-  const frame = view.getUint32(runtime + CURRENT_FRAME, true)
+  const { instance, runtime, bootstrap, heap } = interpreter
+  const frame = heap.word(runtime + CURRENT_FRAME)
   if (atProgramCounter && frame !== 0) {
     // The frame's program counter points past the current instruction, and the interpreter only updates it on a call.
-    instance.setWord(frame + FRAME_PROGRAM_COUNTER, meters.programCounter.value + 1)
+    instance.setWord(frame + FRAME_PROGRAM_COUNTER, instance.meters.programCounter.value + 1)
   }
   const [stack = ''] = textsFrom(interpreter, bootstrap.stackAtTrap, [])
   return ownLines(stack)
@@ -84,7 +82,7 @@ const FRAME_PROGRAM_COUNTER = 28
 // here, or if the interpreter crashes on its own inconsistent state.
 function textsFrom(interpreter: Interpreter, target: Pointer, operands: readonly Pointer[]): string[] {
   try {
-    return readTexts(interpreter, call(interpreter, target, interpreter.undefinedValue, operands)) ?? []
+    return readTexts(interpreter, call(interpreter, target, operands)) ?? []
   } catch (stopped) {
     // A trial run in the caller's thread has a smaller budget, and must not give a poorer description than a worker would. So it rethrows.
     if (isCausedByProgram(stopped) && !interpreter.instance.host.attempted) return []

@@ -48,7 +48,7 @@ const PAID_USES = 6
 /** Stands for the uses of a state whose image was dropped because an event replaced it. */
 const REPLACED = Number.POSITIVE_INFINITY
 
-const NEW = { state: undefined, repeated: false }
+export const NOT_FOUND: Found = { state: undefined, repeated: false }
 
 export class States {
   readonly #max: number
@@ -64,7 +64,8 @@ export class States {
   // The most recent small message of each program.
   readonly #small = new Map<Program, Uint8Array>()
   readonly #builtBytes: number
-  #bytes = 0
+  /** Bytes of all images that are kept. */
+  bytes = 0
 
   /**
    * @param max the cache's size in bytes
@@ -73,11 +74,6 @@ export class States {
   constructor(max: number, builtBytes: number) {
     this.#max = max
     this.#builtBytes = builtBytes
-  }
-
-  /** Bytes of all images that are kept. */
-  get bytes(): number {
-    return this.#bytes
   }
 
   /** The cached image of this program with this state, if any. `repeated` says whether the state has been used often enough for one. */
@@ -106,7 +102,7 @@ export class States {
     if (last !== undefined && last.program === program && areSameBytes(last.message, message)) {
       return { state: last, repeated: true }
     }
-    if (message.length < this.#builtBytes && !this.#isSameAgain(program, message)) return NEW
+    if (message.length < this.#builtBytes && !this.#isSameAgain(program, message)) return NOT_FOUND
     const print = fingerprint(program, message)
     const state = this.#kept.get(print)
     if (state !== undefined && areSameBytes(state.message, message)) {
@@ -136,9 +132,9 @@ export class States {
     this.#kept.set(print, state)
     if (this.#seen.get(print) === REPLACED) this.#common.add(state)
     this.#current = state
-    this.#bytes += bytesOf(state)
+    this.bytes += bytesOf(state)
     for (const oldest of this.#kept.keys()) {
-      if (this.#bytes <= this.#max) return
+      if (this.bytes <= this.#max) return
       this.#drop(oldest)
     }
   }
@@ -153,7 +149,7 @@ export class States {
     const state = this.#kept.get(print)
     if (state === undefined) return
     this.#kept.delete(print)
-    this.#bytes -= bytesOf(state)
+    this.bytes -= bytesOf(state)
     if (this.#last === state) this.#last = undefined
   }
 }

@@ -8,8 +8,7 @@ import { RULES } from '@halley/model'
 import { SourceMap } from '../source-map.ts'
 import type { Pause, Turn } from '../web/services.ts'
 import { CleanupContext } from './cleanup-context.ts'
-import { type Interpreter, release, writeText } from './interpreter.ts'
-import { seedStream } from './random.ts'
+import { type Interpreter, release, seedRandom, writeText } from './interpreter.ts'
 
 /** How many bytes of a stack are read, and how many frames are kept. */
 const STACK = { bytes: 8_192, frames: 32 }
@@ -38,7 +37,7 @@ export function runTurn(
   const { clock } = host
   const { code, meter } = host.handler?.run ?? {}
   const continued = pause?.seed === seed ? pause : undefined
-  seedStream(interpreter, { seed: continued?.random ?? hash('sha256', seed, 'buffer').readBigUInt64LE() })
+  seedRandom(interpreter, continued?.random ?? hash('sha256', seed, 'buffer').readBigUInt64LE())
   turn.draws = continued?.draws ?? 0
   if (rules >= RULES.declaredCleanup) turn.cleanup = new CleanupContext(interpreter)
   // The jobs may use the clock or the seed, so the event counts as not repeatable.

@@ -12,14 +12,14 @@
 
 import { setImmediate } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
+import { TokenBucket } from '@halley/model'
 import { LRUCache } from 'lru-cache'
 import { ATTEMPT, type RunLimits } from '../limits.ts'
 import { type Bounds, DEPLOYED_BOUNDS, STRANGERS_BOUNDS } from '../machine/bounds.ts'
-import type { Running } from '../machine/chains.ts'
 import { Machine } from '../machine/machine.ts'
-import type { MachineReply, MachineRequest } from '../machine/outcome.ts'
+import type { EventRequest, MachineReply, MachineRequest } from '../machine/outcome.ts'
 import { selfCheck } from '../machine/self-check.ts'
-import { type PlannedJob, ThreadChoice } from './thread-choice.ts'
+import { ATTEMPT_RATE, type PlannedJob, ThreadChoice } from './thread-choice.ts'
 
 interface Backoff {
   readonly ms: number
@@ -31,14 +31,13 @@ export class Attempts {
   readonly #now: () => number
   readonly #backoffs = new LRUCache<string, Backoff>({ max: ATTEMPT.resting })
   readonly #choice: ThreadChoice
-  #stepsLeft = MAX_STEPS
-  #filledAt: number
+  readonly #steps: TokenBucket
 
   private constructor(machine: Machine, now: () => number) {
     this.#machine = machine
     this.#now = now
     this.#choice = new ThreadChoice(now)
-    this.#filledAt = now()
+    this.#steps = new TokenBucket(ATTEMPT_RATE, now())
   }
 
   /**
@@ -76,17 +75,12 @@ export class Attempts {
   takesCode(hash: string, source: string): boolean {
     if (source.length > ATTEMPT.limits.sourceBytes) return false
     const now = this.#now()
-    this.#stepsLeft = Math.min(
-      MAX_STEPS,
-      this.#stepsLeft + ATTEMPT.stepsPerMs * Math.max(0, now - this.#filledAt)
-    )
-    this.#filledAt = now
-    return this.#stepsLeft > 0 && now >= (this.#backoffs.get(hash)?.until ?? 0)
+    return this.#steps.refill(now) > 0 && now >= (this.#backoffs.get(hash)?.until ?? 0)
   }
 
   /** Attempts an invocation, and returns its reply if it stayed within the limits. The reply's frame is valid only until the next call. */
   run(
-    request: Running['request'],
+    request: EventRequest,
     bounds = STRANGERS_BOUNDS,
     object = request.hash,
     mayWait = false
@@ -94,7 +88,7 @@ export class Attempts {
     if (request.frame.length > bounds.frameBytes) return undefined
     const { reply, steps, isUnloaded = false } = this.#machine.attempt(request, bounds, mayWait)
     if (bounds === STRANGERS_BOUNDS) {
-      this.#stepsLeft -= Math.max(0, steps - ATTEMPT.freeSteps)
+      this.#steps.charge(Math.max(0, steps - ATTEMPT.freeSteps))
       if (reply === undefined) this.#backOff(request.hash)
     } else if (reply === undefined) this.#choice.discarded(request.hash, object, steps, isUnloaded)
     return reply && withCappedTime(reply)
@@ -124,6 +118,3 @@ function withCappedTime(reply: MachineReply): MachineReply {
   if (reply.usage.microseconds <= ATTEMPT.microseconds) return reply
   return { ...reply, usage: { ...reply.usage, microseconds: ATTEMPT.microseconds } }
 }
-
-/** The bucket's capacity: one second's worth. */
-const MAX_STEPS = 1_000 * ATTEMPT.stepsPerMs

@@ -36,15 +36,9 @@ export function failed(code: ErrorCode, message: string): MachineReply {
 
 export interface WorkerData {
   readonly isForLongRuns: boolean
-  readonly imageBytes: number
   readonly jobs: RingEnds
   readonly replies: RingEnds
   readonly answers: AnswerEnds
-}
-
-/** The first message to a worker. */
-export interface Start {
-  readonly module: WebAssembly.Module
 }
 
 /** `ready`: the worker passed its self-check. `replies`: its ring buffer (ring.ts) has replies to read. `RowExchange`: the running job reads rows. */

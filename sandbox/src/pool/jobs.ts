@@ -42,7 +42,6 @@ interface JobParcel {
 /** The sender's record of one object's source code. */
 export interface SentCode {
   readonly number: number
-  readonly characters: number
   /** The estimated duration of an invocation: an exponential moving average with weight 1/2. */
   microseconds: number
   /** Names of its handlers, once the worker has reported them. */
@@ -61,8 +60,7 @@ const ENTRY_CHARACTERS = 1024
 /** Sets of limits that a worker keeps. Without a cap, callers that create new limits for each call would fill its memory. */
 const KEPT_LIMITS = 64
 
-export class JobSender {
-  readonly #ring: RingWriter<JobParcel>
+export class JobSender extends RingWriter<JobParcel> {
   readonly #codes: LRUCache<string, SentCode>
   readonly #limits = new LRUCache<Limits, number>({
     max: KEPT_LIMITS,
@@ -73,11 +71,9 @@ export class JobSender {
   #next = 1
 
   constructor(ends: RingEnds, sourceCharacters = SOURCE_CHARACTERS) {
-    this.#ring = new RingWriter(ends)
+    super(ends)
     this.#codes = new LRUCache({
       maxSize: sourceCharacters,
-      // The cache would refuse a larger entry, and the worker would never be told to forget it.
-      sizeCalculation: ({ characters }) => Math.min(sourceCharacters, characters + ENTRY_CHARACTERS),
       dispose: ({ number }) => this.#forgotten.push(number)
     })
   }
@@ -88,60 +84,51 @@ export class JobSender {
 
   /** Sends a job. @param round how many times the worker has returned its backlog to the queue (worker.ts) */
   send(request: MachineRequest, round: number): SentCode {
-    const { seed, time, type, limits, following = [], cache } = request
+    const { hash, seed, time, type, limits, following = [], cache } = request
     const frame = following.length === 0 ? request.frame : withFollowing(request.frame, following)
-    const known = this.#codes.get(request.hash)
+    const known = this.#codes.get(hash)
     const code = known ?? this.#introduce(request)
     const knownLimits = this.#limits.get(limits)
     const limitsNumber = knownLimits ?? this.#next++
     if (knownLimits === undefined) this.#limits.set(limits, limitsNumber)
     const inline = frame.length <= INLINE_BYTES
-    const parcel = !inline || known === undefined || knownLimits === undefined || cache !== undefined
-    const ring = this.#ring
-    if (parcel)
-      ring.post(
-        {
-          forgotten: this.#forgotten.splice(0),
-          code:
-            known === undefined
-              ? { number: code.number, hash: request.hash, source: request.code }
-              : undefined,
-          limits: knownLimits === undefined ? { number: limitsNumber, limits } : undefined,
-          frame: inline ? undefined : frame,
-          cache
-        },
-        cache?.heap && [cache.heap.buffer]
-      )
+    const hasParcel = !inline || known === undefined || knownLimits === undefined || cache !== undefined
+    if (hasParcel) {
+      const parcel = {
+        forgotten: this.#forgotten.splice(0),
+        code: known === undefined ? { number: code.number, hash, source: request.code } : undefined,
+        limits: knownLimits === undefined ? { number: limitsNumber, limits } : undefined,
+        frame: inline ? undefined : frame,
+        cache
+      }
+      this.post(parcel, cache?.heap && [cache.heap.buffer])
+    }
     if (cache !== undefined) cache.heap = undefined
-    const { at, numbers } = ring
+    const { at, numbers } = this
     numbers[at + JOB.code] = code.number
     numbers[at + JOB.type] = REQUEST_TYPES.indexOf(type)
     numbers[at + JOB.limits] = limitsNumber
     numbers[at + JOB.time] = time
-    ring.integers[at + JOB.seed] = seed
+    this.integers[at + JOB.seed] = seed
     numbers[at + JOB.expected] = code.microseconds * (1 + following.length)
     numbers[at + JOB.round] = round
     numbers[at + JOB.frameBytes] = request.frame.length
     numbers[at + JOB.followingBytes] = frame.length - request.frame.length
     numbers[at + JOB.isStored] = request.isStored ? 1 : 0
     numbers[at + JOB.boxesKeys] = request.boxesKeys ? 1 : 0
-    numbers[at + JOB.parcel] = parcel ? 1 : 0
+    numbers[at + JOB.parcel] = hasParcel ? 1 : 0
     numbers[at + JOB.chain] = request.chain
     numbers[at + JOB.hasRows] = request.rows === undefined ? 0 : 1
-    if (inline) ring.bytes.set(frame, ring.bytesAt)
-    ring.publish()
-    ring.wake()
+    if (inline) this.bytes.set(frame, this.bytesAt)
+    this.publish()
+    this.wake()
     return code
   }
 
   #introduce({ hash, code: { length } }: MachineRequest): SentCode {
-    const code = {
-      number: this.#next++,
-      characters: length,
-      microseconds: UNKNOWN_MICROSECONDS,
-      handlers: []
-    }
-    this.#codes.set(hash, code)
+    const code = { number: this.#next++, microseconds: UNKNOWN_MICROSECONDS, handlers: [] }
+    // The cache would refuse a larger entry, and the worker would never be told to forget it.
+    this.#codes.set(hash, code, { size: Math.min(this.#codes.maxSize, length + ENTRY_CHARACTERS) })
     return code
   }
 }
@@ -201,38 +188,18 @@ export interface ReceivedJob {
   readonly request: MachineRequest
 }
 
-export class JobReceiver {
-  readonly #ring: RingReader<JobParcel>
+export class JobReceiver extends RingReader<JobParcel> {
   readonly #codes = new Map<number, KeptCode>()
   readonly #limits = new Map<number, Limits>()
 
-  constructor(ends: RingEnds) {
-    this.#ring = new RingReader(ends)
-  }
-
-  get ready(): boolean {
-    return this.#ring.ready
-  }
-
-  /** Whether more jobs are queued after the current one. */
-  get waiting(): boolean {
-    return this.#ring.waiting
-  }
-
-  /** Blocks the thread until there is a job. */
-  sleep(): void {
-    this.#ring.sleep()
-  }
-
   /** Reads the next job, which must be there. It stays in the ring until `done`. */
   read(): ReceivedJob {
-    const ring = this.#ring
-    const { at, bytesAt, numbers } = ring
-    const parcel = numbers[at + JOB.parcel] === 0 ? undefined : ring.parcel()
+    const { at, bytesAt, numbers } = this
+    const parcel = numbers[at + JOB.parcel] === 0 ? undefined : this.parcel()
     if (parcel !== undefined) this.#keep(parcel)
     const code = this.#codes.get(numbers[at + JOB.code]!)!
     const [frameBytes, followingBytes] = [numbers[at + JOB.frameBytes]!, numbers[at + JOB.followingBytes]!]
-    const bytes = parcel?.frame ?? ring.bytes.subarray(bytesAt, bytesAt + frameBytes + followingBytes)
+    const bytes = parcel?.frame ?? this.bytes.subarray(bytesAt, bytesAt + frameBytes + followingBytes)
     const request = {
       code: code.source,
       hash: code.hash,
@@ -244,15 +211,11 @@ export class JobReceiver {
       boxesKeys: numbers[at + JOB.boxesKeys] === 1,
       following: followingBytes === 0 ? undefined : followingIn(bytes.subarray(frameBytes)),
       time: numbers[at + JOB.time]!,
-      seed: ring.integers[at + JOB.seed]!,
+      seed: this.integers[at + JOB.seed]!,
       limits: this.#limits.get(numbers[at + JOB.limits]!)!
     }
     const hasRows = numbers[at + JOB.hasRows] === 1
     return { code, hasRows, expected: numbers[at + JOB.expected]!, round: numbers[at + JOB.round]!, request }
-  }
-
-  done(): void {
-    this.#ring.advance()
   }
 
   #keep({ forgotten, code, limits }: JobParcel): void {

@@ -9,8 +9,8 @@
 // uses only the short lane: its own limits keep it short.
 import { sourceOf } from '@halley/model'
 import { LRUCache } from 'lru-cache'
-import { LONG_RUNS, type RunLimits, SHORT_RUN } from '../limits.ts'
-import type { MachineReply, MachineRequest } from '../machine/outcome.ts'
+import { capped, LONG_RUNS, type RunLimits, SHORT_RUN } from '../limits.ts'
+import { isWaiting, type MachineReply, type MachineRequest } from '../machine/outcome.ts'
 import type { Executor, Job, WorkerId } from './job.ts'
 import { LongPool } from './long-pool.ts'
 
@@ -21,13 +21,13 @@ interface Suspended {
   history: MachineRequest[] | undefined
 }
 
-/** How long an object's last run was; undefined if short. `endless`: it has used up even the code's own limits. */
-type Length = 'long' | 'endless' | undefined
+/** How long an object's last run was. `endless`: it has used up even the code's own limits. */
+type Length = 'short' | 'long' | 'endless'
 
 export class Lanes implements Executor {
   readonly #short: Executor
   readonly #long: LongPool
-  readonly #lengths = new LRUCache<string, { length: Length }>({ max: LONG_RUNS.remembered })
+  readonly #lengths = new LRUCache<string, Length>({ max: LONG_RUNS.remembered })
   readonly #suspended = new Map<number, Suspended>()
 
   /** @param workers of the short lane */
@@ -41,7 +41,7 @@ export class Lanes implements Executor {
     const job = { request, fairness, answer, workerId }
     if (workerId !== undefined) return this.#resume(job)
     // The next call of a slow object may be a short one, which must not wait in the long lane's queue.
-    const wasLong = this.#lengths.get(fairness)?.length === 'long' && this.#long.hasIdleWorker
+    const wasLong = this.#lengths.get(fairness) === 'long' && this.#long.hasIdleWorker
     if (wasLong || isLarge(request)) this.#runLong(job)
     else this.#runShort(job, [request])
   }
@@ -62,7 +62,7 @@ export class Lanes implements Executor {
     const { request, fairness, answer } = job
     const onReply: Job['answer'] = (reply, workerId) => {
       if (isExceeded(reply)) return this.#repeat(job, history)
-      if (this.#lengths.has(fairness)) this.#lengths.set(fairness, { length: undefined })
+      if (this.#lengths.has(fairness)) this.#lengths.set(fairness, 'short')
       if (isWaiting(reply)) this.#suspended.set(request.chain, { workerId: workerId!, history })
       // A later event of the job that has outgrown the allowance counts as not run, so the caller sends it again.
       const end = reply.following?.findIndex(isExceeded) ?? -1
@@ -84,14 +84,14 @@ export class Lanes implements Executor {
     const { request, fairness } = job
     const answer: Job['answer'] = (reply, workerId) => {
       // A job that was refused has not run, and so says nothing about its length.
-      if (reply.usage.steps > 0) this.#lengths.set(fairness, { length: lengthOf(reply) })
+      if (reply.usage.steps > 0) this.#lengths.set(fairness, lengthOf(reply))
       if (isWaiting(reply) || reply.following?.some(isWaiting))
         this.#suspended.set(request.chain, { workerId: workerId!, history: undefined })
       job.answer(reply, workerId)
     }
     // The long lane is fair between groups of jobs. All objects that have run into their limits share one group, and any other job belongs to that of its
     // code and its caller's address.
-    const isEndless = this.#lengths.get(fairness)?.length === 'endless'
+    const isEndless = this.#lengths.get(fairness) === 'endless'
     this.#long.run({ ...job, answer }, isEndless ? 'endless' : `${request.hash} ${sourceOf(request.address)}`)
   }
 }
@@ -102,10 +102,6 @@ function isLarge({ frame, code, cache }: MachineRequest): boolean {
   return frame.length > SHORT_RUN.frameBytes || code.length > SHORT_RUN.codeCharacters
 }
 
-function isWaiting(reply: MachineReply): boolean {
-  return reply.ok && reply.decision === 'wait'
-}
-
 /** Whether the run has exceeded one of the limits that the short lane lowers. */
 function isExceeded(reply: MachineReply): boolean {
   return !reply.ok && reply.error.limit !== undefined && reply.error.limit in SHORT_RUN.limits
@@ -113,7 +109,7 @@ function isExceeded(reply: MachineReply): boolean {
 
 function lengthOf(reply: MachineReply): Length {
   const { instructions, steps } = reply.usage
-  if (instructions <= SHORT_RUN.limits.instructions && steps <= SHORT_RUN.limits.steps) return undefined
+  if (instructions <= SHORT_RUN.limits.instructions && steps <= SHORT_RUN.limits.steps) return 'short'
   return isExceeded(reply) ? 'endless' : 'long'
 }
 
@@ -123,9 +119,7 @@ const SHORT_LIMITS = new WeakMap<RunLimits, RunLimits>()
 function shortLimitsOf(limits: RunLimits): RunLimits {
   const known = SHORT_LIMITS.get(limits)
   if (known !== undefined) return known
-  const short = { ...limits, isShort: true as const }
-  for (const [name, max] of Object.entries(SHORT_RUN.limits) as [keyof typeof SHORT_RUN.limits, number][])
-    short[name] = Math.min(max, limits[name])
+  const short: RunLimits = { ...capped(limits, SHORT_RUN.limits), isShort: true }
   SHORT_LIMITS.set(limits, short)
   return short
 }

@@ -113,7 +113,7 @@ export class LongPool {
   }
 
   #start(): void {
-    const slot = new Slot(this.#module, { requeue: (jobs) => this.#requeue(jobs) }, true)
+    const slot = new Slot(this.#module, (jobs) => this.#requeue(jobs), true)
     const timer = setTimeout(
       () => (slot.isIdle || slot.dead ? void this.#end(slot) : timer.refresh()),
       LONG_RUNS.idleMs

@@ -4,9 +4,8 @@
 // The metering is the same, so outcomes are the same as in a worker. Only the native stack of this thread is smaller: code that is nested
 // some thousands of levels deep does not fit. So an invocation that runs out of stack runs again in a worker, which has enough. A handler
 // that has already waited cannot run again, and stays STACK_EXCEEDED.
-import { SANDBOX_LIMITS } from '../limits.ts'
 import { Machines } from '../machine/machines.ts'
-import type { MachineReply, MachineRequest } from '../machine/outcome.ts'
+import type { MachineRequest } from '../machine/outcome.ts'
 import { type Executor, failed, type Job, type WorkerId } from './job.ts'
 import { Pool } from './pool.ts'
 
@@ -16,14 +15,10 @@ export class OwnThread implements Executor {
   /** Runs what needs more stack. */
   readonly #deep: Pool
 
-  private constructor(machine: Machines, deep: Pool) {
-    this.#machine = machine
-    this.#deep = deep
-  }
-
   /** @throws if the machine fails its self-check */
-  static async start(module: Promise<WebAssembly.Module>): Promise<OwnThread> {
-    return new OwnThread(new Machines(await module, SANDBOX_LIMITS.imageBytes), new Pool(module, 1))
+  constructor(module: WebAssembly.Module) {
+    this.#machine = new Machines(module)
+    this.#deep = new Pool(Promise.resolve(module), 1)
   }
 
   run(request: MachineRequest, fairness: string, answer: Job['answer'], workerId?: WorkerId): void {
@@ -31,7 +26,8 @@ export class OwnThread implements Executor {
     if (workerId !== undefined && workerId !== this.#workerId)
       return this.#deep.run(request, fairness, answer, workerId)
     const reply = this.#machine.run(request)
-    if (workerId === undefined && ranOutOfStack(reply)) this.#deep.run(request, fairness, answer)
+    const ranOutOfStack = !reply.ok && reply.error.code === 'STACK_EXCEEDED'
+    if (workerId === undefined && ranOutOfStack) this.#deep.run(request, fairness, answer)
     else answer(reply, this.#workerId)
   }
 
@@ -39,8 +35,4 @@ export class OwnThread implements Executor {
     this.#machine = undefined
     await this.#deep.close()
   }
-}
-
-function ranOutOfStack(reply: MachineReply): boolean {
-  return !reply.ok && reply.error.code === 'STACK_EXCEEDED'
 }

@@ -25,8 +25,8 @@ export class Pool implements Executor {
    * @param module the interpreter; it must not reject
    */
   constructor(module: Promise<WebAssembly.Module>, workers: number) {
-    const parent = { requeue: (jobs: readonly Job[]) => this.#requeue(jobs) }
-    this.#createSlots = () => Array.from({ length: workers }, () => new Slot(module, parent))
+    const requeue = (jobs: readonly Job[]) => this.#requeue(jobs)
+    this.#createSlots = () => Array.from({ length: workers }, () => new Slot(module, requeue))
   }
 
   /** A pool whose workers are ready. @throws if a worker fails to start */

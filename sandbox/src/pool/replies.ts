@@ -3,7 +3,7 @@
 import type { CacheRequest, KeptHeap } from '../cache/kept-heap.ts'
 import type { Decision, InvocationError, MachineReply, Usage } from '../machine/outcome.ts'
 import type { RowExchange } from '../rows.ts'
-import { INLINE_BYTES, type RingEnds, RingReader, RingWriter } from './ring.ts'
+import { INLINE_BYTES, RingReader, RingWriter } from './ring.ts'
 
 /** The indices of a record's numbers. `count`: the events that ran; 0 if the worker returned the job unrun. `parcel`: whether there is a ReplyParcel. */
 const RECORD = { count: 0, parcel: 1 } as const
@@ -48,24 +48,17 @@ interface ReplyParcel {
   readonly bytes?: Uint8Array | undefined
 }
 
-export class ReplySender {
-  readonly #ring: RingWriter<ReplyParcel>
-
-  constructor(ends: RingEnds) {
-    this.#ring = new RingWriter(ends)
-  }
-
+export class ReplySender extends RingWriter<ReplyParcel> {
   /**
    * @param withHandlers whether to include the code's handler names, which the caller's thread does not have yet
    * @returns whether it has included them
    */
   send(first: MachineReply, withHandlers: boolean, unchanged?: KeptHeap): boolean {
-    const ring = this.#ring
     const replies = [first, ...(first.following ?? [])]
     let at = 8 * NUMBERS * replies.length
     const length = replies.reduce((sum, reply) => sum + bytesOf(reply), at)
     const own = length > INLINE_BYTES ? new Uint8Array(Buffer.allocUnsafeSlow(length).buffer) : undefined
-    const bytes = own ?? ring.bytes.subarray(ring.bytesAt)
+    const bytes = own ?? this.bytes.subarray(this.bytesAt)
     const numbers = new Float64Array(bytes.buffer, bytes.byteOffset, NUMBERS * replies.length)
     for (const [index, reply] of replies.entries()) {
       writeNumbers(numbers, NUMBERS * index, reply)
@@ -84,28 +77,23 @@ export class ReplySender {
       const errors = replies.map((reply) => (reply.ok ? undefined : reply.error))
       const rows = replies.map((reply) => (reply.ok ? reply.rows : undefined))
       const moved = [own, first.cache?.heap, unchanged].flatMap((bytes) => bytes?.buffer ?? [])
-      ring.post({ errors, rows, handlers, cache: first.cache, unchanged, bytes: own }, moved)
+      this.post({ errors, rows, handlers, cache: first.cache, unchanged, bytes: own }, moved)
     }
-    this.#publish(replies.length, hasParcel)
+    this.#finish(replies.length, hasParcel)
     return handlers !== undefined
   }
 
   /** Returns a job without running it. */
   notRun(unchanged?: KeptHeap): void {
-    if (unchanged !== undefined) this.#ring.post({ errors: [], rows: [], unchanged }, [unchanged.buffer])
-    this.#publish(0, unchanged !== undefined)
+    if (unchanged !== undefined) this.post({ errors: [], rows: [], unchanged }, [unchanged.buffer])
+    this.#finish(0, unchanged !== undefined)
   }
 
-  /** Whether the caller's thread must be notified of new replies. */
-  needsNotify(): boolean {
-    return this.#ring.needsNotify()
-  }
-
-  #publish(count: number, hasParcel: boolean): void {
-    const { at, numbers } = this.#ring
+  #finish(count: number, hasParcel: boolean): void {
+    const { at, numbers } = this
     numbers[at + RECORD.count] = count
     numbers[at + RECORD.parcel] = hasParcel ? 1 : 0
-    this.#ring.publish()
+    this.publish()
   }
 }
 
@@ -145,22 +133,7 @@ function usageIn(numbers: Float64Array, at: number): Usage {
   return { ...usage, ...(extra === 0 ? {} : { extra }), ...(loading === 0 ? {} : { loading }) }
 }
 
-export class ReplyReceiver {
-  readonly #ring: RingReader<ReplyParcel>
-
-  constructor(ends: RingEnds) {
-    this.#ring = new RingReader(ends)
-  }
-
-  get ready(): boolean {
-    return this.#ring.ready
-  }
-
-  /** Re-arms the notification, so that the next reply triggers another. */
-  rearm(): void {
-    this.#ring.rearm()
-  }
-
+export class ReplyReceiver extends RingReader<ReplyParcel> {
   /**
    * Reads the next reply, which must be there; undefined for a job that was handed back. Its frame is only valid until `done`.
    *
@@ -168,13 +141,12 @@ export class ReplyReceiver {
    * @param cache the `cache` of the job's request, which gets its heap back if the job has not changed it
    */
   read(code: { handlers: readonly string[] }, cache?: CacheRequest): MachineReply | undefined {
-    const ring = this.#ring
-    const count = ring.numbers[ring.at + RECORD.count]!
-    const parcel = ring.numbers[ring.at + RECORD.parcel] === 0 ? undefined : ring.parcel()
+    const count = this.numbers[this.at + RECORD.count]!
+    const parcel = this.numbers[this.at + RECORD.parcel] === 0 ? undefined : this.parcel()
     if (cache !== undefined) cache.heap = parcel?.unchanged
     if (count === 0) return undefined
     if (parcel?.handlers !== undefined) code.handlers = parcel.handlers
-    const bytes = parcel?.bytes ?? ring.bytes.subarray(ring.bytesAt)
+    const bytes = parcel?.bytes ?? this.bytes.subarray(this.bytesAt)
     const numbers = new Float64Array(bytes.buffer, bytes.byteOffset, NUMBERS * count)
     let end = numbers.byteLength
     const next = (length: number): Uint8Array | undefined => {
@@ -205,9 +177,5 @@ export class ReplyReceiver {
     const first = replyOf(0)
     if (count === 1) return parcel?.cache === undefined ? first : { ...first, cache: parcel.cache }
     return { ...first, following: Array.from({ length: count - 1 }, (_, index) => replyOf(index + 1)) }
-  }
-
-  done(): void {
-    this.#ring.advance()
   }
 }

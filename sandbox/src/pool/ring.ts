@@ -66,7 +66,7 @@ class Ring {
 
 export class RingWriter<Parcel> extends Ring {
   /** Sends a parcel that belongs to the current record. */
-  post(parcel: Parcel, transferred?: readonly ArrayBuffer[]): void {
+  protected post(parcel: Parcel, transferred?: readonly ArrayBuffer[]): void {
     this.port.postMessage(parcel, transferred)
   }
 
@@ -99,12 +99,12 @@ export class RingReader<Parcel> extends Ring {
   }
 
   /** The parcel that belongs to the current record. */
-  parcel(): Parcel {
+  protected parcel(): Parcel {
     return receiveMessageOnPort(this.port)?.message as Parcel
   }
 
   /** The current record was read and may be overwritten. */
-  advance(): void {
+  done(): void {
     this.count = (this.count + 1) | 0
   }
 

@@ -7,17 +7,15 @@ import { INPUT, SANDBOX_LIMITS } from '../limits.ts'
 import type { MachineReply } from '../machine/outcome.ts'
 import type { RowExchange } from '../rows.ts'
 import { Fifo } from './fifo.ts'
-import { type FromWorker, failed, type Job, type Start, type WorkerData, type WorkerId } from './job.ts'
+import { type FromWorker, failed, type Job, type WorkerData, type WorkerId } from './job.ts'
 import { JobSender, type SentCode } from './jobs.ts'
 import { ReplyReceiver } from './replies.ts'
 import { ringMemory } from './ring.ts'
 import { type AnswerEnds, sendAnswer } from './row-channel.ts'
 import { Watchdog } from './watchdog.ts'
 
-export interface SlotParent {
-  /** Signals that there may be room for more jobs. The given jobs must be queued again, in order. */
-  readonly requeue: (jobs: readonly Job[]) => void
-}
+/** Signals that there may be room for more jobs. The given jobs must be queued again, in order. */
+type Requeue = (jobs: readonly Job[]) => void
 
 interface DispatchedJob {
   readonly job: Job
@@ -31,8 +29,12 @@ type State = 'starting' | 'running' | 'dead' | 'closed'
 
 export class Slot {
   readonly ready: Promise<void>
+  /** The worker that runs here now. */
+  workerId: WorkerId = Symbol()
+  /** The worker's backlog in microseconds, estimated from recent invocations. */
+  ahead = 0
   readonly #module: Promise<WebAssembly.Module>
-  readonly #parent: SlotParent
+  readonly #requeue: Requeue
   readonly #isForLongRuns: boolean
   readonly #watch = new Watchdog(
     () => {
@@ -43,7 +45,6 @@ export class Slot {
   )
   // In the order in which the worker runs them: the first is the one that is running.
   readonly #dispatched = new Fifo<DispatchedJob>()
-  #ahead = 0
   /** The progress that the watchdog sees: replies that were read, plus reads of rows that were answered. */
   #read = 0
   /** How many times the worker has returned its backlog: the jobs that it hands back unrun after one took much longer than estimated. */
@@ -51,24 +52,18 @@ export class Slot {
   /** The part of the backlog that it has returned so far. */
   readonly #returned: Job[] = []
   #state: State = 'starting'
-  #workerId: WorkerId = Symbol()
   #worker!: Worker
   #jobs!: JobSender
   #replies!: ReplyReceiver
 
   /** @param isForLongRuns gives the worker's thread a lower priority */
-  constructor(module: Promise<WebAssembly.Module>, parent: SlotParent, isForLongRuns = false) {
+  constructor(module: Promise<WebAssembly.Module>, requeue: Requeue, isForLongRuns = false) {
     this.#isForLongRuns = isForLongRuns
     this.#module = module
-    this.#parent = parent
+    this.#requeue = requeue
     const { promise, resolve, reject } = Promise.withResolvers<void>()
     this.ready = promise
     this.#start(resolve, reject)
-  }
-
-  /** The worker that runs here now. */
-  get workerId(): WorkerId {
-    return this.#workerId
   }
 
   get dead(): boolean {
@@ -88,15 +83,10 @@ export class Slot {
     const { aheadPerWorker, aheadMicroseconds } = SANDBOX_LIMITS
     return (
       this.#state === 'running' &&
-      this.#ahead < aheadMicroseconds &&
+      this.ahead < aheadMicroseconds &&
       this.#dispatched.length < aheadPerWorker &&
       this.#returned.length === 0
     )
-  }
-
-  /** The worker's backlog in microseconds, estimated from recent invocations. */
-  get ahead(): number {
-    return this.#ahead
   }
 
   knows(hash: string): boolean {
@@ -108,7 +98,7 @@ export class Slot {
     const microseconds = code.microseconds * (1 + (job.request.following?.length ?? 0))
     if (this.#dispatched.length === 0) this.#worker.ref()
     this.#dispatched.push({ job, code, microseconds })
-    this.#ahead += microseconds
+    this.ahead += microseconds
     this.#watch.begin(job.request.limits.wallClockMs)
   }
 
@@ -116,7 +106,7 @@ export class Slot {
     this.#state = 'closed'
     this.#watch.end()
     await this.#worker.terminate()
-    this.#parent.requeue(this.#takeAll())
+    this.#requeue(this.#takeAll())
   }
 
   #start(ready: () => void, failedToStart: (error: unknown) => void): void {
@@ -128,12 +118,11 @@ export class Slot {
     const workerData: WorkerData = {
       answers: { count, port: answerPortThere },
       isForLongRuns: this.#isForLongRuns,
-      imageBytes: SANDBOX_LIMITS.imageBytes,
       jobs: { memory: memory.jobs, port: jobPortThere },
       replies: { memory: memory.replies, port: replyPortThere }
     }
     this.#state = 'starting'
-    this.#workerId = Symbol()
+    this.workerId = Symbol()
     this.#round = 0
     const worker = new Worker(new URL('./worker.ts', import.meta.url), {
       workerData,
@@ -145,7 +134,7 @@ export class Slot {
     this.#worker = worker
     this.#jobs = new JobSender({ memory: memory.jobs, port: jobPort })
     this.#replies = new ReplyReceiver({ memory: memory.replies, port: replyPort })
-    this.#module.then((module) => worker.postMessage({ module } satisfies Start), failedToStart)
+    this.#module.then((module) => worker.postMessage(module), failedToStart)
     worker.on('message', (message: FromWorker) => {
       if (worker !== this.#worker || this.#state === 'closed') return
       if (message === 'replies') this.#receive()
@@ -153,7 +142,7 @@ export class Slot {
       else {
         this.#state = 'running'
         ready()
-        this.#parent.requeue([])
+        this.#requeue([])
         if (this.#dispatched.length === 0) worker.unref()
       }
     })
@@ -180,14 +169,14 @@ export class Slot {
       if (reply === undefined) this.#returned.push(job)
       else {
         code.microseconds += (reply.usage.microseconds - code.microseconds) / 2
-        job.answer(reply, this.#workerId)
+        job.answer(reply, this.workerId)
       }
       this.#take()
     }
     // The worker returns its whole backlog, and that is queued again as a whole, so that no later job overtakes an earlier one.
     const hasReturnedAll = this.#returned.length > 0 && this.#dispatched.length === 0
     if (hasReturnedAll) this.#round++
-    this.#parent.requeue(hasReturnedAll ? this.#takeAll() : [])
+    this.#requeue(hasReturnedAll ? this.#takeAll() : [])
     if (this.#dispatched.length === 0) this.#worker.unref()
   }
 
@@ -200,12 +189,12 @@ export class Slot {
 
   #take(): DispatchedJob | undefined {
     const given = this.#dispatched.shift()
-    this.#ahead = this.#dispatched.length === 0 ? 0 : this.#ahead - (given?.microseconds ?? 0)
+    this.ahead = this.#dispatched.length === 0 ? 0 : this.ahead - (given?.microseconds ?? 0)
     return given
   }
 
   #takeAll(): Job[] {
-    this.#ahead = 0
+    this.ahead = 0
     return [...this.#returned.splice(0), ...this.#dispatched.drain().map(({ job }) => job)]
   }
 
@@ -222,10 +211,8 @@ export class Slot {
   }
 
   #stuck(): void {
-    const timeoutMs = this.#timeoutMs
-    this.#replace(
-      failed('WALL_CLOCK_EXCEEDED', `the worker did not answer within ${timeoutMs} ms and was replaced`)
-    )
+    const message = `the worker did not answer within ${this.#timeoutMs} ms and was replaced`
+    this.#replace(failed('WALL_CLOCK_EXCEEDED', message))
   }
 
   // Fails the job that was running, hands the others back, and starts a successor.
@@ -236,9 +223,9 @@ export class Slot {
     void this.#worker.terminate()
     this.#start(
       () => undefined,
-      () => this.#parent.requeue([])
+      () => this.#requeue([])
     )
     this.#take()?.job.answer(reply)
-    this.#parent.requeue(this.#takeAll())
+    this.#requeue(this.#takeAll())
   }
 }

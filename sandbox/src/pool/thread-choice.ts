@@ -44,8 +44,8 @@ const DECAY = 7 / 8
 /** The estimate after a discarded attempt, and the highest one: the next attempt comes after 16 short events. */
 const MAX_ESTIMATE = 8 * EVENT_STEPS
 
-/** A token bucket of steps for each code: its discarded attempts may take 5 % of the thread. */
-const WASTE = { size: 1_000 * ATTEMPT.stepsPerMs, gain: ATTEMPT.stepsPerMs, everyMs: 1 }
+/** The rate of a token bucket of steps: 5 % of the thread, with one second's worth as the burst. */
+export const ATTEMPT_RATE = { size: 1_000 * ATTEMPT.stepsPerMs, gain: ATTEMPT.stepsPerMs, everyMs: 1 }
 
 /** The thread's load is measured over this many milliseconds, and counts as saturated from this share of a core. */
 const WINDOW_MS = 100
@@ -102,7 +102,7 @@ export class ThreadChoice {
   discarded(hash: string, object: string, steps: number, isUnloaded: boolean): void {
     if (isUnloaded) return void this.#waste.set(hash, false)
     this.measured(object, MAX_ESTIMATE)
-    const waste = this.#waste.get(hash) || new TokenBucket(WASTE, this.#now())
+    const waste = this.#waste.get(hash) || new TokenBucket(ATTEMPT_RATE, this.#now())
     waste.charge(steps + FIXED_STEPS)
     this.#waste.set(hash, waste)
   }

@@ -8,7 +8,7 @@ import { runInTurn } from '../machine/in-turn.ts'
 import { Machines } from '../machine/machines.ts'
 import type { MachineReply, MachineRequest } from '../machine/outcome.ts'
 import type { RowAnswer, RowExchange } from '../rows.ts'
-import type { FromWorker, Start, WorkerData } from './job.ts'
+import type { FromWorker, WorkerData } from './job.ts'
 import { JobReceiver, type ReceivedJob } from './jobs.ts'
 import { ReplySender } from './replies.ts'
 import { awaitAnswer } from './row-channel.ts'
@@ -19,14 +19,14 @@ import { awaitAnswer } from './row-channel.ts'
  */
 const BATCH_MICROSECONDS = 300
 
-const { isForLongRuns, imageBytes, jobs: jobEnds, replies: replyEnds, answers } = workerData as WorkerData
+const { isForLongRuns, jobs: jobEnds, replies: replyEnds, answers } = workerData as WorkerData
 const port = parentPort!
 const jobs = new JobReceiver(jobEnds)
 const replies = new ReplySender(replyEnds)
 
-// The thread loads its code while the caller's thread still rewrites the interpreter.
-port.once('message', ({ module }: Start) => {
-  const machines = new Machines(module, imageBytes)
+// The thread loads its code while the caller's thread still rewrites the interpreter, which is the only message.
+port.once('message', (module: WebAssembly.Module) => {
+  const machines = new Machines(module)
   if (isForLongRuns) lowerPriority()
   post('ready')
   work(machines)

@@ -152,17 +152,12 @@ export class ValueReader {
         return this.#bigint()
       case TAG.reference:
         return this.#shared(cursor.unsigned(), depth)
-      default:
-        if (depth >= VALUE_DEPTH) throw this.#error(`is nested more than ${VALUE_DEPTH} levels deep`)
-        return this.#object(tag, start, depth + 1)
     }
-  }
-
-  #object(tag: number, from: number, depth: number): Value {
-    const index = this.#note(from)
-    const value = this.#content(tag, depth)
+    if (depth >= VALUE_DEPTH) throw this.#error(`is nested more than ${VALUE_DEPTH} levels deep`)
+    const index = this.#note(start)
+    const object = this.#content(tag, depth + 1)
     this.#open[index] = false
-    return value
+    return object
   }
 
   #content(tag: number, depth: number): Value {

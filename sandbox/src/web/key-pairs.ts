@@ -163,12 +163,9 @@ function decode(format: string, bytes: Uint8Array, { kty, identifier, derBytes }
   if (bytes.length > derBytes) throw new Error('it is too large')
   const der = Buffer.from(bytes)
   if (format === 'raw' && kty !== 'RSA') {
-    const bits = tagged(BIT_STRING, Buffer.concat([Uint8Array.of(0), der]))
-    return createPublicKey({
-      key: tagged(SEQUENCE, Buffer.concat([Buffer.from(identifier, 'hex'), bits])),
-      format: 'der',
-      type: 'spki'
-    })
+    const bits = tagged(BIT_STRING, Uint8Array.of(0), der)
+    const key = tagged(SEQUENCE, Buffer.from(identifier, 'hex'), bits)
+    return createPublicKey({ key, format: 'der', type: 'spki' })
   }
   if (format !== 'spki' && format !== 'pkcs8')
     throw new DOMException(`these keys have no format ${format.slice(0, 16)}`, 'NotSupportedError')
@@ -185,9 +182,7 @@ const SEQUENCE = 0x30
 const BIT_STRING = 0x03
 
 /** An element of DER with fewer than 256 bytes. */
-function tagged(tag: number, contents: Buffer): Buffer {
-  return Buffer.concat([
-    Uint8Array.from([tag, ...(contents.length < 0x80 ? [] : [0x81]), contents.length]),
-    contents
-  ])
+function tagged(tag: number, ...parts: Uint8Array[]): Buffer {
+  const contents = Buffer.concat(parts)
+  return Buffer.from([tag, ...(contents.length < 0x80 ? [] : [0x81]), contents.length, ...contents])
 }

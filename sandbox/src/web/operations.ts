@@ -77,7 +77,9 @@ export function operate([name, ...operands]: readonly Value[], services: Service
       return orNull(() => partsOf(Object.assign(new URL(text), { [part]: third })))
     }
     case 'parseQuery':
-      return pairsOf(text, services)
+      spend(URL_STEPS * text.length)
+      spend(PAIR_STEPS * text.split('&').length)
+      return [...new URLSearchParams(text)]
     case 'parseUrlencoded':
       return first instanceof Uint8Array ? parseUrlencoded(first, services) : null
     case 'parseMultipart':
@@ -104,12 +106,6 @@ function countOf(operand: Value | undefined): number {
   return typeof operand === 'number' && Number.isSafeInteger(operand) && operand > 0 ? operand : 0
 }
 
-function pairsOf(query: string, { spend }: Services): [string, string][] {
-  spend(URL_STEPS * query.length)
-  spend(PAIR_STEPS * query.split('&').length)
-  return [...new URLSearchParams(query)]
-}
-
 export function isPair(pair: unknown): pair is [string, string] {
   return Array.isArray(pair) && pair.length === 2 && pair.every((part) => typeof part === 'string')
 }
@@ -120,10 +116,8 @@ const ENCODINGS = ['utf-8', 'utf-16le']
 /** The text with its byte order mark, and how many bytes were read. A stream leaves an incomplete character for the next chunk. */
 function decode(bytes: Uint8Array, isUtf8: boolean, fatal: boolean, isStream: boolean): Value {
   const end = bytes.length - (isStream ? (isUtf8 ? incompleteUtf8 : incompleteUtf16)(bytes) : 0)
-  return [
-    new TextDecoder(isUtf8 ? 'utf-8' : 'utf-16le', { fatal, ignoreBOM: true }).decode(bytes.subarray(0, end)),
-    end
-  ]
+  const decoder = new TextDecoder(isUtf8 ? 'utf-8' : 'utf-16le', { fatal, ignoreBOM: true })
+  return [decoder.decode(bytes.subarray(0, end)), end]
 }
 
 function incompleteUtf8(bytes: Uint8Array): number {

@@ -65,12 +65,10 @@ function hmac(request: CryptoRequest): Uint8Array {
 }
 
 function derive(request: CryptoRequest, spend: Services['spend']): Uint8Array {
-  const [digest, key, salt, length] = [
-    request.hash(),
-    request.bytes('material'),
-    request.bytes('salt'),
-    request.count('length')
-  ]
+  const digest = request.hash()
+  const key = request.bytes('material')
+  const salt = request.bytes('salt')
+  const length = request.count('length')
   const blocks = Math.ceil(length / hash(digest, '', 'buffer').length)
   if (request.text('name') === 'HKDF') {
     const info = request.bytes('info')
