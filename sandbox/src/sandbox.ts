@@ -213,7 +213,9 @@ class MeteredSandbox implements Sandbox, BatchParts {
       this.#chains.waits(name, handler, actions)
       return { ok: true, chain: name, actions, usage: reply.usage }
     } catch (error) {
-      this.drop(name)
+      // The machine holds the handler even if this is its first wait, and it is no open chain yet.
+      this.#chains.end(name)
+      this.giveUp(handler)
       return undecodable(error, reply, handler.invocation)
     }
   }

@@ -594,6 +594,16 @@ test('when there is no room, the handler that wants to wait fails, and nobody el
   assert.ok(large.kept.chains <= SANDBOX_LIMITS.chainBytes)
 })
 
+test('a handler whose first call cannot be decoded leaves the room for others', async () => {
+  const cyclic = object('async onGet ()', 'const a = {}; a.a = a; await comet.put("k", a)')
+  for (let times = 0; times <= SANDBOX_LIMITS.chains; times++)
+    assert.equal((await sandbox.invoke({ code: cyclic, event: event('get') })).ok, false)
+  const code = object('async onGet ()', 'await comet.get("k")')
+  const outcome = await sandbox.invoke({ code, event: event('get') })
+  assert.ok(outcome.ok && 'chain' in outcome, JSON.stringify(outcome))
+  sandbox.drop(outcome.chain)
+})
+
 test('a chain that takes too long is given up', (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] })
   const pass = (ms: number) => t.mock.timers.tick(ms)
