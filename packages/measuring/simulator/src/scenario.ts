@@ -7,6 +7,7 @@
 //   put.response                                  // the answer, once there is one
 //   simulation.answer(simulation.get('n2', { key: 'greeting' }))
 //   simulation.lines()                            // the trace as text
+
 import {
   type Caller,
   type ClientRequest,
@@ -15,11 +16,12 @@ import {
   type DeleteRequest,
   EMPTY_RECORD,
   type GetRequest,
-  type InspectRequest,
   isOrdered,
   type Key,
   type Millis,
+  type Mutable,
   type NodeId,
+  OWN_FORMS,
   type PutRequest,
   SHARED_CODE_CHARACTERS
 } from '@halley/model'
@@ -36,6 +38,7 @@ import { EPOCH_MS } from './world/clock.ts'
 import type { Copy } from './world/disk.ts'
 import type { Build, Host } from './world/host.ts'
 import { exactly } from './world/latency.ts'
+import { bothWays } from './world/network/links.ts'
 import { OVERLAY_DEFAULTS } from './world/network/overlay.ts'
 import { NOTHING_OUTSIDE, type Outside } from './world/outside.ts'
 import { type Handle, handleAtOnce, type OnRejected } from './world/sandbox.ts'
@@ -66,8 +69,6 @@ export interface SimulationOptions {
   readonly behindNat?: readonly NodeId[]
   /** What the wall clocks show at the beginning, in milliseconds since 1970. Default: a day in 2030. */
   readonly time?: Millis
-  /** Milliseconds until a store is durable. Default: 1. */
-  readonly storingMs?: Millis
   /** Probability that a message is lost. Default: 0. */
   readonly loss?: number
   /** Whether messages are encoded and decoded, as on a real network. Default: true. */
@@ -135,7 +136,6 @@ export interface Simulation {
   put(node: NodeId, request: Without<PutRequest>): Call
   get(node: NodeId, request: Without<GetRequest>): Call
   delete(node: NodeId, request: Without<DeleteRequest>): Call
-  inspect(node: NodeId, request: Without<InspectRequest>): Call
   /** An operator asks `node` about ordered objects. `report` is absent until it has answered, and `broken` says that it crashed before. */
   question(node: NodeId, question: OperatorQuery): { readonly report?: Report; readonly broken: boolean }
   /** The number of groups of ordered objects, if the node is up and knows that they were created. */
@@ -208,7 +208,7 @@ export function createSimulation(given: SimulationOptions = {}): Simulation {
   world.agenda.run(10 * farthestMs)
 
   const ask = (node: NodeId, request: ClientRequest, said: RequestOptions = {}): Call => {
-    const call: { response?: ClientResponse; isWaiting?: true; broken: boolean } = { broken: false }
+    const call: Mutable<Call> = { broken: false }
     const caller = {
       answered: (response: ClientResponse) => {
         call.response = response
@@ -220,8 +220,7 @@ export function createSimulation(given: SimulationOptions = {}): Simulation {
         call.broken = true
       }
     }
-    const taken = world.ask(node, `client of ${node}`, request, caller, said)
-    if (!taken) call.broken = true
+    if (!world.ask(node, `client of ${node}`, request, caller, said)) call.broken = true
     return call
   }
   let [skippedMs, faultAt] = [0, -Infinity]
@@ -247,12 +246,8 @@ export function createSimulation(given: SimulationOptions = {}): Simulation {
     for (const host of hosts) host.stepClock(byMs)
     for (const host of hosts) host.take({ type: 'time.reached' })
   }
-  const across = (group: readonly NodeId[], act: (from: NodeId, to: NodeId) => void): void => {
-    for (const here of group)
-      for (const there of names.filter((name) => !group.includes(name))) {
-        act(here, there)
-        act(there, here)
-      }
+  const cut = (some: readonly NodeId[], others: readonly NodeId[]): void => {
+    for (const [from, to] of bothWays(some, others)) world.cut(from, to)
   }
   return {
     nodes: names,
@@ -264,7 +259,7 @@ export function createSimulation(given: SimulationOptions = {}): Simulation {
     ask,
     watch: (node, request, caller, seen) => {
       const end = () => id !== undefined && world.unwatch(node, id)
-      const watch: { seen?: WatchCursor; broken: boolean; end(): void } = { broken: false, end }
+      const watch: Mutable<Watch> = { broken: false, end }
       const watcher = {
         shown: (next: WatchCursor) => {
           watch.seen = next
@@ -280,7 +275,6 @@ export function createSimulation(given: SimulationOptions = {}): Simulation {
     put: (node, request) => ask(node, { op: 'put', ...request }),
     get: (node, request) => ask(node, { op: 'get', ...request }),
     delete: (node, request) => ask(node, { op: 'delete', ...request }),
-    inspect: (node, request) => ask(node, { op: 'inspect', ...request }),
     question: (node, question) => {
       const asked: { report?: Report; broken: boolean } = { broken: false }
       world.question(node, question, {
@@ -293,14 +287,15 @@ export function createSimulation(given: SimulationOptions = {}): Simulation {
       })
       return asked
     },
-    groups: (node) => world.host(node).groups,
-    readByAll: (node) => world.host(node).readByAll,
-    reaches: (node, peer) => world.host(node).reaches(peer),
+    groups: (node) => world.host(node).node?.groups,
+    // A node that is down reports its own level, so that it refuses requests only for being down.
+    readByAll: (node) => world.host(node).node?.peers?.versions.readByAll() ?? OWN_FORMS,
+    reaches: (node, peer) => world.host(node).node?.peers?.liveness.isDown(peer) === false,
     advance: (ms, stop) => world.agenda.pass(ms, stop),
     skip,
     clock: (node) => world.host(node).reading,
     agreedTime: (node) => world.host(node).agreedTime,
-    coordinates: (node) => world.host(node).coordinates,
+    coordinates: (node) => world.host(node).node?.peers?.coordinates.own,
     isReachable: (node) => {
       const { isUp, isStalled } = world.host(node)
       return isUp && !isStalled && !world.links.nat.isBehind(node)
@@ -311,10 +306,8 @@ export function createSimulation(given: SimulationOptions = {}): Simulation {
       throw new Error(call.broken ? 'the node crashed before it answered' : 'no answer within a minute')
     },
     join: fault((node, { via, aheadMs = 0, behindNat = false, ...machine }) => {
-      for (const other of names.filter((name) => world.links.isCut(via, name))) {
-        world.links.cut(node, other)
-        world.links.cut(other, node)
-      }
+      const unreachable = names.filter((name) => world.links.isCut(via, name))
+      for (const [from, to] of bothWays([node], unreachable)) world.links.cut(from, to)
       names.push(node)
       const clock = { offsetMs: time - EPOCH_MS + skippedMs + aheadMs, drift: 0 }
       world.add(node, [via], clock, behindNat, machine)
@@ -332,11 +325,11 @@ export function createSimulation(given: SimulationOptions = {}): Simulation {
       world.start(node)
     }),
     stall: (node, ms) => world.host(node).stall(ms),
-    partition: fault((group) => across(group, (from, to) => world.cut(from, to))),
-    cut: fault((one, other) => {
-      world.cut(one, other)
-      world.cut(other, one)
+    partition: fault((group) => {
+      const others = names.filter((name) => !group.includes(name))
+      cut(group, others)
     }),
+    cut: fault((one, other) => cut([one], [other])),
     heal: fault(() => {
       for (const from of names) for (const to of names) if (world.links.isCut(from, to)) world.heal(from, to)
     }),
@@ -353,7 +346,7 @@ export function createSimulation(given: SimulationOptions = {}): Simulation {
 }
 
 function worldOptionsOf(given: SimulationOptions, farthestMs: Millis): WorldOptions {
-  const { options, latencyMs = 1, storingMs = 1, loss = 0, bytes = true } = given
+  const { options, latencyMs = 1, loss = 0, bytes = true } = given
   const { coordinates = typeof latencyMs === 'function' } = given
   return {
     node: {
@@ -370,7 +363,7 @@ function worldOptionsOf(given: SimulationOptions, farthestMs: Millis): WorldOpti
       ordered: true
     },
     disk: {
-      storing: exactly(storingMs),
+      storing: exactly(1),
       loading: exactly(0),
       storeFails: 0,
       loadFails: 0,
@@ -403,8 +396,7 @@ const SKIP = {
 
 /** The longest latency between any two nodes. */
 function farthest(names: readonly NodeId[], between: (from: NodeId, to: NodeId) => Millis): Millis {
-  return Math.max(
-    0,
-    ...names.map((from) => Math.max(0, ...names.map((to) => (from === to ? 0 : between(from, to)))))
-  )
+  const longestFrom = (from: NodeId): Millis =>
+    Math.max(...names.map((to) => (from === to ? 0 : between(from, to))))
+  return Math.max(0, ...names.map(longestFrom))
 }

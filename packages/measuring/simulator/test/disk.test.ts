@@ -88,7 +88,7 @@ test('every store fails on a broken disk until the restart, which may find the f
   const found = new Set<boolean>()
   for (let seed = 0; seed < 50; seed++) {
     const { disk, told, store, pass } = setUp({}, `broken ${seed}`)
-    disk.breakDown()
+    disk.isBroken = true
     store('a')
     pass(10)
     store('b')

@@ -35,7 +35,8 @@ function violationsOfPut(bytes: number): number {
     stored(20_001, 'home', 'k', structuredClone(record)),
     stored(20_002, 'full', 'k', record)
   ])
-  return room(story, { ...plan, world: { ...world, node: { ...world.node, storageBytes: 1_500 } } }).length
+  const node = { ...world.node, storageBytes: 1_500 }
+  return [...room(story, { ...plan, world: { ...world, node } })].length
 }
 
 test('a full node may shrink an object but not grow it, also if a home stores the new version first', () => {

@@ -44,7 +44,7 @@ test('an active object runs its handler', () => {
 })
 
 test('watchers see a write with the notice of its coordinator, and read nothing', () => {
-  const simulation = createSimulation({ nodes: 8, latencyMs: 10, storingMs: 1 })
+  const simulation = createSimulation({ nodes: 8, latencyMs: 10 })
   const put = (value: number, context = {}) =>
     simulation.put('n0', { key: 'k', value: encodeValue(value), context })
   const first = simulation.answer(put(1))

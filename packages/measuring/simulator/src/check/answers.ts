@@ -2,9 +2,8 @@
 // written by a client. Values are recognised by their tags: each simulated put writes a unique text (tags.ts).
 
 import { HEDGE_DECLINED, VALUE_BYTES } from '@halley/model'
-import { LEDGER } from '../plan/draw/retries.ts'
-import { isCalm, type Plan, quorumOf, refusesCopies } from '../plan/plan.ts'
-import { lacksQuorum, liveNodes, ringFormedAt } from './homes.ts'
+import { isCalm, LEDGER, type Plan, quorumOf, refusesCopies } from '../plan/plan.ts'
+import { lacksQuorum } from './homes.ts'
 import { type Checker, endOf, type Operation, type Story, successOf, type Violation } from './story.ts'
 import { tagOf, tagsIn } from './tags.ts'
 import { hasClockJump, nameOf } from './versions.ts'
@@ -13,39 +12,38 @@ import { hasClockJump, nameOf } from './versions.ts'
 const SLACK_MS = 50
 
 /** Each request is answered once, in time, and by an answer to the same operation, unless its node crashed. */
-export const answers: Checker = ({ events, byCall }, plan) => {
-  const violations: Violation[] = []
-  const report = (message: string, at: number): number => violations.push({ check: 'answers', message, at })
-  const end = events.at(-1)?.at ?? 0
+export const answers: Checker = function* ({ byCall, endedAt }, plan) {
+  const violation = (message: string, at: number): Violation => ({ check: 'answers', message, at })
   const allowed = plan.world.node.requestTimeoutMs * 1.01 + SLACK_MS
   for (const { call, request, askedAt, answers, crashedAt, stalledMs } of byCall.values()) {
     const [first, second] = answers
     if (first?.response.ok === true && first.response.op !== request.op)
-      report(`call ${call} is a ${request.op} and was answered with a ${first.response.op}`, first.at)
+      yield violation(
+        `call ${call} is a ${request.op} and was answered with a ${first.response.op}`,
+        first.at
+      )
     if (first?.response.ok === false && first.response.failure.code === HEDGE_DECLINED)
-      report(`call ${call} got a failure that only nodes may see`, first.at)
-    if (second !== undefined) report(`call ${call} was answered ${answers.length} times`, second.at)
+      yield violation(`call ${call} got a failure that only nodes may see`, first.at)
+    if (second !== undefined) yield violation(`call ${call} was answered ${answers.length} times`, second.at)
     // A large write may first queue behind those of the other clients.
     const isLarge = request.op === 'put' && (request.value?.length ?? 0) > VALUE_BYTES
     const by = askedAt + allowed * (isLarge ? plan.clients.length : 1) + stalledMs
     if (first === undefined) {
-      if (crashedAt === undefined && by < end) report(`call ${call} was never answered`, askedAt)
+      if (crashedAt === undefined && by < endedAt) yield violation(`call ${call} was never answered`, askedAt)
     } else if (first.at > by) {
-      report(`call ${call} was answered after ${(first.at - askedAt).toFixed(0)} ms`, first.at)
+      yield violation(`call ${call} was answered after ${(first.at - askedAt).toFixed(0)} ms`, first.at)
     }
   }
-  return violations
 }
 
 /** Each tag that a node holds was written by a client, and to the same key. */
-export const genuine: Checker = ({ operations, stores }) => {
+export const genuine: Checker = function* ({ operations, stores }) {
   const written = new Set<string>()
   for (const { request } of operations) {
     const tag = tagOf(request)
     if (tag !== undefined) written.add(`${request.key} ${tag}`)
   }
   const seen = new WeakSet()
-  const violations: Violation[] = []
   for (const { node, key, record, at } of stores) {
     for (const { state } of record.siblings) {
       if (seen.has(state)) continue
@@ -53,11 +51,10 @@ export const genuine: Checker = ({ operations, stores }) => {
       for (const tag of tagsIn(state)) {
         if (written.has(`${key} ${tag}`)) continue
         const message = `${node} holds ${tag} under ${key}, which no client wrote there`
-        violations.push({ check: 'genuine', message, at })
+        yield { check: 'genuine', message, at }
       }
     }
   }
-  return violations
 }
 
 /** Errors that blame the network or the disk. All others come from an object's decision or from a limit. */
@@ -76,9 +73,8 @@ const NETWORK_ERRORS: ReadonlySet<string> = new Set([
  */
 export const available: Checker = (story, plan) => {
   const calm = isCalm(plan)
-  const live = liveNodes(story).length
-  const gone = story.nodes.size - live
-  const formedAt = ringFormedAt(story)
+  const { nodes, live, formedAt } = story
+  const gone = nodes.size - live.length
   const early = story.operations.filter(
     ({ request, askedAt }) => request.key === LEDGER && askedAt < formedAt
   )
@@ -98,7 +94,7 @@ export const available: Checker = (story, plan) => {
     // To say that an object does not exist, R of the N default homes have to answer. Dead nodes are still among the homes in a ring, and
     // until the overlay forgets them.
     const own = plan.world.node.quorum
-    const isAbsenceUnknown = Math.min(own.n - gone, live) < own.r
+    const isAbsenceUnknown = Math.min(own.n - gone, live.length) < own.r
     if (code === 'READ_QUORUM_UNMET' && isAbsenceUnknown) return []
     // The handler of a `reader` asks for such an object. Each of its calls then tries N coordinators, and the gets that queue behind it may time out.
     const isReader = plan.keys.some(({ key, program }) => key === request.key && program === 'reader')

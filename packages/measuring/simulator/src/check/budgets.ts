@@ -7,12 +7,10 @@
 // The checker computes the budgets from what the trace says about each handler. It counts less than the nodes do: it leaves out penalties,
 // and the costs of state and source.
 import type { Millis, NodeId, Usage } from '@halley/model'
-import type { Checker, Violation } from './story.ts'
-
-const check = 'budgets'
+import type { Checker } from './story.ts'
 
 /** Handlers that ran although a budget was overdrawn. */
-export const budgets: Checker = ({ only }, { faults, world: { node: options } }) => {
+export const budgets: Checker = function* ({ only }, { faults, world: { node: options } }) {
   const objectMicros = options.objectCpuMs * MS
   const nodeMicros = (options.handlerPercent / 100) * MS * MS
   const objects = new Budgets({ max: objectMicros, perMs: objectMicros / MINUTE_MS })
@@ -21,7 +19,6 @@ export const budgets: Checker = ({ only }, { faults, world: { node: options } })
   const begun = new Set<string>()
   const resumesAt = new Map<NodeId, Millis>()
   const keepsOverdrafts = !faults.some(({ do: what }) => LOSES_OVERDRAFTS.has(what))
-  const found: Violation[] = []
   for (const event of only('paused', 'crashed', 'clock', 'invoking', 'invoked')) {
     const { node, at } = event
     switch (event.type) {
@@ -49,7 +46,7 @@ export const budgets: Checker = ({ only }, { faults, world: { node: options } })
         for (const { left, of } of CHECKED.has(event.event) ? [ofObject, ofNode] : [ofNode]) {
           if (left > 0) continue
           const message = `${node} runs ${event.event} on ${event.key}, though ${of} have overdrawn by ${(-left).toFixed()} µs`
-          found.push({ check, message, at })
+          yield { check: 'budgets', message, at }
         }
         break
       }
@@ -59,7 +56,6 @@ export const budgets: Checker = ({ only }, { faults, world: { node: options } })
         nodes.spend(`${node} `, microsOf(event.usage), at)
     }
   }
-  return found
 }
 
 /** An object has one budget for gets, and one for other events. A merge may be part of either, so it is not counted. */

@@ -10,10 +10,10 @@
 //   two homes were away, and confirm each other's copies. The rules are in dht/replication/src/repair/long-absence.ts.
 import type { Dot, Key, ObjectRecord } from '@halley/model'
 import { quorumOf, refusesCopies } from '../plan/plan.ts'
-import { Holders } from './holders.ts'
+import { lostHolders } from './holders.ts'
 import { homesOf } from './homes.ts'
 import { Absences, WITNESSES, wasKeptForAll } from './sleepers.ts'
-import { type Checker, type Story, successOf, type Violation } from './story.ts'
+import { type Checker, type Story, successOf } from './story.ts'
 import { mayResurrect, nameOf, supersedes } from './versions.ts'
 
 /** A tombstone that an acknowledged delete wrote. */
@@ -25,10 +25,9 @@ interface Tombstone {
   readonly record: ObjectRecord
 }
 
-export const buried: Checker = (story, plan) => {
+export const buried: Checker = function* (story, plan) {
   const tombstones = tombstonesOf(story)
-  if (tombstones.length === 0 || mayResurrect(plan)) return []
-  const holders = new Holders(story)
+  if (tombstones.length === 0 || mayResurrect(plan)) return
   const absences = new Absences(story, plan)
   const absent = absences.absentees
   // Whether enough homes stayed up to tell a returning node about the deletion (sleepers.ts).
@@ -45,7 +44,6 @@ export const buried: Checker = (story, plan) => {
   }
   const mayBeOnlyCopy = (key: Key, dot: Dot): boolean =>
     quorumOf(plan, key).w === 1 && absences.wasAway(story.authors.get(nameOf(key, dot)))
-  const violations: Violation[] = []
   for (const operation of story.operations) {
     const success = successOf(operation)
     if (operation.phase !== 'last look' || success?.op !== 'get') continue
@@ -55,12 +53,12 @@ export const buried: Checker = (story, plan) => {
       const shown = success.replies.find(
         ({ dot }) => supersedes(tombstone.record, dot) && !mayBeOnlyCopy(key, dot)
       )
-      if (shown === undefined || holders.lost(key, tombstone.dot).length >= quorumOf(plan, key).w) continue
+      if (shown === undefined || lostHolders(story, key, tombstone.dot).length >= quorumOf(plan, key).w)
+        continue
       const message = `call ${operation.call} is shown ${nameOf(key, shown.dot)}, which call ${tombstone.call} had deleted`
-      violations.push({ check: 'buried', message, at: operation.askedAt })
+      yield { check: 'buried', message, at: operation.askedAt }
     }
   }
-  return violations
 }
 
 function tombstonesOf({ operations, stores }: Story): Tombstone[] {

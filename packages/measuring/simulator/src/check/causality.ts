@@ -3,7 +3,10 @@
 //
 // There are two exceptions. Version vectors may be pruned while a fault lasts (mayResurrect in versions.ts). Or a version's entry in the vector may be
 // pruned while a copy outside the key's homes still has that version.
+
 import type { Dot, Key, VersionVector } from '@halley/model'
+import { DefaultMap } from '../default-map.ts'
+import { plainKeysOf } from '../plan/plan.ts'
 import { type Checker, type Stored, successOf, type Violation } from './story.ts'
 import { forgetsWithin, knows, mayResurrect, nameOf } from './versions.ts'
 
@@ -15,17 +18,15 @@ interface Write {
 
 export const causality: Checker = ({ operations, stores }, plan) => {
   if (mayResurrect(plan)) return []
-  const plainKeys = new Set(plan.keys.filter(({ program }) => program === undefined).map(({ key }) => key))
-  const writes = new Map<Key, Write[]>()
+  const plainKeys = plainKeysOf(plan)
+  const writes = new DefaultMap<Key, Write[]>(() => [])
   for (const operation of operations) {
     const { request, call } = operation
     if (request.op !== 'put' || request.context === undefined || !plainKeys.has(request.key)) continue
     const success = successOf(operation)
     if (success?.op !== 'put') continue
     const { key, context } = request
-    const known = writes.get(key) ?? []
-    writes.set(key, known)
-    for (const dot of success.dots) known.push({ call, dot, context })
+    for (const dot of success.dots) writes.of(key).push({ call, dot, context })
   }
   const violations = new Map<string, Violation>()
   const seen = new WeakSet()
@@ -39,18 +40,14 @@ export const causality: Checker = ({ operations, stores }, plan) => {
   for (const stored of stores) {
     if (seen.has(stored.record)) continue
     seen.add(stored.record)
-    for (const { call, dot, context } of writes.get(stored.key) ?? []) {
+    for (const { call, dot, context } of writes.of(stored.key)) {
       if (!knows(stored.record.context, dot)) continue
       const again = stored.record.siblings.find((sibling) => knows(context, sibling.dot))
       if (again === undefined || wasPruned(stored, dot, again.dot)) continue
       const name = nameOf(stored.key, again.dot)
-      violations.set(`${call} ${name}`, violation(stored, call, name))
+      const message = `${stored.node} holds ${name} beside the put of call ${call}, whose context had superseded it`
+      violations.set(`${call} ${name}`, { check: 'causality', message, at: stored.at })
     }
   }
   return [...violations.values()]
-}
-
-function violation({ node, at }: Stored, call: number, name: string): Violation {
-  const message = `${node} holds ${name} beside the put of call ${call}, whose context had superseded it`
-  return { check: 'causality', message, at }
 }

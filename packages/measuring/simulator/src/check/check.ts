@@ -78,5 +78,5 @@ const CHECKERS: readonly Checker[] = [
 
 export function violations(events: readonly TraceEvent[], plan: Plan): Violation[] {
   const story = readStory(events)
-  return CHECKERS.flatMap((checker) => checker(story, plan))
+  return CHECKERS.flatMap((checker) => [...checker(story, plan)])
 }

@@ -2,13 +2,15 @@
 // onMerge handler have a single version.
 //
 // A run ends with a healing phase, in which all faults are over and clients are idle. Then every key is read.
-import type { Key, NodeId, ObjectRecord } from '@halley/model'
+
+import type { Key, NodeId, ObjectRecord, Sibling } from '@halley/model'
+import { DefaultMap } from '../default-map.ts'
 import { isCalm, isScarce, type KeyPlan, type Plan, quorumOf } from '../plan/plan.ts'
 import { COLLECTING, MERGING } from '../world/programs.ts'
 import { showRecord } from '../world/trace-text.ts'
-import { homesOf, lacksQuorum, liveNodes, ringFormedAt } from './homes.ts'
+import { homesOf, lacksQuorum } from './homes.ts'
 import { promisedWhenHealed } from './leases.ts'
-import { type Checker, type Operation, type Story, successOf, type Violation } from './story.ts'
+import { type Checker, type Story, successOf, type Violation } from './story.ts'
 import { unlessPurgeable, versionsOf } from './versions.ts'
 
 /**
@@ -16,18 +18,21 @@ import { unlessPurgeable, versionsOf } from './versions.ts'
  *
  * One exception: with R = 1 a get reads one home only, so a damaged copy at another home may be unnoticed. It is not compared.
  */
-export const convergence: Checker = (story, plan) => {
+export const convergence: Checker = function* (story, plan) {
   const now = story.clocks.latest(story.endedAt)
-  return plan.keys.flatMap(({ key }): Violation[] => {
+  for (const { key } of plan.keys) {
     const isRead = (node: string): boolean =>
       quorumOf(plan, key).r > 1 || !story.damages.has(`${node} ${key}`)
-    const copies = homesOf(story, plan, key)
-      .filter(isRead)
-      .map((node) => ({ node, record: unlessPurgeable(story.held.get(key)?.get(node), plan, now) }))
-    if (new Set(copies.map(({ record }) => versionsOf(record))).size <= 1) return []
-    const shown = copies.map(({ node, record }) => `${node} ${showRecord(record)}`).join('; ')
-    return [{ check: 'convergence', message: `the homes of ${key} differ: ${shown}` }]
-  })
+    const copyAt = (node: NodeId): ObjectRecord => unlessPurgeable(story.held.get(key)?.get(node), plan, now)
+    const shown = differences(homesOf(story, plan, key).filter(isRead), copyAt)
+    if (shown !== undefined) yield { check: 'convergence', message: `the homes of ${key} differ: ${shown}` }
+  }
+}
+
+/** The copies of these nodes as text, or undefined if they are all equal. */
+function differences(nodes: readonly NodeId[], copyAt: (node: NodeId) => ObjectRecord): string | undefined {
+  if (new Set(nodes.map(copyAt).map(versionsOf)).size <= 1) return undefined
+  return nodes.map((node) => `${node} ${showRecord(copyAt(node))}`).join('; ')
 }
 
 /**
@@ -35,9 +40,8 @@ export const convergence: Checker = (story, plan) => {
  * record, and no other node holds a copy, unless it has granted a lease.
  */
 export const healing: Checker = (story, plan) => {
-  const { damages, healedAt } = story
+  const { damages, healedAt, live } = story
   const disks = disksWhenHealed(story)
-  const live = liveNodes(story)
   const promised = promisedWhenHealed(story, plan)
   const now = story.clocks.latest(healedAt)
   // A copy whose lease (leases.ts) has ended is dropped by the second background sweep after that.
@@ -45,14 +49,13 @@ export const healing: Checker = (story, plan) => {
   return plan.keys.flatMap(({ key }): Violation[] => {
     // A damaged copy is repaired when the key is next read or written.
     if (live.some((node) => damages.has(`${node} ${key}`))) return []
-    const copies = disks.get(key) ?? new Map<NodeId, ObjectRecord>()
+    const copyAt = (node: NodeId): ObjectRecord => unlessPurgeable(disks.of(key).get(node), plan, now)
     const homes = homesOf(story, plan, key)
-    const held = homes.map((node) => ({ node, record: unlessPurgeable(copies.get(node), plan, now) }))
     const check = 'healing'
-    const shown = held.map(({ node, record }) => `${node} ${showRecord(record)}`).join('; ')
-    if (new Set(held.map(({ record }) => versionsOf(record))).size > 1)
+    const shown = differences(homes, copyAt)
+    if (shown !== undefined)
       return [{ check, message: `the homes of ${key} differ though all is well: ${shown}` }]
-    const holds = (node: NodeId): boolean => unlessPurgeable(copies.get(node), plan, now).siblings.length > 0
+    const holds = (node: NodeId): boolean => copyAt(node).siblings.length > 0
     const isLeased = (node: NodeId): boolean => promised(node, key) + sweptMs > healedAt
     const left = live.filter((node) => !homes.includes(node) && holds(node) && !isLeased(node))
     if (left.length === 0) return []
@@ -64,15 +67,13 @@ export const healing: Checker = (story, plan) => {
 const SWEEP_MS = 10_000
 
 /** The copies on all disks at the end of the healing phase, by key and node. */
-function disksWhenHealed({ only }: Story): Map<Key, Map<NodeId, ObjectRecord>> {
-  const disks = new Map<Key, Map<NodeId, ObjectRecord>>()
+function disksWhenHealed({ only }: Story): DefaultMap<Key, Map<NodeId, ObjectRecord>> {
+  const disks = new DefaultMap<Key, Map<NodeId, ObjectRecord>>(() => new Map())
   for (const event of only('phase', 'stored')) {
     if (event.type === 'phase' && event.name === 'reading') break
     if (event.type !== 'stored') continue
-    const copies = disks.get(event.key) ?? new Map<NodeId, ObjectRecord>()
-    disks.set(event.key, copies)
-    if (event.forgotten === true) copies.delete(event.node)
-    else if (event.record !== undefined) copies.set(event.node, event.record)
+    if (event.forgotten === true) disks.of(event.key).delete(event.node)
+    else if (event.record !== undefined) disks.of(event.key).set(event.node, event.record)
   }
   return disks
 }
@@ -81,20 +82,17 @@ function disksWhenHealed({ only }: Story): Map<Key, Map<NodeId, ObjectRecord>> {
 export const merged: Checker = (story, plan) => {
   if (isScarce(plan)) return []
   const disks = disksWhenHealed(story)
-  const live = liveNodes(story)
   return plan.keys.flatMap(({ key, program }): Violation[] => {
     if (program === undefined || !MERGING.has(program) || lacksQuorum(story, plan, key)) return []
-    if (live.some((node) => story.damages.has(`${node} ${key}`))) return []
+    if (story.live.some((node) => story.damages.has(`${node} ${key}`))) return []
     const homes = homesOf(story, plan, key)
     // Only homes merge without a read, and one with a wrong clock runs no handler.
     if (homes.every((node) => story.clocks.isWrong(node, story.healedAt))) return []
     return homes.flatMap((node) => {
-      const siblings = disks.get(key)?.get(node)?.siblings ?? []
-      const states = siblings
-        .filter(({ kind, code }) => kind === 'value' && code !== undefined)
-        .map(({ state }) => Buffer.from(state).toString('latin1'))
-      if (new Set(states).size < 2) return []
-      const message = `${node} still holds ${new Set(states).size} versions of ${key}, which merges itself`
+      const siblings = disks.of(key).get(node)?.siblings ?? []
+      const states = countValues(siblings.filter(({ code }) => code !== undefined))
+      if (states < 2) return []
+      const message = `${node} still holds ${states} versions of ${key}, which merges itself`
       return [{ check: 'merged', message }]
     })
   })
@@ -108,35 +106,27 @@ export const merged: Checker = (story, plan) => {
  * - In a run without faults, so does every object that accumulates what is put, because its coordinator is the only writer. The exception is an object that
  *   was used before the members of a ring knew each other.
  */
-export const single: Checker = (story, plan) =>
-  plan.keys
-    .filter((key) => mustEndWithOneVersion(key, story, plan))
-    .flatMap(({ key }) => homesOf(story, plan, key).map((node) => ({ node, key })))
-    .flatMap(({ node, key }): Violation[] => {
-      const record = story.held.get(key)?.get(node)
-      const states = record === undefined ? 0 : statesOf(record)
-      if (states <= 1) return []
+export const single: Checker = function* (story, plan) {
+  for (const { key } of plan.keys.filter((key) => mustEndWithOneVersion(key, story, plan)))
+    for (const node of homesOf(story, plan, key)) {
+      const states = countValues(story.held.get(key)?.get(node)?.siblings ?? [])
       const message = `${node} holds ${states} versions of ${key}, which should be one`
-      return [{ check: 'single', message }]
-    })
+      if (states > 1) yield { check: 'single', message }
+    }
+}
 
 /** Whether the object has to end with a single version. */
 function mustEndWithOneVersion({ key, program = '' }: KeyPlan, story: Story, plan: Plan): boolean {
+  const operations = story.operations.filter(({ request }) => request.key === key)
   if (program === 'cart' || program === 'ledger')
-    return !isScarce(plan) || story.operations.some((one) => isLastLook(one, key))
-  if (!COLLECTING.has(program) || !isCalm(plan)) return false
-  const formedAt = ringFormedAt(story)
-  return story.operations.every(({ request, askedAt }) => request.key !== key || askedAt >= formedAt)
-}
-
-function isLastLook(operation: Operation, key: Key): boolean {
+    return !isScarce(plan) || operations.some((one) => one.phase === 'last look' && successOf(one))
   return (
-    operation.phase === 'last look' && operation.request.key === key && successOf(operation) !== undefined
+    COLLECTING.has(program) && isCalm(plan) && operations.every(({ askedAt }) => askedAt >= story.formedAt)
   )
 }
 
 /** The number of different values. Two coordinators may have carried out the same put, which counts once. */
-function statesOf({ siblings }: ObjectRecord): number {
+function countValues(siblings: readonly Sibling[]): number {
   const values = siblings.filter(({ kind }) => kind === 'value')
   return new Set(values.map(({ state }) => Buffer.from(state).toString('latin1'))).size
 }

@@ -1,7 +1,8 @@
 // Checks that the side effect of a get happens at most once in a simulated run: an object that counts its gets never counts more gets than
 // clients have sent.
+
 import { decodeValue } from '@halley/model'
-import { VISITS } from '../plan/draw/counting.ts'
+import { VISITS } from '../plan/plan.ts'
 import { missesReceipt, overtaken } from './once.ts'
 import { type Checker, successOf } from './story.ts'
 

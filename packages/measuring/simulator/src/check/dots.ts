@@ -2,49 +2,38 @@
 // in all messages, before and after every crash.
 import type { Key, ObjectRecord, Sibling } from '@halley/model'
 import type { TraceEvent } from '../world/trace.ts'
-import type { Checker, Violation } from './story.ts'
+import type { Checker, Story } from './story.ts'
 import { nameOf } from './versions.ts'
 
-export const dots: Checker = ({ only }) => {
-  const contents = new Contents()
+export const dots: Checker = function* (story) {
+  /** The content that each dot had when it was first seen. */
+  const contents = new Map<string, string>()
+  const seen = new WeakSet<Sibling>()
+  for (const [{ node, at }, key, record] of recordsIn(story))
+    for (const sibling of record.siblings) {
+      if (seen.has(sibling)) continue
+      seen.add(sibling)
+      const name = nameOf(key, sibling.dot)
+      const content = contentOf(sibling)
+      if (!contents.has(name)) contents.set(name, content)
+      else if (contents.get(name) !== content)
+        yield { check: 'dots', message: `${node}: the event ${name} names two contents`, at }
+    }
+}
+
+/** Each record that a node has stored or sent. */
+function* recordsIn({ only }: Story): Iterable<[TraceEvent, Key, ObjectRecord]> {
   // The answer to a read does not contain the key, so the key of the read is kept.
   const asked = new Map<string, Key>()
   for (const event of only('stored', 'sent')) {
-    if (event.type === 'stored') {
-      if (event.record !== undefined) contents.observe(event.key, event.record, event)
-    } else if (event.type === 'sent') {
-      const { message, node, to } = event
-      if (message.type === 'read') asked.set(`${node}>${to} ${message.id}`, message.key)
-      else if (message.type === 'write') contents.observe(message.key, message.record, event)
-      else if (message.type === 'record') {
-        const key = asked.get(`${to}>${node} ${message.id}`)
-        if (key !== undefined) contents.observe(key, message.record, event)
-      }
-    }
-  }
-  return contents.violations
-}
-
-/** The content that each dot had when it was first seen. */
-class Contents {
-  readonly violations: Violation[] = []
-  readonly #contents = new Map<string, string>()
-  readonly #seen = new WeakSet<Sibling | ObjectRecord>()
-
-  observe(key: Key, record: ObjectRecord, event: TraceEvent): void {
-    if (this.#seen.has(record)) return
-    this.#seen.add(record)
-    for (const sibling of record.siblings) {
-      if (this.#seen.has(sibling)) continue
-      this.#seen.add(sibling)
-      const name = nameOf(key, sibling.dot)
-      const content = contentOf(sibling)
-      const before = this.#contents.get(name)
-      if (before === undefined) this.#contents.set(name, content)
-      else if (before !== content) {
-        const message = `${event.node}: the event ${name} names two contents`
-        this.violations.push({ check: 'dots', message, at: event.at })
-      }
+    if (event.type === 'stored' && event.record !== undefined) yield [event, event.key, event.record]
+    if (event.type !== 'sent') continue
+    const { message, node, to } = event
+    if (message.type === 'read') asked.set(`${node}>${to} ${message.id}`, message.key)
+    else if (message.type === 'write') yield [event, message.key, message.record]
+    else if (message.type === 'record') {
+      const key = asked.get(`${to}>${node} ${message.id}`)
+      if (key !== undefined) yield [event, key, message.record]
     }
   }
 }

@@ -6,12 +6,11 @@
 import type { Key, Millis, NodeId, VersionVector } from '@halley/model'
 import { type Plan, quorumOf } from '../plan/plan.ts'
 import { readingOf } from '../world/clock.ts'
-import type { Checker, Operation, Violation } from './story.ts'
+import type { Checker, Operation } from './story.ts'
 import { AHEAD, joined, knows, nameOf } from './versions.ts'
 
-export const durability: Checker = ({ only, byCall }, plan) => {
+export const durability: Checker = function* ({ only, byCall }, plan) {
   const disks = new Map<Key, Map<NodeId, VersionVector>>()
-  const violations: Violation[] = []
   for (const event of only('stored', 'answered')) {
     if (event.type === 'stored' && event.record !== undefined) {
       const known = disks.get(event.key) ?? new Map<NodeId, VersionVector>()
@@ -26,10 +25,9 @@ export const durability: Checker = ({ only, byCall }, plan) => {
       const need = quorumOf(plan, request.key).w
       if (got >= need) continue
       const message = `call ${event.call} was told that ${nameOf(request.key, dot)} is written; ${got} of ${need} disks have had it`
-      violations.push({ check: 'durability', message, at: event.at })
+      yield { check: 'durability', message, at: event.at }
     }
   }
-  return violations
 }
 
 function isLongExpired(request: Operation['request'], at: Millis, { world }: Plan): boolean {

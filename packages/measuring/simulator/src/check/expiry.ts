@@ -1,18 +1,20 @@
 // Checks that no get of a simulated run returns a value that had expired before the get began, by the clock of the get's coordinator.
-import type { Key, Millis } from '@halley/model'
-import type { Checker, Violation } from './story.ts'
+
+import type { Millis } from '@halley/model'
+import { plainKeysOf } from '../plan/plan.ts'
+import type { Checker } from './story.ts'
 import { tagOf, tagsIn } from './tags.ts'
 
-export const expiry: Checker = ({ only, operations, byCall, clocks }, plan) => {
-  const plainKeys = new Set(plan.keys.filter(({ program }) => program === undefined).map(({ key }) => key))
+export const expiry: Checker = function* ({ only, operations, byCall, clocks }, plan) {
+  const plainKeys = plainKeysOf(plan)
+  /** When the value of each put expires, by `key tag`. */
   const expires = new Map<string, Millis>()
   for (const { request } of operations) {
     const tag = tagOf(request)
     if (tag === undefined || request.op !== 'put' || request.expiresAt === undefined) continue
-    if (plainKeys.has(request.key)) expires.set(nameOf(request.key, tag), request.expiresAt)
+    if (plainKeys.has(request.key)) expires.set(`${request.key} ${tag}`, request.expiresAt)
   }
-  if (expires.size === 0) return []
-  const violations: Violation[] = []
+  if (expires.size === 0) return
   for (const event of only('answered')) {
     const { at } = event
     if (!event.response.ok || event.response.op !== 'get') continue
@@ -23,15 +25,10 @@ export const expiry: Checker = ({ only, operations, byCall, clocks }, plan) => {
     const { key } = operation.request
     const min = clocks.earliest(coordinator, operation.askedAt, at)
     for (const tag of replies.flatMap(({ value }) => tagsIn(value))) {
-      const expiresAt = expires.get(nameOf(key, tag))
+      const expiresAt = expires.get(`${key} ${tag}`)
       if (expiresAt === undefined || min < expiresAt) continue
       const message = `call ${event.call} is shown ${tag}, which had expired ${min - expiresAt} ms before`
-      violations.push({ check: 'expiry', message, at })
+      yield { check: 'expiry', message, at }
     }
   }
-  return violations
-}
-
-function nameOf(key: Key, tag: string): string {
-  return `${key} ${tag}`
 }

@@ -13,12 +13,20 @@ import type { ObjectRecord, Sibling, VersionVector } from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
 import { Absences } from './sleepers.ts'
 import type { Checker, Stored, Violation } from './story.ts'
-import { EVER_MS, forgetsWithin, knows, knowsAll, mayResurrect, nameOf, resurrected } from './versions.ts'
+import {
+  EVER_MS,
+  forgetsWithin,
+  holds,
+  knows,
+  knowsAll,
+  mayResurrect,
+  nameOf,
+  supersedes
+} from './versions.ts'
 
-export const growth: Checker = (story, plan) => {
+export const growth: Checker = function* (story, plan) {
   const absences = new Absences(story, plan)
   const disks = new Map<string, ObjectRecord>()
-  const violations: Violation[] = []
   for (const event of story.only('damaged', 'stored')) {
     if (event.type === 'damaged' || event.forgotten === true) disks.delete(`${event.node} ${event.key}`)
     if (event.type !== 'stored' || event.record === undefined) continue
@@ -27,28 +35,23 @@ export const growth: Checker = (story, plan) => {
     disks.set(`${node} ${key}`, record)
     if (before === undefined || before === record || isGivenUp(before, event as Stored, absences)) continue
     if (plan.world.node.isOpenNetwork === true && isRivalOf(before, record)) continue
-    violations.push(...shrunk(before, event as Stored, plan))
+    yield* shrunk(before, event as Stored, plan)
   }
-  return violations
 }
 
-function shrunk(before: ObjectRecord, { node, key, record, at }: Stored, plan: Plan): Violation[] {
+function* shrunk(before: ObjectRecord, { node, key, record, at }: Stored, plan: Plan): Iterable<Violation> {
   const check = 'growth'
-  const violations: Violation[] = []
   if (!knowsAll(record.context, requiredEntries(before, record, plan)))
-    violations.push({ check, message: `${node} forgot events of ${key}`, at })
+    yield { check, message: `${node} forgot events of ${key}`, at }
   // One store may contain two changes. The first may drop an entry, and the second may then bring an old version back.
-  for (const dot of mayResurrect(plan) ? [] : resurrected(before, record)) {
-    const message = `${node}: ${nameOf(key, dot)} came back after it was superseded`
-    violations.push({ check, message, at })
-  }
+  for (const { dot } of mayResurrect(plan) ? [] : record.siblings)
+    if (supersedes(before, dot))
+      yield { check, message: `${node}: ${nameOf(key, dot)} came back after it was superseded`, at }
   // A version may only be dropped for a new write that superseded it. If vectors are pruned, that write may not show, so this is not checked.
-  if (record.siblings.length === 0 || forgetsWithin(EVER_MS, plan)) return violations
-  if (!knowsAll(before.context, record.context)) return violations
-  const held = new Set(record.siblings.map(({ dot }) => `${dot.actor}:${dot.counter}`))
-  if (before.siblings.some(({ dot }) => !held.has(`${dot.actor}:${dot.counter}`)))
-    violations.push({ check, message: `${node} dropped versions of ${key} for nothing`, at })
-  return violations
+  if (record.siblings.length === 0 || forgetsWithin(EVER_MS, plan)) return
+  if (!knowsAll(before.context, record.context)) return
+  if (before.siblings.some(({ dot }) => !holds(record, dot)))
+    yield { check, message: `${node} dropped versions of ${key} for nothing`, at }
 }
 
 /** Whether the node slept past the grace time, and gave up the old copy because the homes know none of its versions. */

@@ -1,6 +1,6 @@
 // A helper for checkers: finds a key's homes, the N nodes that should store it at the end of a simulated run. They are the nodes nearest to
 // the key in the Kademlia overlay or, with ring placement, those that the ring assigns.
-import type { Key, Millis, NodeId } from '@halley/model'
+import type { Key, NodeId } from '@halley/model'
 import { Ring } from '@halley/request-path'
 import { type Plan, quorumOf } from '../plan/plan.ts'
 import { nearestToKey } from '../world/network/overlay.ts'
@@ -11,21 +11,15 @@ export function homesOf(story: Story, plan: Plan, key: Key): readonly NodeId[] {
   const last = story.stores.findLast((stored) => stored.key === key)?.record.siblings.at(-1)
   const isDefault = last?.kind === 'tombstone' && last.quorum === undefined
   const { n } = isDefault ? plan.world.node.quorum : quorumOf(plan, key)
-  if (plan.world.node.placement === 'xor') return nearestToKey(key, liveNodes(story), n)
+  if (plan.world.node.placement === 'xor') return nearestToKey(key, story.live, n)
   return ringOf(story, plan).list(key).slice(0, n)
 }
 
-/** Nodes that have neither died nor left the ring. */
-export function liveNodes({ nodes, gone, left }: Story): NodeId[] {
-  return [...nodes].filter((node) => !gone.has(node) && !left.has(node))
-}
-
 /** Whether too few nodes are left for the key's R or W, or in a strict ring too few homes. */
-export function lacksQuorum(story: Story, plan: Plan, key: Key): boolean {
+export function lacksQuorum({ nodes, live }: Story, plan: Plan, key: Key): boolean {
   const { n, r, w } = quorumOf(plan, key)
-  const live = liveNodes(story).length
-  const gone = story.nodes.size - live
-  return live < Math.max(r, w) || (plan.world.node.strict && n - gone < Math.max(r, w))
+  const gone = nodes.size - live.length
+  return live.length < Math.max(r, w) || (plan.world.node.strict && n - gone < Math.max(r, w))
 }
 
 const rings = new WeakMap<Story, Ring>()
@@ -34,17 +28,10 @@ const rings = new WeakMap<Story, Ring>()
 function ringOf(story: Story, plan: Plan): Ring {
   let ring = rings.get(story)
   if (ring === undefined) {
-    const [first = ''] = liveNodes(story)
+    const [first = ''] = story.live
     ring = new Ring(first, plan.world.node.partitions)
     ring.make((story.members.get(first) ?? []).filter(({ status }) => status === 'joined'))
     rings.set(story, ring)
   }
   return ring
-}
-
-/** When the last member of a ring learnt of the others. Until then, there are several rings. */
-export function ringFormedAt({ only }: Story): Millis {
-  let last = 0
-  for (const { at } of only('members')) last = at
-  return last
 }

@@ -1,12 +1,14 @@
 // Checks that a simulated node does not execute a stale put: one that waited while the node was paused, and whose client has had an answer meanwhile.
 // Puts are recognised by their unique text (tags.ts). Objects with handlers are left out, because their later versions may contain the same tag.
+
 import type { Key, Millis, NodeId } from '@halley/model'
-import type { Checker, Operation, Violation } from './story.ts'
+import { plainKeysOf } from '../plan/plan.ts'
+import type { Checker, Operation } from './story.ts'
 import { tagOf, tagsIn } from './tags.ts'
 import { nameOf } from './versions.ts'
 
-export const late: Checker = ({ only, operations, byCall, authors }, plan) => {
-  const plainKeys = new Set(plan.keys.filter(({ program }) => program === undefined).map(({ key }) => key))
+export const late: Checker = function* ({ only, operations, byCall, authors }, plan) {
+  const plainKeys = plainKeysOf(plan)
   const answeredAt = new Map<string, Millis>()
   for (const { request, answers } of operations) {
     const tag = tagOf(request)
@@ -18,21 +20,19 @@ export const late: Checker = ({ only, operations, byCall, authors }, plan) => {
   const waitedUntil = new Map<string, Millis>()
   /** The versions that were checked already. */
   const checked = new Set<string>()
-  const violations: Violation[] = []
-  /** Checks one version with this tag that the node has made itself. The node began that write at `askedAt`. */
-  const checkWrite = (node: NodeId, key: Key, tag: string, askedAt: Millis): void => {
+  /** Judges one version with this tag that the node has made itself. The node began that write at `askedAt`. */
+  const isStale = (node: NodeId, key: Key, tag: string, askedAt: Millis): boolean => {
     const answered = answeredAt.get(`${key} ${tag}`)
     const resumed = waitedUntil.get(`${node} ${key} ${tag}`)
-    if (answered === undefined || resumed === undefined || answered >= resumed || askedAt < resumed) return
+    if (answered === undefined || resumed === undefined || answered >= resumed || askedAt < resumed)
+      return false
     // The write may be that of a first attempt at this very node, whose client is still connected. Only its retry was answered.
     const isAwaited = ({ node: origin, request, answers }: Operation): boolean =>
       origin === node &&
       request.key === key &&
       tagOf(request) === tag &&
       (answers[0]?.at ?? Number.POSITIVE_INFINITY) > askedAt
-    if (byCall.values().some(isAwaited)) return
-    const message = `${node} was paused, and then makes ${tag} under ${key}, though its client had been answered`
-    violations.push({ check: 'late', message, at: askedAt })
+    return !byCall.values().some(isAwaited)
   }
   for (const event of only('paused', 'crashed', 'phase', 'received', 'stored')) {
     const { node, at } = event
@@ -47,13 +47,16 @@ export const late: Checker = ({ only, operations, byCall, authors }, plan) => {
       const until = resumesAt.get(node) ?? 0
       if (!waitedUntil.has(name)) waitedUntil.set(name, at < until ? until : Number.POSITIVE_INFINITY)
     } else if (event.type === 'stored') {
-      for (const { dot, state } of event.record?.siblings ?? []) {
-        const name = nameOf(event.key, dot)
+      const { key, record, askedAt } = event
+      for (const { dot, state } of record?.siblings ?? []) {
+        const name = nameOf(key, dot)
         if (checked.has(name) || authors.get(name) !== node) continue
         checked.add(name)
-        for (const tag of tagsIn(state)) checkWrite(node, event.key, tag, event.askedAt)
+        for (const tag of tagsIn(state).filter((tag) => isStale(node, key, tag, askedAt))) {
+          const message = `${node} was paused, and then makes ${tag} under ${key}, though its client had been answered`
+          yield { check: 'late', message, at: askedAt }
+        }
       }
     }
   }
-  return violations
 }

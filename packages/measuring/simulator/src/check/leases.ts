@@ -1,10 +1,12 @@
 // Checks leases in a simulated run. By a lease, a node that is not one of a key's N replicas (homes) promises to keep an extra copy
 // (dht/replication/src/leases/leases.ts). It must keep the copy until the lease ends, unless the object is deleted or the node leaves the ring.
 // The check `healing` (convergence.ts) makes sure that the copy is dropped afterwards.
+
 import type { Key, Millis, NodeId, ObjectRecord } from '@halley/model'
+import { DefaultMap } from '../default-map.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { TraceEvent } from '../world/trace.ts'
-import type { Checker, Story, Violation } from './story.ts'
+import type { Checker, Story } from './story.ts'
 
 interface Lease {
   /** The node must keep the copy until then. */
@@ -21,21 +23,19 @@ interface LeaseRequest {
   readonly keepUntil: Millis
 }
 
-export const leases: Checker = (story, plan) => {
+export const leases: Checker = function* (story, plan) {
   const granted = new GrantedLeases(plan)
-  const violations: Violation[] = []
   for (const event of story.only('sent', 'received', 'stored', 'crashed')) {
     if (event.type === 'stored' && event.forgotten === true) {
       const { node, key, at } = event
       const left = (granted.of(node, key)?.keepUntil ?? 0) - at
       if (left > 0 && !story.left.has(node) && !story.damages.has(`${node} ${key}`)) {
         const message = `${node} drops its copy of ${key}, though its lease lasts for ${Math.ceil(left)} ms more`
-        violations.push({ check: 'leases', message, at })
+        yield { check: 'leases', message, at }
       }
     }
     granted.note(event)
   }
-  return violations
 }
 
 /** Returns until when a node may keep its copy of a key because of a lease, as of the end of the healing phase. */
@@ -51,9 +51,9 @@ export function promisedWhenHealed({ only }: Story, plan: Plan): (node: NodeId, 
 /** All leases that nodes have granted. */
 class GrantedLeases {
   readonly #leaseMs: Millis
-  /** Requests for leases, by the node that received them, and by `sender message`. */
-  readonly #asked = new Map<NodeId, Map<string, LeaseRequest>>()
-  readonly #leases = new Map<NodeId, Map<Key, Lease>>()
+  /** Requests for leases, by `receiver sender message`. */
+  readonly #asked = new Map<string, LeaseRequest>()
+  readonly #leases = new DefaultMap<NodeId, Map<Key, Lease>>(() => new Map())
   /** Copies that will be purged because the object was deleted or expires, by `node key`. A lease does not keep those. */
   readonly #ending = new Set<string>()
 
@@ -62,15 +62,15 @@ class GrantedLeases {
   }
 
   of(node: NodeId, key: Key): Lease | undefined {
-    return this.#leases.get(node)?.get(key)
+    return this.#leases.of(node).get(key)
   }
 
   note(event: TraceEvent): void {
     const { node, at } = event
     if (event.type === 'received' && event.message.type === 'lease')
-      this.#ask(node, `${event.from} ${event.message.id}`, event.message, at)
+      this.#ask(`${node} ${event.from} ${event.message.id}`, event.message, at)
     else if (event.type === 'sent' && event.message.type === 'leased') {
-      const asked = this.#asked.get(node)?.get(`${event.to} ${event.message.id}`)
+      const asked = this.#asked.get(`${node} ${event.to} ${event.message.id}`)
       if (asked !== undefined) this.#grant(node, asked, at)
     } else if (event.type === 'crashed') this.#leases.delete(node)
     else if (event.type === 'stored' && event.record !== undefined)
@@ -87,17 +87,14 @@ class GrantedLeases {
 
   // A lease runs from the arrival of its request. The answer may come much later, after a slow disk has read the copy. If the request
   // arrives twice, the first arrival counts. The factor 0.9 allows for clock drift.
-  #ask(node: NodeId, name: string, { key, forMs }: { key: Key; forMs: Millis }, at: Millis): void {
-    const of = this.#asked.get(node) ?? new Map<string, LeaseRequest>()
-    this.#asked.set(node, of)
+  #ask(name: string, { key, forMs }: { key: Key; forMs: Millis }, at: Millis): void {
     const leaseMs = Math.min(forMs, this.#leaseMs)
-    if (!of.has(name)) of.set(name, { key, leaseMs, keepUntil: at + 0.9 * leaseMs })
+    if (!this.#asked.has(name)) this.#asked.set(name, { key, leaseMs, keepUntil: at + 0.9 * leaseMs })
   }
 
   #grant(node: NodeId, { key, leaseMs, keepUntil: promised }: LeaseRequest, at: Millis): void {
-    const of = this.#leases.get(node) ?? new Map<Key, Lease>()
     const keepUntil = this.#ending.has(`${node} ${key}`) ? 0 : promised
-    this.#leases.set(node, of.set(key, { keepUntil, endsBy: at + 1.1 * leaseMs }))
+    this.#leases.of(node).set(key, { keepUntil, endsBy: at + 1.1 * leaseMs })
   }
 }
 

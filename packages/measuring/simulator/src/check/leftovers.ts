@@ -10,27 +10,28 @@
 //
 // On an open network, a home beyond the default N may also lack the copy, if another home has its writes and later ones. Such a home refuses the copy
 // just as it would if the object had lowered its N (dht/replication/src/repair/vouching.ts).
+
 import type { Dot, Key, Millis, NodeId, ObjectRecord } from '@halley/model'
+import { DefaultMap } from '../default-map.ts'
 import { quorumOf } from '../plan/plan.ts'
-import { readingOf } from '../world/clock.ts'
+import { readingOf, TRUE_CLOCK } from '../world/clock.ts'
 import { Absences, WITNESSES } from './sleepers.ts'
-import type { Checker, Violation } from './story.ts'
+import type { Checker } from './story.ts'
 import { knows, knowsAll, remembered, supersedes, unlessPurgeable } from './versions.ts'
 
-export const leftovers: Checker = (story, plan) => {
+export const leftovers: Checker = function* (story, plan) {
   const { only, damages } = story
   /** By `node key`: the copy on each disk, the last copy that was purged there, and the preference lists that the node has found. */
   const disks = new Map<string, ObjectRecord>()
   const purged = new Map<string, ObjectRecord>()
-  const lists = new Map<string, { readonly at: Millis; readonly list: readonly NodeId[] }[]>()
-  const violations: Violation[] = []
-  const recordsEver = new Map<Key, ObjectRecord[]>()
+  const lists = new DefaultMap<string, { readonly at: Millis; readonly list: readonly NodeId[] }[]>(() => [])
+  const recordsEver = new DefaultMap<Key, ObjectRecord[]>(() => [])
   const { graceMs, isOpenNetwork, quorum } = plan.world.node
   const absences = new Absences(story, plan)
   const isKnownToAny = (homes: readonly NodeId[], key: Key, { siblings }: ObjectRecord): boolean =>
     homes.some((home) => siblings.some(({ dot }) => knows(disks.get(`${home} ${key}`)?.context ?? {}, dot)))
   const wasSuperseded = (key: Key, dot: Dot): boolean =>
-    (recordsEver.get(key) ?? []).some((record) => supersedes(record, dot))
+    recordsEver.of(key).some((record) => supersedes(record, dot))
   const isOldAndSuperseded = (key: Key, { siblings }: ObjectRecord, at: number): boolean =>
     siblings.every(({ writtenAt }) => writtenAt + graceMs <= readingOf(TRUE_CLOCK, at) + CLOCKS_APART_MS) &&
     siblings.every(({ dot }) => wasSuperseded(key, dot))
@@ -46,28 +47,21 @@ export const leftovers: Checker = (story, plan) => {
   const isAhead = (home: NodeId, key: Key, record: ObjectRecord): boolean =>
     holdsAll(home, key, record) && !knowsAll(record.context, disks.get(`${home} ${key}`)?.context ?? {})
   for (const event of only('located', 'stored')) {
-    if (event.type === 'located') {
-      const name = `${event.node} ${event.key}`
-      const found = lists.get(name)
-      if (found === undefined) lists.set(name, [event])
-      else found.push(event)
-    }
+    if (event.type === 'located') lists.of(`${event.node} ${event.key}`).push(event)
     if (event.type !== 'stored') continue
     const { node, key, record, at, askedAt } = event
     const name = `${node} ${key}`
     const held = disks.get(name)
     if (record !== undefined) {
       disks.set(name, record)
-      const records = recordsEver.get(key)
-      if (records === undefined) recordsEver.set(key, [record])
-      else records.push(record)
+      recordsEver.of(key).push(record)
     }
     if (event.forgotten !== true) continue
     disks.delete(name)
     const before = unlessPurgeable(held, plan, story.clocks.latest(at))
     if (held !== undefined && before !== held) purged.set(name, held)
     // The homes are those that the node knew of when it began to drop the copy.
-    const known = lists.get(name)?.findLast((located) => located.at <= askedAt)?.list ?? []
+    const known = lists.of(name).findLast((located) => located.at <= askedAt)?.list ?? []
     const homes = known.slice(0, quorumOf(plan, key).n)
     if (homes.includes(node) || damages.has(name)) continue
     const isOutdated = homes.some((home) => isAhead(home, key, before))
@@ -77,12 +71,9 @@ export const leftovers: Checker = (story, plan) => {
     const mayGo = isOldAndSuperseded(key, before, at) || isGivenUp(node, homes, before, at)
     if (mayGo && !isKnownToAny(homes, key, before)) continue
     const message = `${node} drops its copy of ${key}, though these homes lack a part of it: ${missing.join(' ')}`
-    violations.push({ check: 'leftovers', message, at })
+    yield { check: 'leftovers', message, at }
   }
-  return violations
 }
-
-const TRUE_CLOCK = { offsetMs: 0, drift: 0 }
 
 /** Two clocks of a plan differ by less than this. */
 const CLOCKS_APART_MS = 10_000

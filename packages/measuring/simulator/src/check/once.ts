@@ -14,8 +14,7 @@ import {
   receiptsIn,
   type VersionVector
 } from '@halley/model'
-import { LEDGER } from '../plan/draw/retries.ts'
-import type { Plan } from '../plan/plan.ts'
+import { LEDGER, type Plan } from '../plan/plan.ts'
 import { type Properties, runsIn } from '../world/programs.ts'
 import { type Checker, endOf, type Operation, type Story, successOf, type Violation } from './story.ts'
 import { tagOf } from './tags.ts'
@@ -118,17 +117,17 @@ function callOf({ request }: Operation): unknown {
 }
 
 /** Reports deletes without a context that ran twice. Such a delete removes whatever is there, so its second run would remove later writes. */
-function blindDeletes({ byCall }: Story): Violation[] {
+function* blindDeletes({ byCall }: Story): Iterable<Violation> {
   const tombstones = new Map<string, string>()
-  return [...byCall.values()].flatMap((attempt): Violation[] => {
+  for (const attempt of byCall.values()) {
     const { id, request, call, askedAt } = attempt
     const success = successOf(attempt)
-    if (id === undefined || success?.op !== 'delete' || 'context' in request) return []
+    if (id === undefined || success?.op !== 'delete' || 'context' in request) continue
     const made = success.dots.map((dot) => nameOf(request.key, dot)).join()
-    if (made === '') return []
+    if (made === '') continue
     const first = tombstones.get(`${success.coordinator} ${id}`) ?? made
     tombstones.set(`${success.coordinator} ${id}`, first)
     const message = `call ${call} deletes as ${made}, though an earlier attempt has deleted as ${first}`
-    return made === first ? [] : [{ check: 'once', message, at: askedAt }]
-  })
+    if (made !== first) yield { check: 'once', message, at: askedAt }
+  }
 }

@@ -18,16 +18,17 @@ interface Handover {
 /** The coordinator that has permission for each request. */
 type Holders = Map<ClientRequest, NodeId>
 
+const check = 'permission'
+
 export const permission: Checker = (story, plan) => {
   // Requests are compared by identity, which is lost when messages are encoded. Messages to older peers always are.
   if (plan.world.bytes || Object.keys(plan.world.presence.forms ?? {}).length > 0) return []
   const holders: Holders = new Map()
-  const found = [...secondPermissions(story, holders), ...deletesWithoutPermission(story, holders)]
-  return found.map(([message, at]): Violation => ({ check: 'permission', message, at }))
+  return [...secondPermissions(story, holders), ...deletesWithoutPermission(story, holders)]
 }
 
 /** Rules 1 and 2. It also fills `holders`, so it has to run to its end before rule 3 is checked. */
-function* secondPermissions({ only }: Story, holders: Holders): Iterable<[message: string, at: number]> {
+function* secondPermissions({ only }: Story, holders: Holders): Iterable<Violation> {
   /** By the origin and the id of its message `request`. */
   const handovers = new Map<string, Handover>()
   /** The handover that each message `confirm` is about, by the origin, the coordinator and the id of that message. */
@@ -45,17 +46,19 @@ function* secondPermissions({ only }: Story, holders: Holders): Iterable<[messag
     } else if (message.type === 'request') {
       const { id, request } = message
       handovers.set(`${node} ${id}`, { request, isDeclined: false })
-      if (holders.has(request))
-        yield [
-          `${node} asks ${event.to} to ${request.op}, although ${holders.get(request)} has permission to write`,
-          at
-        ]
+      if (!holders.has(request)) continue
+      const problem = `${node} asks ${event.to} to ${request.op}, although ${holders.get(request)} has permission to write`
+      yield { check, message: problem, at }
     } else if (message.type === 'confirmed') {
       const handover = asked.get(`${node} ${event.to} ${message.id}`)
       if (handover === undefined) continue
       const holder = holders.get(handover.request)
       if (holder !== undefined)
-        yield [`${node} gives ${event.to} permission to write, although ${holder} has it`, at]
+        yield {
+          check,
+          message: `${node} gives ${event.to} permission to write, although ${holder} has it`,
+          at
+        }
       // A paused origin receives the refusal before it sends the permission, which then means nothing.
       if (!handover.isDeclined) holders.set(handover.request, event.to)
     }
@@ -63,16 +66,14 @@ function* secondPermissions({ only }: Story, holders: Holders): Iterable<[messag
 }
 
 /** Rule 3. All attempts at a call get the response to the one that was carried out, so the permission of any of them counts. */
-function* deletesWithoutPermission(
-  { byCall }: Story,
-  holders: Holders
-): Iterable<[message: string, at: number]> {
+function* deletesWithoutPermission({ byCall }: Story, holders: Holders): Iterable<Violation> {
   for (const attempts of Map.groupBy(byCall.values(), ({ id, call }) => id ?? call).values())
     for (const attempt of attempts) {
       const success = successOf(attempt)
       if (success?.op !== 'delete' || success.dots.length === 0 || 'context' in attempt.request) continue
       const { coordinator } = success
+      const message = `${coordinator} deleted for call ${attempt.call} without permission`
       if (!attempts.some(({ node, request }) => node === coordinator || holders.get(request) === coordinator))
-        yield [`${coordinator} deleted for call ${attempt.call} without permission`, attempt.askedAt]
+        yield { check, message, at: attempt.askedAt }
     }
 }

@@ -33,9 +33,7 @@ export const refusals: Checker = (story, plan) => {
     const attempt = story.byCall.get(call) as Operation
     if (code === 'STORAGE_EXCEEDED' && isRetry && isMarkedByClient(story, attempt)) return []
     const isExcused = (dot: Dot): boolean =>
-      isRetry &&
-      code !== 'STORAGE_EXCEEDED' &&
-      isUnseen(story, plan, attempt, failure, dot, story.authors.get(nameOf(request.key, dot)))
+      isRetry && code !== 'STORAGE_EXCEEDED' && isUnseen(story, plan, attempt, failure, dot)
     if (firstVersions(story, request.key, tags.dotsOf(request.key, tag)).every(isExcused)) return []
     const message = `call ${call} was refused with ${code}, and ${tag} was written all the same`
     return [{ check: 'refusals', message, at: answer.at }]
@@ -66,15 +64,9 @@ function firstVersions({ stores }: Story, key: Key, dots: readonly Dot[]): Dot[]
 }
 
 /** Whether the coordinator that refused the retry did not know of this version, which an earlier attempt has made. */
-function isUnseen(
-  story: Story,
-  plan: Plan,
-  retry: Operation,
-  failure: Failure,
-  dot: Dot,
-  author: NodeId | undefined
-): boolean {
+function isUnseen(story: Story, plan: Plan, retry: Operation, failure: Failure, dot: Dot): boolean {
   const { key } = retry.request
+  const author = story.authors.get(nameOf(key, dot))
   const refuser = refuserOf(story, retry, failure)
   const storedAt = (node: NodeId | undefined): Millis =>
     story.stores.find((one) => one.node === node && one.key === key && knows(one.record.context, dot))?.at ??

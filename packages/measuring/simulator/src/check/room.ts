@@ -4,6 +4,7 @@
 // A coordinator that has been over a quota for FULL_FOR_MS does not write a version that takes more room than the versions it replaces.
 // Deleting is always possible, and nodes with a secret accept all copies of other coordinators. The checker computes the sizes from the
 // stores in the trace. refusals.ts checks that a refused put has written nothing.
+
 import {
   bytesByOwner,
   type Dot,
@@ -14,9 +15,12 @@ import {
   type OwnerMark,
   type Sibling
 } from '@halley/model'
+import { DefaultMap } from '../default-map.ts'
 import { hasSmallQuotas, isRoomy, quorumOf } from '../plan/plan.ts'
+import { type Copy, NO_COPY } from '../world/disk.ts'
+import type { TraceEvent } from '../world/trace.ts'
 import { type Checker, successOf, type Violation } from './story.ts'
-import { knows, mayResurrect, nameOf, supersedes } from './versions.ts'
+import { holds, knows, mayResurrect, nameOf, supersedes } from './versions.ts'
 
 /**
  * A disk has to be over its quota for this long, because a write may wait nearly as long for its disk. A node that starts first has to
@@ -28,32 +32,29 @@ const FULL_FOR_MS = 10_000
 const ALL: OwnerMark = -1
 
 /** Reports a coordinator that made an object larger although it was over a quota. */
-export const room: Checker = ({ only, authors }, plan) => {
-  if (!hasSmallQuotas(plan)) return []
+export const room: Checker = function* ({ only, authors }, plan) {
+  if (!hasSmallQuotas(plan)) return
   const options = plan.world.node
-  const disks = new Map<NodeId, DiskUsage>()
+  const disks = new DefaultMap<NodeId, DiskUsage>(() => new DiskUsage())
   /** All records that any disk ever held, by key. */
-  const records = new Map<string, ObjectRecord[]>()
+  const records = new DefaultMap<string, ObjectRecord[]>(() => [])
   /** Versions that their author has stored, or failed to store. The latter may come back from nodes that received them. */
   const seen = new Set<string>()
   /** Versions that were sent to other nodes, by `node key` of their authors. */
-  const sent = new Map<string, Set<string>>()
-  const found: Violation[] = []
+  const sent = new DefaultMap<string, Set<string>>(() => new Set())
   for (const event of only('started', 'clock', 'paused', 'sent', 'unstored', 'stored', 'phase')) {
     if (event.type === 'phase' && event.name === 'room') break
     const { node, at } = event
-    const usage = disks.get(node) ?? new DiskUsage()
-    disks.set(node, usage)
+    const usage = disks.of(node)
     if (event.type === 'started' || event.type === 'clock') usage.begin(at)
     if (event.type === 'paused') usage.begin(at + event.ms)
     if (event.type === 'sent' && event.message.type === 'write') {
       const { key, record } = event.message
-      const names = sent.get(`${node} ${key}`) ?? new Set()
+      const names = sent.of(`${node} ${key}`)
       for (const { dot } of record.siblings)
         if (authors.get(nameOf(key, dot)) === node) names.add(nameOf(key, dot))
-      sent.set(`${node} ${key}`, names)
     }
-    if (event.type === 'unstored') for (const name of sent.get(`${node} ${event.key}`) ?? []) seen.add(name)
+    if (event.type === 'unstored') for (const name of sent.of(`${node} ${event.key}`)) seen.add(name)
     if (event.type !== 'stored') continue
     const { key, record } = event
     const madeHere = (record?.siblings ?? []).filter(({ dot }) => {
@@ -62,8 +63,7 @@ export const room: Checker = ({ only, authors }, plan) => {
     })
     for (const { dot } of madeHere) seen.add(nameOf(key, dot))
     const change = usage.store(event)
-    const ever = records.get(key) ?? []
-    records.set(key, ever)
+    const ever = records.of(key)
     if (record !== undefined) ever.push(record)
     if (isRoomy(plan, node)) continue
     // A store with versions that this node has not made comes from another coordinator. Local state never does.
@@ -84,10 +84,9 @@ export const room: Checker = ({ only, authors }, plan) => {
           ? `keeps more local state of ${key}`
           : `makes a version of ${key} that takes more`
       const message = `${node} ${what}, though ${min} bytes were there for a while and ${allowed} may be`
-      found.push({ check: 'room', message, at })
+      yield { check: 'room', message, at }
     }
   }
-  return found
 }
 
 /** While homes are full (the phase `full look` of ../run/run.ts), a get must not miss an acknowledged version that the final read finds, if quorums overlap. */
@@ -146,16 +145,16 @@ function sumsOf(siblings: readonly Sibling[], local: Uint8Array | null): Map<Own
   return sums
 }
 
-interface Held {
-  readonly record: ObjectRecord
-  readonly local: Uint8Array | null
+/** The record before a store, how many bytes each owner has gained, and how many versions are new. */
+interface Change {
+  readonly before: ObjectRecord
+  readonly grown: ReadonlyMap<OwnerMark, number>
+  readonly versions: number
 }
-
-const NOTHING: Held = { record: { context: {}, siblings: [] }, local: null }
 
 /** The sizes of the copies on one disk, and how they changed. */
 class DiskUsage {
-  readonly #copies = new Map<string, Held>()
+  readonly #copies = new Map<string, Copy>()
   readonly #sums = new Map<OwnerMark, number>()
   /** The sizes before each change, the oldest first. */
   readonly #past: { at: Millis; sums: ReadonlyMap<OwnerMark, number> }[] = []
@@ -166,30 +165,18 @@ class DiskUsage {
     this.#since = Math.max(this.#since, at)
   }
 
-  copyOf(key: string): Held {
-    return this.#copies.get(key) ?? NOTHING
+  copyOf(key: string): Copy {
+    return this.#copies.get(key) ?? NO_COPY
   }
 
-  /** Returns the record before the change, how many bytes each owner gained, and how many versions are new. */
-  store(change: {
-    key: string
-    at: Millis
-    record?: ObjectRecord
-    local?: Uint8Array | null
-    forgotten?: true
-  }): { before: ObjectRecord; grown: ReadonlyMap<OwnerMark, number>; versions: number } {
-    const before = this.copyOf(change.key)
-    this.#past.push({ at: change.at, sums: new Map(this.#sums) })
-    const after: Held =
-      change.forgotten === true
-        ? NOTHING
-        : {
-            record: change.record ?? before.record,
-            local: change.local === undefined ? before.local : change.local
-          }
-    this.#copies.set(change.key, after)
+  store({ key, at, record, local, forgotten }: TraceEvent & { type: 'stored' }): Change {
+    const before = this.copyOf(key)
+    this.#past.push({ at, sums: new Map(this.#sums) })
+    const written = { record: record ?? before.record, local: local === undefined ? before.local : local }
+    const after = forgotten === true ? NO_COPY : written
+    this.#copies.set(key, after)
     const grown = new Map<OwnerMark, number>()
-    const add = ({ record, local }: Held, sign: number): void => {
+    const add = ({ record, local }: Copy, sign: number): void => {
       for (const [whose, bytes] of sumsOf(record.siblings, local)) {
         grown.set(whose, (grown.get(whose) ?? 0) + sign * bytes)
         this.#sums.set(whose, (this.#sums.get(whose) ?? 0) + sign * bytes)
@@ -197,8 +184,7 @@ class DiskUsage {
     }
     add(before, -1)
     add(after, 1)
-    const old = new Set(before.record.siblings.map(({ dot }) => nameOf(change.key, dot)))
-    const came = after.record.siblings.filter(({ dot }) => !old.has(nameOf(change.key, dot)))
+    const came = after.record.siblings.filter(({ dot }) => !holds(before.record, dot))
     return { before: before.record, grown, versions: came.length }
   }
 

@@ -4,16 +4,15 @@
 import type { Reply, VersionVector } from '@halley/model'
 import { isCalm } from '../plan/plan.ts'
 import type { TraceEvent } from '../world/trace.ts'
-import type { Checker, Violation } from './story.ts'
+import type { Checker } from './story.ts'
 import { knowsAll } from './versions.ts'
 
 /** In a checked get, the answer from the coordinator's own copy reaches the client only if it covers the copy of the second home. */
-export const checked: Checker = ({ only }) => {
+export const checked: Checker = function* ({ only }) {
   /** The version vectors in the answers to reads, by `origin rpc`. The origin is the client's node. */
   const copies = new Map<string, VersionVector>()
   /** For each answer from a coordinator's own copy: the read of the second home, which the origin sent just before the request. */
   const checks = new Map<readonly Reply[], string>()
-  const violations: Violation[] = []
   for (const event of only('received', 'answered')) {
     if (event.type === 'received') {
       const { node, message } = event
@@ -28,28 +27,25 @@ export const checked: Checker = ({ only }) => {
     const copy = copies.get(read)
     if (copy !== undefined && knowsAll(event.response.context, copy)) continue
     const message = `call ${event.call} is answered from one copy, which the second home has not confirmed`
-    violations.push({ check: 'checked', message, at: event.at })
+    yield { check: 'checked', message, at: event.at }
   }
-  return violations
 }
 
 /**
  * The versions that the client's node sends along with a request are those on its disk. Runs with faults are skipped, because a fault can make
  * a node discard its copy.
  */
-export const withCopy: Checker = ({ only }, plan) => {
-  if (!isCalm(plan)) return []
+export const withCopy: Checker = function* ({ only }, plan) {
+  if (!isCalm(plan)) return
   const latest = new Map<string, TraceEvent & { type: 'stored' }>()
-  return only('stored', 'sent').flatMap((event): Violation[] => {
+  for (const event of only('stored', 'sent')) {
     const { node, at } = event
     if (event.type === 'stored') latest.set(`${node} ${event.key}`, event)
-    if (event.type !== 'sent' || event.message.type !== 'request') return []
+    if (event.type !== 'sent' || event.message.type !== 'request') continue
     const { request, knows } = event.message
     const stored = latest.get(`${node} ${request.key}`)
-    if (knows === undefined || stored?.record === undefined || stored.at === at) return []
-    if (knowsAll(knows.context, stored.record.context)) return []
-    return [
-      { check: 'with-copy', message: `${node} sends less of ${request.key} along than its disk has`, at }
-    ]
-  })
+    if (knows === undefined || stored?.record === undefined || stored.at === at) continue
+    if (knowsAll(knows.context, stored.record.context)) continue
+    yield { check: 'with-copy', message: `${node} sends less of ${request.key} along than its disk has`, at }
+  }
 }

@@ -3,7 +3,7 @@
 // if the key's replicas (homes) that stayed up know none of its versions. The rules are in dht/replication/src/repair/long-absence.ts.
 import type { Key, Millis, NodeId, ObjectRecord } from '@halley/model'
 import { FOUNDING_MS, type Plan } from '../plan/plan.ts'
-import { readingOf } from '../world/clock.ts'
+import { readingOf, TRUE_CLOCK } from '../world/clock.ts'
 import type { Story } from './story.ts'
 import { AHEAD } from './versions.ts'
 
@@ -71,7 +71,7 @@ export class Absences {
 /** Initial nodes whose clocks are so far ahead of a sleeper's that they seem to have joined after its last uptime record. */
 function seemingNewcomers({ nodes, clocks, faults, world }: Plan): NodeId[] {
   const readingAt = (node: NodeId, at: Millis): Millis =>
-    readingOf(clocks[nodes.indexOf(node)] ?? { offsetMs: 0, drift: 0 }, at)
+    readingOf(clocks[nodes.indexOf(node)] ?? TRUE_CLOCK, at)
   const asleepAt = Math.min(
     ...faults.flatMap((step) => (step.do === 'sleep' ? [readingAt(step.node, FOUNDING_MS + step.atMs)] : []))
   )

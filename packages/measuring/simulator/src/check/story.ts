@@ -5,12 +5,12 @@
 
 import type { ClientRequest, ClientResponse, Key, Member, Millis, NodeId, ObjectRecord } from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
-import type { Phase, TraceEvent } from '../world/trace.ts'
+import type { EventOf, Phase, TraceEvent } from '../world/trace.ts'
 import { Clocks } from './clocks.ts'
 import { authorsIn } from './versions.ts'
 
 /** Returns the violations in a run. The plan says how the world was configured. */
-export type Checker = (story: Story, plan: Plan) => Violation[]
+export type Checker = (story: Story, plan: Plan) => Iterable<Violation>
 
 /** A broken guarantee. */
 export interface Violation {
@@ -24,7 +24,7 @@ export interface Violation {
 export interface Story {
   readonly events: readonly TraceEvent[]
   /** The events of these types, in order. This is much faster than skipping the others, most of which are messages. */
-  readonly only: <T extends TraceEvent['type']>(...types: T[]) => readonly Extract<TraceEvent, { type: T }>[]
+  readonly only: <T extends TraceEvent['type']>(...types: T[]) => readonly EventOf<T>[]
   /** All calls, in the order in which they were made. A call that was retried lasts from its first attempt to the answer to its last. */
   readonly operations: readonly Operation[]
   /** Every attempt at a call, by its number. */
@@ -37,8 +37,12 @@ export interface Story {
   readonly gone: ReadonlySet<NodeId>
   /** Nodes that have left the ring. */
   readonly left: ReadonlySet<NodeId>
+  /** Nodes that have neither died nor left. */
+  readonly live: readonly NodeId[]
   /** In a ring: the members, as each node knew them at the end. */
   readonly members: ReadonlyMap<NodeId, readonly Member[]>
+  /** When the last member of a ring learnt of the others. Until then, there are several rings. */
+  readonly formedAt: Millis
   /** Records as they became durable, in order. */
   readonly stores: readonly Stored[]
   /** The copies on the disks at the end, by key and node. */
@@ -60,6 +64,7 @@ export function readStory(events: readonly TraceEvent[]): Story {
   const only = indexByType(events)
   const byCall = gatherOperations(only('phase', 'asked', 'answered', 'crashed', 'paused', 'clock'))
   const nodesOf = (type: TraceEvent['type']) => new Set(only(type).map(({ node }) => node))
+  const [nodes, gone, left] = [nodesOf('started'), nodesOf('gone'), nodesOf('left')]
   const held = new Map<Key, Map<NodeId, ObjectRecord>>()
   for (const { key, node, record } of only('holds'))
     held.set(key, (held.get(key) ?? new Map()).set(node, record))
@@ -68,11 +73,13 @@ export function readStory(events: readonly TraceEvent[]): Story {
     only,
     operations: joinAttempts(byCall.values()),
     byCall,
-    nodes: nodesOf('started'),
+    nodes,
     starts: only('started'),
-    gone: nodesOf('gone'),
-    left: nodesOf('left'),
+    gone,
+    left,
+    live: [...nodes].filter((node) => !gone.has(node) && !left.has(node)),
     members: new Map(only('members').map(({ node, members }) => [node, members])),
+    formedAt: only('members').at(-1)?.at ?? 0,
     stores: only('stored').filter((event): event is Stored => event.record !== undefined),
     held,
     damages: new Set(only('damaged').map(({ node, key }) => `${node} ${key}`)),
@@ -96,7 +103,7 @@ function indexByType(events: readonly TraceEvent[]): Story['only'] {
     const name = types.sort().join()
     const found = cache.get(name) ?? select(types)
     cache.set(name, found)
-    return found as Extract<TraceEvent, { type: T }>[]
+    return found as EventOf<T>[]
   }
 }
 

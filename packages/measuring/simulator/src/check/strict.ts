@@ -5,7 +5,6 @@
 // This holds once all members know each other, until they change or a copy of the key is lost, and if quorums overlap.
 import type { Dot, Key, Millis } from '@halley/model'
 import { FOUNDING_MS, type Plan, quorumOf } from '../plan/plan.ts'
-import { ringFormedAt } from './homes.ts'
 import { type Checker, endOf, successOf, type Violation } from './story.ts'
 import { isPurgeable, knows, nameOf, remembered } from './versions.ts'
 
@@ -28,12 +27,11 @@ export const strict: Checker = (story, plan) => {
       (one) => one.key === key && knows(one.record.context, dot) && isPurgeable(one.record, plan, now)
     )
   }
-  const formedAt = ringFormedAt(story)
   const writes = story.operations.flatMap((operation) => {
     const success = successOf(operation)
     const at = operation.answers[0]?.at
     if (success === undefined || at === undefined || !('dots' in success)) return []
-    if (operation.askedAt < formedAt) return []
+    if (operation.askedAt < story.formedAt) return []
     return success.dots.map((dot) => ({ key: operation.request.key, dot, at, begunAt: operation.askedAt }))
   })
   return story.operations.flatMap((operation): Violation[] => {

@@ -1,5 +1,6 @@
 // A helper for checkers. Each put of a simulated client writes a unique text, its tag. The checkers follow the put by this tag, however an
 // object transforms the value.
+
 import {
   type ClientRequest,
   type Dot,
@@ -13,6 +14,7 @@ import {
   type Value,
   type VersionVector
 } from '@halley/model'
+import { DefaultMap } from '../default-map.ts'
 import { type Operation, type Story, successOf } from './story.ts'
 import { knows, nameOf } from './versions.ts'
 
@@ -50,11 +52,11 @@ export class TagHistory {
   /** Tags that a disk holds at the end, as `key tag`. */
   readonly #held = new Set<string>()
   /** The dots (ids) of the versions that ever contained the tag. */
-  readonly #dots = new Map<string, Map<string, Dot>>()
+  readonly #dots = new DefaultMap<string, Map<string, Dot>>(() => new Map())
   /** When a client first saw a tag, by `client key tag`. */
   readonly #seen = new Map<string, Millis>()
   /** The contexts of all tombstones of a key. */
-  readonly #tombstones = new Map<Key, VersionVector[]>()
+  readonly #tombstones = new DefaultMap<Key, VersionVector[]>(() => [])
   readonly #only: Story['only']
 
   constructor({ only, operations, stores, held }: Story) {
@@ -82,7 +84,7 @@ export class TagHistory {
 
   /** The dots of the versions that ever contained the tag. Several coordinators may have carried out the same put. */
   dotsOf(key: Key, tag: string): Dot[] {
-    return [...(this.#dots.get(`${key} ${tag}`)?.values() ?? [])]
+    return [...this.#dots.of(`${key} ${tag}`).values()]
   }
 
   hadSeen(client: string, key: Key, tag: string, at: Millis): boolean {
@@ -91,7 +93,7 @@ export class TagHistory {
 
   /** The context of the first record with a tombstone that covers this write. */
   burialOf(key: Key, dot: Dot): VersionVector | undefined {
-    return this.#tombstones.get(key)?.find((vector) => knows(vector, dot))
+    return this.#tombstones.of(key).find((vector) => knows(vector, dot))
   }
 
   /** When the last disk that held the tag gave it up: Infinity if one still holds it, and undefined if none ever did. */
@@ -127,16 +129,8 @@ export class TagHistory {
 
   #noteRecord(key: Key, { context, siblings }: ObjectRecord): void {
     for (const { dot, kind, state } of siblings) {
-      if (kind === 'tombstone') {
-        const buried = this.#tombstones.get(key)
-        if (buried === undefined) this.#tombstones.set(key, [context])
-        else buried.push(context)
-      }
-      for (const tag of tagsIn(state)) {
-        const name = `${key} ${tag}`
-        const dots = this.#dots.get(name) ?? new Map<string, Dot>()
-        this.#dots.set(name, dots.set(nameOf(key, dot), dot))
-      }
+      if (kind === 'tombstone') this.#tombstones.of(key).push(context)
+      for (const tag of tagsIn(state)) this.#dots.of(`${key} ${tag}`).set(nameOf(key, dot), dot)
     }
   }
 }

@@ -2,10 +2,9 @@
 //
 // 1. An event of the object (on: 'primary') takes effect even if its node crashes. In a run without faults it runs once, at one node.
 // 2. An event of a replica (on: 'replica') does not run again once its result is durable.
-import { decodeValue, type EncodedValue, unpackLocal, type Value } from '@halley/model'
+import { decodeValue, type EncodedValue, type Sibling, unpackLocal, type Value } from '@halley/model'
 import { isCalm, isScarce, lacksRoom, type Plan, quorumOf } from '../plan/plan.ts'
 import { BEATS, programOf } from '../world/programs.ts'
-import { liveNodes } from './homes.ts'
 import type { Checker, Story, Violation } from './story.ts'
 import { EVER_MS, hasClockJump, mayResurrect } from './versions.ts'
 
@@ -20,71 +19,62 @@ export const timers: Checker = (story, plan) => [
 ]
 
 /** Events of objects that ran twice, in a run without faults. */
-function runTwice({ only }: Story): Violation[] {
+function* runTwice({ only }: Story): Iterable<Violation> {
   const ran = new Set<string>()
-  const found: Violation[] = []
   for (const event of only('invoking')) {
     if (event.tick?.on !== 'primary') continue
     const { key, node, at, tick } = event
     const name = `the timer event of ${key} that was due at ${tick.due}`
-    if (ran.has(name)) found.push({ check, message: `${name} runs again, at ${node}`, at })
+    if (ran.has(name)) yield { check, message: `${name} runs again, at ${node}`, at }
     ran.add(name)
   }
-  return found
 }
 
 /** Events of replicas that ran again, although their result was durable. */
-function repeated({ only }: Story): Violation[] {
-  return only('stored').flatMap((event): Violation[] => {
-    if (event.local === undefined || event.local === null) return []
+function* repeated({ only }: Story): Iterable<Violation> {
+  for (const event of only('stored')) {
+    if (event.local === undefined || event.local === null) continue
     const ticks = ticksIn(event.local)
     const again = ticks.find((due, at) => at > 0 && due <= (ticks[at - 1] as number))
-    if (again === undefined) return []
+    if (again === undefined) continue
     const message = `${event.node} runs the timer event of its replica of ${event.key} again that was due at ${again}`
-    return [{ check, message, at: event.at }]
-  })
+    yield { check, message, at: event.at }
+  }
 }
 
 /** Timers that are due in hours, or that have been long overdue at the end although enough nodes are left for a quorum. */
-function overdue(story: Story, plan: Plan): Violation[] {
+function* overdue(story: Story, plan: Plan): Iterable<Violation> {
   const trusted = story.clocks.latestTrusted(story.endedAt)
-  const found: Violation[] = []
-  const live = liveNodes(story)
-  for (const node of live) {
+  for (const node of story.live) {
     const late = Math.min(story.clocks.earliest(node, story.endedAt, story.endedAt), trusted) - LATE_MS
     for (const [key, copies] of story.held) {
       const { n, r, w } = quorumOf(plan, key)
-      if (story.damages.has(`${node} ${key}`) || live.length < Math.max(r, w)) continue
+      if (story.damages.has(`${node} ${key}`) || story.live.length < Math.max(r, w)) continue
       // Only homes run timers, and one with a wrong clock runs none.
       if (n === 1 && hasClockJump(plan)) continue
       const timers = copies.get(node)?.siblings.at(-1)?.timers ?? []
       for (const { name, due, on } of timers) {
         if (on !== 'primary') continue
         if (due > trusted + EVER_MS / 2)
-          found.push({ check, message: `"${name}" of ${key} was set by a wrong clock` })
+          yield { check, message: `"${name}" of ${key} was set by a wrong clock` }
         if (due > late) continue
-        found.push({ check, message: `${node} knows that "${name}" of ${key} has been due since ${due}` })
+        yield { check, message: `${node} knows that "${name}" of ${key} has been due since ${due}` }
       }
     }
   }
-  return found
 }
 
 /** Versions of the test object `clock` (world/programs.ts) that lost their timer before it had run BEATS times. */
-function lostTimers({ held }: Story): Violation[] {
-  return [...held].flatMap(([key, copies]) =>
-    [...copies].flatMap(([node, { siblings }]): Violation[] => {
-      const found = siblings.find(
-        ({ code, state, timers = [] }) =>
-          code !== undefined &&
-          programOf(code.source) === 'clock' &&
-          ticksOf(state).length < BEATS &&
-          !timers.some(({ name }) => name === 'beat')
-      )
-      if (found === undefined) return []
-      return [{ check, message: `${node} holds a version of ${key} that has lost its timer` }]
-    })
-  )
+function* lostTimers({ held }: Story): Iterable<Violation> {
+  const hasLostTimer = ({ code, state, timers = [] }: Sibling): boolean =>
+    code !== undefined &&
+    programOf(code.source) === 'clock' &&
+    ticksOf(state).length < BEATS &&
+    !timers.some(({ name }) => name === 'beat')
+  for (const [key, copies] of held)
+    for (const [node, { siblings }] of copies)
+      if (siblings.some(hasLostTimer))
+        yield { check, message: `${node} holds a version of ${key} that has lost its timer` }
 }
 
 /** This covers the time that a home waits for the homes before it, and the difference of clocks. */

@@ -2,7 +2,7 @@
 import { isGossip } from '@halley/request-path'
 import { isCalm, quorumOf, refusesCopies } from '../plan/plan.ts'
 import { PROGRAMS } from '../world/programs.ts'
-import type { Checker, Violation } from './story.ts'
+import type { Checker } from './story.ts'
 
 /**
  * The most messages per request, on average over a run. A request may be handed to a few coordinators. Each of them reads and writes at up
@@ -28,9 +28,8 @@ const MESSAGES_PER_EXCHANGE = 10
 /** The maximum number of probes of dead nodes in the quiet time, for each pair of a live and a dead node. */
 const PROBES_PER_DEAD_PEER = 0.4
 
-export const traffic: Checker = ({ events, byCall, nodes, gone, healedAt }, plan) => {
-  const violations: Violation[] = []
-  const report = (message: string): number => violations.push({ check: 'traffic', message })
+export const traffic: Checker = function* ({ events, byCall, nodes, gone, healedAt, endedAt }, plan) {
+  const check = 'traffic'
   let messages = 0
   let idle = 0
   let probes = 0
@@ -55,15 +54,17 @@ export const traffic: Checker = ({ events, byCall, nodes, gone, healedAt }, plan
   // nodes, 2N for a write, and 2N for repairs.
   const allowed =
     isCalm(plan) && !refusesCopies(plan)
-      ? 200 + asked * (4 + 8 * n) + (leaseRate + watchRate) * (events.at(-1)?.at ?? 0)
+      ? 200 + asked * (4 + 8 * n) + (leaseRate + watchRate) * endedAt
       : BACKGROUND_MESSAGES + asked * MESSAGES_PER_REQUEST
   if (messages > allowed)
-    report(`${messages} messages for ${byCall.size} requests; ${allowed.toFixed()} are allowed`)
+    yield {
+      check,
+      message: `${messages} messages for ${byCall.size} requests; ${allowed.toFixed()} are allowed`
+    }
   // A sole survivor has hints for all dead nodes, so it may probe each of them once. In a small network, chance adds one or two probes.
   if (probes > Math.max(gone.size, 2 + PROBES_PER_DEAD_PEER * live * gone.size))
-    report(`${probes} probes of ${gone.size} nodes that are gone, in ${QUIET_MS} ms`)
+    yield { check, message: `${probes} probes of ${gone.size} nodes that are gone, in ${QUIET_MS} ms` }
   const rate = IDLE_RATE / 1_000 + MESSAGES_PER_EXCHANGE / plan.world.node.exchangeEveryMs
   const quiet = (live * rate + leaseRate + watchRate) * QUIET_MS
-  if (idle > quiet) report(`${idle} messages in ${QUIET_MS} ms in which nothing was asked`)
-  return violations
+  if (idle > quiet) yield { check, message: `${idle} messages in ${QUIET_MS} ms in which nothing was asked` }
 }

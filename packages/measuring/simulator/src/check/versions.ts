@@ -2,7 +2,16 @@
 // writer (actor) to a counter. An "event" is one write, and its id (a writer and a counter) is a dot.
 //
 // The packages under test have the same functions. The checkers do not use those, because a fault there would then hide itself.
-import type { Actor, Dot, Key, Millis, NodeId, ObjectRecord, VersionVector } from '@halley/model'
+import {
+  type Actor,
+  type Dot,
+  type Key,
+  type Millis,
+  memoize,
+  type NodeId,
+  type ObjectRecord,
+  type VersionVector
+} from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
 import type { ClockOptions } from '../world/clock.ts'
 import type { TraceEvent } from '../world/trace.ts'
@@ -39,16 +48,10 @@ const FAULTS_MS: Millis = 10_000
  *   this likelier: an event of a clock that is ahead makes all other events look older.
  * - In a ring, a home died, and no operator removes it. Copies are then kept for it until the grace time has passed, which is longer than
  *   vectors remember.
+ *
+ * The result is cached, because the checkers ask about the same plan for every store.
  */
-export function mayResurrect(plan: Plan): boolean {
-  if (cached?.plan !== plan) cached = { plan, mayResurrect: resurrects(plan) }
-  return cached.mayResurrect
-}
-
-/** A one-entry cache: the checkers ask about the same plan for every store. */
-let cached: { readonly plan: Plan; readonly mayResurrect: boolean } | undefined
-
-function resurrects(plan: Plan): boolean {
+export const mayResurrect = memoize(1, (plan: Plan): boolean => {
   const { world, faults } = plan
   const { placement, vectorGraceMs, graceMs } = world.node
   const removed = new Set(faults.map((step) => (step.do === 'remove' ? step.node : undefined)))
@@ -57,7 +60,7 @@ function resurrects(plan: Plan): boolean {
     forgetsWithin(FAULTS_MS + maxClockSkew(plan), plan) ||
     (placement === 'ring' && staysMember && vectorGraceMs < graceMs)
   )
-}
+})
 
 /** The largest difference between any two clocks of the plan, without their drift. */
 export function maxClockSkew({ nodes, clocks, faults }: Plan): Millis {
@@ -106,20 +109,14 @@ export function versionsOf({ context, siblings }: ObjectRecord): string {
   return `${known.join(' ')} | ${there.join(' ')}`
 }
 
-/** Whether the record covers the event, but does not hold its version any more. */
-export function supersedes({ context, siblings }: ObjectRecord, dot: Dot): boolean {
-  const there = siblings.some(
-    (sibling) => sibling.dot.actor === dot.actor && sibling.dot.counter === dot.counter
-  )
-  return knows(context, dot) && !there
+/** Whether the record has the version that this event made. */
+export function holds({ siblings }: ObjectRecord, { actor, counter }: Dot): boolean {
+  return siblings.some(({ dot }) => dot.actor === actor && dot.counter === counter)
 }
 
-/** Versions in `after` that `before` had superseded. */
-export function resurrected(before: ObjectRecord, after: ObjectRecord): Dot[] {
-  const then = new Set(before.siblings.map(({ dot }) => `${dot.actor}:${dot.counter}`))
-  return after.siblings
-    .map(({ dot }) => dot)
-    .filter((dot) => knows(before.context, dot) && !then.has(`${dot.actor}:${dot.counter}`))
+/** Whether the record covers the event, but does not hold its version any more. */
+export function supersedes(record: ObjectRecord, dot: Dot): boolean {
+  return knows(record.context, dot) && !holds(record, dot)
 }
 
 const NOTHING: ObjectRecord = { context: {}, siblings: [] }

@@ -1,10 +1,18 @@
 // Checks that watchers (clients that follow an object's changes) do not miss the last state. Some time after all faults are over, each
 // simulated watcher has been shown the object as its replicas have it. In a run without faults, they are also shown each write that is not
 // immediately followed by another.
-import { covers, distinctSiblings, liveSiblings, type Millis, type ObjectRecord } from '@halley/model'
-import { isCalm, isScarce } from '../plan/plan.ts'
+import {
+  covers,
+  type Dot,
+  distinctSiblings,
+  EMPTY_RECORD,
+  liveSiblings,
+  type Millis,
+  type ObjectRecord
+} from '@halley/model'
+import { isCalm, isScarce, plainKeysOf } from '../plan/plan.ts'
 import { readingOf } from '../world/clock.ts'
-import { homesOf, liveNodes } from './homes.ts'
+import { homesOf } from './homes.ts'
 import { type Checker, successOf, type Violation } from './story.ts'
 import { AHEAD } from './versions.ts'
 
@@ -14,8 +22,7 @@ const SOON_MS = 6_000
 export const watched: Checker = (story, plan) => {
   // Without a budget, onGet does not run for watchers.
   if (plan.watchers.length === 0 || isScarce(plan)) return []
-  const { only, operations, stores, held, clocks, endedAt } = story
-  const live = liveNodes(story)
+  const { only, operations, stores, held, clocks, live, endedAt } = story
   const times = [readingOf(AHEAD, endedAt), clocks.latestTrusted(endedAt)]
   const last = new Map<string, string>()
   for (const event of only('shown')) {
@@ -31,7 +38,9 @@ export const watched: Checker = (story, plan) => {
     const changedAt = stores.findLast((stored) => stored.key === key)?.at ?? 0
     if (!live.includes(node) || !isReadable(key) || changedAt > endedAt - SOON_MS) return []
     const present = new Set(
-      homesOf(story, plan, key).flatMap((home) => times.map((now) => shownOf(held.get(key)?.get(home), now)))
+      homesOf(story, plan, key).flatMap((home) =>
+        times.map((now) => shownOf(held.get(key)?.get(home) ?? EMPTY_RECORD, now))
+      )
     )
     const seen = last.get(`w${at}`) ?? 'nothing'
     if (present.has(seen)) return []
@@ -47,7 +56,7 @@ const PROMPT_MS = 2_000
 export const prompt: Checker = ({ only, operations }, plan) => {
   if (plan.watchers.length === 0 || !isCalm(plan)) return []
   const shown = only('shown')
-  const plainKeys = new Set(plan.keys.filter(({ program }) => program === undefined).map(({ key }) => key))
+  const plainKeys = plainKeysOf(plan)
   return operations.flatMap((operation): Violation[] => {
     const { request } = operation
     const { key } = request
@@ -78,12 +87,10 @@ export const prompt: Checker = ({ only, operations }, plan) => {
   })
 }
 
-function shownOf(record: ObjectRecord | undefined, now: Millis): string {
-  return record === undefined
-    ? textOf([])
-    : textOf(distinctSiblings(liveSiblings(record, now)).map(({ dot }) => dot))
+function shownOf(record: ObjectRecord, now: Millis): string {
+  return textOf(distinctSiblings(liveSiblings(record, now)).map(({ dot }) => dot))
 }
 
-function textOf(dots: readonly { readonly actor: string; readonly counter: number }[]): string {
+function textOf(dots: readonly Dot[]): string {
   return dots.length === 0 ? 'no object' : dots.map(({ actor, counter }) => `${actor}:${counter}`).join(' ')
 }

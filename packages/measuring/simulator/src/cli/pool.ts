@@ -43,11 +43,5 @@ async function runOnThread(
 }
 
 function take(next: () => string | undefined): string[] {
-  const seeds: string[] = []
-  while (seeds.length < BATCH) {
-    const seed = next()
-    if (seed === undefined) break
-    seeds.push(seed)
-  }
-  return seeds
+  return Array.from({ length: BATCH }, next).filter((seed) => seed !== undefined)
 }

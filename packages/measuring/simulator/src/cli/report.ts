@@ -108,6 +108,8 @@ const PROGRESS_RUNS = 500
 
 /** Counts the runs of consecutive seeds, and prints each one that failed as soon as it ends. */
 export class Tally {
+  /** The seeds that failed, in ascending order. */
+  readonly failed: string[] = []
   readonly #fair: boolean
   readonly #family: string
   readonly #from: number
@@ -116,7 +118,6 @@ export class Tally {
   /** Runs that have ended before those of lower seeds, on another thread. */
   readonly #early = new Map<number, Report>()
   readonly #expected: readonly string[]
-  readonly #failed: string[] = []
   readonly #digests: string[] = []
   readonly #ways = new Set<string>()
   #requests = 0
@@ -128,11 +129,6 @@ export class Tally {
     this.#family = family
     this.#from = from
     this.#next = from
-  }
-
-  /** The seeds that failed, in ascending order. */
-  get failed(): readonly string[] {
-    return this.#failed
   }
 
   get #runs(): number {
@@ -154,7 +150,7 @@ export class Tally {
     this.#requests += run.requests
     this.#writes += run.writes
     if (run.digest !== undefined) this.#digests.push(`${run.seed} ${run.digest}`)
-    if (run.failed.length > 0) this.#failed.push(run.seed)
+    if (run.failed.length > 0) this.failed.push(run.seed)
   }
 
   /** Prints the totals, and returns the exit code. */
@@ -163,7 +159,7 @@ export class Tally {
     const missed = this.#runs < COVERING_RUNS ? [] : this.#expected.filter((way) => !this.#ways.has(way))
     if (missed.length > 0) console.log(`no request took these ways: ${missed.join(', ')}`)
     console.log(this.#totals())
-    return this.#failed.length + missed.length === 0 ? 0 : 1
+    return this.failed.length + missed.length === 0 ? 0 : 1
   }
 
   #totals(): string {

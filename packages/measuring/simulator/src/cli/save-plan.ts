@@ -18,14 +18,8 @@ export function shrunkPlan(plan: Plan): { readonly text: string; readonly check:
   const violationMessage = (candidate: Plan): string | undefined =>
     runPlan(candidate).violations.find((violation) => violation.check === check)?.message
   const until = Date.now() + SHRINKING_MS
-  const smallest =
-    check === ''
-      ? plan
-      : shrink(
-          plan,
-          (candidate) => violationMessage(candidate) !== undefined,
-          () => Date.now() < until
-        )
+  const stillFails = (candidate: Plan): boolean => violationMessage(candidate) !== undefined
+  const smallest = check === '' ? plan : shrink(plan, stillFails, () => Date.now() < until)
   const firstLine = violationMessage(smallest)?.split('\n')[0] ?? 'all checks hold'
   return { check, text: `# ${check}: ${firstLine}\n${planText(smallest)}` }
 }

@@ -6,6 +6,7 @@
 //   put, delete         with `knowing`, writes the key's value. Otherwise it writes one of the client's two named entries
 //   put with `code`     writes new rules, which depend on the first word of the tag
 //   `proof=forged`      the entry is signed with another key
+
 import {
   type ClientRequest,
   encodeValue,
@@ -15,6 +16,7 @@ import {
   signedKey
 } from '@halley/model'
 import type { ClientPlan, ClientStep } from '../plan/plan.ts'
+import { PlannedClient } from '../run/clients.ts'
 import { publicKeyOf, signEntry } from '../world/users.ts'
 import type { World } from '../world/world.ts'
 
@@ -34,27 +36,16 @@ export interface Written {
   isAcknowledged: boolean
 }
 
-export class OwnedClient {
-  readonly #plan: ClientPlan
-  readonly #world: World
+export class OwnedClient extends PlannedClient {
   readonly #written: Written[]
-  isDone = false
 
   /** @param written the list to which the client adds each entry that it signs */
-  constructor(plan: ClientPlan, world: World, written: Written[]) {
-    this.#plan = plan
-    this.#world = world
+  constructor(own: ClientPlan, world: World, written: Written[]) {
+    super(own, world)
     this.#written = written
   }
 
-  /** Takes step number `at` after its pause, and then all later steps. */
-  begin(at = 0): void {
-    const step = this.#plan.steps[at]
-    this.isDone = step === undefined
-    if (step !== undefined) this.#world.agenda.after(step.thinkMs, () => this.#take(step, at))
-  }
-
-  #take(step: ClientStep, at: number): void {
+  protected take(step: ClientStep, _: string, at: number): void {
     const { op, key, node, knowing, proof } = step
     const written = op === 'get' ? undefined : { key, entry: this.#entryOf(step, at), isAcknowledged: false }
     if (written !== undefined && proof !== 'forged') this.#written.push(written)
@@ -62,28 +53,25 @@ export class OwnedClient {
       written === undefined
         ? { op: 'get', key, ...(knowing && { everyHome: true }) }
         : { op: 'put', key, value: encodeValue([written.entry]) }
-    const next = (): void => this.begin(at + 1)
+    const next = (): void => this.begin()
     const answered = ({ ok }: { readonly ok: boolean }): void => {
       if (written !== undefined) written.isAcknowledged = ok
       next()
     }
-    if (!this.#world.ask(node, this.#plan.name, request, { answered, broken: next })) next()
+    if (!this.world.ask(node, this.own.name, request, { answered, broken: next })) next()
   }
 
   // Sequence numbers change only every 500 ms, so that some entries have the same one.
   #entryOf({ op, key, knowing, tag = '', code, proof }: ClientStep, at: number): SignedEntry {
-    const author = publicKeyOf(this.#plan.name)
-    const seq = 1 + Math.floor(this.#world.agenda.now / 500)
+    const author = publicKeyOf(this.own.name)
+    const seq = 1 + Math.floor(this.world.agenda.now / 500)
     const name = knowing || code ? '' : `entry ${at % 2}`
     const content = code
       ? ({ kind: 'rules', body: JSON.stringify(RULES[tag.split('-')[0] as string]) } as const)
       : op === 'put'
         ? ({ kind: 'value', body: JSON.stringify(tag) } as const)
         : ({ kind: 'deleted', body: '' } as const)
-    return signEntry(
-      signedKey(key),
-      { author, name, seq, ...content },
-      proof === 'forged' ? 'forger' : author
-    )
+    const signer = proof === 'forged' ? 'forger' : author
+    return signEntry(signedKey(key), { author, name, seq, ...content }, signer)
   }
 }

@@ -35,6 +35,7 @@ export function drawDishonestPlan(seed: string, fair: boolean): Plan {
   const world = drawWorld(prng.fork('world'), { nodes: count, calm: fair, forgetAfterMs: 20_000 })
   const { storageBytes, ownerStorageBytes } = NODE_DEFAULTS
   const isOpen = prng.chance(0.5)
+  const rules = { limitsCopies: isOpen, isOpenNetwork: isOpen }
   const keys = Array.from({ length: 1 + prng.below(3) }, (_, at) => ({
     key: ownedKey(`${publicKeyOf(OWNER)}/k${at}`)
   }))
@@ -53,14 +54,7 @@ export function drawDishonestPlan(seed: string, fair: boolean): Plan {
     clocks: nodes.map(() => ({ offsetMs: prng.below(1_000) - 500, drift: 0 })),
     world: {
       ...world,
-      node: {
-        ...world.node,
-        quorum: DEFAULT_QUORUM,
-        storageBytes,
-        ownerStorageBytes,
-        limitsCopies: isOpen,
-        isOpenNetwork: isOpen
-      }
+      node: { ...world.node, quorum: DEFAULT_QUORUM, storageBytes, ownerStorageBytes, ...rules }
     },
     keys,
     clients: [OWNER, 'writer', 'guest', 'banned'].map((name) =>

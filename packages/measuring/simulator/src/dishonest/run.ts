@@ -20,10 +20,9 @@ import {
   standingOf
 } from '@halley/model'
 import type { Violation } from '../check/story.ts'
-import { progress, unbroken } from '../check/unbroken.ts'
 import { FOUNDING_MS, type Plan } from '../plan/plan.ts'
-import { Watching } from '../run/clients.ts'
-import { Faults } from '../run/faults.ts'
+import { beginWatching } from '../run/clients.ts'
+import type { Faults } from '../run/faults.ts'
 import type { TraceEvent } from '../world/trace.ts'
 import { verdictOf } from '../world/users.ts'
 import type { World } from '../world/world.ts'
@@ -47,17 +46,15 @@ interface Sighting {
 }
 
 /** @param world a world whose first nodes have just started */
-export function runDishonest(plan: Plan, world: World): Violation[] {
+export function runDishonest(plan: Plan, world: World, faults: Faults): Violation[] {
   const { agenda, trace } = world
   const written: Written[] = []
-  const faults = new Faults(plan, world)
-  faults.begin()
   agenda.run(FOUNDING_MS)
 
   trace.add('', { type: 'phase', name: 'safety' })
   const clients = plan.clients.map((client) => new OwnedClient(client, world, written))
   for (const client of clients) client.begin()
-  for (const [at, watcher] of plan.watchers.entries()) new Watching(watcher, `w${at}`, world).begin()
+  beginWatching(plan, world)
   agenda.pass(HEALING_MS, () => clients.every(({ isDone }) => isDone))
   const isStuck = !clients.every(({ isDone }) => isDone)
 
@@ -80,33 +77,22 @@ export function runDishonest(plan: Plan, world: World): Violation[] {
       sightings.filter((one) => one.how === how && one.key === key).map((one) => [one.node, one])
     ).values()
   ]
-  const lacks = (
-    check: string,
-    { key, entry }: Written,
-    seen: readonly Sighting[],
-    what: string
-  ): Violation[] =>
-    seen.some(({ entries = [] }) => covers(entries, entry))
-      ? []
-      : [{ check, message: `${what} lacks ${show(key, entry)}` }]
+  function* checkKept({ key, entry }: Written): Iterable<Violation> {
+    const isIn = ({ entries = [] }: Sighting): boolean => covers(entries, entry)
+    const lacks = `lacks ${show(key, entry)}`
+    if (!lastOf('stored', key).some(isIn)) yield { check: 'kept', message: `every honest disk ${lacks}` }
+    const lastGets = lastOf('answered', key).filter(({ at }) => at >= lastLookAt)
+    for (const get of lastGets)
+      if (!isIn(get)) yield { check: 'kept', message: `the last get at ${get.node} ${lacks}` }
+    // Without R valid answers there is an error, and no state to judge.
+    for (const shown of lastGets.length === readers.length ? lastOf('shown', key) : [])
+      if (!isIn(shown)) yield { check: 'watched', message: `the watcher at ${shown.node} ${lacks}` }
+  }
   return [
-    ...unbroken(trace),
-    ...progress(trace),
     ...(isStuck ? [{ check: 'answered', message: 'a request was never answered' }] : []),
     ...checkAuthentic(sightings, written),
     ...checkRollbacks(sightings),
-    ...written
-      .filter((one) => isDue(one, written, sightings))
-      .flatMap((due) => {
-        const lastGets = lastOf('answered', due.key).filter(({ at }) => at >= lastLookAt)
-        // Without R valid answers there is an error, and no state to judge.
-        const watchers = lastGets.length === readers.length ? lastOf('shown', due.key) : []
-        return [
-          ...lacks('kept', due, lastOf('stored', due.key), 'every honest disk'),
-          ...lastGets.flatMap((get) => lacks('kept', due, [get], `the last get at ${get.node}`)),
-          ...watchers.flatMap((shown) => lacks('watched', due, [shown], `the watcher at ${shown.node}`))
-        ]
-      })
+    ...written.filter((one) => isDue(one, written, sightings)).flatMap((due) => [...checkKept(due)])
   ]
 }
 
@@ -164,7 +150,7 @@ function isDue(
   sightings: readonly Sighting[]
 ): boolean {
   const all = written.filter((other) => other.key === key).map((other) => other.entry)
-  const rivals = all.filter((other) => slotOf(other) === slotOf(entry) && compareEntries(other, entry) >= 0)
+  const rivals = all.filter((other) => covers([other], entry))
   const allRules = all.flatMap(({ kind, body }) => (kind === 'rules' ? (parseRules(body) ?? []) : []))
   const wasStored = sightings.some(
     (one) => one.how === 'stored' && one.key === key && covers(one.entries ?? [], entry)

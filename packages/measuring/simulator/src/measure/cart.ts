@@ -3,9 +3,11 @@
 //
 // Clients read a cart and write it back with the context that they received. Now and then nodes crash and links break, and two clients use
 // the same cart.
+
 import { createPrng, type Prng } from '@halley/model'
 import type { ClientPlan, ClientStep, FaultStep, KeyPlan, Plan } from '../plan/plan.ts'
 import { runPlan } from '../run/run.ts'
+import { TRUE_CLOCK } from '../world/clock.ts'
 import { type Results, worldOptionsOf } from './large-world.ts'
 
 export const CART_DEFAULTS = {
@@ -76,30 +78,24 @@ function cartPlan(seed: string, shared: number): Plan {
     nodes,
     founders: NODES,
     behindNat: [],
-    clocks: nodes.map(() => ({ offsetMs: 0, drift: 0 })),
+    clocks: nodes.map(() => TRUE_CLOCK),
     world: {
       ...world,
       disk: { ...world.disk, storing: { leastMs: 0.1, spreadMs: 5, slowChance: 0.001, slowMs: 200 } }
     },
     keys,
-    clients: keys.map(({ key }, at) => shopper(prng, `c${at}`, key, keys, nodes, shared)),
+    clients: keys.map((_, at) => shopper(prng, at, nodes, shared)),
     watchers: [],
     faults: drawFaults(prng, nodes)
   }
 }
 
-/** The requests of one client. In each session it reads a cart and writes it back, ROUNDS times. */
-function shopper(
-  prng: Prng,
-  name: string,
-  own: string,
-  keys: readonly KeyPlan[],
-  nodes: readonly string[],
-  shared: number
-): ClientPlan {
+/** The requests of client number `at`. In each session it reads a cart and writes it back, ROUNDS times. */
+function shopper(prng: Prng, at: number, nodes: readonly string[], shared: number): ClientPlan {
+  const name = `c${at}`
   const steps: ClientStep[] = []
   for (let session = 0; session < SESSIONS; session++) {
-    const key = prng.chance(shared) ? prng.pick(keys).key : own
+    const key = `cart${prng.chance(shared) ? prng.below(CLIENTS) : at}`
     const node = prng.pick(nodes)
     for (let round = 0; round < ROUNDS; round++) {
       const thinkMs = Math.round(prng.next() * 2_000)

@@ -97,11 +97,10 @@ function rest(large: LargeWorld): Millis {
   return changedAt
 }
 
-function countsOf(
-  { world, live }: LargeWorld,
-  name: 'leaderships' | 'memberChanges' | 'orderedChanges'
-): number[] {
-  return live.map((node) => world.host(node).counts?.[name] ?? 0)
+type Counter = 'leaderships' | 'memberChanges' | 'orderedChanges'
+
+function countsOf({ world, live }: LargeWorld, name: Counter): number[] {
+  return live.map((node) => world.host(node).node?.counts?.[name] ?? 0)
 }
 
 function statusOf({ world, live }: LargeWorld): readonly GroupView[] {
@@ -113,9 +112,6 @@ function membersOf({ members }: GroupView): NodeId[] {
 }
 
 function most(nodes: readonly NodeId[]): number {
-  return Math.max(
-    ...Map.groupBy(nodes, (node) => node)
-      .values()
-      .map(({ length }) => length)
-  )
+  const byNode = Map.groupBy(nodes, (node) => node)
+  return Math.max(...byNode.values().map(({ length }) => length))
 }

@@ -1,7 +1,9 @@
 // A simulated network with many nodes, for the measurements in this folder. It keeps no trace, which would not fit in memory: events are
 // passed to a listener.
+
 import { createPrng, type Key, type Millis, type NodeId, type ObjectRecord } from '@halley/model'
 import { NODE_DEFAULTS, type NodeOptions } from '@halley/request-path'
+import { TRUE_CLOCK } from '../world/clock.ts'
 import type { Build } from '../world/host.ts'
 import { exactly } from '../world/latency.ts'
 import type { LinksOptions } from '../world/network/links.ts'
@@ -44,7 +46,7 @@ export function largeWorld(options: LargeWorldOptions) {
   /** Adds a new node, which knows one of the others. */
   const grow = (behindNat?: boolean): NodeId => {
     const id = `n${world.hosts.size}`
-    world.add(id, live.length === 0 ? [] : [prng.pick(live)], { offsetMs: 0, drift: 0 }, behindNat)
+    world.add(id, live.length === 0 ? [] : [prng.pick(live)], TRUE_CLOCK, behindNat)
     live.push(id)
     return id
   }

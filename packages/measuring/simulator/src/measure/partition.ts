@@ -1,7 +1,9 @@
 // Measures, in a simulation, how long replicas take to converge after a partition. While the network is split, both halves write. Then it
 // heals, and nobody reads: the nodes find the differences through anti-entropy.
+
 import { type ClientResponse, encodeValue, type Key, type Millis } from '@halley/model'
 import { versionsOf } from '../check/versions.ts'
+import { bothWays } from '../world/network/links.ts'
 import { nearestToKey } from '../world/network/overlay.ts'
 import type { TraceEvent } from '../world/trace.ts'
 import { type LargeWorld, largeWorld, type Results } from './large-world.ts'
@@ -42,19 +44,12 @@ export function measurePartition(options: typeof PARTITION_DEFAULTS): Results {
   const [loaded, loadedFailed] = [outcome.answered, outcome.failed]
 
   const sides = [live.slice(0, nodes / 2), live.slice(nodes / 2)] as const
-  const across = (act: (from: string, to: string) => void): void => {
-    for (const a of sides[0])
-      for (const b of sides[1]) {
-        act(a, b)
-        act(b, a)
-      }
-  }
-  across((from, to) => world.cut(from, to))
+  for (const [from, to] of bothWays(...sides)) world.cut(from, to)
   world.agenda.pass(10_000)
   for (let at = 0; at < written; at++) put(prng.pick(keys), `second ${at}`, sides[at % 2] as string[])
   world.agenda.pass(20_000)
 
-  across((from, to) => world.heal(from, to))
+  for (const [from, to] of bothWays(...sides)) world.heal(from, to)
   const healedAt = world.agenda.now
   messages = 0
   const differing = differ(large, keys)

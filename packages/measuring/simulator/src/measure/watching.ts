@@ -3,7 +3,7 @@
 // reports: the mean time from the beginning of the write until a watcher sees it, in relation to one message from the writer's node to the
 // watcher's, as IP multicast would send it.
 import { encodeValue, type Millis, type PutRequest } from '@halley/model'
-import { createSimulation, type Simulation, type Watch } from '../scenario.ts'
+import { createSimulation, type Watch } from '../scenario.ts'
 import { sourceOf } from '../world/programs.ts'
 import type { Results } from './large-world.ts'
 
@@ -39,22 +39,26 @@ export function measureWatching(options: typeof WATCHING_DEFAULTS): Results {
   }
   let known = put(0, {})
   simulation.advance(REST_MS)
-  const all = Array.from({ length: watchers }, (_, at) => new Watcher(simulation, `n${at % nodes}`))
-  simulation.advance(GIVE_UP_MS, () => all.every((watcher) => watcher.isShown))
+  const nodeOf = (watcher: number): string => `n${watcher % nodes}`
+  const watch = (watcher: number, seen?: unknown): Watch =>
+    simulation.watch(nodeOf(watcher), { op: 'get', key: KEY }, { id: nodeOf(watcher) }, seen)
+  let all = Array.from({ length: watchers }, (_, at) => watch(at))
+  simulation.advance(GIVE_UP_MS, () => all.every(({ seen }) => seen !== undefined))
   const delays: Millis[] = []
   let [delayMs, directMs] = [0, 0]
   const sent = new Map<string, number>()
   for (let write = 1; write <= writes; write++) {
-    for (const watcher of all) watcher.next()
+    // Each watcher that was shown a state waits for the next one.
+    all = all.map((last, at) => (last.seen === undefined ? last : watch(at, last.seen)))
     simulation.advance(REST_MS)
     const from = simulation.events.length
     const begunAt = simulation.now
     known = put(write, known)
     const acknowledgedAt = simulation.now
-    for (const { node } of all) directMs += latencyMs(`n${write % nodes}`, node)
+    for (const at of all.keys()) directMs += latencyMs(`n${write % nodes}`, nodeOf(at))
     let left = all
     while (left.length > 0 && simulation.now < acknowledgedAt + GIVE_UP_MS) {
-      const waiting = left.filter((watcher) => !watcher.isShown)
+      const waiting = left.filter(({ seen }) => seen === undefined)
       for (let shown = waiting.length; shown < left.length; shown++) {
         delays.push(simulation.now - acknowledgedAt)
         delayMs += simulation.now - begunAt
@@ -73,28 +77,5 @@ export function measureWatching(options: typeof WATCHING_DEFAULTS): Results {
     ninetyNineMs: delays[Math.floor(0.99 * delays.length)] ?? Number.NaN,
     delayRatio: Number((delayMs / directMs).toFixed(2)),
     messagesOfTheBusiest: Math.round(Math.max(...sent.values()) / writes)
-  }
-}
-
-class Watcher {
-  readonly #simulation: Simulation
-  readonly node: string
-  #watch: Watch
-
-  constructor(simulation: Simulation, node: string) {
-    this.#simulation = simulation
-    this.node = node
-    this.#watch = simulation.watch(node, { op: 'get', key: KEY }, { id: node })
-  }
-
-  get isShown(): boolean {
-    return this.#watch.seen !== undefined
-  }
-
-  /** Waits for the next state. */
-  next(): void {
-    const { seen } = this.#watch
-    if (seen !== undefined)
-      this.#watch = this.#simulation.watch(this.node, { op: 'get', key: KEY }, { id: this.node }, seen)
   }
 }

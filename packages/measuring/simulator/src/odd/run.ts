@@ -7,10 +7,8 @@
 import { type ClientResponse, isOrdered, type Key, type Millis, type NodeId } from '@halley/model'
 import type { Violation } from '../check/story.ts'
 import { tagOf, tagsIn } from '../check/tags.ts'
-import { progress, unbroken } from '../check/unbroken.ts'
 import { FOUNDING_MS, type Plan } from '../plan/plan.ts'
 import { Client } from '../run/clients.ts'
-import { Faults } from '../run/faults.ts'
 import type { TraceEvent } from '../world/trace.ts'
 import type { World } from '../world/world.ts'
 
@@ -25,7 +23,6 @@ export function runOdd(plan: Plan, world: World): Violation[] {
   // Until the overlay has forgotten a dead node, a get may be unable to tell that an object does not exist.
   const recoveryMs = plan.world.presence.forgetAfterMs + plan.world.node.preferenceAgeMs + 10_000
   const deaths = plan.faults.flatMap((fault) => (fault.do === 'die' ? FOUNDING_MS + fault.atMs : []))
-  new Faults(plan, world).begin()
   agenda.run(FOUNDING_MS)
 
   trace.add('', { type: 'phase', name: 'safety' })
@@ -41,7 +38,7 @@ export function runOdd(plan: Plan, world: World): Violation[] {
 
   const mayFail = (from: Millis, to: Millis): boolean =>
     deaths.some((at) => at <= to && from <= at + recoveryMs)
-  return [...unbroken(trace), ...progress(trace), ...judge(trace.events, plan.world.node.quorum.w, mayFail)]
+  return judge(trace.events, plan.world.node.quorum.w, mayFail)
 }
 
 const READER = 'reader'

@@ -1,7 +1,7 @@
 // Targeted faults ("aims") for simulated runs with ordered objects. They wait for a Raft leader to be at its most vulnerable: just elected,
 // changing the members, or sending a snapshot; or for a member to have just voted. Faults at random times would hit these few milliseconds
 // too rarely.
-import { createPrng, type NodeId, type Prng } from '@halley/model'
+import { createPrng, type NodeId } from '@halley/model'
 import { type Aim, FOUNDING_MS, type Plan } from '../plan/plan.ts'
 import type { Faults } from '../run/faults.ts'
 import type { World } from '../world/world.ts'
@@ -16,48 +16,36 @@ const TIMEOUT_MS = 2_300
 /** Has clients read every key at the node, after some time. */
 type Read = (node: NodeId, afterMs: number) => void
 
-export class Aims {
-  readonly #world: World
-  readonly #faults: Faults
-  readonly #prng: Prng
-  readonly #read: Read
+/** Returns the function that is told of each moment, and strikes if an aim of the plan waits for it. */
+export function takeAim(plan: Plan, world: World, faults: Faults, read: Read): (moment: Moment) => void {
+  const { agenda, hosts } = world
+  const prng = createPrng(`${plan.seed}/aims`)
   /** How many more times each aim may strike. */
-  readonly #left: Map<Aim, number>
-
-  constructor({ seed, faults: steps }: Plan, world: World, faults: Faults, read: Read) {
-    this.#read = read
-    this.#world = world
-    this.#faults = faults
-    this.#prng = createPrng(`${seed}/aims`)
-    this.#left = new Map(steps.flatMap((step) => (step.do === 'aim' ? [[step, step.times]] : [])))
-  }
-
-  notice(moment: Moment): void {
-    const { agenda } = this.#world
-    for (const [aim, left] of this.#left) {
+  const strikesLeft = new Map(plan.faults.flatMap((step) => (step.do === 'aim' ? [[step, step.times]] : [])))
+  return (moment) => {
+    for (const [aim, left] of strikesLeft) {
       if (aim.on !== moment.is || left === 0 || agenda.now < FOUNDING_MS + aim.atMs) continue
-      this.#left.set(aim, left - 1)
-      agenda.after(aim.afterMs, () => this.#strike(aim, moment))
+      strikesLeft.set(aim, left - 1)
+      agenda.after(aim.afterMs, () => strike(aim, moment))
       return
     }
   }
 
-  #strike({ blow, forMs }: Aim, { sender: leader, voters, newcomers }: Moment): void {
+  function strike({ blow, forMs }: Aim, { sender: leader, voters, newcomers }: Moment): void {
     const time = { atMs: 0, forMs }
-    const faults = this.#faults
     const followers = voters.filter((node) => node !== leader)
     switch (blow) {
       case 'crash':
         return faults.strike({ ...time, do: blow, node: leader })
       case 'stall':
         // A paused leader that is also cut off finds reads waiting when it resumes, and has not heard of its successor.
-        this.#read(leader, forMs - 1)
-        if (this.#prng.chance(0.7)) faults.strike({ ...time, do: 'partition', from: [leader] })
+        read(leader, forMs - 1)
+        if (prng.chance(0.7)) faults.strike({ ...time, do: 'partition', from: [leader] })
         return faults.strike({ ...time, do: blow, node: leader })
       case 'isolate':
         return faults.strike({ ...time, do: 'partition', from: [leader] })
       case 'mute':
-        return faults.strike({ ...time, do: 'cut', from: [leader], to: [...this.#world.hosts.keys()] })
+        return faults.strike({ ...time, do: 'cut', from: [leader], to: [...hosts.keys()] })
       case 'split':
         return faults.strike({ ...time, do: 'partition', from: [leader, ...newcomers] })
       case 'crash-alone':
@@ -65,9 +53,9 @@ export class Aims {
         faults.strike({ ...time, do: 'partition', from: [leader] })
         return faults.strike({ atMs: 0, forMs: 1, do: 'crash', node: leader })
       case 'tie':
-        return this.#tie(leader, followers, forMs)
+        return tie(leader, followers, forMs)
       default:
-        if (followers.length > 0) this.#forget(blow, leader, followers, forMs)
+        if (followers.length > 0) forget(blow, leader, followers, forMs)
     }
   }
 
@@ -75,25 +63,26 @@ export class Aims {
    * Makes two candidates ask for the same vote. The leader restarts as a follower, and is paused while two halves of the others, which
    * cannot hear each other, time out. It then grants both pre-votes at once.
    */
-  #tie(leader: NodeId, followers: readonly NodeId[], forMs: number): void {
-    const faults = this.#faults
+  function tie(leader: NodeId, followers: readonly NodeId[], forMs: number): void {
     const [from, to] = [followers.slice(0, followers.length >> 1), followers.slice(followers.length >> 1)]
     faults.strike({ atMs: 0, do: 'cut', from, to, forMs })
     faults.strike({ atMs: 0, do: 'cut', from: to, to: from, forMs })
     faults.strike({ atMs: 0, do: 'crash', node: leader, forMs: 1 })
-    this.#world.agenda.after(2, () =>
-      faults.strike({ atMs: 0, do: 'stall', node: leader, forMs: TIMEOUT_MS })
-    )
+    agenda.after(2, () => faults.strike({ atMs: 0, do: 'stall', node: leader, forMs: TIMEOUT_MS }))
   }
 
   /** Makes a follower lose entries that only it and the leader have, and cuts off the leader. */
-  #forget(blow: 'wipe' | 'restore', leader: NodeId, followers: readonly NodeId[], forMs: number): void {
-    const faults = this.#faults
-    const node = this.#prng.pick(followers)
+  function forget(
+    blow: 'wipe' | 'restore',
+    leader: NodeId,
+    followers: readonly NodeId[],
+    forMs: number
+  ): void {
+    const node = prng.pick(followers)
     const lagging = followers.filter((other) => other !== node).slice(0, followers.length >> 1)
     faults.strike({ atMs: 0, do: 'partition', from: lagging, forMs: LAGGING_MS })
     if (blow === 'restore') faults.strike({ atMs: 0, do: 'restore', node, forMs: LAGGING_MS })
-    this.#world.agenda.after(LAGGING_MS, () => {
+    agenda.after(LAGGING_MS, () => {
       faults.strike({ atMs: 0, do: 'partition', from: [leader], forMs })
       if (blow === 'wipe') faults.strike({ atMs: 0, do: 'wipe', node })
     })

@@ -1,18 +1,19 @@
 // The simulated clients of ordered (linearizable) objects, and the history that they record for history.ts: when each call began and ended,
 // and what its client learned. A client retries with the same id through the next node, as packages/interfaces/client does.
+
 import {
   bareKey,
   type ClientRequest,
   type ClientResponse,
   capabilityOf,
   decodeValue,
-  type EncodedValue,
   encodeValue,
   type Failure,
   isOrdered,
   isTemporary,
   type Key,
   type Millis,
+  NO_USAGE,
   type NodeId,
   Numbering,
   PLAIN_VALUE_BYTES,
@@ -21,10 +22,9 @@ import {
 } from '@halley/model'
 import { groupOf } from '@halley/request-path'
 import type { ClientPlan, ClientStep, Plan } from '../plan/plan.ts'
-import { EPOCH_MS } from '../world/clock.ts'
+import { PlannedClient } from '../run/clients.ts'
 import { CLASS, sourceOf } from '../world/programs.ts'
-import { sign } from '../world/users.ts'
-import type { World } from '../world/world.ts'
+import type { Report, World } from '../world/world.ts'
 
 /** One request of a client, with all its attempts. */
 export interface Call {
@@ -50,69 +50,48 @@ const BACKOFF_MS = 200
 /** Marks a request as a call of the only simulated class. */
 export const TERMS = { version: 1, hash: sha256(CLASS), mode: 'call' } as const
 
-export class OrderedClient {
-  readonly #own: ClientPlan
+/** What all attempts at a call send. */
+interface Sent {
+  readonly request: ClientRequest
+  readonly signed: { readonly proof?: string }
+  /** The id that nodes get, if any. */
+  readonly sentId: string | undefined
+}
+
+export class OrderedClient extends PlannedClient {
   readonly #plan: Plan
-  readonly #world: World
   readonly #history: Call[]
   /** What the client last saw of each plain value. */
   readonly #known = new Map<Key, { readonly context: VersionVector; readonly tag: string }>()
   readonly #session: Numbering
   /** The numbers of the calls that it has not yet declared finished in its session. It does that every `markEvery` calls. */
   readonly #numbers: number[] = []
-  /** The id that nodes get with the current call, if any. */
-  #sentId: string | undefined
-  #next = 0
-  #isBusy = false
 
   constructor(own: ClientPlan, plan: Plan, world: World, history: Call[]) {
-    this.#own = own
+    super(own, world)
     this.#plan = plan
-    this.#world = world
     this.#history = history
     this.#session = new Numbering(sha256(own.name).slice(0, 32))
   }
 
-  get isDone(): boolean {
-    return !this.#isBusy && this.#next >= this.#own.steps.length
-  }
-
-  begin(): void {
-    this.#isBusy = false
-    const step = this.#own.steps[this.#next]
-    if (step === undefined) return
-    this.#world.agenda.after(step.thinkMs, () => {
-      if (this.#own.steps[this.#next] !== step) return
-      this.#next++
-      this.#isBusy = true
-      if (step.listed !== undefined && isOrdered(step.key)) this.#list(step, step.listed)
-      else this.#call(step)
-    })
-  }
-
-  /** The client begins no further call. */
-  stop(): void {
-    this.#next = this.#own.steps.length
-  }
-
-  #call(step: ClientStep): void {
-    const { agenda, hosts } = this.#world
-    const user = this.#own.name
-    const id = `${user}#${this.#next}`
+  protected take(step: ClientStep, id: string): void {
+    if (step.listed !== undefined && isOrdered(step.key)) return this.#list(step, id, step.listed)
+    const { agenda, hosts } = this.world
     const known = step.knowing || step.matching ? this.#known.get(step.key) : undefined
-    const at = hosts.get(step.node)?.reading ?? EPOCH_MS + Math.floor(agenda.now)
-    const request = this.#request(step, known?.context, hosts.get(step.node)?.agreedTime ?? at)
-    const signer = step.proof === 'forged' ? 'forger' : user
-    const proof = step.proof && sign(request, { user, signer, id, at, ttlMs: step.ttlMs })
+    const request = this.#request(
+      step,
+      known?.context,
+      hosts.get(step.node)?.agreedTime ?? this.timeAt(step.node)
+    )
     const end = Number.POSITIVE_INFINITY
     const call: Call = { id, step, expected: known?.tag, start: agenda.now, end, isVoid: true, answers: [] }
     this.#history.push(call)
-    this.#sentId = this.#idFor(call)
-    this.#attempt(call, request, proof, step.node, 0)
+    const sent = { request, signed: this.proofOf(step, request, id), sentId: this.#idFor(call) }
+    this.#attempt(call, sent, step.node, 0)
   }
 
   #idFor({ id, step }: Call): string | undefined {
-    const { markEvery } = this.#own
+    const { markEvery } = this.own
     if (markEvery === undefined || !isOrdered(step.key)) return id
     if (!step.retries && step.proof === undefined) return undefined
     if (this.#numbers.length === markEvery)
@@ -122,14 +101,9 @@ export class OrderedClient {
     return numbered.id
   }
 
-  #attempt(
-    call: Call,
-    request: ClientRequest,
-    proof: string | undefined,
-    node: NodeId,
-    attempt: number
-  ): void {
-    const [world, { name }] = [this.#world, this.#own]
+  #attempt(call: Call, sent: Sent, node: NodeId, attempt: number): void {
+    const [world, { name }] = [this.world, this.own]
+    const { request, signed, sentId } = sent
     const { id, step, start } = call
     const { retries = 0, lostMs, ttlMs, waitMs } = step
     // The connection of the first attempt may break, so that its answer is recorded but does not reach the client.
@@ -143,20 +117,19 @@ export class OrderedClient {
       if (attempt >= retries || (response !== undefined && !isTransient(response))) return this.#done(call)
       const nodes = this.#plan.nodes
       const next = nodes[(nodes.indexOf(node) + 1) % nodes.length] as NodeId
-      world.agenda.after(attempt * BACKOFF_MS, () => this.#attempt(call, request, proof, next, attempt + 1))
+      world.agenda.after(attempt * BACKOFF_MS, () => this.#attempt(call, sent, next, attempt + 1))
     }
     const answered = (response: ClientResponse): void => {
       call.answers.push({ attempt, response })
       if (!isLost) endAttempt(response)
     }
-    const sentId = this.#sentId
     const elapsedMs = attempt === 0 ? 0 : Math.ceil(world.agenda.now - start) + 1
     const caller = {
       id: node,
       ...(sentId && {
         attempt: { id: sentId, scope: name, elapsedMs, ...(ttlMs === undefined ? {} : { ttlMs }) }
       }),
-      ...(proof === undefined ? {} : { proof }),
+      ...signed,
       ...(waitMs === undefined ? {} : { capability: capabilityOf(node, sha256(id + attempt).slice(0, 32)) })
     }
     const requestOptions = { caller, ...(waitMs === undefined ? {} : { waitMs }) }
@@ -167,7 +140,7 @@ export class OrderedClient {
 
   #done(call: Call): void {
     const { step, response } = call
-    if (response !== undefined && isDecision(response)) call.end = this.#world.agenda.now
+    if (response !== undefined && isDecision(response)) call.end = this.world.agenda.now
     if (response?.ok) {
       const tag = response.op === 'get' ? itemsOf(response)?.[0] : step.tag
       this.#known.set(step.key, { context: response.context, tag: tag ?? '' })
@@ -195,44 +168,29 @@ export class OrderedClient {
   }
 
   /** Lists a page of the objects in the key's group. The page goes into the history as a read of each key that it covers. */
-  #list(step: ClientStep, limit: number): void {
-    const world = this.#world
+  #list(step: ClientStep, id: string, limit: number): void {
+    const world = this.world
     if (!world.hosts.has(step.node)) return this.begin()
     const groups = this.#plan.world.node.orderedGroups
     const group = groupOf(step.key, groups)
-    const [start, id] = [world.agenda.now, `${this.#own.name}#${this.#next}`]
+    const start = world.agenda.now
     const question = { kind: 'list', group, prefix: '', after: '', limit, withRecords: true } as const
-    world.question(
-      step.node,
-      { type: 'order.ask', question },
-      {
-        broken: () => this.begin(),
-        told: (report) => {
-          if (report.type !== 'operator.answered' || !('objects' in report.answer)) return this.begin()
-          const { objects, unread, next } = report.answer
-          for (const { key } of this.#plan.keys) {
-            if (!isOrdered(key) || groupOf(key, groups) !== group || unread.includes(bareKey(key))) continue
-            if (next !== undefined && Buffer.compare(Buffer.from(bareKey(key)), Buffer.from(next)) > 0)
-              continue
-            const { context = {}, siblings = [] } =
-              objects.find((one) => one.key === bareKey(key))?.record ?? {}
-            const replies = siblings.map(({ state, dot }) => ({ value: state, dot }))
-            const response = { ...ANSWERED, context, replies }
-            this.#history.push(readCall(id, { ...step, key }, start, world.agenda.now, response))
-          }
-          this.begin()
-        }
+    const told = (report: Report): void => {
+      if (report.type !== 'operator.answered' || !('objects' in report.answer)) return this.begin()
+      const { objects, unread, next } = report.answer
+      for (const { key } of this.#plan.keys) {
+        if (!isOrdered(key) || groupOf(key, groups) !== group || unread.includes(bareKey(key))) continue
+        if (next !== undefined && Buffer.compare(Buffer.from(bareKey(key)), Buffer.from(next)) > 0) continue
+        const { context = {}, siblings = [] } = objects.find((one) => one.key === bareKey(key))?.record ?? {}
+        const replies = siblings.map(({ state, dot }) => ({ value: state, dot }))
+        const response = { ok: true, op: 'get', coordinator: '', usage: NO_USAGE, context, replies } as const
+        this.#history.push(readCall(id, { ...step, key }, start, world.agenda.now, response))
       }
-    )
+      this.begin()
+    }
+    world.question(step.node, { type: 'order.ask', question }, { told, broken: () => this.begin() })
   }
 }
-
-const ANSWERED = {
-  ok: true,
-  op: 'get',
-  coordinator: '',
-  usage: { instructions: 0, steps: 0, memory: 0 }
-} as const
 
 /** What a listing or a watcher has shown, as a get. */
 export function readCall(
@@ -250,11 +208,8 @@ export function readCall(
 export function itemsOf(response: ClientResponse | undefined): readonly string[] | undefined {
   if (!response?.ok || response.op === 'inspect') return undefined
   const reply = response.op === 'get' ? response.replies[0] : response
-  const value: EncodedValue | undefined = reply?.value
-  return (
-    value &&
-    (decodeValue(value, 'the reply', PLAIN_VALUE_BYTES) as { readonly items?: string[] } | null)?.items
-  )
+  const state = reply?.value && decodeValue(reply.value, 'the reply', PLAIN_VALUE_BYTES)
+  return (state as { readonly items?: string[] } | null | undefined)?.items
 }
 
 /** Whether the object has decided on the request, for or against it. */

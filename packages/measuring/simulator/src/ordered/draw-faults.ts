@@ -78,13 +78,9 @@ export function drawRollback(prng: Prng, nodes: readonly NodeId[]): FaultStep[] 
 export function drawLeave(prng: Prng, nodes: readonly NodeId[]): FaultStep[] {
   const node = prng.pick(nodes)
   const atMs = 5_000 + prng.below(1_000)
+  const paused = prng.pick(nodes.filter((one) => one !== node))
   return [
-    {
-      atMs,
-      do: 'stall',
-      node: prng.pick(nodes.filter((one) => one !== node)),
-      forMs: 1_000 + prng.below(6_000)
-    },
+    { atMs, do: 'stall', node: paused, forMs: 1_000 + prng.below(6_000) },
     { atMs: atMs + prng.below(500), do: 'leave', node }
   ]
 }
@@ -127,26 +123,13 @@ const KINDS: readonly Kind[] = [
   ({ prng, node, forMs }) => (prng.chance(0.3) ? { do: 'recover', node } : { do: 'stall', node, forMs })
 ]
 
+/** What is listed twice is twice as likely. */
+const MOMENTS = ['heartbeat', 'entry', 'election', 'election', 'change', 'change', 'snapshot'] as const
+const BLOWS = ['crash', 'stall', 'isolate', 'isolate', 'mute', 'split', 'wipe', 'restore'] as const
+
 const drawAim: Kind = ({ prng, forMs }): Untimed<Aim> => {
-  const on = prng.pick([
-    'heartbeat',
-    'entry',
-    'election',
-    'election',
-    'change',
-    'change',
-    'snapshot'
-  ] as const)
-  const blow = prng.pick([
-    'crash',
-    'stall',
-    'isolate',
-    'isolate',
-    'mute',
-    'split',
-    'wipe',
-    'restore'
-  ] as const)
+  const on = prng.pick(MOMENTS)
+  const blow = prng.pick(BLOWS)
   return {
     do: 'aim',
     on,

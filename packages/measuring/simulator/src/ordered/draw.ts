@@ -1,9 +1,9 @@
 // Generates ("draws") the plan of a simulated run with ordered objects from a seed: nodes, keys, clients and faults. These runs have their
 // own seeds. They are short, with few Raft groups, and with limits so small that snapshots and membership changes happen within seconds.
+
 import { createPrng, type Millis, type NodeId, orderedKey, type Prng, VALUE_BYTES } from '@halley/model'
 import type { NodeOptions } from '@halley/request-path'
-import { withOddKeys } from '../plan/draw/extremes.ts'
-import { withOlderPeers } from '../plan/draw/older-peers.ts'
+import { vary, withRenamedKeys } from '../plan/draw/variations.ts'
 import { drawWorld } from '../plan/draw/world.ts'
 import type { ClientPlan, ClientStep, KeyPlan, Plan } from '../plan/plan.ts'
 import { CLASS } from '../world/programs.ts'
@@ -15,8 +15,9 @@ import { SIGNUPS_KEY } from './signups.ts'
 
 export function drawOrderedPlan(seed: string, fair: boolean): Plan {
   const prng = createPrng(`${seed}/ordered plan`)
+  const { hasCrowd, hasOperator, hasBank, hasLeague, hasSignups } = extrasOf(seed)
   // A single fault leaves every majority intact, so requests have to be served while it lasts.
-  const isSingle = !fair && (prng.chance(0.12) || hasOperator(seed))
+  const isSingle = !fair && (prng.chance(0.12) || hasOperator)
   const count = isSingle ? 3 + prng.below(3) : prng.pick([1, 2, 3, 3, 3, 4, 4, 4, 5, 5, 5, 6, 7])
   // A node on its own founds the groups only with N = 1.
   const n = isSingle ? 3 : count === 1 ? 1 : prng.pick([1, 2, 3, 3, 3, 3, 3, 3, 5, 5])
@@ -28,36 +29,46 @@ export function drawOrderedPlan(seed: string, fair: boolean): Plan {
   const isRing = world.node.placement === 'ring'
   const drawOperation = isRing && prng.fork('operation').chance(0.6) ? drawLeave : drawRollback
   const faults =
-    !fair && hasOperator(seed)
+    !fair && hasOperator
       ? drawOperation(prng.fork('faults'), nodes)
       : isSingle
         ? [drawSingleFault(prng.fork('faults'), nodes)]
         : drawFaults(prng.fork('faults'), { nodes, founders, spanMs, isRing, fair })
-  const drawn = withOddKeys(prng.fork('odd keys'), {
+  const basic: Plan = {
     seed,
     nodes,
     founders,
     behindNat: [],
     clocks: nodes.map(() => ({ offsetMs: prng.below(1_000) - 500, drift: (prng.next() - 0.5) * 0.002 })),
-    world: hasBank(seed) ? { ...world, node: { ...world.node, ...BANK } } : world,
+    world: hasBank ? { ...world, node: { ...world.node, ...BANK } } : world,
     keys,
-    clients: drawClients(prng.fork('clients'), nodes, keys, spanMs),
+    clients: drawClients(prng.fork('clients'), { nodes, keys }, spanMs),
     watchers: prng.chance(0.3) ? [{ node: prng.pick(nodes), key: prng.pick(keys).key }] : [],
     faults
-  })
-  const plan = hasSignups(seed) ? withSignups(drawn) : withOlderPeers(prng.fork('older peers'), drawn)
-  const alwaysWritable = prng.chance(0.15) ? plan.keys.slice(1, 2) : []
-  if (hasLeague(seed))
-    return withOrderedKeys(
-      { ...plan, keys: [...plan.keys, { key: LEAGUE_KEY, program: CLASS }] },
-      alwaysWritable
-    )
-  return withOrderedKeys(hasCrowd(seed) ? withCrowd(prng.fork('crowd'), plan, spanMs) : plan, alwaysWritable)
+  }
+  const drawn = vary(prng, basic, ['odd keys'])
+  let plan = hasSignups ? withSignups(drawn) : vary(prng, drawn, ['older peers'])
+  const alwaysWritable = prng.chance(0.15) ? plan.keys[1]?.key : undefined
+  if (hasLeague) plan = { ...plan, keys: [...plan.keys, { key: LEAGUE_KEY, program: CLASS }] }
+  if (hasCrowd) plan = withCrowd(prng.fork('crowd'), plan, spanMs)
+  // The plan was drawn with bare keys.
+  return withRenamedKeys(plan, (key) => (key === alwaysWritable ? key : orderedKey(key)))
 }
 
-/** Three worlds in ten also have an instance of a class, whose calls come in batches. */
-function hasCrowd(seed: string): boolean {
-  return /[234]$/.test(seed)
+/** The last digit of a seed decides what else its world has. */
+function extrasOf(seed: string) {
+  return {
+    /** An instance of a class, whose calls come in batches. */
+    hasCrowd: /[234]$/.test(seed),
+    /** The only fault is an operator's step at a bad moment: a rollback of a disk, or a node that leaves. */
+    hasOperator: seed.endsWith('7'),
+    /** Messages and webhooks (bank.ts). */
+    hasBank: /[05]$/.test(seed),
+    /** Indexes (league.ts). */
+    hasLeague: seed.endsWith('6'),
+    /** A unique index (signups.ts). */
+    hasSignups: /\d1$/.test(seed)
+  }
 }
 
 /** Adds a "crowd": clients that call one instance. All pause equally long, so those that are answered together call together again, in a batch. */
@@ -80,26 +91,6 @@ function withCrowd(prng: Prng, plan: Plan, spanMs: Millis): Plan {
     return { name, steps, ...(prng.chance(0.7) && { markEvery: 1 }) }
   })
   return { ...plan, keys: [...plan.keys, { key, program: CLASS }], clients: [...plan.clients, ...crowd] }
-}
-
-/** In every tenth world, the only fault is an operator's step at a bad moment: a rollback of a disk, or a node that leaves. */
-function hasOperator(seed: string): boolean {
-  return seed.endsWith('7')
-}
-
-/** Every fifth world also has a bank (bank.ts). */
-function hasBank(seed: string): boolean {
-  return /[05]$/.test(seed)
-}
-
-/** Every tenth world also has a league, with indexes (league.ts). */
-function hasLeague(seed: string): boolean {
-  return seed.endsWith('6')
-}
-
-/** About every tenth world also has signups, with a unique index (signups.ts). */
-function hasSignups(seed: string): boolean {
-  return /\d1$/.test(seed)
 }
 
 /** Uses three groups, so that rivals for a name are in different ones. There are no older peers, because no call can take a unique key beside them. */
@@ -147,8 +138,7 @@ function drawKeys(prng: Prng): KeyPlan[] {
 
 function drawClients(
   prng: Prng,
-  nodes: readonly NodeId[],
-  keys: readonly KeyPlan[],
+  { nodes, keys }: Pick<Plan, 'nodes' | 'keys'>,
   spanMs: Millis
 ): ClientPlan[] {
   const hasLargeValues = prng.chance(0.03)
@@ -197,16 +187,4 @@ function drawListStep(prng: Prng, tag: string): Action {
   if (prng.chance(0.06)) return { op: 'delete' }
   if (prng.chance(0.6)) return { op: 'put', tag, code: true }
   return { op: 'get', tag, ...(prng.chance(0.2) ? { waitMs: 200 + prng.below(1_500) } : {}) }
-}
-
-/** The plan is drawn with bare keys. This makes them ordered, except for `alwaysWritable`. */
-function withOrderedKeys(plan: Plan, alwaysWritable: readonly KeyPlan[]): Plan {
-  const mark = <T extends { readonly key: string }>(part: T): T =>
-    alwaysWritable.some(({ key }) => key === part.key) ? part : { ...part, key: orderedKey(part.key) }
-  return {
-    ...plan,
-    keys: plan.keys.map(mark),
-    clients: plan.clients.map((client) => ({ ...client, steps: client.steps.map(mark) })),
-    watchers: plan.watchers.map(mark)
-  }
 }

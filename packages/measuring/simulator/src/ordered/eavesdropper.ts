@@ -1,9 +1,11 @@
 // Reads the Raft messages that simulated nodes send each other, and checks Raft's safety properties from these alone (Ongaro's
 // dissertation, figure 3.2). A violation shows here long before a client could see it. It also tells aims.ts what the leaders are doing, so
 // that faults can be timed.
+
 import type { Millis, NodeId } from '@halley/model'
 import { decodePacket, type GroupMessage, nodeOf } from '@halley/order'
 import type { Violation } from '../check/story.ts'
+import { DefaultMap } from '../default-map.ts'
 import type { Aim } from '../plan/plan.ts'
 import type { MemberChange } from './margins.ts'
 import type { OrderedWay } from './ways.ts'
@@ -46,7 +48,13 @@ export class Eavesdropper {
   readonly violations: Violation[] = []
   readonly ways = new Set<OrderedWay>()
   readonly changes: MemberChange[] = []
-  readonly #histories = new Map<string, GroupHistory>()
+  readonly #histories = new DefaultMap<string, GroupHistory>(() => ({
+    terms: new Map(),
+    committed: new Map(),
+    votes: new Map(),
+    voters: [],
+    newcomers: []
+  }))
   readonly #notice: (moment: Moment) => void
   readonly #rolledBack: readonly NodeId[]
   #at: Millis = 0
@@ -65,7 +73,7 @@ export class Eavesdropper {
     for (const message of packet.messages) {
       if (message.type === 'ask' && message.origin !== from) this.ways.add('relay')
       if (message.type === 'raft')
-        this.#raft(this.#historyOf(`${packet.groupSet?.id} ${message.group} ${message.epoch}`), message)
+        this.#raft(this.#histories.of(`${packet.groupSet?.id} ${message.group} ${message.epoch}`), message)
     }
   }
 
@@ -177,18 +185,6 @@ export class Eavesdropper {
         'committed',
         `entries of terms ${known.term} and ${term} were both committed at ${index}`
       )
-  }
-
-  #historyOf(name: string): GroupHistory {
-    const history = this.#histories.get(name) ?? {
-      terms: new Map(),
-      committed: new Map(),
-      votes: new Map(),
-      voters: [],
-      newcomers: []
-    }
-    this.#histories.set(name, history)
-    return history
   }
 
   #violated(check: string, message: string): void {

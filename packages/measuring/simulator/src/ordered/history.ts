@@ -3,7 +3,7 @@
 // and failures.
 import { bareKey, type ClientResponse, encodeMessage, isOrdered, type Millis } from '@halley/model'
 import type { Violation } from '../check/story.ts'
-import type { KeyPlan, Plan } from '../plan/plan.ts'
+import { type KeyPlan, leaversOf, type Plan } from '../plan/plan.ts'
 import { type Call, isDecision, itemsOf } from './clients.ts'
 import { findAnomaly, IMPOSSIBLE, type Operation, type State } from './linearizable.ts'
 import { isTick } from './programs.ts'
@@ -108,10 +108,10 @@ function write(
 }
 
 /** Whether every group has more right clocks than wrong ones, whichever nodes its members are. */
-export function areMostClocksRight({ faults, founders, world }: Plan): boolean {
+export function areMostClocksRight(plan: Plan): boolean {
+  const { faults, founders, world } = plan
   const wrong = new Set(faults.flatMap((step) => (step.do === 'clock' ? [step.node] : [])))
-  const gone = faults.filter((step) => ['die', 'leave', 'remove'].includes(step.do)).length
-  return wrong.size === 0 || 2 * wrong.size < Math.min(founders - gone, world.node.quorum.n)
+  return wrong.size === 0 || 2 * wrong.size < Math.min(founders - leaversOf(plan).length, world.node.quorum.n)
 }
 
 /** By how much the times of two leaders may differ. */

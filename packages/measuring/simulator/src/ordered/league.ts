@@ -6,12 +6,11 @@
 
 import { type IndexDefinition, type IndexItem, indexId, itemOfEntry, spanOfRange } from '@halley/class-model'
 import { encodeValue, type Millis, type NodeId, orderedKey } from '@halley/model'
-import type { IndexCatalog } from '@halley/request-path'
 import type { Violation } from '../check/story.ts'
 import type { Plan } from '../plan/plan.ts'
-import type { World } from '../world/world.ts'
+import type { Report, World } from '../world/world.ts'
 import { itemsOf, TERMS } from './clients.ts'
-import { Workload } from './workload.ts'
+import { catalogOf, Workload } from './workload.ts'
 
 /** A plan with this key has a league. */
 export const LEAGUE_KEY = 'league/other'
@@ -24,17 +23,7 @@ const LASTING = PLAYERS.slice(0, -2)
 const RANKS: IndexDefinition = { key: ['rank'], where: 'rank', with: ['items'] }
 const ITEMS: IndexDefinition = { key: ['items'], where: 'rank' }
 
-const CATALOGS = [[RANKS], [RANKS, ITEMS]].map(
-  (definitions, at): IndexCatalog => ({
-    revision: at + 1,
-    indexes: new Map(
-      definitions.map((definition) => [
-        indexId('league', definition),
-        { className: 'league', definition, declared: new Map() }
-      ])
-    )
-  })
-)
+const CATALOGS = [catalogOf('league', 1, [RANKS]), catalogOf('league', 2, [RANKS, ITEMS])]
 
 const ROUNDS = 60
 
@@ -149,20 +138,11 @@ export class League extends Workload {
   #query(node: NodeId, definition: IndexDefinition, done: (items: IndexItem[] | undefined) => void): void {
     const span = spanOfRange(definition, {})
     const question = { op: 'page', id: indexId('league', definition), span, limit: 1_000 } as const
-    this.world.question(
-      node,
-      { type: 'order.ask', question: { kind: 'index', question } },
-      {
-        told: (report) => {
-          const answer =
-            report.type === 'operator.answered' && 'ready' in report.answer ? report.answer : undefined
-          done(
-            answer && answer.ready === answer.all
-              ? answer.entries.map((entry) => itemOfEntry(definition, entry))
-              : undefined
-          )
-        }
-      }
-    )
+    const told = (report: Report): void => {
+      if (report.type !== 'operator.answered' || !('ready' in report.answer)) return done(undefined)
+      const { ready, all, entries } = report.answer
+      done(ready === all ? entries.map((entry) => itemOfEntry(definition, entry)) : undefined)
+    }
+    this.world.question(node, { type: 'order.ask', question: { kind: 'index', question } }, { told })
   }
 }

@@ -3,14 +3,13 @@
 import { bareKey, type ClientResponse, isOrdered, type Millis } from '@halley/model'
 import { groupOf } from '@halley/request-path'
 import type { Violation } from '../check/story.ts'
-import { progress, unbroken } from '../check/unbroken.ts'
 import { FOUNDING_MS, type Plan } from '../plan/plan.ts'
-import { Watching } from '../run/clients.ts'
-import { Faults, type Recovery } from '../run/faults.ts'
+import { beginWatching } from '../run/clients.ts'
+import type { Faults, Recovery } from '../run/faults.ts'
 import type { TraceEvent } from '../world/trace.ts'
 import type { World } from '../world/world.ts'
 import { Aftermath } from './aftermath.ts'
-import { Aims } from './aims.ts'
+import { takeAim } from './aims.ts'
 import { Bank } from './bank.ts'
 import { type Call, itemsOf, OrderedClient, readCall } from './clients.ts'
 import { Eavesdropper } from './eavesdropper.ts'
@@ -28,18 +27,17 @@ const FAULTS_MS = 20_000
 const NOTICING_MS = 2_500
 
 /** Returns the violations, and the mechanisms that the run has used (ways.ts). @param world a world whose first nodes have just started */
-export function runOrdered(plan: Plan, world: World): [Violation[], OrderedWay[]] {
+export function runOrdered(plan: Plan, world: World, faults: Faults): [Violation[], OrderedWay[]] {
   const { agenda, trace } = world
   const history: Call[] = []
-  const faults = new Faults(plan, world)
-  const aims = new Aims(plan, world, faults, (node, thinkMs) => {
+  const notice = takeAim(plan, world, faults, (node, thinkMs) => {
     for (const [at, { key }] of plan.keys.entries()) {
       const steps = [{ thinkMs, node, op: 'get', key, knowing: false } as const]
       new OrderedClient({ name: `r${at}@${agenda.now}`, steps }, plan, world, history).begin()
     }
   })
   const rolledBack = plan.faults.flatMap((step) => (step.do === 'restore' && step.unnoticed ? step.node : []))
-  const eavesdropper = new Eavesdropper((moment) => aims.notice(moment), rolledBack)
+  const eavesdropper = new Eavesdropper(notice, rolledBack)
   /** What each watcher saw last. */
   const shown = new Map<string, TraceEvent & { type: 'shown' }>()
   const batched = new Set<string>()
@@ -53,7 +51,6 @@ export function runOrdered(plan: Plan, world: World): [Violation[], OrderedWay[]
     if (response.ok) history.push(readCall(watcher, event, shown.get(watcher)?.at ?? 0, at, response))
     shown.set(watcher, event)
   })
-  faults.begin()
   agenda.run(FOUNDING_MS)
 
   trace.add('', { type: 'phase', name: 'safety' })
@@ -65,7 +62,7 @@ export function runOrdered(plan: Plan, world: World): [Violation[], OrderedWay[]
     ...(hasKey(LEAGUE_KEY) ? [new League(plan, world)] : []),
     ...(hasKey(SIGNUPS_KEY) ? [new Signups(plan, world)] : [])
   ]
-  for (const [at, watcher] of plan.watchers.entries()) new Watching(watcher, `w${at}`, world).begin()
+  beginWatching(plan, world)
   const areDone = (): boolean => clients.every(({ isDone }) => isDone)
   agenda.run(FOUNDING_MS + Math.max(0, ...plan.faults.map(({ atMs }) => atMs + 1)))
   agenda.run(FOUNDING_MS + FAULTS_MS, areDone)
@@ -97,8 +94,6 @@ export function runOrdered(plan: Plan, world: World): [Violation[], OrderedWay[]
       ({ groups }) => groups === 'all' || groups.includes(groupOf(key, plan.world.node.orderedGroups))
     )
   const violations = [
-    ...unbroken(trace),
-    ...progress(trace),
     ...checkHistory(plan, history, (key) => recoveriesOf(key)[0]?.at ?? Number.POSITIVE_INFINITY),
     ...eavesdropper.violations,
     ...checkMargins(plan, eavesdropper.changes, faults),

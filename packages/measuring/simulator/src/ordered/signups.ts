@@ -5,14 +5,13 @@
 // - An instance whose call succeeded has had its name, and one that was refused has not changed.
 // - A name that was refused has had a holder, and one without a holder can be taken.
 
-import { type IndexDefinition, indexId } from '@halley/class-model'
+import type { IndexDefinition } from '@halley/class-model'
 import { type ClientResponse, encodeValue, type NodeId, orderedKey } from '@halley/model'
-import type { IndexCatalog } from '@halley/request-path'
 import type { Violation } from '../check/story.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { World } from '../world/world.ts'
 import { itemsOf, TERMS } from './clients.ts'
-import { ANSWER_MS, Workload } from './workload.ts'
+import { ANSWER_MS, catalogOf, Workload } from './workload.ts'
 
 /** A plan with this key has signups. */
 export const SIGNUPS_KEY = 'member/other'
@@ -20,12 +19,7 @@ export const SIGNUPS_KEY = 'member/other'
 /** A call appends a name to the instance's `items`, and stores it in the indexed field `rank`. So the instance holds the name that is its last item. */
 const NAMES: IndexDefinition = { key: ['rank'], unique: true }
 
-const CATALOG: IndexCatalog = {
-  revision: 1,
-  indexes: new Map([
-    [indexId('member', NAMES), { className: 'member', definition: NAMES, declared: new Map() }]
-  ])
-}
+const CATALOG = catalogOf('member', 1, [NAMES])
 
 const ROUNDS = 40
 

@@ -1,5 +1,7 @@
 // The base class of the extra workloads of simulated runs with ordered objects: bank.ts, league.ts and signups.ts. Each makes requests of its own while the
 // faults strike, and checks their outcome when the faults have healed.
+
+import { type IndexDefinition, indexId } from '@halley/class-model'
 import {
   type ClientRequest,
   type ClientResponse,
@@ -8,6 +10,7 @@ import {
   type NodeId,
   type Prng
 } from '@halley/model'
+import type { IndexCatalog } from '@halley/request-path'
 import type { Violation } from '../check/story.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { World } from '../world/world.ts'
@@ -54,4 +57,10 @@ export abstract class Workload {
   protected answerTo(request: ClientRequest): ClientResponse | undefined {
     return this.waitFor((node, done) => this.send(node, request, done))
   }
+}
+
+/** The catalog of a cluster whose only class has these indexes. */
+export function catalogOf(className: string, revision: number, all: IndexDefinition[]): IndexCatalog {
+  const indexes = all.map((definition) => ({ className, definition, declared: new Map() }))
+  return { revision, indexes: new Map(indexes.map((index) => [indexId(className, index.definition), index])) }
 }

@@ -14,11 +14,11 @@
 //     @19473 die node=n2                        milliseconds since the clients began
 //
 // Keys are percent-encoded. Empty lines are ignored, and so is everything after a #.
-import type { Quorum } from '@halley/model'
+import type { Mutable } from '@halley/model'
 import type { NodeOptions } from '@halley/request-path'
-import type { ClockOptions } from '../world/clock.ts'
+import { type ClockOptions, TRUE_CLOCK } from '../world/clock.ts'
 import { SIMULATED_DEFAULTS, type WorldOptions } from '../world/world.ts'
-import type { ClientPlan, ClientStep, FaultStep, KeyPlan, Plan, WatcherPlan } from './plan.ts'
+import type { ClientStep, FaultStep, KeyPlan, Plan, WatcherPlan } from './plan.ts'
 
 export function planText(plan: Plan): string {
   const { seed, nodes, founders, behindNat, clocks, world, keys, clients, watchers, faults } = plan
@@ -30,12 +30,12 @@ export function planText(plan: Plan): string {
     ...(behindNat.length > 0 ? [`behind-nat ${behindNat.join(' ')}`] : []),
     `node ${JSON.stringify(changedOptions(node))}`,
     ...Object.entries(parts).map(([name, value]) => `${name} ${JSON.stringify(value)}`),
-    ...nodes.map((id, at) => `clock ${id} ${JSON.stringify(clocks[at])}`),
-    ...keys.map(
-      ({ key, program, quorum }) =>
-        `key ${encodeURIComponent(key)}${formatValues({ program, quorum: listOf(quorum) })}`
-    )
+    ...nodes.map((id, at) => `clock ${id} ${JSON.stringify(clocks[at])}`)
   ]
+  for (const { key, program, quorum } of keys) {
+    const values = { program, quorum: quorum && `${quorum.n},${quorum.r},${quorum.w}` }
+    lines.push(`key ${encodeURIComponent(key)}${formatValues(values)}`)
+  }
   for (const { name, steps, ...settings } of clients) {
     lines.push(`client ${name}${formatValues(settings)}`)
     for (const { thinkMs, node: at, op, key, ...rest } of steps)
@@ -49,119 +49,106 @@ export function planText(plan: Plan): string {
 
 /** @throws Error that names the line that cannot be read */
 export function readPlan(text: string): Plan {
-  const parser = new PlanParser()
+  const draft: Draft = {
+    seed: '',
+    nodes: [],
+    founders: 0,
+    behindNat: [],
+    clocks: new Map(),
+    world: {},
+    keys: [],
+    clients: [],
+    watchers: [],
+    faults: []
+  }
   text.split('\n').forEach((line, at) => {
     const bare = line.replace(/(^|\s)#.*$/, '').trim()
     if (bare === '') return
     try {
-      parser.take(bare)
+      readLine(bare, draft)
     } catch (error) {
       throw new Error(`line ${at + 1}, "${bare.slice(0, 80)}": ${(error as Error).message}`)
     }
   })
-  return parser.plan()
+  const { node, ...parts } = draft.world
+  const missing = PARTS.filter((part) => !(part in draft.world))
+  if (missing.length > 0) throw new Error(`the plan does not say: ${missing.join(', ')}`)
+  return {
+    ...draft,
+    clocks: draft.nodes.map((id) => draft.clocks.get(id) ?? TRUE_CLOCK),
+    world: { ...parts, node: { ...SIMULATED_DEFAULTS, ...(node as Partial<NodeOptions>) } } as WorldOptions
+  }
 }
 
-class PlanParser {
-  #seed = ''
-  #nodes: string[] = []
-  #joining = 0
-  #behindNat: readonly string[] = []
-  readonly #clocks = new Map<string, ClockOptions>()
-  readonly #parts: Record<string, unknown> = {}
-  readonly #keys: KeyPlan[] = []
-  readonly #clients: { name: string; steps: ClientStep[] }[] = []
-  readonly #watchers: WatcherPlan[] = []
-  readonly #faults: FaultStep[] = []
+/** A plan while it is read. */
+interface Draft extends Mutable<Pick<Plan, 'seed' | 'nodes' | 'founders' | 'behindNat'>> {
+  readonly clocks: Map<string, ClockOptions>
+  readonly world: Record<string, unknown>
+  readonly keys: KeyPlan[]
+  readonly clients: { name: string; steps: ClientStep[] }[]
+  readonly watchers: WatcherPlan[]
+  readonly faults: FaultStep[]
+}
 
-  take(line: string): void {
-    const [head = '', ...words] = line.split(/\s+/)
-    const rest = line.slice(head.length).trim()
-    if (head.startsWith('+')) this.#step(Number(head.slice(1)), words)
-    else if (head.startsWith('@')) this.#fault(Number(head.slice(1)), words)
-    else if (head === 'seed') this.#seed = rest
-    else if (head === 'nodes') this.#nodesLine(rest)
-    else if (head === 'behind-nat') this.#behindNatLine(words)
-    else if (head === 'clock') this.#clocks.set(words[0] ?? '', JSON.parse(words.slice(1).join(' ')))
-    else if (head === 'key') this.#key(words)
-    else if (head === 'watcher')
-      this.#watchers.push({ node: words[0] ?? '', key: decodeURIComponent(words[1] ?? '') })
-    else if (head === 'client')
-      this.#clients.push({ name: words[0] ?? '', steps: [], ...parseValues(words.slice(1)) })
-    else if (PARTS.has(head)) this.#parts[head] = JSON.parse(rest)
-    else if (head !== 'faults') throw new Error(`"${head}" begins no line of a plan`)
-  }
-
-  plan(): Plan {
-    const { node, ...parts } = this.#parts
-    const missing = [...PARTS].filter((part) => !(part in this.#parts))
-    if (missing.length > 0) throw new Error(`the plan does not say: ${missing.join(', ')}`)
-    const clients: readonly ClientPlan[] = this.#clients
-    return {
-      seed: this.#seed,
-      nodes: this.#nodes,
-      founders: this.#nodes.length - this.#joining,
-      behindNat: this.#behindNat,
-      clocks: this.#nodes.map((id) => this.#clocks.get(id) ?? { offsetMs: 0, drift: 0 }),
-      world: { ...parts, node: { ...SIMULATED_DEFAULTS, ...(node as Partial<NodeOptions>) } } as WorldOptions,
-      keys: this.#keys,
-      clients,
-      watchers: this.#watchers,
-      faults: this.#faults
-    }
-  }
-
-  #nodesLine(rest: string): void {
-    const [names = '', joining] = rest.split(', the last ')
-    this.#nodes = names.split(' ')
-    this.#joining = joining === undefined ? 0 : Number.parseInt(joining, 10)
-  }
-
-  #behindNatLine(nodes: readonly string[]): void {
-    const unknown = nodes.find((node) => !this.#nodes.includes(node))
-    if (unknown !== undefined) throw new Error(`the nodes are ${this.#nodes.join(' ')}, not ${unknown}`)
-    this.#behindNat = nodes
-  }
-
-  #key([key = '', ...words]: string[]): void {
-    const { program, quorum } = parseValues(words)
-    const [n = 0, r = 0, w = 0] = String(quorum ?? '')
-      .split(',')
-      .map(Number)
-    this.#keys.push({
-      key: decodeURIComponent(key),
-      ...(program === undefined ? {} : { program: String(program) }),
-      ...(quorum === undefined ? {} : { quorum: { n, r, w } })
-    })
-  }
-
-  #step(thinkMs: number, [node = '', op = '', key = '', ...words]: string[]): void {
-    const client = this.#clients.at(-1)
+function readLine(line: string, draft: Draft): void {
+  const [head = '', ...words] = line.split(/\s+/)
+  const [first = '', ...more] = words
+  const rest = line.slice(head.length).trim()
+  if (head.startsWith('+')) {
+    const client = draft.clients.at(-1)
     if (client === undefined) throw new Error('no client takes this step')
-    const values = { knowing: false, ...parseValues(words) }
-    client.steps.push({ thinkMs, node, op: op as ClientStep['op'], key: decodeURIComponent(key), ...values })
-  }
+    client.steps.push(readStep(Number(head.slice(1)), words))
+  } else if (head === 'nodes') {
+    const [names = '', joining = '0'] = rest.split(', the last ')
+    draft.nodes = names.split(' ')
+    draft.founders = draft.nodes.length - Number.parseInt(joining, 10)
+  } else if (head === 'behind-nat') {
+    const unknown = words.find((node) => !draft.nodes.includes(node))
+    if (unknown !== undefined) throw new Error(`the nodes are ${draft.nodes.join(' ')}, not ${unknown}`)
+    draft.behindNat = words
+  } else if (head.startsWith('@')) draft.faults.push(readFault(Number(head.slice(1)), words))
+  else if (head === 'seed') draft.seed = rest
+  else if (head === 'clock') draft.clocks.set(first, JSON.parse(more.join(' ')))
+  else if (head === 'key') draft.keys.push(readKey(words))
+  else if (head === 'watcher') draft.watchers.push({ node: first, key: decodeURIComponent(more[0] ?? '') })
+  else if (head === 'client') draft.clients.push({ name: first, steps: [], ...parseValues(more) })
+  else if (PARTS.includes(head)) draft.world[head] = JSON.parse(rest)
+  else if (head !== 'faults') throw new Error(`"${head}" begins no line of a plan`)
+}
 
-  #fault(atMs: number, [what = '', ...words]: string[]): void {
-    const values = parseValues(words)
-    if (what === 'cut' || what === 'partition')
-      for (const side of ['from', 'to']) if (side in values) values[side] = String(values[side]).split(',')
-    // The names and values are those of a FaultStep, as `planText` writes them.
-    this.#faults.push({ atMs, do: what, ...values } as unknown as FaultStep)
+function readKey([key = '', ...words]: string[]): KeyPlan {
+  const { program, quorum } = parseValues(words)
+  const [n = 0, r = 0, w = 0] = String(quorum).split(',').map(Number)
+  return {
+    key: decodeURIComponent(key),
+    ...(program === undefined ? {} : { program: String(program) }),
+    ...(quorum === undefined ? {} : { quorum: { n, r, w } })
   }
 }
 
-const PARTS: ReadonlySet<string> = new Set(
-  Object.keys({
-    node: 0,
-    links: 0,
-    disk: 0,
-    overlay: 0,
-    presence: 0,
-    handling: 0,
-    bytes: 0
-  } satisfies Record<Exclude<keyof WorldOptions, 'areAlike'>, 0>)
-)
+function readStep(thinkMs: number, [node = '', op = '', key = '', ...words]: string[]): ClientStep {
+  const values = { knowing: false, ...parseValues(words) }
+  return { thinkMs, node, op: op as ClientStep['op'], key: decodeURIComponent(key), ...values }
+}
+
+function readFault(atMs: number, [what = '', ...words]: string[]): FaultStep {
+  const values = parseValues(words)
+  if (what === 'cut' || what === 'partition')
+    for (const side of ['from', 'to']) if (side in values) values[side] = String(values[side]).split(',')
+  // The names and values are those of a FaultStep, as `planText` writes them.
+  return { atMs, do: what, ...values } as unknown as FaultStep
+}
+
+/** The lines that describe the world. The type keeps the list complete. */
+const PARTS = Object.keys({
+  node: 0,
+  links: 0,
+  disk: 0,
+  overlay: 0,
+  presence: 0,
+  handling: 0,
+  bytes: 0
+} satisfies Record<Exclude<keyof WorldOptions, 'areAlike'>, 0>)
 
 /** The options that differ from the defaults. */
 function changedOptions(node: NodeOptions): Partial<NodeOptions> {
@@ -189,8 +176,4 @@ function parseValues(words: readonly string[]): Record<string, unknown> {
       return [name, name !== 'tag' && /^-?\d+(\.\d+)?$/.test(value) ? Number(value) : value]
     })
   )
-}
-
-function listOf(quorum: Quorum | undefined): string | undefined {
-  return quorum === undefined ? undefined : `${quorum.n},${quorum.r},${quorum.w}`
 }

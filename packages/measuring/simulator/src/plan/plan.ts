@@ -188,6 +188,10 @@ export const ODD_SEED = 'x'
 export const LIES = ['alter', 'replay', 'drop', 'vector', 'transplant', 'intrude', 'vouch'] as const
 export type Lie = (typeof LIES)[number]
 
+/** The keys of two test objects (draw/variations.ts): one counts its gets, and one counts how often each call has changed it. */
+export const VISITS = 'visits'
+export const LEDGER = 'ledger'
+
 /** Whether the plan is calm: it has no faults, losses or slow messages. */
 export function isCalm({ faults, world: { links, disk } }: Plan): boolean {
   const trouble = links.loss + links.latency.slowChance + disk.storeFails + disk.loadFails
@@ -208,6 +212,18 @@ export function lacksRoom({ world: { node } }: Plan): boolean {
 /** The (N, R, W) of a key. */
 export function quorumOf(plan: Plan, key: Key): Quorum {
   return plan.keys.find((known) => known.key === key)?.quorum ?? plan.world.node.quorum
+}
+
+/** The node of each step by which one dies, leaves the ring or is removed from it. */
+export function leaversOf({ faults }: Plan): NodeId[] {
+  return faults.flatMap((step) =>
+    step.do === 'die' || step.do === 'leave' || step.do === 'remove' ? step.node : []
+  )
+}
+
+/** The keys whose objects have no code. */
+export function plainKeysOf({ keys }: Plan): Set<Key> {
+  return new Set(keys.filter(({ program }) => program === undefined).map(({ key }) => key))
 }
 
 /** A quota that no run reaches. */

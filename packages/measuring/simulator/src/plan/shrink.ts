@@ -3,8 +3,9 @@
 //
 // It tries to remove halves first, then quarters, and so on, which is Zeller's delta debugging.
 
+import { TRUE_CLOCK } from '../world/clock.ts'
 import type { WorldOptions } from '../world/world.ts'
-import type { ClientPlan, Plan } from './plan.ts'
+import type { Plan } from './plan.ts'
 
 /** Runs a plan, and returns whether it still fails in the same way. */
 export type StillFails = (plan: Plan) => boolean
@@ -23,15 +24,15 @@ export function shrink(plan: Plan, isBad: StillFails, mayRun: () => boolean): Pl
     fewer(smallest.clients, (clients) => attempt({ ...smallest, clients }))
     fewer(smallest.behindNat, (behindNat) => attempt({ ...smallest, behindNat }))
     fewer(smallest.watchers, (watchers) => attempt({ ...smallest, watchers }))
-    smallest.clients.forEach(({ name }) => {
-      const steps = stepsOf(smallest, name)
-      fewer(steps, (kept) => attempt(withSteps(smallest, { name, steps: kept })))
-    })
+    for (const [at, client] of smallest.clients.entries())
+      fewer(client.steps, (steps) =>
+        attempt({ ...smallest, clients: smallest.clients.with(at, { ...client, steps }) })
+      )
     for (const calmer of CALMER) {
       const world = calmer(smallest.world)
       if (JSON.stringify(world) !== JSON.stringify(smallest.world)) attempt({ ...smallest, world })
     }
-    const clocks = smallest.clocks.map(() => ({ offsetMs: 0, drift: 0 }))
+    const clocks = smallest.clocks.map(() => TRUE_CLOCK)
     if (smallest.clocks.some(({ offsetMs }) => offsetMs !== 0)) attempt({ ...smallest, clocks })
     const asked = smallest.clients.flatMap(({ steps }) => steps.map(({ key }) => key))
     const used = new Set([...asked, ...smallest.watchers.map(({ key }) => key)])
@@ -66,17 +67,6 @@ const CALMER: readonly ((world: WorldOptions) => WorldOptions)[] = [
   (world) => ({ ...world, presence: { ...world.presence, told: 1 } }),
   (world) => ({ ...world, bytes: false })
 ]
-
-function stepsOf({ clients }: Plan, name: string): ClientPlan['steps'] {
-  return clients.find((client) => client.name === name)?.steps ?? []
-}
-
-function withSteps(plan: Plan, changed: Pick<ClientPlan, 'name' | 'steps'>): Plan {
-  return {
-    ...plan,
-    clients: plan.clients.map((client) => (client.name === changed.name ? { ...client, ...changed } : client))
-  }
-}
 
 /** A text that changes when the plan becomes smaller. */
 function sizeOf({ faults, behindNat, clients, watchers, keys, world }: Plan): string {

@@ -12,68 +12,90 @@ import {
   type VersionVector
 } from '@halley/model'
 import type { WatchCursor } from '@halley/request-path'
-import type { ClientPlan, ClientStep, KeyPlan, WatcherPlan } from '../plan/plan.ts'
+import type { ClientPlan, ClientStep, KeyPlan, Plan } from '../plan/plan.ts'
 import { EPOCH_MS } from '../world/clock.ts'
 import { COLLECTING, PASSWORD, sourceOf } from '../world/programs.ts'
 import { sign } from '../world/users.ts'
 import type { World } from '../world/world.ts'
 import { callWithRetries } from './retries.ts'
 
-export class Client {
-  readonly #plan: ClientPlan
-  readonly #keys: ReadonlyMap<Key, KeyPlan>
-  readonly #world: World
-  readonly #contexts = new Map<Key, VersionVector>()
+/** Takes the steps of a client's plan, one at a time. */
+export abstract class PlannedClient {
+  protected readonly own: ClientPlan
+  protected readonly world: World
   #next = 0
-  #busy = false
+  #isBusy = false
 
-  constructor(plan: ClientPlan, keys: readonly KeyPlan[], world: World) {
-    this.#plan = plan
-    this.#keys = new Map(keys.map((key) => [key.key, key]))
-    this.#world = world
+  constructor(own: ClientPlan, world: World) {
+    this.own = own
+    this.world = world
   }
 
   /** Whether all requests were sent and answered. */
   get isDone(): boolean {
-    return !this.#busy && this.#next >= this.#plan.steps.length
+    return !this.#isBusy && this.#next >= this.own.steps.length
   }
 
-  /** Sends the next request after its pause, and then all others, until `stop` is called. */
+  /** Takes the next step after its pause, and then all others, until `stop` is called. */
   begin(): void {
-    const step = this.#plan.steps[this.#next]
-    if (step !== undefined) this.#world.agenda.after(step.thinkMs, () => this.#take(step))
+    this.#isBusy = false
+    const step = this.own.steps[this.#next]
+    if (step === undefined) return
+    this.world.agenda.after(step.thinkMs, () => {
+      if (this.own.steps[this.#next] !== step) return
+      const at = this.#next++
+      this.#isBusy = true
+      this.take(step, `${this.own.name}#${at + 1}`, at)
+    })
   }
 
   stop(): void {
-    this.#next = this.#plan.steps.length
+    this.#next = this.own.steps.length
   }
 
-  #take(step: ClientStep): void {
-    if (this.#plan.steps[this.#next] !== step) return
-    this.#next++
-    this.#busy = true
-    const client = this.#plan.name
-    const request = this.#request(step)
-    const done = (response?: ClientResponse): void => this.#done(step.key, response)
-    const id = `${client}#${this.#next}`
-    const signed = this.#sign(step, request, id)
-    if (step.retries !== undefined)
-      return callWithRetries(this.#world, { client, id, step, request, signed, done })
-    const requestOptions = { caller: { id: step.node, ...signed } }
-    if (!this.#world.ask(step.node, client, request, { answered: done, broken: done }, requestOptions)) done()
-  }
+  /** Sends the request of step number `at`, and calls `begin` when it is over. `id` is unique in the run. */
+  protected abstract take(step: ClientStep, id: string, at: number): void
 
-  #sign({ proof, node, ttlMs }: ClientStep, request: ClientRequest, id: string): { proof?: string } {
+  /** The step's signature, if it has one. */
+  protected proofOf(
+    { proof, node, ttlMs }: ClientStep,
+    request: ClientRequest,
+    id: string
+  ): { proof?: string } {
     if (proof === undefined) return {}
-    const user = this.#plan.name
-    const at = this.#timeAt(node)
+    const user = this.own.name
+    const at = this.timeAt(node)
     return { proof: sign(request, { user, signer: proof === 'forged' ? 'forger' : user, id, at, ttlMs }) }
   }
 
-  #done(key: Key, response: ClientResponse | undefined): void {
-    if (response?.ok) this.#contexts.set(key, response.context)
-    this.#busy = false
-    this.begin()
+  /** The node's wall clock. If the node has not joined yet, a retry takes the request to another one. */
+  protected timeAt(node: NodeId): Millis {
+    return this.world.hosts.get(node)?.reading ?? EPOCH_MS + Math.floor(this.world.agenda.now)
+  }
+}
+
+/** A client of always-writable objects. */
+export class Client extends PlannedClient {
+  readonly #keys: readonly KeyPlan[]
+  readonly #contexts = new Map<Key, VersionVector>()
+
+  constructor(own: ClientPlan, keys: readonly KeyPlan[], world: World) {
+    super(own, world)
+    this.#keys = keys
+  }
+
+  protected take(step: ClientStep, id: string): void {
+    const client = this.own.name
+    const request = this.#request(step)
+    const done = (response?: ClientResponse): void => {
+      if (response?.ok) this.#contexts.set(step.key, response.context)
+      this.begin()
+    }
+    const signed = this.proofOf(step, request, id)
+    if (step.retries !== undefined)
+      return callWithRetries(this.world, { client, id, step, request, signed, done })
+    const requestOptions = { caller: { id: step.node, ...signed } }
+    if (!this.world.ask(step.node, client, request, { answered: done, broken: done }, requestOptions)) done()
   }
 
   #request(step: ClientStep): ClientRequest {
@@ -87,7 +109,7 @@ export class Client {
   }
 
   #put({ key, node, tag = '', padding, code = false, absent = false, ttlMs }: ClientStep): PutRequest {
-    const { program, quorum } = this.#keys.get(key) ?? {}
+    const { program, quorum } = this.#keys.find((one) => one.key === key) ?? {}
     const plain = padding === undefined ? tag : [tag, new Uint8Array(padding)]
     const state = program === undefined ? plain : COLLECTING.has(program) ? { items: [tag] } : { tag }
     return {
@@ -97,45 +119,25 @@ export class Client {
       ...(code && program !== undefined ? { code: sourceOf(program) } : {}),
       ...(quorum === undefined ? {} : { quorum }),
       ...(absent ? { conditions: { noneMatch: '*' } } : {}),
-      ...(ttlMs === undefined ? {} : { expiresAt: this.#timeAt(node) + ttlMs })
+      ...(ttlMs === undefined ? {} : { expiresAt: this.timeAt(node) + ttlMs })
     }
-  }
-
-  /** The node's wall clock. If the node has not joined yet, a retry takes the request to another one. */
-  #timeAt(node: NodeId): Millis {
-    return this.#world.hosts.get(node)?.reading ?? EPOCH_MS + Math.floor(this.#world.agenda.now)
-  }
-}
-
-/** A client that watches an object at one node, and reconnects when the node is back. */
-export class Watching {
-  readonly #plan: WatcherPlan
-  readonly #world: World
-  readonly #name: string
-  #seen: WatchCursor | undefined
-
-  constructor(plan: WatcherPlan, name: string, world: World) {
-    this.#plan = plan
-    this.#name = name
-    this.#world = world
-  }
-
-  begin(): void {
-    const { node, key } = this.#plan
-    const { trace, agenda } = this.#world
-    const again = (): void => {
-      // A new connection begins with an ordinary get.
-      this.#seen = undefined
-      agenda.after(RECONNECT_MS, () => this.begin())
-    }
-    const shown = (seen: WatchCursor): void => {
-      trace.add(node, { type: 'shown', watcher: this.#name, key, response: seen.response })
-      this.#seen = seen
-      this.begin()
-    }
-    const id = this.#world.watch(node, { op: 'get', key }, this.#seen, { shown, broken: again })
-    if (id === undefined) again()
   }
 }
 
 const RECONNECT_MS = 1_000
+
+/** Starts the plan's watchers, w0, w1 and so on. Each watches an object at one node, and reconnects when the node is back. */
+export function beginWatching({ watchers }: Plan, world: World): void {
+  for (const [at, { node, key }] of watchers.entries()) {
+    const watch = (seen?: WatchCursor): void => {
+      if (world.watch(node, { op: 'get', key }, seen, { shown, broken }) === undefined) broken()
+    }
+    const shown = (seen: WatchCursor): void => {
+      world.trace.add(node, { type: 'shown', watcher: `w${at}`, key, response: seen.response })
+      watch(seen)
+    }
+    // A new connection begins with an ordinary get.
+    const broken = (): void => void world.agenda.after(RECONNECT_MS, watch)
+    watch()
+  }
+}

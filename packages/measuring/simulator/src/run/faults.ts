@@ -129,7 +129,7 @@ export class Faults {
         return this.#at(step.node)?.disk.order.damage(step.which)
       case 'recover':
         // At a node that knows of no groups, this would create a second set of groups, which cannot be repaired.
-        return this.#at(step.node)?.groups === undefined ? undefined : this.recover(step.node)
+        return this.#at(step.node)?.node?.groups === undefined ? undefined : this.recover(step.node)
       // These are read from the plan elsewhere: by ../ordered/aims.ts, ../dishonest/liar.ts and `#join`.
       case 'aim':
       case 'lie':
@@ -150,7 +150,7 @@ export class Faults {
       disk.fill(true)
       this.#later(step.forMs, () => disk.fill(false))
     } else if (this.#at(step.node)?.isUp) {
-      disk.breakDown()
+      disk.isBroken = true
       this.#later(step.forMs, () => {
         this.#crash(step.node)
         this.#start(step.node)

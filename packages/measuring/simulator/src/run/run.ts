@@ -9,10 +9,12 @@
 // - reading: every key is read three times through several nodes, so that the nodes refresh their cached lists of replicas.
 // - last look: every key is read once more. These answers have to be right.
 // - end: all copies, hints and open work go into the trace.
+
 import { createPrng, isOrdered, isOwned, type Millis, type NodeId } from '@halley/model'
 import type { Way } from '@halley/request-path'
 import { violations } from '../check/check.ts'
 import type { Violation } from '../check/story.ts'
+import { progress, unbroken } from '../check/unbroken.ts'
 import { drawDishonestPlan } from '../dishonest/draw.ts'
 import { withLiars } from '../dishonest/liar.ts'
 import { runDishonest } from '../dishonest/run.ts'
@@ -36,7 +38,7 @@ import type { ClockOptions } from '../world/clock.ts'
 import type { Build, Host } from '../world/host.ts'
 import type { Phase, Trace } from '../world/trace.ts'
 import { World } from '../world/world.ts'
-import { Client, Watching } from './clients.ts'
+import { beginWatching, Client } from './clients.ts'
 import { Faults } from './faults.ts'
 
 export interface RunResult {
@@ -76,59 +78,62 @@ export function runPlan(plan: Plan, build?: Build): RunResult {
   const world = new World(plan.seed, { ...plan.world, node: options }, (init) =>
     buildNode(isRoomy(plan, init.self) ? { ...init, options: roomy } : init)
   )
-  const prng = createPrng(`${plan.seed}/run`)
-  const phase = (name: Phase): void => world.trace.add('', { type: 'phase', name })
-
   startInitialNodes(plan, world)
-  const resultOf = (violations: Violation[], ways: RunResult['ways'] = []): RunResult => {
-    return { plan, violations, ways, trace: world.trace, tookMs: world.agenda.now }
-  }
-  if (plan.seed.startsWith(ODD_SEED)) return resultOf(runOdd(plan, world))
-  if (plan.keys.some(({ key }) => isOrdered(key))) return resultOf(...runOrdered(plan, world))
-  if (plan.keys.some(({ key }) => isOwned(key))) return resultOf(runDishonest(plan, world))
   const faults = new Faults(plan, world)
   faults.begin()
-  world.agenda.run(FOUNDING_MS)
+  const { trace, agenda } = world
+  const resultOf = (violations: Violation[], ways: RunResult['ways']): RunResult => {
+    return { plan, violations, ways, trace, tookMs: agenda.now }
+  }
+  /** Adds the two checks that hold for every kind of run. */
+  const withBasicChecks = (own: Violation[], ways: RunResult['ways'] = []): RunResult =>
+    resultOf([...unbroken(trace), ...progress(trace), ...own], ways)
+  if (plan.seed.startsWith(ODD_SEED)) return withBasicChecks(runOdd(plan, world))
+  if (plan.keys.some(({ key }) => isOrdered(key))) return withBasicChecks(...runOrdered(plan, world, faults))
+  if (plan.keys.some(({ key }) => isOwned(key))) return withBasicChecks(runDishonest(plan, world, faults))
+  const prng = createPrng(`${plan.seed}/run`)
+  const phase = (name: Phase): void => trace.add('', { type: 'phase', name })
+  agenda.run(FOUNDING_MS)
 
   phase('safety')
   const clients = plan.clients.map((client) => new Client(client, plan.keys, world))
   for (const client of clients) client.begin()
-  for (const [at, watcher] of plan.watchers.entries()) new Watching(watcher, `w${at}`, world).begin()
-  world.agenda.pass(SAFETY_MS, () => clients.every(({ isDone }) => isDone))
-  world.agenda.run(Number.POSITIVE_INFINITY, () => faults.isAwake)
+  beginWatching(plan, world)
+  agenda.pass(SAFETY_MS, () => clients.every(({ isDone }) => isDone))
+  agenda.run(Number.POSITIVE_INFINITY, () => faults.isAwake)
   for (const client of clients) client.stop()
 
   phase('healed')
   faults.end()
   // Copies that are kept for a dead node can only move once the overlay has forgotten that node.
   const hasDead = [...world.hosts.values()].some(({ gone }) => gone)
-  world.agenda.pass(HANDOFF_MS + (hasDead ? plan.world.overlay.forgetAfterMs : 0))
+  agenda.pass(HANDOFF_MS + (hasDead ? plan.world.overlay.forgetAfterMs : 0))
 
   const look = (reading: Phase, last: Phase): void => {
     phase(reading)
     for (let round = 0; round < 3; round++) {
       readAll(plan, world, prng.pick)
-      world.agenda.pass(plan.world.node.preferenceAgeMs + 5_000)
+      agenda.pass(plan.world.node.preferenceAgeMs + 5_000)
     }
     phase(last)
     readAll(plan, world, prng.pick)
-    world.agenda.pass(plan.world.node.requestTimeoutMs + 5_000)
+    agenda.pass(plan.world.node.requestTimeoutMs + 5_000)
   }
   if (refusesCopies(plan)) {
     look('full', 'full look')
     phase('room')
     Object.assign(options, roomy)
     // Anti-entropy has backed off from the full homes, for about as long as they were full.
-    world.agenda.pass(world.agenda.now + HANDOFF_MS)
+    agenda.pass(agenda.now + HANDOFF_MS)
   }
   look('reading', 'last look')
   // Objects with timers are never finished. So the run ends at a moment when no node has open work.
-  world.agenda.pass(REST_MS, () => [...world.hosts.values()].every(isAtRest))
+  agenda.pass(REST_MS, () => [...world.hosts.values()].every(isAtRest))
   phase('end')
-  takeStock(world.hosts, world.trace)
+  takeStock(world.hosts, trace)
 
   const ways = [...new Set([...world.hosts.values()].flatMap((host) => host.ways))]
-  return resultOf(violations(world.trace.events, plan), ways)
+  return resultOf(violations(trace.events, plan), ways)
 }
 
 /** Starts the first nodes. Each knows the first one, and most of the others before it. */

@@ -10,6 +10,8 @@ export interface ClockOptions {
   readonly drift: number
 }
 
+export const TRUE_CLOCK: ClockOptions = { offsetMs: 0, drift: 0 }
+
 /** The wall clock at the beginning of the world: a day in 2030, so that timestamps look like timestamps. */
 export const EPOCH_MS = 1_900_000_000_000
 

@@ -27,10 +27,8 @@ export class KeyIndex {
   #sorted: IndexEntry[] | undefined
 
   put(key: Key, mark: IndexMark): void {
-    this.#entries.set(
-      `${mark.n} ${key}`,
-      readIndexEntry(indexKey(mark.n, key), indexValue(mark)) as IndexEntry
-    )
+    const entry = readIndexEntry(indexKey(mark.n, key), indexValue(mark)) as IndexEntry
+    this.#entries.set(`${mark.n} ${key}`, entry)
     this.#sorted = undefined
   }
 
@@ -50,9 +48,7 @@ export class KeyIndex {
 
   /** All entries, in order. */
   entries(): readonly IndexEntry[] {
-    this.#sorted ??= [...this.#entries.values()].sort(
-      (a, b) => a.n - b.n || compareBits64(a.position, b.position)
-    )
+    this.#sorted ??= [...this.#entries.values()].sort(compareIndexEntries)
     return this.#sorted
   }
 
@@ -74,6 +70,10 @@ export class KeyIndex {
     }
     return { keys }
   }
+}
+
+export function compareIndexEntries(a: IndexEntry, b: IndexEntry): number {
+  return a.n - b.n || compareBits64(a.position, b.position)
 }
 
 /** Binary search for the first item that is not before the one sought. */

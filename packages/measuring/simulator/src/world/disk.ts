@@ -6,7 +6,7 @@
 //    tears batches may also leave the first stores of one.
 //
 // Faults make the disk slow, full or broken, and damage copies.
-import type { Key, Membership, Millis, NodeId, Prng } from '@halley/model'
+import type { Cancel, Key, Membership, Millis, NodeId, Prng } from '@halley/model'
 import {
   type Effect,
   type Input,
@@ -59,12 +59,7 @@ interface Pending {
   readonly done: Done
 }
 
-interface Sync {
-  readonly stores: readonly Pending[]
-  cancel: () => void
-}
-
-const NOTHING: Copy = { record: { context: {}, siblings: [] }, local: null }
+export const NO_COPY: Copy = { record: { context: {}, siblings: [] }, local: null }
 
 export class Disk {
   readonly #node: NodeId
@@ -83,20 +78,22 @@ export class Disk {
   versions: StoredVersions | undefined
   /** The highest epoch of any copy. */
   epoch = 0
+  /** If set, every store fails until the node has crashed. */
+  isBroken = false
   #copies = new Map<Key, Copy>()
   #debts = new Map<string, Debt>()
   #hints = new Map<NodeId, Set<Key>>()
   #damaged = new Set<Key>()
   /** For each hash, the keys whose copies have had that code. */
   readonly #uses = new Map<string, Set<Key>>()
-  readonly #syncs = new Set<Sync>()
+  /** The batches that are being written, each with the function that cancels its completion. */
+  readonly #syncs = new Map<readonly Pending[], Cancel>()
   /** Stores for the next batch. */
   #waiting: Pending[] = []
   /** Stores that failed on a broken disk. They may still be there after the next start. */
   readonly #unsure: Pending[] = []
   #addMs: Millis = 0
   #full = false
-  #broken = false
 
   constructor(node: NodeId, options: DiskOptions, agenda: Agenda, trace: Trace, prng: Prng) {
     this.#node = node
@@ -111,7 +108,7 @@ export class Disk {
     const pending = { store, askedAt: this.#agenda.now, done }
     if (this.#options.commits === 'alone') return this.#sync([pending])
     this.#waiting.push(pending)
-    if (this.#syncs.size === 0) this.#syncWaiting()
+    if (this.#syncs.size === 0) this.#sync(this.#waiting.splice(0))
   }
 
   /** Calls `done` with the copy, or with the reason why it cannot be read. */
@@ -127,9 +124,9 @@ export class Disk {
   /** The power fails. Returns how many stores are lost. */
   crash(): number {
     let lost = this.#waiting.length
-    for (const { stores, cancel } of this.#syncs) {
+    for (const [stores, cancel] of this.#syncs) {
       cancel()
-      const kept = this.#broken ? 0 : this.#prng.chance(0.3) ? stores.length : this.#torn(stores.length)
+      const kept = this.isBroken ? 0 : this.#prng.chance(0.3) ? stores.length : this.#torn(stores.length)
       for (const pending of stores.slice(0, kept)) this.#apply(pending)
       lost += stores.length - kept
     }
@@ -137,7 +134,7 @@ export class Disk {
     this.#waiting = []
     if (this.#prng.chance(0.5)) for (const pending of this.#unsure) this.#apply(pending)
     this.#unsure.length = 0
-    this.#broken = false
+    this.isBroken = false
     return lost
   }
 
@@ -149,15 +146,6 @@ export class Disk {
   /** While the disk is full, every store fails. */
   fill(full: boolean): void {
     this.#full = full
-  }
-
-  /** From now on, every store fails until the node has crashed. */
-  breakDown(): void {
-    this.#broken = true
-  }
-
-  get isBroken(): boolean {
-    return this.#broken
   }
 
   /** Damages the copy. It cannot be read until it is written again. */
@@ -172,26 +160,17 @@ export class Disk {
    * and then stored as it was in the backup. It is damaged again if it was so in the backup.
    */
   backUp({ from = this, isNoticed = true }: { from?: Disk; isNoticed?: boolean } = {}): () => void {
-    const { index, timers, uptime, membership, versions, epoch } = from
-    const order = from.order.copy()
+    const { uptime, membership, versions, epoch } = from
+    const [index, timers, order] = [from.index.copy(), from.timers.copy(), from.order.copy()]
     // A real node gives up its memberships of Raft groups when it notices that its files are a backup, a copy, or were overwritten.
     if (isNoticed) order.apply(withoutMembers(order))
-    const saved = {
-      index: index.copy(),
-      timers: timers.copy(),
-      uptime,
-      membership,
-      versions,
-      epoch,
-      order,
-      isReplaced: isNoticed || this.isReplaced
-    }
+    const isReplaced = isNoticed || this.isReplaced
     const [copies, debts, damaged] = [new Map(from.#copies), new Map(from.#debts), new Set(from.#damaged)]
     const hints = new Map([...from.#hints].map(([home, keys]) => [home, new Set(keys)]))
     return () => {
       const keys = new Set([...this.#copies.keys(), ...copies.keys()])
       const changed = [...keys].filter((key) => copies.get(key) !== this.#copies.get(key))
-      Object.assign(this, saved)
+      Object.assign(this, { index, timers, order, uptime, membership, versions, epoch, isReplaced })
       this.#copies = copies
       this.#debts = debts
       this.#damaged = damaged
@@ -214,20 +193,14 @@ export class Disk {
 
   /** Ends all faults of the disk. Damaged copies stay damaged. */
   heal(): void {
-    const { storing, loading } = this.#options
-    this.#options = {
-      ...this.#options,
-      storing: steady(storing),
-      loading: steady(loading),
-      storeFails: 0,
-      loadFails: 0
-    }
+    const [storing, loading] = [steady(this.#options.storing), steady(this.#options.loading)]
+    this.#options = { ...this.#options, storing, loading, storeFails: 0, loadFails: 0 }
     this.#addMs = 0
     this.#full = false
   }
 
   copy(key: Key): Copy {
-    return this.#copies.get(key) ?? NOTHING
+    return this.#copies.get(key) ?? NO_COPY
   }
 
   /** Finds the source of code by its hash, in the undamaged copies on this disk. */
@@ -257,7 +230,7 @@ export class Disk {
 
   /** Stores the overdrafts of objects' CPU budgets. This takes no time, because no node waits for it. */
   owe(debts: readonly Debt[]): void {
-    if (this.#full || this.#broken) return
+    if (this.#full || this.isBroken) return
     for (const debt of debts) {
       const name = `${debt.kind} ${debt.name}`
       if (debt.state === undefined) this.#debts.delete(name)
@@ -274,27 +247,22 @@ export class Disk {
     return this.#hints
   }
 
-  #syncWaiting(): void {
-    if (this.#waiting.length > 0) this.#sync(this.#waiting.splice(0))
-  }
-
   #sync(stores: readonly Pending[]): void {
-    const { storing, storeFails, commits } = this.#options
+    const { storing, storeFails } = this.#options
     const fails = this.#prng.chance(storeFails)
-    const sync: Sync = { stores, cancel: () => {} }
-    this.#syncs.add(sync)
-    sync.cancel = this.#agenda.after(draw(storing, this.#prng) + this.#addMs, () => {
-      if (!this.#syncs.delete(sync)) return
-      const durable = !fails && !this.#full && !this.#broken
+    const cancel = this.#agenda.after(draw(storing, this.#prng) + this.#addMs, () => {
+      this.#syncs.delete(stores)
+      const durable = !fails && !this.#full && !this.isBroken
       // A kernel reports a failed sync once, and does not say which of its stores reached the disk.
-      if (this.#broken && this.#unsure.length === 0) this.#unsure.push(...stores)
+      if (this.isBroken && this.#unsure.length === 0) this.#unsure.push(...stores)
       for (const pending of stores) {
         if (durable) this.#apply(pending)
         else this.#trace.add(this.#node, { type: 'unstored', key: pending.store.key })
       }
       for (const { done } of stores) done(durable)
-      if (commits !== 'alone' && this.#syncs.size === 0) this.#syncWaiting()
+      if (this.#waiting.length > 0 && this.#syncs.size === 0) this.#sync(this.#waiting.splice(0))
     })
+    this.#syncs.set(stores, cancel)
   }
 
   /** How many of a batch's stores survive a crash that interrupts the batch. */
@@ -303,20 +271,7 @@ export class Disk {
   }
 
   #apply({ store, askedAt }: Pending): void {
-    const {
-      key,
-      record,
-      local,
-      hints,
-      unhints,
-      index,
-      unindex,
-      schedule,
-      unschedule,
-      forgotten,
-      epoch,
-      membership
-    } = store
+    const { key, record, local, hints, unhints, index, forgotten, membership } = store
     if (store.order !== undefined) return this.order.apply(store.order)
     if (membership !== undefined) {
       this.membership = membership
@@ -335,16 +290,13 @@ export class Disk {
       if (code !== undefined && code.source.length >= (this.#options.sharedCode ?? Number.POSITIVE_INFINITY))
         this.#uses.set(code.hash, (this.#uses.get(code.hash) ?? new Set<Key>()).add(key))
     if (record !== undefined || forgotten === true) this.#damaged.delete(key)
-    if (unindex !== undefined) this.index.remove(key, unindex)
+    if (store.unindex !== undefined) this.index.remove(key, store.unindex)
     if (index !== undefined) this.index.put(key, index)
-    if (unschedule !== undefined) this.timers.remove({ due: unschedule, key })
-    if (schedule !== undefined) this.timers.put({ due: schedule, key })
+    if (store.unschedule !== undefined) this.timers.remove({ due: store.unschedule, key })
+    if (store.schedule !== undefined) this.timers.put({ due: store.schedule, key })
     // Stores may become durable in another order than they arrived in.
-    if (epoch !== undefined) this.epoch = Math.max(this.epoch, epoch)
-    for (const home of hints) {
-      const keys = this.#hints.get(home) ?? new Set()
-      this.#hints.set(home, keys.add(key))
-    }
+    this.epoch = Math.max(this.epoch, store.epoch ?? 0)
+    for (const home of hints) this.#hints.set(home, (this.#hints.get(home) ?? new Set<Key>()).add(key))
     for (const home of unhints) {
       const keys = this.#hints.get(home)
       keys?.delete(key)

@@ -2,16 +2,15 @@
 //
 // A crash loses the memory of the node, and the stores that its disk had not finished. The machine then starts again on the same disk.
 // While the node is stalled, as by swapping or garbage collection, its inputs wait.
+
 import {
   type Actor,
   actorOfStart,
   type Coordinate,
-  compareBits64,
   type Deadline,
   type IndexEntry,
   type Millis,
-  type NodeId,
-  OWN_FORMS
+  type NodeId
 } from '@halley/model'
 import {
   type ClientInput,
@@ -29,6 +28,7 @@ import {
 import type { Agenda } from './agenda.ts'
 import type { Clock } from './clock.ts'
 import type { Disk } from './disk.ts'
+import { compareIndexEntries } from './disk-indexes.ts'
 import type { Load, Trace } from './trace.ts'
 import { VERIFIER } from './users.ts'
 
@@ -79,7 +79,10 @@ export interface HostInit {
 
 export class Host {
   readonly id: NodeId
+  readonly address: string
   readonly disk: Disk
+  /** Undefined while the machine is down. */
+  node: NodeLike | undefined
   /** The options of the running node, and of its next start. */
   options: NodeOptions
   /** The node's incarnation, which counts its starts. An answer to an earlier incarnation is dropped. */
@@ -91,7 +94,6 @@ export class Host {
   /** Set when its operator asks the node to leave for good: how many copies and group memberships it could not hand over. */
   notHandedOver: number | undefined
   readonly #init: HostInit
-  #node: NodeLike | undefined
   #earlierWays: readonly Way[] = []
   #stalledUntil: Millis = 0
   #inbox = new InputQueue()
@@ -104,40 +106,23 @@ export class Host {
 
   constructor(init: HostInit) {
     this.id = init.id
+    this.address = init.address
     this.disk = init.disk
     this.options = init.options
     this.#init = init
   }
 
   get isUp(): boolean {
-    return this.#node !== undefined
-  }
-
-  get address(): string {
-    return this.#init.address
+    return this.node !== undefined
   }
 
   /** Undefined in a ring, and while the node is down. */
   get role(): NonNullable<NodeLike['standing']>['role'] | undefined {
-    return this.#node?.standing?.role
+    return this.node?.standing?.role
   }
 
   get load(): Load | undefined {
-    return this.#node?.load
-  }
-
-  get groups(): number | undefined {
-    return this.#node?.groups
-  }
-
-  /** The highest protocol level that all members read. A node that is down reports its own, so that it refuses requests only for being down. */
-  get readByAll(): number {
-    return this.#node?.peers?.versions.readByAll() ?? OWN_FORMS
-  }
-
-  /** Whether the node runs, and considers that peer to be up. */
-  reaches(peer: NodeId): boolean {
-    return this.#node?.peers?.liveness.isDown(peer) === false
+    return this.node?.load
   }
 
   /** Whether the node takes part without storing, by its operator's choice. */
@@ -145,29 +130,15 @@ export class Host {
     return this.options.isVisitor === true
   }
 
-  /** Whether the node considers the network established, and so puts newcomers on probation. */
-  get isEstablished(): boolean {
-    return this.#node?.standing?.isEstablished === true
-  }
-
   /** What the node says of itself in a greeting. */
   get greetsAs(): 'empty' | 'late' | undefined {
     if (this.disk.state.keys === 0) return 'empty'
-    return this.#node?.standing?.isLate ? 'late' : undefined
-  }
-
-  get counts(): NodeLike['counts'] {
-    return this.#node?.counts
+    return this.node?.standing?.isLate ? 'late' : undefined
   }
 
   /** The routes (dht/request-path/src/request/plan.ts) that requests have taken at this node, in all its incarnations. */
   get ways(): readonly Way[] {
-    return [...this.#earlierWays, ...(this.#node?.waysTaken ?? [])]
-  }
-
-  /** The node's network coordinates, once it has measured a round trip. */
-  get coordinates(): Coordinate | undefined {
-    return this.#node?.peers?.coordinates.own
+    return [...this.#earlierWays, ...(this.node?.waysTaken ?? [])]
   }
 
   /** What the wall clock shows. */
@@ -178,7 +149,7 @@ export class Host {
   /** The time that most nodes agree on, as far as this one knows. A real node's client counts lifetimes from it. */
   get agreedTime(): Millis {
     const { agenda, clock } = this.#init
-    return this.reading + (this.#node?.clockAhead?.(clock.steady(agenda.now), this.reading) ?? 0)
+    return this.reading + (this.node?.clockAhead?.(clock.steady(agenda.now), this.reading) ?? 0)
   }
 
   /** Starts the node with what the disk holds. */
@@ -190,7 +161,7 @@ export class Host {
     this.notHandedOver = undefined
     const drawn = boot()
     const actor = actorOfStart(database, drawn)
-    this.#node = build({
+    this.node = build({
       self: id,
       actor,
       database,
@@ -212,7 +183,7 @@ export class Host {
       for (const key of keys) this.take({ type: 'storage.hinted', home, key })
     this.take({ type: 'storage.owed', debts: this.disk.debts() })
     this.take(this.disk.timers.page())
-    this.#readIndex(this.life)
+    this.#readIndex()
   }
 
   feedCreationFacts(): void {
@@ -235,15 +206,15 @@ export class Host {
   }
 
   /** Gives the node its index in pieces, each after the last entry of the one before. The node may write between two pieces. */
-  #readIndex(life: number, after?: IndexEntry): void {
-    const { agenda, disk } = this.#init
-    agenda.after(INDEX_MS, () => {
-      if (life !== this.life) return
-      const rest = disk.index.entries().filter((entry) => after === undefined || isBehind(entry, after))
+  #readIndex(after?: IndexEntry): void {
+    this.after(INDEX_MS, () => {
+      const rest = this.disk.index
+        .entries()
+        .filter((entry) => after === undefined || compareIndexEntries(entry, after) > 0)
       const entries = rest.slice(0, INDEX_PIECE)
       const last = rest.length <= INDEX_PIECE
       this.take({ type: 'storage.indexed', entries, last })
-      if (!last) this.#readIndex(life, entries.at(-1))
+      if (!last) this.#readIndex(entries.at(-1))
     })
   }
 
@@ -252,8 +223,8 @@ export class Host {
     const { id, trace } = this.#init
     this.#earlierWays = this.ways
     // The protocol levels of the peers survive, because a real node stores them within half a second of each change.
-    this.disk.versions = this.#node?.peers?.versions.stored ?? this.disk.versions
-    this.#node = undefined
+    this.disk.versions = this.node?.peers?.versions.stored ?? this.disk.versions
+    this.node = undefined
     this.#deadline = undefined
     this.#inbox = new InputQueue()
     this.#calls = []
@@ -271,10 +242,7 @@ export class Host {
     if (!this.isUp || ms <= 0) return
     trace.add(id, { type: 'paused', ms })
     this.#stalledUntil = Math.max(this.#stalledUntil, agenda.now + ms)
-    const { life } = this
-    agenda.after(ms, () => {
-      if (life === this.life && this.isUp) this.#resume()
-    })
+    this.after(ms, () => this.#resume())
   }
 
   /** Suspends the machine: the node is stalled, and its monotonic clock stops. */
@@ -286,17 +254,16 @@ export class Host {
 
   /** Sets the wall clock. The node notices it a little later, as on a real machine. */
   stepClock(byMs: Millis): void {
-    const { id, agenda, clock, trace } = this.#init
+    const { id, clock, trace } = this.#init
     clock.step(byMs)
     trace.add(id, { type: 'clock', byMs, clock: clock.options })
-    const { life } = this
-    agenda.after(CLOCK_LOOK_MS, () => this.answer(life, { type: 'time.reached' }))
+    this.after(CLOCK_LOOK_MS, () => this.take({ type: 'time.reached' }))
   }
 
   /** Ends a stall at once. */
   wake(): void {
     this.#stalledUntil = 0
-    if (this.isUp) this.#resume()
+    this.#resume()
   }
 
   /** Gives the node an input. */
@@ -320,12 +287,20 @@ export class Host {
     if (life === this.life) this.take(input)
   }
 
+  /** Runs `action` in `ms` milliseconds, unless the node has started again by then. */
+  after(ms: Millis, action: () => void): void {
+    const { life } = this
+    this.#init.agenda.after(ms, () => {
+      if (life === this.life) action()
+    })
+  }
+
   get isStalled(): boolean {
     return this.#init.agenda.now < this.#stalledUntil
   }
 
   #resume(): void {
-    if (this.isStalled) return
+    if (!this.isUp || this.isStalled) return
     this.#inbox.add({ type: 'time.resumed' })
     for (let input = this.#inbox.take(); input !== undefined; input = this.#inbox.take()) this.#step(input)
     this.#wake()
@@ -333,17 +308,17 @@ export class Host {
 
   #step(input: Input): void {
     const { id, agenda, clock, trace, perform } = this.#init
-    if (this.#node === undefined) return
+    if (this.node === undefined) return
     let effects: Effect[]
     try {
-      effects = this.#node.step(input, clock.steady(agenda.now), clock.wall(agenda.now))
+      effects = this.node.step(input, clock.steady(agenda.now), clock.wall(agenda.now))
     } catch (error) {
       trace.add(id, { type: 'threw', error: `${input.type}: ${(error as Error).stack ?? String(error)}` })
       this.crash()
       return
     }
     for (const effect of effects) perform(this, effect)
-    this.#deadline = this.#node?.deadline()
+    this.#deadline = this.node?.deadline()
     this.#arrangeWaking()
   }
 
@@ -355,9 +330,8 @@ export class Host {
     const at = Math.max(agenda.now, clock.worldTimeOf(deadline.at))
     if (at >= this.#wakesAt) return
     this.#wakesAt = at
-    const { life } = this
-    agenda.after(at - agenda.now, () => {
-      if (life !== this.life || this.#wakesAt !== at) return
+    this.after(at - agenda.now, () => {
+      if (this.#wakesAt !== at) return
       this.#wakesAt = Number.POSITIVE_INFINITY
       if (!this.isStalled) this.#wake()
     })
@@ -383,7 +357,3 @@ const CLOCK_LOOK_MS = 5_000
 /** Entries in one piece of the index, and how long it takes to read them. They are few, so that writes happen between two pieces. */
 const INDEX_PIECE = 3
 const INDEX_MS = 5
-
-function isBehind(a: IndexEntry, b: IndexEntry): boolean {
-  return a.n !== b.n ? a.n > b.n : compareBits64(a.position, b.position) > 0
-}

@@ -170,14 +170,8 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
       const { due, on } = timer as Tick
       if (on === 'replica') return { local: { ticks: [...numbers(local.ticks), due].slice(-2 * BEATS) } }
       const ticks = sorted([...numbers(state.ticks), due])
-      const done: Timers =
-        ticks.length < BEATS
-          ? undefined
-          : [
-              { type: 'clear', name: 'beat' },
-              { type: 'clear', name: 'pulse' }
-            ]
-      return { state: { ...state, ticks }, ...(done === undefined ? {} : { timers: done }) }
+      const stop: Timers = ['beat', 'pulse'].map((name) => ({ type: 'clear', name }))
+      return { state: { ...state, ticks }, ...(ticks.length >= BEATS && { timers: stop }) }
     }
   },
   /**

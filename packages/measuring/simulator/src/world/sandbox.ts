@@ -31,7 +31,7 @@ import {
   programOf,
   type Resumption
 } from './programs.ts'
-import type { Trace } from './trace.ts'
+import type { EventBody, Trace } from './trace.ts'
 
 /**
  * Runs a handler for a node, or resumes one that waited for an answer. It passes the outcome to `yielded`, with those of as many invocations
@@ -65,61 +65,42 @@ export class Sandbox {
     this.#init = init
   }
 
-  invoke(host: Host, { turn, invocation, behind }: Effect & { type: 'sandbox.invoke' }): void {
-    const { trace, prng } = this.#init
-    const { key, event, timer } = invocation
-    const tick = timer === undefined ? {} : { tick: timer }
-    trace.add(host.id, { type: 'invoking', turn, key, event, ...tick })
-    // A real job may end after any invocation, when it has done enough work.
-    this.#run(
-      host,
-      turn,
-      invocation,
-      behind && prng.chance(0.3) ? behind.slice(0, prng.below(behind.length)) : behind
-    )
-  }
-
-  /** Traces a handler that has already run in a batch, at the moment when the node takes its outcome. */
-  taken({ id }: Host, { turn, invocation, outcome }: Effect & { type: 'sandbox.taken' }): void {
-    const { key, event, source } = invocation
-    const { trace } = this.#init
-    outcome.writeLog?.()
-    trace.add(id, { type: 'invoking', turn, key, event, isBatched: true })
-    trace.add(id, {
-      type: 'invoked',
-      turn,
-      key,
-      event,
-      program: programOf(source),
-      outcome: wordFor(outcome),
-      usage: outcome.usage
-    })
-  }
-
-  /** Resumes a handler with the answer that it waited for. */
-  resume(host: Host, { turn, resumption }: Effect & { type: 'sandbox.resume' }): void {
-    this.#run(host, turn, resumption)
-  }
-
-  /** The node gives up a handler that waits. */
-  drop({ id }: Host, { turn, key }: Effect & { type: 'sandbox.drop' }): void {
-    this.#init.trace.add(id, { type: 'given up', turn, key })
-  }
-
-  rejected({ id }: Host, effect: Effect & { type: 'sandbox.rejected' }): void {
-    this.#init.rejecting(id, effect)
+  perform(host: Host, effect: Effect & { type: `sandbox.${string}` }): void {
+    const { rejecting, trace, prng } = this.#init
+    const { turn } = effect
+    switch (effect.type) {
+      case 'sandbox.invoke': {
+        const { invocation, behind } = effect
+        const { key, event, timer } = invocation
+        trace.add(host.id, { type: 'invoking', turn, key, event, ...(timer && { tick: timer }) })
+        // A real job may end after any invocation, when it has done enough work.
+        const later = behind && prng.chance(0.3) ? behind.slice(0, prng.below(behind.length)) : behind
+        return this.#run(host, turn, invocation, later)
+      }
+      // The handler has already run in a batch. It is traced now, when the node takes its outcome.
+      case 'sandbox.taken': {
+        const { key, event } = effect.invocation
+        effect.outcome.writeLog?.()
+        trace.add(host.id, { type: 'invoking', turn, key, event, isBatched: true })
+        return trace.add(host.id, invoked(turn, effect.invocation, effect.outcome))
+      }
+      case 'sandbox.resume':
+        return this.#run(host, turn, effect.resumption)
+      case 'sandbox.drop':
+        return trace.add(host.id, { type: 'given up', turn, key: effect.key })
+      case 'sandbox.rejected':
+        return rejecting(host.id, effect)
+    }
   }
 
   #run(host: Host, turn: number, asked: Invocation | Resumption, later?: readonly LaterInvocation[]): void {
     const { life, id } = host
     const { handle, handling, agenda, trace, prng } = this.#init
-    const { key, event, source } = 'chain' in asked ? asked.invocation : asked
+    const invocation = 'chain' in asked ? asked.invocation : asked
     const yielded: Parameters<Handle>[2] = (outcome, behind) => {
       agenda.after(draw(handling, prng), () => {
         if (life !== host.life || !host.isUp) return
-        const program = programOf(source)
-        const used = 'chain' in outcome ? {} : { usage: outcome.usage }
-        trace.add(id, { type: 'invoked', turn, key, event, program, outcome: wordFor(outcome), ...used })
+        trace.add(id, invoked(turn, invocation, outcome))
         host.take({ type: 'sandbox.finished', turn, outcome, ...(behind && { behind }) })
       })
     }
@@ -129,6 +110,11 @@ export class Sandbox {
 
 /** In the trace, the outcome of a handler that has not ended: it waits for an answer from the network. */
 export const WAITS = 'waits'
+
+function invoked(turn: number, { key, event, source }: Invocation, outcome: Outcome): EventBody {
+  const used = 'chain' in outcome ? {} : { usage: outcome.usage }
+  return { type: 'invoked', turn, key, event, program: programOf(source), outcome: wordFor(outcome), ...used }
+}
 
 function wordFor(outcome: Outcome): string {
   if (!outcome.ok) return outcome.failure.code

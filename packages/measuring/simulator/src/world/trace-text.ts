@@ -10,6 +10,7 @@ import {
   type Dot,
   decodeValue,
   type EncodedValue,
+  type Member,
   type Message,
   type ObjectRecord,
   type Tick,
@@ -17,10 +18,11 @@ import {
   type VersionVector
 } from '@halley/model'
 import { showGroupMessages } from '../ordered/messages-text.ts'
-import type { TraceEvent } from './trace.ts'
+import type { EventOf, TraceEvent } from './trace.ts'
 
 export function line(event: TraceEvent): string {
-  return `${event.at.toFixed(3).padStart(11)}  ${event.node.padEnd(3)} ${what(event)}`
+  const show = TEXTS[event.type] as (event: TraceEvent) => string
+  return `${event.at.toFixed(3).padStart(11)}  ${event.node.padEnd(3)} ${show(event)}`
 }
 
 /** A hash of the whole trace. Two runs were the same if their hashes are equal. */
@@ -30,81 +32,53 @@ export function hashOf(events: readonly TraceEvent[]): string {
   return hash.digest('hex').slice(0, 16)
 }
 
-function what(event: TraceEvent): string {
-  switch (event.type) {
-    case 'started':
-      return `starts as ${event.actor.slice(0, 4)}`
-    case 'crashed':
-      return `crashes; ${event.lostStores} unfinished stores are lost`
-    case 'gone':
-      return 'is gone for good'
-    case 'left':
-      return 'has left the ring'
-    case 'members':
-      return `knows ${event.members.map(({ id, stamp, status }) => `${id}:${stamp}${status === 'left' ? '†' : ''}`).join(' ')}`
-    case 'paused':
-      return `stands still for ${event.ms.toFixed(0)} ms`
-    case 'clock':
-      return `has its clock set by ${event.byMs} ms`
-    case 'threw':
-      return `THREW ${event.error}`
-    case 'broken':
-      return `BROKEN ${event.message}`
-    case 'asked':
-      return `? call ${event.call} of ${event.client}${event.id === undefined ? '' : ` with id ${event.id}`}: ${showRequest(event.request)}`
-    case 'answered':
-      return `! call ${event.call}: ${showResponse(event.response)}`
-    case 'shown':
-      return `! ${event.watcher} sees ${event.key}: ${showResponse(event.response)}`
-    case 'sent':
-      return `→ ${event.to} ${showMessage(event.message)}`
-    case 'received':
-      return `← ${event.from} ${showMessage(event.message)}`
-    case 'dropped':
-      return `× ${event.from} ${showMessage(event.message)} (${event.why})`
-    case 'connected':
-      return `is connected to ${event.peer}`
-    case 'lost':
-      return `has lost ${event.peer}`
-    case 'cut':
-      return `cannot reach ${event.to} any more`
-    case 'healed':
-      return `can reach ${event.to} again`
-    case 'stored': {
-      const parts = [
-        event.record === undefined ? '' : ` ${showRecord(event.record)}`,
-        event.forgotten === undefined ? '' : ' forgotten',
-        event.local === undefined ? '' : ` local ${showState(event.local)}`,
-        ...event.hints.map((home) => ` +hint ${home}`),
-        ...event.unhints.map((home) => ` -hint ${home}`)
-      ]
-      return `■ ${event.key}${parts.join('')}`
-    }
-    case 'unstored':
-      return `■ ${event.key} could not be stored`
-    case 'unloaded':
-      return `■ ${event.key} could not be read`
-    case 'damaged':
-      return `■ ${event.key} is damaged`
-    case 'located':
-      return `located ${event.key} at ${event.list.join(' ')} in ${event.tookMs.toFixed(1)} ms`
-    case 'invoking':
-      return `runs ${event.event} on ${event.key} for turn ${event.turn}${showTick(event.tick)}`
-    case 'invoked':
-      return `ran ${event.program}.${event.event} on ${event.key}: ${event.outcome}`
-    case 'given up':
-      return `gives up the handler of turn ${event.turn} on ${event.key}`
-    case 'ticked':
-      return `was woken for ${event.deadline} at ${event.now}; next ${event.next ?? 'never'}`
-    case 'phase':
-      return `════ ${event.name}`
-    case 'holds':
-      return `holds ${event.key} ${showRecord(event.record)}`
-    case 'keeps':
-      return `keeps for ${event.home}: ${event.keys.join(' ')}`
-    case 'load':
-      return `has under way ${JSON.stringify(event.load)}`
-  }
+const TEXTS: { readonly [Type in TraceEvent['type']]: (event: EventOf<Type>) => string } = {
+  started: ({ actor }) => `starts as ${actor.slice(0, 4)}`,
+  crashed: ({ lostStores }) => `crashes; ${lostStores} unfinished stores are lost`,
+  gone: () => 'is gone for good',
+  left: () => 'has left the ring',
+  members: ({ members }) => `knows ${members.map(showMember).join(' ')}`,
+  paused: ({ ms }) => `stands still for ${ms.toFixed(0)} ms`,
+  clock: ({ byMs }) => `has its clock set by ${byMs} ms`,
+  threw: ({ error }) => `THREW ${error}`,
+  broken: ({ message }) => `BROKEN ${message}`,
+  asked: ({ call, client, id, request }) =>
+    `? call ${call} of ${client}${id === undefined ? '' : ` with id ${id}`}: ${showRequest(request)}`,
+  answered: ({ call, response }) => `! call ${call}: ${showResponse(response)}`,
+  shown: ({ watcher, key, response }) => `! ${watcher} sees ${key}: ${showResponse(response)}`,
+  sent: ({ to, message }) => `→ ${to} ${showMessage(message)}`,
+  received: ({ from, message }) => `← ${from} ${showMessage(message)}`,
+  dropped: ({ from, message, why }) => `× ${from} ${showMessage(message)} (${why})`,
+  connected: ({ peer }) => `is connected to ${peer}`,
+  lost: ({ peer }) => `has lost ${peer}`,
+  cut: ({ to }) => `cannot reach ${to} any more`,
+  healed: ({ to }) => `can reach ${to} again`,
+  stored: ({ key, record, forgotten, local, hints, unhints }) => {
+    const parts = [
+      record === undefined ? '' : ` ${showRecord(record)}`,
+      forgotten === undefined ? '' : ' forgotten',
+      local === undefined ? '' : ` local ${showState(local)}`,
+      ...hints.map((home) => ` +hint ${home}`),
+      ...unhints.map((home) => ` -hint ${home}`)
+    ]
+    return `■ ${key}${parts.join('')}`
+  },
+  unstored: ({ key }) => `■ ${key} could not be stored`,
+  unloaded: ({ key }) => `■ ${key} could not be read`,
+  damaged: ({ key }) => `■ ${key} is damaged`,
+  located: ({ key, list, tookMs }) => `located ${key} at ${list.join(' ')} in ${tookMs.toFixed(1)} ms`,
+  invoking: ({ event, key, turn, tick }) => `runs ${event} on ${key} for turn ${turn}${showTick(tick)}`,
+  invoked: ({ program, event, key, outcome }) => `ran ${program}.${event} on ${key}: ${outcome}`,
+  'given up': ({ turn, key }) => `gives up the handler of turn ${turn} on ${key}`,
+  ticked: ({ deadline, now, next }) => `was woken for ${deadline} at ${now}; next ${next ?? 'never'}`,
+  phase: ({ name }) => `════ ${name}`,
+  holds: ({ key, record }) => `holds ${key} ${showRecord(record)}`,
+  keeps: ({ home, keys }) => `keeps for ${home}: ${keys.join(' ')}`,
+  load: ({ load }) => `has under way ${JSON.stringify(load)}`
+}
+
+export function showMember({ id, stamp, status }: Member): string {
+  return `${id}:${stamp}${status === 'left' ? '†' : ''}`
 }
 
 function showTick(tick: Tick | undefined): string {

@@ -129,6 +129,8 @@ export type Phase = 'safety' | 'healed' | 'full' | 'full look' | 'room' | 'readi
 /** One line of the trace. `node` is empty if the event concerns the whole world. */
 export type TraceEvent = { readonly at: Millis; readonly node: NodeId } & EventBody
 
+export type EventOf<Type extends TraceEvent['type']> = Extract<TraceEvent, { type: Type }>
+
 export class Trace {
   readonly events: TraceEvent[] = []
   readonly #now: () => Millis

@@ -3,6 +3,7 @@
 // A node's logic is a state machine that returns effects, such as "send this" or "store that". The world does for the nodes what
 // packages/interfaces/library/src/driver/driver.ts does on a real machine: it executes their effects, and returns the outcomes as inputs. Time is
 // virtual, and all randomness comes from one seed. The world does not judge: it writes a trace, which the checkers read.
+
 import {
   type ClientRequest,
   type ClientResponse,
@@ -13,7 +14,6 @@ import {
   type GetRequest,
   type IndexMark,
   type Key,
-  type Membership,
   type Message,
   type Millis,
   type NodeId,
@@ -21,6 +21,7 @@ import {
   sha256
 } from '@halley/model'
 import {
+  type ClassResult,
   type CreationFacts,
   type Effect,
   type GroupView,
@@ -34,6 +35,7 @@ import {
   ringStatusOf,
   type WatchCursor
 } from '@halley/request-path'
+import { DefaultMap } from '../default-map.ts'
 import { Agenda } from './agenda.ts'
 import { withCaches } from './caches.ts'
 import { Clock, type ClockOptions } from './clock.ts'
@@ -159,10 +161,10 @@ export class World {
     this.#build = (init) => build({ indexes: () => this.outside.indexes?.(init.self), ...init })
     const prng = createPrng(`${seed}/world`)
     this.#prng = prng
-    const { agenda, trace } = this
+    const { agenda, trace, hosts } = this
     this.#sandbox = new Sandbox({ handle, rejecting, handling: options.handling, agenda, trace, prng })
     const roundTrip = (from: NodeId, to: NodeId) => this.#roundTrip(from, to)
-    this.overlay = new Overlay({
+    const overlay = new Overlay({
       options: options.overlay,
       agenda,
       roundTrip,
@@ -170,36 +172,17 @@ export class World {
       greetsAs: (id) => this.hosts.get(id)?.greetsAs,
       onMet: (a, b) => this.presence.met(a, b)
     })
-    this.#neighbours = new Neighbours(this.overlay, agenda, this.hosts)
-    this.links = new Links(
-      options.links,
-      this.hosts,
-      agenda,
-      trace,
-      prng.fork('links'),
-      (from, to, message) => this.#arrive(from, to, message)
-    )
-    this.#votes = new Votes(this.overlay)
-    this.presence = new Presence(
-      options.presence,
-      this.hosts,
-      this.links,
-      this.overlay,
-      this.#votes,
-      agenda,
-      trace,
-      prng.fork('presence')
-    )
-    const { hosts, overlay, presence } = this
-    this.#roles = new Roles({
-      hosts,
-      overlay,
-      presence,
-      neighbours: this.#neighbours,
-      votes: this.#votes,
-      agenda,
-      roundTrip
-    })
+    const neighbours = new Neighbours(overlay, hosts)
+    const votes = new Votes(overlay)
+    const deliver = (from: NodeId, to: NodeId, message: Message) => this.#arrive(from, to, message)
+    const links = new Links(options.links, { hosts, agenda, trace, prng: prng.fork('links'), deliver })
+    const parts = { hosts, agenda, trace, links, overlay, neighbours, votes, roundTrip }
+    this.presence = new Presence({ ...parts, options: options.presence, prng: prng.fork('presence') })
+    this.#roles = new Roles({ ...parts, presence: this.presence })
+    this.links = links
+    this.overlay = overlay
+    this.#neighbours = neighbours
+    this.#votes = votes
   }
 
   /**
@@ -385,10 +368,14 @@ export class World {
   }
 
   #perform(host: Host, effect: Effect): void {
-    const { life } = host
+    const { life, disk } = host
+    const answer = (input: Input): void => host.answer(life, input)
+    // The outside may call back at once, while the node's step is not over.
+    const answerSoon = (input: Input): void => void this.agenda.after(0, () => answer(input))
     switch (effect.type) {
       case 'client.respond':
-        return this.#respond(host.id, effect.id, effect.response)
+        this.trace.add(host.id, { type: 'answered', call: effect.id, response: effect.response })
+        return this.#calls.take(host.id, effect.id)?.answered?.(effect.response)
       case 'client.waits':
         return this.#calls.get(host.id, effect.id)?.waits?.()
       case 'client.changed':
@@ -399,79 +386,68 @@ export class World {
       case 'placement.find':
         return this.#locate(host, effect)
       case 'storage.load':
-        return host.disk.load(effect.key, (found) =>
-          host.answer(life, loaded(effect.key, found, host.disk.index.markOf(effect.key)))
+        return disk.load(effect.key, (found) =>
+          answer(loaded(effect.key, found, disk.index.markOf(effect.key)))
         )
       case 'storage.store':
-        return host.disk.store(effect.store, (durable) => host.answer(life, written(effect.id, durable)))
+        return disk.store(effect.store, (durable) => answer(written(effect.id, durable)))
       case 'order.write':
-        return host.disk.store(
-          { key: 'the groups', hints: [], unhints: [], order: effect.changes },
-          (durable) => host.answer(life, { type: durable ? 'order.written' : 'order.unwritten' })
+        return disk.store({ key: 'the groups', hints: [], unhints: [], order: effect.changes }, (durable) =>
+          answer({ type: durable ? 'order.written' : 'order.unwritten' })
         )
       case 'order.post':
         return this.outside.post(host.id, effect.webhook, (result) =>
-          this.agenda.after(0, () => host.answer(life, { type: 'order.posted', id: effect.id, result }))
+          answerSoon({ type: 'order.posted', id: effect.id, result })
         )
       case 'order.request': {
         const connection = new AbortController()
         this.#connections.set(`${host.id} ${life} ${effect.id}`, connection)
         const report = (event: ResponseEvent): void =>
-          void this.agenda.after(0, () => host.answer(life, { type: 'order.response', id: effect.id, event }))
+          answerSoon({ type: 'order.response', id: effect.id, event })
         if (this.outside.request === undefined) return report({ problem: 'this world has no destinations' })
         return this.outside.request(host.id, effect.request, report, connection.signal)
       }
       case 'order.disconnect':
         this.#connections.get(`${host.id} ${life} ${effect.id}`)?.abort()
         return void this.#connections.delete(`${host.id} ${life} ${effect.id}`)
-      case 'order.findClass':
-        return this.outside.findClass(
-          host.id,
-          effect.key,
-          (result) =>
-            this.agenda.after(0, () => host.answer(life, { type: 'order.class', id: effect.id, result })),
-          effect.query
-        )
+      case 'order.findClass': {
+        const found = (result: ClassResult): void =>
+          answerSoon({ type: 'order.class', id: effect.id, result })
+        return this.outside.findClass(host.id, effect.key, found, effect.query)
+      }
       case 'order.undelivered':
-        return this.#sandbox.rejected(host, { ...effect, type: 'sandbox.rejected', turn: 0, event: 'answer' })
+        return this.#sandbox.perform(host, { ...effect, type: 'sandbox.rejected', turn: 0, event: 'answer' })
       case 'operator.surveyed':
       case 'operator.answered':
         return this.#operators.take(host.id, effect.id)?.told(effect)
       case 'storage.remember':
-        host.disk.uptime = effect.uptime
+        disk.uptime = effect.uptime
         return
       case 'storage.owe':
-        return host.disk.owe(effect.debts)
+        return disk.owe(effect.debts)
       case 'storage.list':
-        return void this.agenda.after(LISTING_MS, () =>
-          host.answer(life, {
-            type: 'storage.listed',
-            id: effect.id,
-            page: host.disk.index.page(effect.listing)
-          })
+        return host.after(LISTING_MS, () =>
+          answer({ type: 'storage.listed', id: effect.id, page: disk.index.page(effect.listing) })
         )
       case 'storage.timers':
-        return void this.agenda.after(LISTING_MS, () => host.answer(life, host.disk.timers.page(effect)))
+        return host.after(LISTING_MS, () => answer(disk.timers.page(effect)))
       case 'sandbox.invoke':
-        return this.#sandbox.invoke(host, effect)
       case 'sandbox.taken':
-        return this.#sandbox.taken(host, effect)
       case 'sandbox.resume':
-        return this.#sandbox.resume(host, effect)
       case 'sandbox.drop':
-        return this.#sandbox.drop(host, effect)
       case 'sandbox.rejected':
-        return this.#sandbox.rejected(host, effect)
+        return this.#sandbox.perform(host, effect)
       case 'owned.validate': {
-        const validated = {
-          type: 'owned.validated',
-          id: effect.id,
-          verdict: verdictOf(effect.source, effect.entry)
-        } as const
-        return void this.agenda.after(VALIDATING_MS, () => host.answer(life, validated))
+        const verdict = verdictOf(effect.source, effect.entry)
+        return host.after(VALIDATING_MS, () => answer({ type: 'owned.validated', id: effect.id, verdict }))
       }
-      case 'membership.store':
-        return this.#keepMembership(host, effect.membership)
+      case 'membership.store': {
+        const { membership } = effect
+        this.trace.add(host.id, { type: 'members', members: membership.members })
+        return disk.store({ key: 'the membership', hints: [], unhints: [], membership }, (durable) =>
+          answer({ type: durable ? 'membership.stored' : 'membership.unstored' })
+        )
+      }
       case 'invariant.broken':
         return this.trace.add(host.id, { type: 'broken', message: effect.message })
       case 'placement.declare':
@@ -509,28 +485,14 @@ export class World {
     this.#operators.broken(node)
   }
 
-  #keepMembership(host: Host, membership: Membership): void {
-    const { life, id, disk } = host
-    this.trace.add(id, { type: 'members', members: membership.members })
-    disk.store({ key: 'the membership', hints: [], unhints: [], membership }, (durable) =>
-      host.answer(life, { type: durable ? 'membership.stored' : 'membership.unstored' })
-    )
-  }
-
   /** The node has left the ring. Its process ends a moment later, so that the operator still gets an answer. */
   #retire(host: Host): void {
-    const { life } = host
-    this.agenda.after(RETIRING_MS, () => {
-      if (life !== host.life || !host.isUp) return
+    host.after(RETIRING_MS, () => {
+      if (!host.isUp) return
       host.leave()
       this.presence.ended(host.id)
       this.#broken(host.id)
     })
-  }
-
-  #respond(node: NodeId, id: number, response: ClientResponse): void {
-    this.trace.add(node, { type: 'answered', call: id, response })
-    this.#calls.take(node, id)?.answered?.(response)
   }
 
   #send(from: NodeId, to: NodeId, message: Message): void {
@@ -555,8 +517,7 @@ export class World {
     const host = this.host(to)
     if (!host.isUp) {
       this.trace.add(to, { type: 'dropped', from, message, why: 'nobody there' })
-      this.presence.undeliverable(from, to)
-      return
+      return this.presence.undeliverable(from, to)
     }
     this.trace.add(to, { type: 'received', from, message })
     if (message.type === 'ordered' && this.#hasClusterId(from) && this.#strangers.delete(to))
@@ -577,11 +538,10 @@ export class World {
   }
 
   #roundTrip(from: NodeId, to: NodeId): Millis | undefined {
-    const reachable =
-      this.hosts.get(to)?.isUp === true && !this.links.isCut(from, to) && !this.links.isCut(to, from)
-    return reachable && this.links.nat.passes(from, to)
-      ? this.links.takes(from, to) + this.links.takes(to, from)
-      : undefined
+    const { links, hosts } = this
+    if (hosts.get(to)?.isUp !== true || !links.isIntact(from, to) || !links.nat.passes(from, to))
+      return undefined
+    return links.takes(from, to) + links.takes(to, from)
   }
 }
 
@@ -626,7 +586,7 @@ function written(id: number, durable: boolean): Input {
 
 /** Clients that nodes have not answered so far. */
 class Calls<Client extends Pick<Caller, 'broken'>> {
-  readonly #open = new Map<NodeId, Map<number, Client>>()
+  readonly #open = new DefaultMap<NodeId, Map<number, Client>>(() => new Map())
   #next: number
 
   constructor(first: number) {
@@ -636,13 +596,12 @@ class Calls<Client extends Pick<Caller, 'broken'>> {
   /** Returns a number that names the request for the whole run. */
   open(node: NodeId, caller: Client): number {
     const id = this.#next++
-    const calls = this.#open.get(node) ?? new Map<number, Client>()
-    this.#open.set(node, calls.set(id, caller))
+    this.#open.of(node).set(id, caller)
     return id
   }
 
   find(node: NodeId, caller: Client): number | undefined {
-    return [...(this.#open.get(node) ?? [])].find(([, open]) => open === caller)?.[0]
+    return [...this.#open.of(node)].find(([, open]) => open === caller)?.[0]
   }
 
   get(node: NodeId, id: number): Client | undefined {

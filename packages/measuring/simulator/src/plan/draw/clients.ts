@@ -2,15 +2,8 @@
 // writes are concurrent. Most writes carry the context that the client last received, and so supersede the versions that it has seen.
 import type { NodeId, Prng } from '@halley/model'
 import { COLLECTING, PROGRAM_NAMES } from '../../world/programs.ts'
-import type { ClientPlan, ClientStep, KeyPlan, WatcherPlan } from '../plan.ts'
+import type { ClientPlan, ClientStep, KeyPlan, Plan, WatcherPlan } from '../plan.ts'
 import { drawQuorum } from './world.ts'
-
-export interface ClientsOptions {
-  readonly nodes: readonly NodeId[]
-  readonly keys: readonly KeyPlan[]
-  /** Multiplies the pauses of the clients. */
-  readonly slowness: number
-}
 
 export function drawKeys(prng: Prng, nodes: number): KeyPlan[] {
   const count = 4 + prng.below(10)
@@ -26,7 +19,12 @@ export function drawKeys(prng: Prng, nodes: number): KeyPlan[] {
   })
 }
 
-export function drawClients(prng: Prng, { nodes, keys, slowness }: ClientsOptions): ClientPlan[] {
+/** @param slowness multiplies the pauses of the clients */
+export function drawClients(
+  prng: Prng,
+  { nodes, keys }: Pick<Plan, 'nodes' | 'keys'>,
+  slowness: number
+): ClientPlan[] {
   const count = 2 + prng.below(6)
   const requests = Math.floor((100 + prng.below(150)) / count)
   const habits: Habits = {

@@ -5,7 +5,7 @@
 import type { Millis, Prng } from '@halley/model'
 import { NODE_DEFAULTS } from '@halley/request-path'
 import { steady } from '../../world/latency.ts'
-import type { ClientStep, FaultStep, Plan } from '../plan.ts'
+import { type ClientStep, type FaultStep, type Plan, plainKeysOf } from '../plan.ts'
 
 /** The share of plans with a jump, of those that allow one. */
 const JUMPING = 0.1
@@ -22,7 +22,8 @@ const MEASURED_MS = 15_000
  */
 export function withClockJump(prng: Prng, drawn: Plan, spanMs: Millis): Plan {
   if (!prng.chance(JUMPING)) return drawn
-  const { world, nodes, founders, faults, clients, ...plan } = prng.chance(0.5) ? undisturbed(drawn) : drawn
+  const plan = prng.chance(0.5) ? undisturbed(drawn) : drawn
+  const { world, nodes, founders, faults, clients } = plan
   const node = prng.pick(nodes.slice(0, founders))
   const byMs = prng.pick([1, -1]) * (1 + prng.below(12)) * HOUR_MS
   const jump: FaultStep = { atMs: MEASURED_MS + prng.below(Math.ceil(spanMs / 2)), do: 'clock', node, byMs }
@@ -31,7 +32,7 @@ export function withClockJump(prng: Prng, drawn: Plan, spanMs: Millis): Plan {
     if (step.do === 'clock') return []
     return [step.atMs < 0 ? step : { ...step, atMs: step.atMs + MEASURED_MS }]
   })
-  const plain = new Set(plan.keys.flatMap(({ key, program }) => (program === undefined ? [key] : [])))
+  const plain = plainKeysOf(plan)
   const adapt = (step: ClientStep, at: number): ClientStep => ({
     ...step,
     ...(at === 0 && { thinkMs: step.thinkMs + MEASURED_MS }),
@@ -41,8 +42,6 @@ export function withClockJump(prng: Prng, drawn: Plan, spanMs: Millis): Plan {
   const { graceMs, vectorKeep, vectorGraceMs, coordinatesEveryMs } = NODE_DEFAULTS
   return {
     ...plan,
-    nodes,
-    founders,
     world: { ...world, node: { ...world.node, graceMs, vectorKeep, vectorGraceMs, coordinatesEveryMs } },
     clients: clients.map((client) => ({ ...client, steps: client.steps.map(adapt) })),
     faults: [...others, jump, ...correction].sort((a, b) => a.atMs - b.atMs)

@@ -1,45 +1,19 @@
 // Generates ("draws") the whole plan of a simulated run (../plan.ts) from a seed: the nodes, the world, the clients and the faults. Each part draws from a
 // random stream of its own, so that a change to one part leaves the others as they were.
-import { createPrng, type Millis, type Prng } from '@halley/model'
+
+import { createPrng, type Millis } from '@halley/model'
 import type { ClientPlan, FaultStep, Plan } from '../plan.ts'
 import { drawClients, drawKeys, drawWatchers } from './clients.ts'
 import { withClockJump } from './clock-jump.ts'
-import { withCounting } from './counting.ts'
-import { withCrowds } from './crowds.ts'
-import { withLargeValues, withOddKeys } from './extremes.ts'
 import { drawFaults, drawRestores, drawRingSteps, drawWipes } from './faults.ts'
-import { withNat } from './nat.ts'
-import { withOlderPeers } from './older-peers.ts'
-import { withPeerRules } from './open.ts'
-import { withRetries } from './retries.ts'
 import { withSleep } from './sleep.ts'
-import { withUsers } from './users.ts'
+import { vary } from './variations.ts'
 import { drawWorld } from './world.ts'
 
 /** What the caller decides. The seed draws the rest. */
 export interface DrawOptions {
   /** Nothing goes wrong. */
   readonly fair?: boolean
-}
-
-/** The variations that some plans get at the end, in this order, by the name of their random stream. */
-const VARIATIONS = {
-  crowds: withCrowds,
-  open: withPeerRules,
-  nat: withNat,
-  counting: withCounting,
-  'large values': withLargeValues,
-  'odd keys': withOddKeys,
-  retries: withRetries,
-  users: withUsers,
-  'older peers': withOlderPeers,
-  'shared code': withSharedCode
-}
-
-/** Messages name long code by its hash. Simulated programs are too short for that, so half of the plans lower the threshold to 0. */
-function withSharedCode(prng: Prng, plan: Plan): Plan {
-  const { world } = plan
-  return prng.chance(0.5) ? { ...plan, world: { ...world, disk: { ...world.disk, sharedCode: 0 } } } : plan
 }
 
 export function drawPlan(seed: string, { fair = false }: DrawOptions = {}): Plan {
@@ -56,21 +30,13 @@ export function drawPlan(seed: string, { fair = false }: DrawOptions = {}): Plan
   const joins = count > 3 && prng.chance(0.4) ? 1 + prng.below(Math.min(3, count - 3)) : 0
   const largestN = Math.max(world.node.quorum.n, ...keys.map(({ quorum }) => quorum?.n ?? 0))
   const deaths = calm || prng.chance(0.5) ? 0 : Math.min(1 + prng.below(2), Math.max(0, count - largestN))
-  const clients = drawClients(prng.fork('clients'), { nodes, keys, slowness: long ? 4 : 1 })
-  const times = {
-    // Shorter than the time after which the overlay forgets a node, so that a home that is down for a while stays a home.
-    longestMs: 0.6 * forgetAfterMs,
-    spanMs: spanOf(clients)
-  }
-  const faults = drawFaults(prng.fork('faults'), { nodes, keys, calm, joins, deaths, ...times })
-  const ringSteps = drawRingSteps(prng.fork('ring'), {
-    nodes,
-    founders: nodes.slice(0, count - joins),
-    faults,
-    calm,
-    leaves: count > 4 && deaths === 0,
-    spanMs: spanOf(clients)
-  })
+  const clients = drawClients(prng.fork('clients'), { nodes, keys }, long ? 4 : 1)
+  const spanMs = spanOf(clients)
+  // Shorter than the time after which the overlay forgets a node, so that a home that is down for a while stays a home.
+  const longestMs = 0.6 * forgetAfterMs
+  const options = { nodes, founders: nodes.slice(0, count - joins), keys, calm, deaths, longestMs, spanMs }
+  const faults = drawFaults(prng.fork('faults'), options)
+  const ringSteps = drawRingSteps(prng.fork('ring'), options, faults)
   const isRing = world.node.placement === 'ring'
   const apart = apartMs(faults)
   const graceMs = world.node.graceMs + apart
@@ -96,15 +62,13 @@ export function drawPlan(seed: string, { fair = false }: DrawOptions = {}): Plan
   const sleepers = allowsNoSleep
     ? 0
     : Math.min(prng.fork('sleepers').pick([1, 1, 2, 3]), count - joins - largestN)
-  const withSleepers = withSleep(prng.fork('sleep'), plan, { max: sleepers, spanMs: spanOf(clients) })
-  const vary = (whole: Plan): Plan =>
-    Object.entries(VARIATIONS).reduce((varied, [name, add]) => add(prng.fork(name), varied), whole)
+  const withSleepers = withSleep(prng.fork('sleep'), plan, sleepers, spanMs)
   const hasSleepers = withSleepers !== plan
-  if (calm || hasSleepers) return vary(withSleepers)
-  const restores = drawRestores(prng.fork('restores'), { nodes, ...times })
-  const wipes = drawWipes(prng.fork('wipes'), { nodes, ...times })
+  if (calm || hasSleepers) return vary(prng, withSleepers)
+  const restores = drawRestores(prng.fork('restores'), options)
+  const wipes = drawWipes(prng.fork('wipes'), options)
   const harmed = { ...plan, faults: [...plan.faults, ...restores, ...wipes].sort((a, b) => a.atMs - b.atMs) }
-  return withClockJump(prng.fork('clock jump'), vary(harmed), times.spanMs)
+  return withClockJump(prng.fork('clock jump'), vary(prng, harmed), spanMs)
 }
 
 /**

@@ -7,18 +7,11 @@ import type { Millis, NodeId, Prng } from '@halley/model'
 import { NODE_DEFAULTS } from '@halley/request-path'
 import type { ClientPlan, ClientStep, FaultStep, KeyPlan, Plan } from '../plan.ts'
 
-export interface SleepOptions {
-  /** The largest number of nodes that may sleep. */
-  readonly max: number
-  /** The time in which faults begin. */
-  readonly spanMs: Millis
-}
-
 /** The share of plans that get sleepers, of those that allow them. */
 const SLEEPING = 0.3
 
-/** Returns the plan as it is, or with nodes that sleep. */
-export function withSleep(prng: Prng, plan: Plan, { max, spanMs }: SleepOptions): Plan {
+/** Returns the plan as it is, or with up to `max` nodes that sleep. `spanMs` is the time in which faults begin. */
+export function withSleep(prng: Prng, plan: Plan, max: number, spanMs: Millis): Plan {
   if (max <= 0 || !prng.chance(SLEEPING)) return plan
   const { world, nodes, founders, faults } = plan
   // Longer than any other fault, so that no other node is away past the grace time.

@@ -104,10 +104,7 @@ function drawHints(prng: Prng): Partial<NodeOptions> {
 const REHOMED_MS = 50_000
 
 /** In some runs, vectors drop old entries: either so soon that faults still last, or once the copies for a dead home have moved. */
-function drawVectors(
-  prng: Prng,
-  forgetAfterMs: Millis
-): Partial<Pick<NodeOptions, 'vectorKeep' | 'vectorGraceMs'>> {
+function drawVectors(prng: Prng, forgetAfterMs: Millis): Partial<NodeOptions> {
   if (prng.chance(0.75)) return {}
   return {
     vectorKeep: 1 + prng.below(3),
@@ -116,12 +113,12 @@ function drawVectors(
 }
 
 /** In some runs, nodes measure round trips and have network coordinates. */
-function drawCoordinates(prng: Prng): Partial<Pick<NodeOptions, 'coordinatesEveryMs'>> {
+function drawCoordinates(prng: Prng): Partial<NodeOptions> {
   return prng.chance(0.1) ? { coordinatesEveryMs: 2_000 + prng.below(20_000) } : {}
 }
 
 /** Leases end within the run, and objects choose their nodes several times. In half of the runs, objects may call others often. */
-function drawLeases(prng: Prng): Pick<NodeOptions, 'leaseMs' | 'selectEveryMs'> & Partial<NodeOptions> {
+function drawLeases(prng: Prng): Partial<NodeOptions> {
   const leases = { leaseMs: 4_000 + prng.below(16_000), selectEveryMs: 1_500 + prng.below(6_000) }
   return prng.chance(0.5) ? { ...leases, operationsMs: 20_000 } : leases
 }

@@ -1,6 +1,8 @@
 // The simulated links between nodes, one for each direction. A link has latency, and may lose, duplicate or reorder messages. Faults cut
 // links and slow them down. When a connection breaks, the messages in flight are lost.
+
 import type { Message, Millis, NodeId, Prng } from '@halley/model'
+import { DefaultMap } from '../../default-map.ts'
 import type { Agenda } from '../agenda.ts'
 import { draw, type Latency } from '../latency.ts'
 import type { Trace } from '../trace.ts'
@@ -24,7 +26,13 @@ export interface LinksOptions {
   readonly relays?: RelayOptions
 }
 
-export type Deliver = (from: NodeId, to: NodeId, message: Message) => void
+export interface LinksInit {
+  readonly hosts: ReadonlyMap<NodeId, { readonly isUp: boolean }>
+  readonly agenda: Agenda
+  readonly trace: Trace
+  readonly prng: Prng
+  readonly deliver: (from: NodeId, to: NodeId, message: Message) => void
+}
 
 /** What the two directions between two nodes have in common. */
 interface Pair {
@@ -44,11 +52,12 @@ interface Link {
 export class Links {
   options: LinksOptions
   readonly nat: Nat
-  readonly #agenda: Agenda
-  readonly #trace: Trace
-  readonly #prng: Prng
-  readonly #deliver: Deliver
-  readonly #links = new Map<NodeId, Map<NodeId, Link>>()
+  readonly #init: LinksInit
+  /** By sender and receiver. */
+  readonly #links = new DefaultMap(
+    (from: NodeId) =>
+      new DefaultMap((to: NodeId): Link => ({ pair: this.#pair(from, to), cut: false, last: 0 }))
+  )
   /** When the line of each node is free again. */
   readonly #freeAt = new Map<NodeId, Millis>()
   /** By what factor a fault slows down the links of a node. */
@@ -58,14 +67,9 @@ export class Links {
   /** The share of a node's messages that a fault loses. */
   readonly #lossy = new Map<NodeId, number>()
 
-  constructor(
-    options: LinksOptions,
-    hosts: ReadonlyMap<NodeId, { readonly isUp: boolean }>,
-    agenda: Agenda,
-    trace: Trace,
-    prng: Prng,
-    deliver: Deliver
-  ) {
+  constructor(options: LinksOptions, init: LinksInit) {
+    const { hosts, agenda, prng } = init
+    this.#init = init
     this.options = options
     const areUp = (...nodes: NodeId[]): boolean => nodes.every((node) => hosts.get(node)?.isUp === true)
     this.nat = new Nat(
@@ -74,13 +78,9 @@ export class Links {
         prng: prng.fork('relays'),
         now: () => agenda.now,
         nodes: () => hosts.keys(),
-        areJoined: (a, b) => areUp(a, b) && !this.isCut(a, b) && !this.isCut(b, a)
+        areJoined: (a, b) => areUp(a, b) && this.isIntact(a, b)
       }
     )
-    this.#agenda = agenda
-    this.#trace = trace
-    this.#prng = prng
-    this.#deliver = deliver
   }
 
   /** When the links that keep the order have delivered all that was sent so far. */
@@ -89,13 +89,13 @@ export class Links {
   }
 
   send(from: NodeId, to: NodeId, message: Message): void {
-    this.#trace.add(from, { type: 'sent', to, message })
+    this.#init.trace.add(from, { type: 'sent', to, message })
     const { duplication } = this.options
     const loss = this.#lossy.size === 0 ? this.options.loss : this.#lossOf(from, to)
     if (this.isCut(from, to)) return this.#drop(from, to, message, 'cut')
-    if (loss > 0 && this.#prng.chance(loss)) return this.#drop(from, to, message, 'lost')
+    if (loss > 0 && this.#init.prng.chance(loss)) return this.#drop(from, to, message, 'lost')
     this.#carry(from, to, message)
-    if (duplication > 0 && this.#prng.chance(duplication)) this.#carry(from, to, message)
+    if (duplication > 0 && this.#init.prng.chance(duplication)) this.#carry(from, to, message)
   }
 
   /** Draws how long a message takes, over a relay if there is one between the nodes. */
@@ -110,7 +110,8 @@ export class Links {
     const { latency, between } = this.options
     const delay = Math.max(this.#delays.get(from) ?? 0, this.#delays.get(to) ?? 0)
     const usual =
-      delay + (between?.(from, to) ?? draw(latency, this.#prng) * this.#link(from, to).pair.factor)
+      delay +
+      (between?.(from, to) ?? draw(latency, this.#init.prng) * this.#links.of(from).of(to).pair.factor)
     if (this.#slow.size === 0) return usual
     const slowness = Math.max(this.#slow.get(from) ?? 1, this.#slow.get(to) ?? 1)
     return Math.min(usual * slowness, usual + SLOWEST_MS)
@@ -134,27 +135,32 @@ export class Links {
   }
 
   isCut(from: NodeId, to: NodeId): boolean {
-    return this.#link(from, to).cut
+    return this.#links.of(from).of(to).cut
+  }
+
+  /** Whether neither direction is cut. */
+  isIntact(a: NodeId, b: NodeId): boolean {
+    return !this.isCut(a, b) && !this.isCut(b, a)
   }
 
   /** From now on, no message passes in this direction. */
   cut(from: NodeId, to: NodeId): void {
-    const link = this.#link(from, to)
+    const link = this.#links.of(from).of(to)
     if (link.cut) return
     link.cut = true
-    this.#trace.add(from, { type: 'cut', to })
+    this.#init.trace.add(from, { type: 'cut', to })
   }
 
   heal(from: NodeId, to: NodeId): void {
-    const link = this.#link(from, to)
+    const link = this.#links.of(from).of(to)
     if (!link.cut) return
     link.cut = false
-    this.#trace.add(from, { type: 'healed', to })
+    this.#init.trace.add(from, { type: 'healed', to })
   }
 
   /** Breaks the connection. Messages in flight between the two nodes are lost. */
   breakConnection(a: NodeId, b: NodeId): void {
-    this.#link(a, b).pair.breaks++
+    this.#links.of(a).of(b).pair.breaks++
   }
 
   #lossOf(from: NodeId, to: NodeId): number {
@@ -162,56 +168,49 @@ export class Links {
   }
 
   #carry(from: NodeId, to: NodeId, message: Message): void {
-    const link = this.#link(from, to)
+    const link = this.#links.of(from).of(to)
     const { pair } = link
     const { breaks } = pair
-    this.#agenda.after(this.#delay(from, to, message, link), () => {
+    this.#init.agenda.after(this.#delay(from, to, message, link), () => {
       if (breaks !== pair.breaks) this.#drop(from, to, message, 'connection broke')
       else if (link.cut) this.#drop(from, to, message, 'cut')
-      else this.#deliver(from, to, message)
+      else this.#init.deliver(from, to, message)
     })
   }
 
   #delay(from: NodeId, to: NodeId, message: Message, link: Link): Millis {
     const takes = this.takes(from, to) + this.#leavesIn(from, message)
     if (!this.options.ordered) return takes
-    link.last = Math.max(this.#agenda.now + takes, link.last)
-    return link.last - this.#agenda.now
+    link.last = Math.max(this.#init.agenda.now + takes, link.last)
+    return link.last - this.#init.agenda.now
   }
 
   /** How long it takes until the message has left. */
   #leavesIn(from: NodeId, message: Message): Millis {
     const { occupies } = this.options
     if (occupies === undefined) return 0
-    const { now } = this.#agenda
+    const { now } = this.#init.agenda
     const freeAt = Math.max(now, this.#freeAt.get(from) ?? 0) + occupies(from, message)
     this.#freeAt.set(from, freeAt)
     return freeAt - now
   }
 
   #drop(from: NodeId, to: NodeId, message: Message, why: string): void {
-    this.#trace.add(to, { type: 'dropped', from, message, why })
-  }
-
-  #link(from: NodeId, to: NodeId): Link {
-    let links = this.#links.get(from)
-    if (links === undefined) {
-      links = new Map()
-      this.#links.set(from, links)
-    }
-    let link = links.get(to)
-    if (link === undefined) {
-      link = { pair: this.#pair(from, to), cut: false, last: 0 }
-      links.set(to, link)
-    }
-    return link
+    this.#init.trace.add(to, { type: 'dropped', from, message, why })
   }
 
   #pair(from: NodeId, to: NodeId): Pair {
     const back = this.#links.get(to)?.get(from)
     if (back !== undefined) return back.pair
-    return { factor: 1 + this.#prng.next() * (this.options.farthest - 1), breaks: 0 }
+    return { factor: 1 + this.#init.prng.next() * (this.options.farthest - 1), breaks: 0 }
   }
+}
+
+/** Both directions between each of `some` and each of `others`. */
+export function bothWays(some: readonly NodeId[], others: readonly NodeId[]): [from: NodeId, to: NodeId][] {
+  const pairs: [NodeId, NodeId][] = []
+  for (const a of some) for (const b of others) pairs.push([a, b], [b, a])
+  return pairs
 }
 
 /** The most that a slow link adds to a message's latency. */

@@ -36,7 +36,6 @@ const PUNCHING_MS: Millis = 3_000
 
 export class Nat {
   readonly #surroundings: NatInit | undefined
-  readonly #behind = new Set<NodeId>()
   /** For each node behind NAT, the nodes that it has dialled. */
   readonly #connected = new Map<NodeId, Set<NodeId>>()
   /** The links that began at a relay, by the names of their ends. */
@@ -53,23 +52,22 @@ export class Nat {
 
   /** Puts the node behind NAT. */
   hide(node: NodeId): void {
-    this.#behind.add(node)
     this.#connected.set(node, new Set())
   }
 
   isBehind(node: NodeId): boolean {
-    return this.#behind.has(node)
+    return this.#connected.has(node)
   }
 
   /** Whether `from` can reach `to`, either over a link or by dialling. */
   isOpen(from: NodeId, to: NodeId): boolean {
-    return !this.#behind.has(to) || this.#hasDialled(to, from) || this.#relayed.has(nameOf(from, to))
+    return !this.isBehind(to) || this.#hasDialled(to, from) || this.#relayed.has(nameOf(from, to))
   }
 
   /** Whether `from` can reach `to`. If so, it connects them. */
   passes(from: NodeId, to: NodeId): boolean {
     if (!this.isOpen(from, to)) return this.#dialThroughRelay(from, to)
-    if (!this.#behind.has(to)) this.#connected.get(from)?.add(to)
+    if (!this.isBehind(to)) this.#connected.get(from)?.add(to)
     return true
   }
 
@@ -118,7 +116,7 @@ export class Nat {
     const relay = relays.find(() => prng.chance(connects))
     if (relay === undefined) return false
     // A node behind NAT dials a node that anybody can dial.
-    const becomesDirect = !this.#behind.has(from) || prng.chance(punches)
+    const becomesDirect = !this.isBehind(from) || prng.chance(punches)
     const directFrom = becomesDirect ? now() + PUNCHING_MS : Number.POSITIVE_INFINITY
     this.#relayed.set(nameOf(from, to), { ends: [from, to], relay, directFrom })
     return true
@@ -126,9 +124,9 @@ export class Nat {
 
   /** A relay that is gone is replaced at once, if there is another one. */
   #relaysOf(node: NodeId): NodeId[] {
-    if (this.#surroundings === undefined || !this.#behind.has(node)) return []
+    if (this.#surroundings === undefined || !this.isBehind(node)) return []
     const { nodes, areJoined } = this.#surroundings
-    return [...nodes()].filter((relay) => !this.#behind.has(relay) && areJoined(node, relay)).slice(0, RELAYS)
+    return [...nodes()].filter((relay) => !this.isBehind(relay) && areJoined(node, relay)).slice(0, RELAYS)
   }
 }
 

@@ -3,6 +3,7 @@
 //
 // Two things are simpler than on real nodes. A roster outlasts a restart, as if all nodes of the address book were redialled at once. And
 // a join takes no time, because a real node starts to serve only after it.
+
 import {
   BUCKET_SIZE,
   type ClosestOptions,
@@ -13,6 +14,7 @@ import {
   targetOf
 } from '@halley/membership'
 import { type Key, type Millis, memoize, type NodeId, REPLICAS } from '@halley/model'
+import { DefaultMap } from '../../default-map.ts'
 import type { Agenda } from '../agenda.ts'
 
 export interface OverlayOptions {
@@ -64,7 +66,11 @@ const positionOf = memoize(100_000, (name: string) => targetOf(name).position)
 
 export class Overlay {
   readonly #init: OverlayInit
-  readonly #members = new Map<NodeId, Member>()
+  readonly #members = new DefaultMap(
+    (self: NodeId): Member => ({
+      roster: new Roster({ self, forgetAfterMs: this.#init.options.forgetAfterMs, positionOf })
+    })
+  )
   /** While a node joins: the answers that are delivered at once. */
   #answers: (() => void)[] | undefined
 
@@ -76,7 +82,7 @@ export class Overlay {
   start(node: NodeId, stores: boolean): void {
     const { options, agenda, visitorsOf } = this.#init
     const { k, alpha, timeoutMs, refreshMs = 0 } = options
-    const member = this.#member(node)
+    const member = this.#members.of(node)
     const whileUp = (ms: Millis, run: () => void): void =>
       void agenda.after(ms, () => member.core === core && run())
     const core: Core = new Core({
@@ -103,7 +109,7 @@ export class Overlay {
   }
 
   stop(node: NodeId): void {
-    const member = this.#member(node)
+    const member = this.#members.of(node)
     member.core = undefined
     for (const peer of member.roster.all()) peer.metAs = undefined
   }
@@ -111,23 +117,23 @@ export class Overlay {
   join(node: NodeId): void {
     const answers: (() => void)[] = []
     this.#answers = answers
-    this.#member(node).core?.join()
+    this.#members.of(node).core?.join()
     for (const deliver of answers) deliver()
     this.#answers = undefined
   }
 
   lookAround(node: NodeId): void {
-    this.#member(node).core?.lookAround()
+    this.#members.of(node).core?.lookAround()
   }
 
   closest(node: NodeId, key: Key, options: ClosestOptions, found: (list: readonly NodeId[]) => void): void {
     const isCached = this.#init.options.refreshMs !== undefined
-    this.#member(node).core?.closest(key, REPLICAS, isCached ? options : { isFull: true }, found)
+    this.#members.of(node).core?.closest(key, REPLICAS, isCached ? options : { isFull: true }, found)
   }
 
   /** `node` is connected to `peer`. */
   meet(node: NodeId, peer: NodeId): void {
-    const member = this.#member(node)
+    const member = this.#members.of(node)
     if (node === peer || this.isVisitor(peer) || !member.roster.reached(peer, [], this.#init.agenda.now))
       return
     member.roster.get(peer)!.metAs = this.#init.greetsAs(peer)
@@ -138,7 +144,7 @@ export class Overlay {
   /** `node` failed to reach `peer`. */
   fail(node: NodeId, peer: NodeId): void {
     const { now } = this.#init.agenda
-    const member = this.#member(node)
+    const member = this.#members.of(node)
     member.roster.lost(peer, now)
     if (member.roster.dialFailed(peer, now)) member.listed = undefined
   }
@@ -149,41 +155,41 @@ export class Overlay {
     if (refreshMs === undefined) return
     for (const ms of [timeoutMs, timeoutMs + forgetAfterMs])
       this.#init.agenda.after(ms, () => {
-        if (this.#member(node).core !== undefined && isStillCut()) this.fail(node, peer)
+        if (this.#members.of(node).core !== undefined && isStillCut()) this.fail(node, peer)
       })
   }
 
   /** A visiting node enters no roster, and is on none of its own lists. */
   setVisitor(node: NodeId, isVisitor: boolean): void {
-    this.#member(node).roster.hasSelf = !isVisitor
+    this.#members.of(node).roster.hasSelf = !isVisitor
   }
 
   isVisitor(node: NodeId): boolean {
-    return !this.#member(node).roster.hasSelf
+    return !this.#members.of(node).roster.hasSelf
   }
 
   /** `node` no longer counts `peer` among the homes. */
   forget(node: NodeId, peer: NodeId): void {
-    const member = this.#member(node)
+    const member = this.#members.of(node)
     member.roster.remove(peer)
     member.listed = undefined
   }
 
   metAs(node: NodeId, peer: NodeId): 'empty' | 'late' | undefined {
-    return this.#member(node).roster.get(peer)?.metAs
+    return this.#members.of(node).roster.get(peer)?.metAs
   }
 
   unmet(node: NodeId): number {
-    return this.#member(node).core?.unmet ?? 0
+    return this.#members.of(node).core?.unmet ?? 0
   }
 
   knows(node: NodeId, peer: NodeId): boolean {
-    return this.#member(node).roster.has(peer)
+    return this.#members.of(node).roster.has(peer)
   }
 
   /** All nodes in the roster of `node`. The same list is returned as long as the roster does not change. */
   contacts(node: NodeId): readonly NodeId[] {
-    const member = this.#member(node)
+    const member = this.#members.of(node)
     member.listed ??= Array.from(member.roster.all(), ({ id }) => id)
     return member.listed
   }
@@ -215,15 +221,6 @@ export class Overlay {
   #nearestKnownTo(node: NodeId, position: Uint8Array, asker: NodeId): NodeId[] {
     const others = this.contacts(node).filter((id) => id !== asker)
     return nearestTo(position, others, positionOf, this.#init.options.k)
-  }
-
-  #member(self: NodeId): Member {
-    let member = this.#members.get(self)
-    if (member === undefined) {
-      member = { roster: new Roster({ self, forgetAfterMs: this.#init.options.forgetAfterMs, positionOf }) }
-      this.#members.set(self, member)
-    }
-    return member
   }
 }
 

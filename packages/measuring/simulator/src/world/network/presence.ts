@@ -1,11 +1,13 @@
 // Tells simulated nodes which others are connected. A new connection is reported to both nodes. As on a real network, a broken one is
 // reported only sometimes; otherwise the node has to detect it by timeouts.
+
 import { type Millis, type NodeId, ownPeerVersion, type Prng } from '@halley/model'
+import { DefaultMap } from '../../default-map.ts'
 import type { Agenda } from '../agenda.ts'
 import type { Host } from '../host.ts'
 import { draw, type Latency } from '../latency.ts'
 import type { Trace } from '../trace.ts'
-import type { Links } from './links.ts'
+import { bothWays, type Links } from './links.ts'
 import type { Overlay } from './overlay.ts'
 import type { Votes } from './votes.ts'
 
@@ -32,36 +34,24 @@ const REDIAL_MS: Millis = 5_000
 /** The version that nodes announce. */
 const OWN_VERSION = ownPeerVersion('simulated')
 
-export class Presence {
-  readonly #options: PresenceOptions
-  readonly #hosts: ReadonlyMap<NodeId, Host>
-  readonly #links: Links
-  readonly #overlay: Overlay
-  readonly #votes: Votes
-  readonly #agenda: Agenda
-  readonly #trace: Trace
-  readonly #prng: Prng
-  /** Connections between nodes of which neither is in the other's table. */
-  readonly #kept = new Map<NodeId, NodeId[]>()
+export interface PresenceInit {
+  readonly options: PresenceOptions
+  readonly hosts: ReadonlyMap<NodeId, Host>
+  readonly links: Links
+  readonly overlay: Overlay
+  readonly votes: Votes
+  readonly agenda: Agenda
+  readonly trace: Trace
+  readonly prng: Prng
+}
 
-  constructor(
-    options: PresenceOptions,
-    hosts: ReadonlyMap<NodeId, Host>,
-    links: Links,
-    overlay: Overlay,
-    votes: Votes,
-    agenda: Agenda,
-    trace: Trace,
-    prng: Prng
-  ) {
-    this.#options = options
-    this.#hosts = hosts
-    this.#links = links
-    this.#overlay = overlay
-    this.#votes = votes
-    this.#agenda = agenda
-    this.#trace = trace
-    this.#prng = prng
+export class Presence {
+  readonly #init: PresenceInit
+  /** Connections between nodes of which neither is in the other's table. */
+  readonly #kept = new DefaultMap<NodeId, NodeId[]>(() => [])
+
+  constructor(init: PresenceInit) {
+    this.#init = init
   }
 
   /** The node has started, and connects to all others. */
@@ -71,15 +61,15 @@ export class Presence {
 
   /** A lookup has brought two nodes together. */
   met(a: NodeId, b: NodeId): void {
-    if (this.#options.reach === 'near') this.connect(a, b)
+    if (this.#init.options.reach === 'near') this.connect(a, b)
   }
 
   /** The node has stopped, and its connections break. */
   ended(id: NodeId): void {
-    this.#overlay.stop(id)
+    this.#init.overlay.stop(id)
     for (const peer of this.peersOf(id)) {
-      this.#links.breakConnection(id, peer)
-      if (this.#isReported()) this.#noticeLater(peer, id, () => this.#host(id)?.isUp !== true)
+      this.#init.links.breakConnection(id, peer)
+      this.#mayNotice(peer, id, () => !this.#isUp(id))
       this.#redial(peer, id)
     }
     this.#replaceRelays()
@@ -87,52 +77,55 @@ export class Presence {
 
   /** The connection between two nodes breaks. They connect again. */
   broke(a: NodeId, b: NodeId): void {
-    this.#links.breakConnection(a, b)
-    for (const [node, peer] of [
-      [a, b],
-      [b, a]
-    ] as const)
-      if (this.#isReported()) this.#tell(node, peer, 'lost')
-    this.connect(a, b)
+    this.#init.links.breakConnection(a, b)
+    this.#reconnect(a, b)
   }
 
   /** The connection stays, although one of its nodes has become a visiting node. */
   keep(a: NodeId, b: NodeId): void {
-    this.#kept.set(a, [...(this.#kept.get(a) ?? []), b])
-    this.#kept.set(b, [...(this.#kept.get(b) ?? []), a])
+    this.#kept.of(a).push(b)
+    this.#kept.of(b).push(a)
   }
 
   /** A link was cut. Either node may be told that the connection is lost. */
   cut(from: NodeId, to: NodeId): void {
-    const stillCut = (): boolean => this.#links.isCut(from, to) || this.#links.isCut(to, from)
-    for (const [node, peer] of [
-      [from, to],
-      [to, from]
-    ] as const) {
-      if (this.#isReported()) this.#noticeLater(node, peer, stillCut)
-      this.#overlay.redial(node, peer, stillCut)
+    const isStillCut = (): boolean => !this.#init.links.isIntact(from, to)
+    for (const [node, peer] of bothWays([from], [to])) {
+      this.#mayNotice(node, peer, isStillCut)
+      this.#init.overlay.redial(node, peer, isStillCut)
     }
     this.#replaceRelays()
   }
 
   /** Connects two nodes after a moment, if they can reach each other then. */
   connect(a: NodeId, b: NodeId): void {
-    this.#agenda.after(this.#takes(this.#options.connecting), () => {
-      if (this.#host(a)?.isUp !== true || this.#host(b)?.isUp !== true) return
-      if (this.#links.isCut(a, b) || this.#links.isCut(b, a)) return
-      if (!this.#dials(a, b) && !this.#dials(b, a)) {
-        if (this.#links.nat.hasRelays) this.#agenda.after(REDIAL_MS, () => this.connect(a, b))
-        return
-      }
-      this.#tell(a, b, 'connected')
-      this.#tell(b, a, 'connected')
+    const { links, agenda } = this.#init
+    agenda.after(this.#takes('connecting'), () => {
+      if (!this.#isUp(a) || !this.#isUp(b) || !links.isIntact(a, b)) return
+      if (this.#dials(a, b) || this.#dials(b, a)) {
+        this.#tell(a, b, 'connected')
+        this.#tell(b, a, 'connected')
+      } else if (links.nat.hasRelays) agenda.after(REDIAL_MS, () => this.connect(a, b))
     })
   }
 
   /** A message could not be delivered, because its receiver is down or cannot be dialled. */
   undeliverable(from: NodeId, to: NodeId): void {
-    const isUnreachable = (): boolean => this.#host(to)?.isUp !== true || !this.#links.nat.isOpen(from, to)
-    if (this.#isReported()) this.#noticeLater(from, to, isUnreachable)
+    this.#mayNotice(from, to, () => !this.#isUp(to) || !this.#init.links.nat.isOpen(from, to))
+  }
+
+  /** The visiting nodes that are connected to this node. */
+  visitorsOf(id: NodeId): NodeId[] {
+    return this.#kept.of(id).filter((peer) => this.#init.overlay.isVisitor(peer))
+  }
+
+  /** The nodes that are connected to this one, or were until now. */
+  peersOf(id: NodeId): NodeId[] {
+    const { options, hosts, overlay } = this.#init
+    if (options.reach !== 'near') return [...hosts.keys()].filter((other) => other !== id)
+    const others = new Set([...overlay.contacts(id), ...this.#kept.of(id)])
+    for (const { id: other, isUp } of hosts.values()) if (isUp && overlay.knows(other, id)) others.add(other)
+    return [...others]
   }
 
   /**
@@ -140,84 +133,69 @@ export class Presence {
    * lost. Otherwise the nodes notice nothing but the loss of messages.
    */
   #replaceRelays(): void {
-    const { nat } = this.#links
-    for (const [a, b] of nat.endWithoutRelay()) {
-      this.#links.breakConnection(a, b)
-      this.#agenda.after(this.#takes(this.#options.connecting), () => nat.passes(a, b))
-      this.#agenda.after(NEXT_RELAY_MS, () => {
-        if (nat.isOpen(a, b) && nat.isOpen(b, a)) return
-        for (const [node, peer] of [
-          [a, b],
-          [b, a]
-        ] as const)
-          if (this.#isReported()) this.#tell(node, peer, 'lost')
-        this.connect(a, b)
+    const { links, agenda } = this.#init
+    for (const [a, b] of links.nat.endWithoutRelay()) {
+      links.breakConnection(a, b)
+      agenda.after(this.#takes('connecting'), () => links.nat.passes(a, b))
+      agenda.after(NEXT_RELAY_MS, () => {
+        if (!links.nat.isOpen(a, b) || !links.nat.isOpen(b, a)) this.#reconnect(a, b)
       })
     }
   }
 
+  /** Each of the two nodes may be told that the other is lost. Then they connect again. */
+  #reconnect(a: NodeId, b: NodeId): void {
+    if (this.#isReported()) this.#tell(a, b, 'lost')
+    if (this.#isReported()) this.#tell(b, a, 'lost')
+    this.connect(a, b)
+  }
+
   /** Whether `from` can dial `to`. Without relays, a node behind NAT only dials nodes in its routing table. */
   #dials(from: NodeId, to: NodeId): boolean {
-    const { nat } = this.#links
-    if (!nat.hasRelays && nat.isBehind(from) && !this.#overlay.knows(from, to)) return false
+    const { nat } = this.#init.links
+    if (!nat.hasRelays && nat.isBehind(from) && !this.#init.overlay.knows(from, to)) return false
     return nat.passes(from, to)
   }
 
   /** The overlay tries to reach the node again, now and after `forgetAfterMs`. If both attempts fail, it forgets the node. */
   #redial(node: NodeId, peer: NodeId): void {
-    for (const ms of [0, this.#options.forgetAfterMs]) {
-      this.#agenda.after(this.#takes(this.#options.noticing) + ms, () => {
-        if (this.#host(peer)?.isUp !== true) this.#overlay.fail(node, peer)
+    for (const ms of [0, this.#init.options.forgetAfterMs])
+      this.#init.agenda.after(this.#takes('noticing') + ms, () => {
+        if (!this.#isUp(peer)) this.#init.overlay.fail(node, peer)
       })
-    }
   }
 
-  #noticeLater(node: NodeId, peer: NodeId, stillTrue: () => boolean): void {
-    this.#agenda.after(this.#takes(this.#options.noticing), () => {
-      if (stillTrue()) this.#tell(node, peer, 'lost')
+  /** The node may be told after a moment that the peer is lost, if that is still so. */
+  #mayNotice(node: NodeId, peer: NodeId, isStillLost: () => boolean): void {
+    if (!this.#isReported()) return
+    this.#init.agenda.after(this.#takes('noticing'), () => {
+      if (isStillLost()) this.#tell(node, peer, 'lost')
     })
   }
 
   #tell(node: NodeId, peer: NodeId, what: 'connected' | 'lost'): void {
-    const host = this.#host(node)
+    const { options, hosts, overlay, votes, trace } = this.#init
+    const host = hosts.get(node)
     if (host?.isUp !== true) return
-    if (what === 'connected') this.#overlay.meet(node, peer)
-    this.#trace.add(node, { type: what, peer })
-    this.#votes.changed(node, peer, what === 'connected')
+    if (what === 'connected') overlay.meet(node, peer)
+    trace.add(node, { type: what, peer })
+    votes.changed(node, peer, what === 'connected')
     host.take({ type: 'placement.changed', lost: what === 'lost' })
-    const version = { ...OWN_VERSION, forms: this.#options.forms?.[peer] ?? OWN_VERSION.forms }
-    host.take(
-      what === 'connected'
-        ? { type: 'peer.connected', peer, version }
-        : { type: 'peer.lost', peer, isDisconnected: true }
-    )
-    if (what === 'connected' && this.#overlay.isVisitor(peer))
-      host.take({ type: 'placement.role', node: peer, stores: false })
+    if (what === 'lost') return host.take({ type: 'peer.lost', peer, isDisconnected: true })
+    const version = { ...OWN_VERSION, forms: options.forms?.[peer] ?? OWN_VERSION.forms }
+    host.take({ type: 'peer.connected', peer, version })
+    if (overlay.isVisitor(peer)) host.take({ type: 'placement.role', node: peer, stores: false })
   }
 
   #isReported(): boolean {
-    return this.#prng.chance(this.#options.told)
+    return this.#init.prng.chance(this.#init.options.told)
   }
 
-  #takes(latency: Latency): Millis {
-    return draw(latency, this.#prng)
+  #takes(what: 'noticing' | 'connecting'): Millis {
+    return draw(this.#init.options[what], this.#init.prng)
   }
 
-  #host(id: NodeId): Host | undefined {
-    return this.#hosts.get(id)
-  }
-
-  /** The visiting nodes that are connected to this node. */
-  visitorsOf(id: NodeId): NodeId[] {
-    return (this.#kept.get(id) ?? []).filter((peer) => this.#overlay.isVisitor(peer))
-  }
-
-  /** The nodes that are connected to this one, or were until now. */
-  peersOf(id: NodeId): NodeId[] {
-    if (this.#options.reach !== 'near') return [...this.#hosts.keys()].filter((other) => other !== id)
-    const others = new Set([...this.#overlay.contacts(id), ...(this.#kept.get(id) ?? [])])
-    for (const { id: other, isUp } of this.#hosts.values())
-      if (isUp && this.#overlay.knows(other, id)) others.add(other)
-    return [...others]
+  #isUp(id: NodeId): boolean {
+    return this.#init.hosts.get(id)?.isUp === true
   }
 }

@@ -3,20 +3,14 @@
 import { OwnRole } from '@halley/membership'
 import type { NodeId } from '@halley/model'
 import { membersOn } from '@halley/request-path'
-import type { Agenda } from '../agenda.ts'
 import type { Host } from '../host.ts'
 import type { Neighbours } from './neighbours.ts'
-import type { Overlay, RoundTrip } from './overlay.ts'
-import type { Presence } from './presence.ts'
-import type { Votes } from './votes.ts'
+import type { RoundTrip } from './overlay.ts'
+import type { Presence, PresenceInit } from './presence.ts'
 
-export interface RolesInit {
-  readonly hosts: ReadonlyMap<NodeId, Host>
-  readonly overlay: Overlay
+export interface RolesInit extends Pick<PresenceInit, 'hosts' | 'overlay' | 'votes' | 'agenda'> {
   readonly presence: Presence
   readonly neighbours: Neighbours
-  readonly votes: Votes
-  readonly agenda: Agenda
   readonly roundTrip: RoundTrip
 }
 
@@ -36,7 +30,7 @@ export class Roles {
       {
         stores: !host.isVisitor,
         isNewcomer: () => options.isOpenNetwork === true && disk.state.keys + membersOn(disk.order) === 0,
-        isEstablished: () => host.isEstablished
+        isEstablished: () => host.node?.standing?.isEstablished === true
       },
       (peer) => overlay.knows(id, peer),
       () => overlay.setVisitor(id, role.isVisitor)

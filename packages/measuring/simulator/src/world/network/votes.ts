@@ -67,11 +67,8 @@ export class Votes {
     const { outvotedBy } = vote
     if (outvotedBy?.join() === voter.outvotedBy?.join()) return vote
     voter.outvotedBy = outvotedBy
-    host.take({
-      type: 'cluster.misfit',
-      reason: outvotedBy && `the usual quorum is ${outvotedBy}`,
-      outvotedBy
-    })
+    const reason = outvotedBy && `the usual quorum is ${outvotedBy}`
+    host.take({ type: 'cluster.misfit', reason, outvotedBy })
     return vote
   }
 
